@@ -22,13 +22,16 @@ import type { NodeAgentOptions } from "./options.ts";
 import { watchOf } from "./runtime/index.ts";
 
 /**
- * The agent begins nothing when one of its caches is older than this. A quiet stream ends after 30 s and is followed by a list, so an older
- * cache has lost the API server. A server that is away is noticed earlier, by the renewals of the Lease. And before each start, everything that
- * matters is read with quorum.
+ * The agent begins nothing when one of its caches is older than this. A quiet stream ends after 30 s and is followed by
+ * a list, so an older cache has lost the API server. A server that is away is noticed earlier, by the renewals of the
+ * Lease. And before each start, everything that matters is read with quorum.
  */
 const STORE_FRESH_MS = 35_000;
 
-/** The objects of one cluster that its agents read. Everything below is what the caches hold now; nothing asks the server. */
+/**
+ * The objects of one cluster that its agents read. Everything below is what the caches hold now; nothing asks the
+ * server.
+ */
 export class NodeCaches {
   readonly #node: string;
   readonly #namespace: string;
@@ -97,7 +100,10 @@ export class NodeCaches {
       }
   }
 
-  /** Reads with quorum all objects that decide where guests run. @returns when a list that began after this call is in. */
+  /**
+   * Reads with quorum all objects that decide where guests run.
+   * @returns when a list that began after this call is in.
+   */
   async relist(): Promise<void> {
     await Promise.all([this.#resources.relist(), this.#guests.relist()]);
   }
@@ -123,7 +129,9 @@ export class NodeCaches {
     return this.#guests.get(`${this.#namespace}/${name}`);
   }
 
-  /** The name of the Guest that owns this systemd unit. Of several, the oldest counts; of equal age, the first by name. */
+  /**
+   * The name of the Guest that owns this systemd unit. Of several, the oldest counts; of equal age, the first by name.
+   */
   guestOfUnit(unit: string): string | undefined {
     const guests = this.guests();
     if (this.#unitOwners?.guests !== guests) {
@@ -172,14 +180,17 @@ export class NodeCaches {
   }
 
   /**
-   * Whether the published configuration belongs to the present Cluster object. If not, nothing is begun on this host: a restored object does not
-   * know where its guests run.
+   * Whether the published configuration belongs to the present Cluster object. If not, nothing is begun on this host: a
+   * restored object does not know where its guests run.
    */
   continues(): boolean {
     return this.cluster() !== undefined && this.corosyncConfig() !== undefined;
   }
 
-  /** The Cluster that could adopt this host, with a person's consent: the oldest one, when the Cluster of the configuration is gone. */
+  /**
+   * The Cluster that could adopt this host, with a person's consent: the oldest one, when the Cluster of the
+   * configuration is gone.
+   */
   claimant(): Cluster | undefined {
     return this.cluster() ?? theCluster(this.#clusters.list(this.#namespace), undefined);
   }

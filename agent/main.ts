@@ -36,11 +36,16 @@ const HOST_ENDS_WITHIN_MS = 80_000;
 /** After its assignment, a host begins to serve its cluster within this time. */
 const ASSIGNED_WITHIN_MS = 2_000;
 const STILL_ASSIGNED_EVERY_MS = 1_000;
-/** One lock for all agents of the host: a pod that was deleted by force but still runs, its successor, or a systemd unit. */
+/**
+ * One lock for all agents of the host: a pod that was deleted by force but still runs, its successor, or a systemd
+ * unit.
+ */
 const LOCK_PATH = PATHS.agentLock;
 const LOCK_EVERY_MS = 1_000;
 const SIGN_IN_EVERY_MS = 5_000;
-/** After this time everything is loaded and the keeper is installed. Memory that only the start needed can be released. */
+/**
+ * After this time everything is loaded and the keeper is installed. Memory that only the start needed can be released.
+ */
 const STARTED_AFTER_MS = 30_000;
 /** The default of a hundred times a second would be most of the cost of an idle agent. */
 const LAG_EVERY_MS = 1_000;
@@ -109,7 +114,9 @@ function settingsOf(args: string[]): Settings | undefined {
   return undefined;
 }
 
-/** The process that runs this host's agent. When the host is assigned to another cluster, it runs a new agent for that. */
+/**
+ * The process that runs this host's agent. When the host is assigned to another cluster, it runs a new agent for that.
+ */
 class AgentProcess {
   readonly #settings: Settings;
   readonly #host: Host;
@@ -126,8 +133,8 @@ class AgentProcess {
   }
 
   /**
-   * Ends the agent. Usually this does not affect the host. But the host may be going down: a kubelet may stop pods before systemd begins. Then
-   * the agent first carries out the cluster's shutdown policy, as long as there is time.
+   * Ends the agent. Usually this does not affect the host. But the host may be going down: a kubelet may stop pods
+   * before systemd begins. Then the agent first carries out the cluster's shutdown policy, as long as there is time.
    */
   async end(): Promise<void> {
     if (this.#agent !== undefined && (await isPreparingForShutdown(this.#host)))
@@ -192,7 +199,10 @@ class AgentProcess {
     return loop("paused-guests", RESUME_MS, resume, { clock: systemClock, log: this.#log, signal });
   }
 
-  /** A live migration may keep a guest paused. Its mark names the cluster, so that one's agent is made before the API server has answered. */
+  /**
+   * A live migration may keep a guest paused. Its mark names the cluster, so that one's agent is made before the API
+   * server has answered.
+   */
   async #settleMoves(client: KubeClient): Promise<void> {
     const namespace = await namespaceWithMoves(this.#host);
     if (namespace === undefined) return;
@@ -268,7 +278,8 @@ function giveBack(log: Logger): void {
 }
 
 /**
- * Waits until no other agent serves this host. Two agents would hold the same Lease under the same name, and both would do all the work.
+ * Waits until no other agent serves this host. Two agents would hold the same Lease under the same name, and both would
+ * do all the work.
  * @returns undefined when this process was told to end meanwhile
  */
 async function theOnlyAgent(host: Host, mode: string, log: Logger, signal: AbortSignal): Promise<HostLock | undefined> {

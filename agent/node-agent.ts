@@ -17,12 +17,16 @@ const PRECHECKS_MS = 250;
 const STATUS_MS = 2_000;
 const LOAD_MS = 10_000;
 const TRANSFER_MS = 5_000;
-/** A host without guests is checked for guests this often. This is shorter than the time after which such an answer is too old. */
+/**
+ * A host without guests is checked for guests this often. This is shorter than the time after which such an answer is
+ * too old.
+ */
 const EMPTY_MS = 3_000;
 
 /**
- * The agent of one node in one cluster. It applies the published corosync configuration, keeps the keeper installed, runs the LRM, the
- * replication jobs and the transfer server, and reports the node's status. Each task has its own loop, and none waits for another.
+ * The agent of one node in one cluster. It applies the published corosync configuration, keeps the keeper installed,
+ * runs the LRM, the replication jobs and the transfer server, and reports the node's status. Each task has its own
+ * loop, and none waits for another.
  */
 export class NodeAgent {
   readonly #options: NodeAgentOptions;
@@ -66,7 +70,10 @@ export class NodeAgent {
     return this.#aliveAt;
   }
 
-  /** Prepares the shutdown of the host, as the cluster's policy wants it. @returns when that is done, or when the time is over */
+  /**
+   * Prepares the shutdown of the host, as the cluster's policy wants it.
+   * @returns when that is done, or when the time is over
+   */
   async endHost(limitMs: number): Promise<void> {
     const { clock } = this.#options;
     const until = clock.elapsedMs() + limitMs;
@@ -74,7 +81,10 @@ export class NodeAgent {
     while (this.#lrm?.ended !== true && clock.elapsedMs() < until) await clock.sleep(200);
   }
 
-  /** Before `run`, and without the API server: ends the live migrations that an earlier process has left. Abort the signal only if no `run` follows. */
+  /**
+   * Before `run`, and without the API server: ends the live migrations that an earlier process has left. Abort the
+   * signal only if no `run` follows.
+   */
   async settleMoves(signal: AbortSignal): Promise<void> {
     const { moves, replication, drivers } = this.#parts;
     signal.addEventListener("abort", () => {
@@ -86,8 +96,8 @@ export class NodeAgent {
   }
 
   /**
-   * Runs until the signal aborts, or until a requested shutdown of the host is cancelled. In the second case this agent has released everything,
-   * and a new one must be started. Guests, corosync and the keeper run on afterwards.
+   * Runs until the signal aborts, or until a requested shutdown of the host is cancelled. In the second case this agent
+   * has released everything, and a new one must be started. Guests, corosync and the keeper run on afterwards.
    */
   async run(until: AbortSignal): Promise<void> {
     const { events, reset, caches, corosync, keeper, prechecks, recoveryPoints, replication } = this.#parts;

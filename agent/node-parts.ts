@@ -82,7 +82,8 @@ export interface GuestParts {
 }
 
 /**
- * Makes the parts of an agent in order: first the host, then its guests, then the reports. Each part can use the earlier ones.
+ * Makes the parts of an agent in order: first the host, then its guests, then the reports. Each part can use the
+ * earlier ones.
  * @param makeGuests for a host whose guests are others than this version runs
  */
 export function nodeParts(options: PartsOptions, makeGuests: typeof guestParts = guestParts): NodeParts {

@@ -1,4 +1,7 @@
-/** One large cluster at rest, on a real kube-apiserver with played agents: memory of the controllers, writes, and what watchers are sent. */
+/**
+ * One large cluster at rest, on a real kube-apiserver with played agents: memory of the controllers, writes, and what
+ * watchers are sent.
+ */
 
 import {
   CLUSTER_NODES,

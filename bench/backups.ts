@@ -1,4 +1,7 @@
-/** What the second backup of a disk costs: Quorate's changed pieces, beside restic on the whole file and the storage's own difference. */
+/**
+ * What the second backup of a disk costs: Quorate's changed pieces, beside restic on the whole file and the storage's
+ * own difference.
+ */
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -59,7 +62,10 @@ async function measure(type: keyof typeof STORAGES, fullMibs: number[], { deltaM
   }
 }
 
-/** Fills a disk and backs it up. @returns the ways to back it up again: Quorate with its snapshot, restic, and the difference of that snapshot */
+/**
+ * Fills a disk and backs it up.
+ * @returns the ways to back it up again: Quorate with its snapshot, restic, and the difference of that snapshot
+ */
 async function firstBackups(host: Host, type: keyof typeof STORAGES, fullMib: number, folder: string) {
   const disk = await testDisk(host, STORAGES[type], fullMib * MIB, folder);
   // Faster than /dev/urandom, and as incompressible.

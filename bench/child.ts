@@ -37,7 +37,10 @@ export class BenchChild {
   readonly #ended: Promise<void>;
   #asked = 0;
 
-  /** @param options.log where its standard error goes @param options.prefix a command that starts Node, such as nsenter */
+  /**
+   * @param options.log where its standard error goes
+   * @param options.prefix a command that starts Node, such as nsenter
+   */
   constructor(
     module: URL,
     args: readonly string[],

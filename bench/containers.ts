@@ -1,4 +1,7 @@
-/** How long a Debian container's web server is silent in a move and in a failover, beside plain LXC and rsync on the same hosts. */
+/**
+ * How long a Debian container's web server is silent in a move and in a failover, beside plain LXC and rsync on the
+ * same hosts.
+ */
 import { spawn } from "node:child_process";
 import { join } from "node:path";
 import { createInterface } from "node:readline";

@@ -1,6 +1,6 @@
 /**
- * What it costs when the lost host also has the etcd leader, the leading controller and the API server in use: the same losses in a lab with an
- * external control plane, and in one with kubeadm's on the hosts.
+ * What it costs when the lost host also has the etcd leader, the leading controller and the API server in use: the same
+ * losses in a lab with an external control plane, and in one with kubeadm's on the hosts.
  */
 import { concentrate, pullPlug, untilHealthy } from "../e2e/scenarios/own-control-plane.ts";
 import { hostOf, installSharedGuest, SHARED, untilOnline } from "../e2e/scenarios/shared-guest.ts";

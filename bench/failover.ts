@@ -15,7 +15,11 @@ const RECOVERED_WITHIN_MS = 120_000;
 const SETTLE_MS = 30_000;
 const PAIR = { folder: "examples/two-hosts", hosts: ["n1", "n2"], values: ["qnetd.enabled=true"] };
 
-/** @param options.losses keys of `LOSSES`. @param options.timings of the Cluster's spec. @param options.hosts two get a QDevice */
+/**
+ * @param options.losses keys of `LOSSES`.
+ * @param options.timings of the Cluster's spec.
+ * @param options.hosts two get a QDevice
+ */
 export async function failover(options: {
   runs: number;
   hosts: number;
@@ -54,7 +58,10 @@ export async function failover(options: {
   }
 }
 
-/** Loses the host of the guest once, and brings it back. @throws Error when the guest ran twice, or a host was reset that must not be */
+/**
+ * Loses the host of the guest once, and brings it back.
+ * @throws Error when the guest ran twice, or a host was reset that must not be
+ */
 async function lose(loss: Loss, lab: Lab, installed: Installed): Promise<Recovery> {
   const host = await hostOf(installed);
   const began = systemClock.elapsedMs();

@@ -1,4 +1,7 @@
-/** What replication every 5 seconds costs: guests on one host of a lab, idle and writing, beside the same guests without jobs. */
+/**
+ * What replication every 5 seconds costs: guests on one host of a lab, idle and writing, beside the same guests without
+ * jobs.
+ */
 import { readFileSync } from "node:fs";
 import { execa } from "execa";
 import { type Lab, labProcesses, labUp, waitFor } from "../lab/index.ts";

@@ -1,4 +1,7 @@
-/** The ways to lose a host, and the table of how long its guest was away: the same for Quorate and for what it is compared with. */
+/**
+ * The ways to lose a host, and the table of how long its guest was away: the same for Quorate and for what it is
+ * compared with.
+ */
 import type { LabHost } from "../lab/index.ts";
 import { QuorateError } from "../lib/errors.ts";
 import { quantile } from "./statistics.ts";
@@ -56,7 +59,10 @@ export interface Losing {
   readonly progress: (line: string) => void;
 }
 
-/** @param lose loses the host of the guest once, and brings it back. @returns a row for each loss, for `printRecoveries` */
+/**
+ * @param lose loses the host of the guest once, and brings it back.
+ * @returns a row for each loss, for `printRecoveries`
+ */
 export async function loseHosts(losing: Losing, lose: (loss: Loss) => Promise<Recovery>): Promise<string[][]> {
   const rows: string[][] = [];
   for (const loss of losing.losses) {

@@ -1,6 +1,6 @@
 /**
- * All agents of the bench many-clusters, in one process: they renew Leases, answer commands with Ok, report guests as running, and load what
- * membership publishes. They do not measure load or keep their own watches, as real agents do.
+ * All agents of the bench many-clusters, in one process: they renew Leases, answer commands with Ok, report guests as
+ * running, and load what membership publishes. They do not measure load or keep their own watches, as real agents do.
  */
 
 import {

@@ -1,4 +1,7 @@
-/** The controllers of the bench many-clusters: the program itself, which answers questions about its own memory and metrics. */
+/**
+ * The controllers of the bench many-clusters: the program itself, which answers questions about its own memory and
+ * metrics.
+ */
 import { main } from "../controllers/main.ts";
 import { registry } from "../kube/index.ts";
 import { answerParent } from "./child.ts";

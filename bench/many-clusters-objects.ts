@@ -39,7 +39,10 @@ export function nodeNames({ nodes }: Pick<WorldSize, "nodes">): string[] {
   return Array.from({ length: nodes }, (_, i) => `n${i + 1}`);
 }
 
-/** A watchdog time-out that fits rare renewals: three renewals must be shorter than the watchdog and the token time-outs together. */
+/**
+ * A watchdog time-out that fits rare renewals: three renewals must be shorter than the watchdog and the token time-outs
+ * together.
+ */
 export function clusterOf({ renewalSeconds }: WorldSize): { name: string; spec: object } {
   return {
     name: "bench",
@@ -55,7 +58,10 @@ export interface BenchService {
   readonly name: string;
   readonly node: string;
   readonly spec: Partial<Guest["spec"]> & Pick<Guest["spec"], "service">;
-  /** What controllers gave to it before. The agents of the bench do not say which guests their hosts know, so none would be placed. */
+  /**
+   * What controllers gave to it before. The agents of the bench do not say which guests their hosts know, so none would
+   * be placed.
+   */
   readonly given: GuestStatus;
 }
 
@@ -88,7 +94,9 @@ export interface BenchJob {
 const SNAPSHOT = "quorate-of-an-earlier-run";
 const PERIOD_MS = 15 * 60_000;
 
-/** The copies of a service go to the nodes after its own. In each minute of a quarter of an hour, equally many jobs run. */
+/**
+ * The copies of a service go to the nodes after its own. In each minute of a quarter of an hour, equally many jobs run.
+ */
 export function jobsOf(index: number, size: WorldSize, nowMs: number): BenchJob[] {
   const { name: guestName, node } = serviceOf(index, size);
   return Array.from({ length: size.copies ?? 0 }, (_, copy) => {

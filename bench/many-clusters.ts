@@ -1,4 +1,6 @@
-/** One controllers process and very many clusters, on a real kube-apiserver; the agents are played by another process. */
+/**
+ * One controllers process and very many clusters, on a real kube-apiserver; the agents are played by another process.
+ */
 import { mkdtempSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -101,7 +103,10 @@ export async function installApi(controlPlane: ControlPlane): Promise<void> {
   await controlPlane.kubectl(["create", "namespace", "quorate-system"]);
 }
 
-/** Waits until every guest has an id, runs and is answered for, and every Cluster is Ready. @throws QuorateError what is missing */
+/**
+ * Waits until every guest has an id, runs and is answered for, and every Cluster is Ready.
+ * @throws QuorateError what is missing
+ */
 export async function untilSettled(options: WorldSize, agents: BenchChild, client: KubeClient): Promise<void> {
   const limit = performance.now() + SETTLE_MS;
   const wanted = options.clusters * options.services;

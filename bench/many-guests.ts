@@ -1,4 +1,7 @@
-/** Many guests by the three policies of the example: what applying them, the removal of a node and edits of policies cost. */
+/**
+ * Many guests by the three policies of the example: what applying them, the removal of a node and edits of policies
+ * cost.
+ */
 
 import { EXAMPLE_POLICIES, manyGuests as guestsOfExample } from "../controllers/policies/testing/many-guests.ts";
 import { GUESTS, HA_RESOURCES, type KubeObject, REPLICATION_JOBS, type ResourceType } from "../crds/index.ts";

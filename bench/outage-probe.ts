@@ -1,4 +1,7 @@
-/** Asks the web server at an address 25 times a second, and prints a line for each answer. Each try has its own connection, so none waits for a retransmission. */
+/**
+ * Asks the web server at an address 25 times a second, and prints a line for each answer. Each try has its own
+ * connection, so none waits for a retransmission.
+ */
 import { get } from "node:http";
 
 setInterval(() => {

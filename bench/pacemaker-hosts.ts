@@ -16,11 +16,13 @@ const SETTLED_WITHIN_MS = 180_000;
 const COMMAND_MS = 60_000;
 
 /**
- * What has no default that recovers the service of a lost host. All else is as the packages bring it, /etc/default/sbd included.
+ * What has no default that recovers the service of a lost host. All else is as the packages bring it, /etc/default/sbd
+ * included.
  *
- * - Without `stonith-watchdog-timeout`, Pacemaker does not count on watchdogs. -1: twice the time-out that SBD gives them.
- * - With `resource-stickiness`, the service stays where it is when the lost host returns, so that each run begins alike. 1 is what
- *   `pcs cluster setup` sets.
+ * - Without `stonith-watchdog-timeout`, Pacemaker does not count on watchdogs. -1: twice the time-out that SBD gives
+ *   them.
+ * - With `resource-stickiness`, the service stays where it is when the lost host returns, so that each run begins
+ *   alike. 1 is what `pcs cluster setup` sets.
  */
 const SETTINGS = [
   ["--type=crm_config", "--name=stonith-watchdog-timeout", "--update=-1"],
@@ -54,7 +56,10 @@ export async function startPacemaker(
   await untilSettled(lab);
 }
 
-/** Starts Pacemaker, and corosync and SBD with it. It does not start with the host: so a lost one stays away until told to return. */
+/**
+ * Starts Pacemaker, and corosync and SBD with it. It does not start with the host: so a lost one stays away until told
+ * to return.
+ */
 export async function joinPacemaker({ arbiter }: Members, host: LabHost): Promise<void> {
   const units = ["pacemaker.service", ...(arbiter === undefined ? [] : ["corosync-qdevice.service"])];
   await host.run("systemctl", ["start", ...units], { timeoutMs: COMMAND_MS });
@@ -72,7 +77,10 @@ export async function untilSettled(lab: Members): Promise<void> {
   await lab.hosts[0]?.run("crm_resource", wait, { timeoutMs: SETTLED_WITHIN_MS + COMMAND_MS });
 }
 
-/** When Pacemaker last ordered this host to start the service, in seconds since 1970. All hosts of a lab have the machine's clock. */
+/**
+ * When Pacemaker last ordered this host to start the service, in seconds since 1970. All hosts of a lab have the
+ * machine's clock.
+ */
 export async function lastOrder(host: LabHost): Promise<number> {
   const order = "--grep=Requesting local execution of start operation for tick";
   return Number.parseFloat(

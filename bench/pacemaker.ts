@@ -53,7 +53,8 @@ export async function failoverOfPacemaker(options: {
 /** Loses the host of the service once, and brings it back. @throws Error when the service ran twice */
 async function lose(loss: Loss, lab: Lab, members: Members): Promise<Recovery> {
   const host = lab.host(tickStartedOn(lab) ?? "");
-  // The path has the id of the host's first process. SBD may restart a host without its watchdog, so that it is on again.
+  // The path has the id of the host's first process. SBD may restart a host without its watchdog, so that it is on
+  // again.
   const boot = await host.livePath("/");
   const began = systemClock.wallMs() / 1000;
   await loss.begin(host);

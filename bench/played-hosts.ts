@@ -1,6 +1,6 @@
 /**
- * What the agents of a played cluster write besides their Leases: how guests run, the load of guests and hosts, the runs of replication jobs, and
- * that their hosts do not know a new guest.
+ * What the agents of a played cluster write besides their Leases: how guests run, the load of guests and hosts, the
+ * runs of replication jobs, and that their hosts do not know a new guest.
  */
 import { Guests, GuestWatch, HostMemory, NodeLoad } from "../agent/guests/index.ts";
 import { PlayedDriver } from "../agent/guests/testing/played-driver.ts";

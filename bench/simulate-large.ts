@@ -11,7 +11,9 @@ import { machine, megabytes, number, printTable } from "./table.ts";
 
 const NODES = 29;
 const SERVICES = 5000;
-/** Seconds that the field's reference simulator takes for this world: a figure given to us, not measured by this file. */
+/**
+ * Seconds that the field's reference simulator takes for this world: a figure given to us, not measured by this file.
+ */
 const REFERENCE_SECONDS = 3711;
 const CUT = "node3";
 const CUT_AT = 1200;

@@ -1,4 +1,7 @@
-/** The entry point of all parts. Each part is loaded only when needed, so that the keeper never loads a Kubernetes client. */
+/**
+ * The entry point of all parts. Each part is loaded only when needed, so that the keeper never loads a Kubernetes
+ * client.
+ */
 type Part = { summary: string; run: (args: string[]) => Promise<void> };
 
 const parts: Record<string, Part> = {

@@ -10,8 +10,8 @@ export type Given = Pick<
 /**
  * Binds a guest to a node, or gives it its number. All who decide that write it in this way.
  *
- * The write holds only for the revision of the Guest that was judged. Any change since then may matter: another binding, a run, a status that was
- * lost, or an object that was made anew.
+ * The write holds only for the revision of the Guest that was judged. Any change since then may matter: another
+ * binding, a run, a status that was lost, or an object that was made anew.
  */
 export function bind(guest: Guest, given: Given, manager: string): Write {
   const { uid, resourceVersion } = guest.metadata;

@@ -16,7 +16,8 @@ export function conditionsOf(
 }
 
 /**
- * Whether a writer's own part of a status differs from what the writer wants there. A field that it no longer wants is a difference too:
+ * Whether a writer's own part of a status differs from what the writer wants there. A field that it no longer wants is
+ * a difference too:
  * server-side apply removes it.
  * @param keys the fields that it owns as a whole, without `conditions`
  * @param types the conditions that it owns
@@ -37,7 +38,8 @@ export function ownStatusDiffers<S extends { conditions?: Condition[] }>(
 export type Conditioned = KubeObject & { readonly status?: { readonly conditions?: readonly Condition[] } };
 
 /**
- * Sets one condition and leaves the others, on the very revision that was looked at: nothing that was said since is lost.
+ * Sets one condition and leaves the others, on the very revision that was looked at: nothing that was said since is
+ * lost.
  * @returns undefined where the object says so already
  */
 export function conditionWrite<T extends Conditioned>(

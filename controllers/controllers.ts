@@ -33,7 +33,9 @@ export interface ControllersOptions {
   readonly releaseNamespace: string;
   /** Of the pods that make `kubectl drain` wait for guests [none: cordons and drains are ignored]. */
   readonly drainImage?: string | undefined;
-  /** How often agents renew their Leases. Only measurements change it, when one machine plays very many agents [2000]. */
+  /**
+   * How often agents renew their Leases. Only measurements change it, when one machine plays very many agents [2000].
+   */
   readonly leaseRenewalMilliseconds?: number;
   /** [the system's] */
   readonly randomBytes?: (size: number) => Buffer;
@@ -41,7 +43,10 @@ export interface ControllersOptions {
   readonly random?: () => number;
   /** The address a host name has now; undefined when it has none [the host's resolver]. */
   readonly resolve?: (name: string) => Promise<string | undefined>;
-  /** Controllers that act [all]. A simulation leaves out the certificates: making keys takes real time and true randomness. */
+  /**
+   * Controllers that act [all]. A simulation leaves out the certificates: making keys takes real time and true
+   * randomness.
+   */
   readonly only?: readonly ControllerName[];
 }
 
@@ -83,8 +88,8 @@ const ALL: readonly ControllerName[] = [
 ];
 
 /**
- * All controllers of one replica. Every replica watches, from `start` on; the one that leads acts too, as long as `lead` runs. Time,
- * randomness and the API server come from outside, so that a simulation runs this very class.
+ * All controllers of one replica. Every replica watches, from `start` on; the one that leads acts too, as long as
+ * `lead` runs. Time, randomness and the API server come from outside, so that a simulation runs this very class.
  */
 export class Controllers {
   readonly #options: ControllersOptions;

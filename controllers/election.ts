@@ -3,8 +3,8 @@ import type { Clock } from "../lib/clock.ts";
 import type { Logger } from "../lib/log.ts";
 
 /**
- * The default namespace of the Lease for leader election. All installations in a Kubernetes cluster share it: each leader works on all
- * clusters, so two leaders would overwrite each other's writes for ever.
+ * The default namespace of the Lease for leader election. All installations in a Kubernetes cluster share it: each
+ * leader works on all clusters, so two leaders would overwrite each other's writes for ever.
  */
 export const ELECTION_NAMESPACE = "kube-system";
 

@@ -18,7 +18,8 @@ for all that run in a Kubernetes cluster. With --drain-image, the image of this 
 
 /**
  * Runs until SIGTERM or SIGINT. A leader releases its Lease at the end, so that the other replica takes over at once.
- * @param agents only for measurements that play the agents themselves. The program has no such option, because real agents would not know of it.
+ * @param agents only for measurements that play the agents themselves. The program has no such option, because real
+ * agents would not know of it.
  */
 export async function main(args: string[], agents: { leaseRenewalMilliseconds?: number } = {}): Promise<void> {
   const { values } = parseArgs({

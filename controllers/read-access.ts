@@ -43,7 +43,8 @@ interface Access extends Pick<AccessController, "name" | "reads"> {
 export function accessController(client: Pick<KubeApi, "get">, access: Access): AccessController {
   return {
     name: access.name,
-    // The Role's admission policy refuses it until the API server knows the kind Cluster, up to 30 s after an install, and this Cluster.
+    // The Role's admission policy refuses it until the API server knows the kind Cluster, up to 30 s after an install,
+    // and this Cluster.
     retryWithinMs: 5_000,
     reads: access.reads,
     gather: {

@@ -1,4 +1,6 @@
-/** The timings in force for a cluster. The HA controller acts by them, and the membership controller shows them. Pure. */
+/**
+ * The timings in force for a cluster. The HA controller acts by them, and the membership controller shows them. Pure.
+ */
 import type { Cluster, ClusterNode } from "../crds/index.ts";
 import { corosyncDelay, deriveTimings, type TimingsResult, TOKEN_COEFFICIENT_MS } from "./ha/step/index.ts";
 
@@ -12,8 +14,9 @@ export interface TimingsInput {
 }
 
 /**
- * The timings of the settings or of the running hosts, whichever are slower. A host may have lost the API server before it loaded the new
- * configuration, or its watchdog may use another time-out than it was asked for. For a silent host, its last report counts.
+ * The timings of the settings or of the running hosts, whichever are slower. A host may have lost the API server before
+ * it loaded the new configuration, or its watchdog may use another time-out than it was asked for. For a silent host,
+ * its last report counts.
  */
 export function timingsInForce(input: TimingsInput): TimingsResult {
   const { cluster, nodes, leaseRenewalMilliseconds } = input;
@@ -33,8 +36,8 @@ export function timingsInForce(input: TimingsInput): TimingsResult {
 }
 
 /**
- * The timings for fencing. The status notes the longest watchdog time-out that a host may have. Without that note (the status was lost) no time
- * is long enough: hosts may have a longer time-out than the spec asks for.
+ * The timings for fencing. The status notes the longest watchdog time-out that a host may have. Without that note (the
+ * status was lost) no time is long enough: hosts may have a longer time-out than the spec asks for.
  */
 export function timingsToFenceBy(input: TimingsInput): TimingsResult {
   if (input.cluster.status?.config?.longestWatchdogTimeoutSeconds !== undefined) return timingsInForce(input);
@@ -59,7 +62,10 @@ function longestWatchdog({ spec, status }: Cluster, nodes: readonly ClusterNode[
 /** Of configurations that earlier versions published. */
 const FORMER_TOKEN_COEFFICIENT_MS = 650;
 
-/** What corosync adds to the token for each node above two. A running cluster keeps its own, so that an update changes no times. */
+/**
+ * What corosync adds to the token for each node above two. A running cluster keeps its own, so that an update changes
+ * no times.
+ */
 export function tokenCoefficientOf({ spec, status }: Cluster): number {
   const { version, tokenCoefficientMilliseconds } = status?.config ?? {};
   const running = version === undefined ? TOKEN_COEFFICIENT_MS : FORMER_TOKEN_COEFFICIENT_MS;

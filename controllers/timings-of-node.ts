@@ -4,9 +4,9 @@ import type { TimingsResult } from "./ha/step/index.ts";
 import type { TimingsInput } from "./timings-in-force.ts";
 
 /**
- * A host's report of its own corosync and watchdog counts only for its own fence. Together with everything that was published, it decides how
- * long that host may live on. It never makes the fence of another host wait longer. Otherwise a single broken or stolen agent could keep all
- * hosts from being fenced.
+ * A host's report of its own corosync and watchdog counts only for its own fence. Together with everything that was
+ * published, it decides how long that host may live on. It never makes the fence of another host wait longer. Otherwise
+ * a single broken or stolen agent could keep all hosts from being fenced.
  * @param derive derives the timings from the given objects
  * @param name of the node; undefined: a node that reports nothing of its own
  */

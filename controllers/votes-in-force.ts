@@ -9,14 +9,15 @@ export interface VotesInForce {
   /** How many votes a QDevice may already have that is not in the status yet. */
   readonly qdeviceAtMost: number;
   /**
-   * The least total of votes of which a majority is needed: the largest total, with the QDevice, of any configuration that a host may still run.
+   * The least total of votes of which a majority is needed: the largest total, with the QDevice, of any configuration
+   * that a host may still run.
    */
   readonly leastTotal: number;
 }
 
 /**
- * Published votes count, not declared ones: no corosync counts a ClusterNode whose host never joined. While votes change, a host may still run
- * the previous configuration, so the larger total counts.
+ * Published votes count, not declared ones: no corosync counts a ClusterNode whose host never joined. While votes
+ * change, a host may still run the previous configuration, so the larger total counts.
  */
 export function votesInForce(cluster: Cluster, nodes: readonly ClusterNode[]): VotesInForce {
   const { config, qdevice } = cluster.status ?? {};
@@ -33,8 +34,8 @@ export function votesInForce(cluster: Cluster, nodes: readonly ClusterNode[]): V
 }
 
 /**
- * The membership controller writes `votes` only for nodes in the configuration. Before it has written any, the declared votes count. A higher
- * total is the safe side.
+ * The membership controller writes `votes` only for nodes in the configuration. Before it has written any, the declared
+ * votes count. A higher total is the safe side.
  */
 function votesOf({ spec, status }: ClusterNode, published: boolean): number {
   if (status?.votes !== undefined) return status.votes;

@@ -11,7 +11,10 @@ import { complaint } from "./testing/index.ts";
 const skip = whyNoControlPlane() ?? false;
 const examples = join(import.meta.dirname, "../examples");
 
-/** A manifest in Git is applied at any time, by whoever and however. It must never be refused, and never undo what controllers decided. */
+/**
+ * A manifest in Git is applied at any time, by whoever and however. It must never be refused, and never undo what
+ * controllers decided.
+ */
 describe("manifests that are applied again", { skip }, () => {
   let controlPlane: ControlPlane;
   const kubectl = (args: readonly string[], manifest?: object) =>

@@ -1,6 +1,7 @@
 /**
- * The names that fields and kinds had in the first release. The deprecated fields of the chart's definitions, the admission policies, the
- * reference page and `kubectl quorate upgrade` are made from this table. No type and no controller knows these names.
+ * The names that fields and kinds had in the first release. The deprecated fields of the chart's definitions, the
+ * admission policies, the reference page and `kubectl quorate upgrade` are made from this table. No type and no
+ * controller knows these names.
  */
 export interface FormerName {
   /** Where the field was. `[]` after a list stands for each of its entries; a path has at most one. */
@@ -100,7 +101,9 @@ export const FORMER_SHORT_NAMES: Readonly<Record<string, string>> = {
   Migration: "mig",
 };
 
-/** The field manager of `kubectl quorate upgrade`. Nobody else may change an object that is stored with former names. */
+/**
+ * The field manager of `kubectl quorate upgrade`. Nobody else may change an object that is stored with former names.
+ */
 export const UPGRADE_MANAGER = "quorate-upgrade";
 
 /** The names on the way to the field, with `[]` as a step of its own, and the field's former name. */

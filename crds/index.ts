@@ -1,6 +1,6 @@
 /**
- * The API of Quorate: the types of its objects (generated from the YAML files of this folder), how they are addressed, and a
- * check of manifests without an API server. The only way into this folder.
+ * The API of Quorate: the types of its objects (generated from the YAML files of this folder), how they are addressed,
+ * and a check of manifests without an API server. The only way into this folder.
  */
 import type { ResourceType } from "./resource.ts";
 import type {

@@ -1,21 +1,33 @@
 /**
- * The place of the clusters' keys: two Secrets in the namespace in which Quorate is installed, with an entry for each cluster. So people who may
- * read Secrets in a cluster's namespace cannot read them (docs/internals/design-notes.md).
+ * The place of the clusters' keys: two Secrets in the namespace in which Quorate is installed, with an entry for each
+ * cluster. So people who may read Secrets in a cluster's namespace cannot read them (docs/internals/design-notes.md).
  */
 
-/** The Secret with the corosync key of every cluster, under the cluster's namespace, and `qdeviceEntries`. Agents may read it. */
+/**
+ * The Secret with the corosync key of every cluster, under the cluster's namespace, and `qdeviceEntries`. Agents may
+ * read it.
+ */
 export const COROSYNC_KEYS = "quorate-corosync-keys";
 
-/** The Secret with the certificate authority of every cluster, under `<namespace>.crt` and `<namespace>.key`. For the controllers only. */
+/**
+ * The Secret with the certificate authority of every cluster, under `<namespace>.crt` and `<namespace>.key`. For the
+ * controllers only.
+ */
 export const AUTHORITIES = "quorate-authorities";
 
-/** The Secret with what the corosync-qnetd of the chart needs: `ca.crt` (PEM), and `qnetd.p12`, its certificate with the key. */
+/**
+ * The Secret with what the corosync-qnetd of the chart needs: `ca.crt` (PEM), and `qnetd.p12`, its certificate with the
+ * key.
+ */
 export const QNETD = "quorate-qnetd";
 
 /** Tools want a password for PKCS #12 files. It keeps nothing secret, the Secrets with the files do. */
 export const IDENTITY_PASSWORD = "quorate";
 
-/** Entries of COROSYNC_KEYS with which the hosts of a cluster sign in at a corosync-qnetd. Names of namespaces have no dot. */
+/**
+ * Entries of COROSYNC_KEYS with which the hosts of a cluster sign in at a corosync-qnetd. Names of namespaces have no
+ * dot.
+ */
 export function qdeviceEntries(
   namespace: string,
   clusterName: string,
@@ -26,7 +38,10 @@ export function qdeviceEntries(
 /** In the data of the ConfigMap `quorate-corosync`: the namespace of the Secret with the keys. */
 export const KEYS_NAMESPACE = "keysNamespace";
 
-/** In the same data: the key that hosts are to have, as JSON of `WantedKey`. Without it, they take the one under the cluster's namespace. */
+/**
+ * In the same data: the key that hosts are to have, as JSON of `WantedKey`. Without it, they take the one under the
+ * cluster's namespace.
+ */
 export const WANTED_KEY = "key";
 
 /** Fingerprints are SHA-256 in hex. */
@@ -37,7 +52,9 @@ export interface WantedKey {
   readonly revision: number;
   /** A host with this one replaces it at once, while its corosync runs on. Only there while the key is rotated. */
   readonly replaces?: string;
-  /** The configuration with which members loaded the key. With an older one, corosync may still run with another key. */
+  /**
+   * The configuration with which members loaded the key. With an older one, corosync may still run with another key.
+   */
   readonly configVersion?: number;
 }
 

@@ -12,37 +12,46 @@ export const CROSS_VENDOR_ANNOTATION = "quorate.dev/cross-vendor-migration";
 /** Annotation of a Cluster, and of the ConfigMap that outlives it: every vmid that a guest of it ever had. */
 export const USED_VMIDS_ANNOTATION = "quorate.dev/used-vmids";
 
-/** Annotation of a Cluster: the SHA-256 fingerprint, in hexadecimal, of a certificate authority that is replaced if the cluster has it. */
+/**
+ * Annotation of a Cluster: the SHA-256 fingerprint, in hexadecimal, of a certificate authority that is replaced if the
+ * cluster has it.
+ */
 export const RETIRE_AUTHORITY_ANNOTATION = "quorate.dev/retire-authority";
 
-/** Annotation of a Cluster: the vmids that were noted as used last, with the Guests that they are for: `uid=100,uid=101`. */
+/**
+ * Annotation of a Cluster: the vmids that were noted as used last, with the Guests that they are for:
+ * `uid=100,uid=101`.
+ */
 export const RESERVED_VMIDS_ANNOTATION = "quorate.dev/reserved-vmids";
 
 /** The ConfigMap, one in each namespace, in which the membership controller publishes what hosts run corosync with. */
 export const COROSYNC_CONFIG = "quorate-corosync";
 
 /**
- * Annotation of a ClusterNode: a person confirms that its host is off and stays off. The value is `<holder>@<epoch>` of the node's Lease, so
- * that it counts only for that boot of the host.
+ * Annotation of a ClusterNode: a person confirms that its host is off and stays off. The value is `<holder>@<epoch>` of
+ * the node's Lease, so that it counts only for that boot of the host.
  */
 export const HOST_OFF_ANNOTATION = "quorate.dev/host-off";
 
 /**
- * Annotation of an HAResource: a person accepts that its guest is recovered from older data than `maxDataAgeSeconds` allows. The value is the uid of
- * its command in the state Recovery, so that it counts only for that recovery.
+ * Annotation of an HAResource: a person accepts that its guest is recovered from older data than `maxDataAgeSeconds`
+ * allows. The value is the uid of its command in the state Recovery, so that it counts only for that recovery.
  */
 export const DATA_LOSS_ANNOTATION = "quorate.dev/data-loss-accepted";
 
 /**
- * The Secret, one in each namespace, with the passwords of fence devices. Keys are `<node>.<device>.<parameter>`, or `<device>.<parameter>` for
- * all nodes that have a device of that name. Agents may read no Secret of another name.
+ * The Secret, one in each namespace, with the passwords of fence devices. Keys are `<node>.<device>.<parameter>`, or
+ * `<device>.<parameter>` for all nodes that have a device of that name. Agents may read no Secret of another name.
  */
 export const FENCE_DEVICES_SECRET = "quorate-fence-devices";
 
 /** Label of the ReplicationJobs and HAResources that a policy has made: the name of the policy. */
 export const POLICY_LABEL = "quorate.dev/policy";
 
-/** Annotation of the same: the settings that the policy last wrote, as JSON. What differs from them was set by somebody else. */
+/**
+ * Annotation of the same: the settings that the policy last wrote, as JSON. What differs from them was set by somebody
+ * else.
+ */
 export const POLICY_SETTINGS_ANNOTATION = "quorate.dev/policy-settings";
 
 /** Annotation of a ReplicationJob of a policy: since when no policy selects its guest, RFC 3339. */

@@ -1,6 +1,7 @@
 /**
- * The table of writers: which controller or agent writes which fields of which kind, under which field manager. Each field has one writer.
- * Writes that are not in the table are refused (`controllers/runtime/execute.ts`). The table in docs/reference/writers.md is made of this one.
+ * The table of writers: which controller or agent writes which fields of which kind, under which field manager. Each
+ * field has one writer. Writes that are not in the table are refused (`controllers/runtime/execute.ts`). The table in
+ * docs/reference/writers.md is made of this one.
  */
 
 import {
@@ -25,7 +26,10 @@ import {
 import { CONSOLE_TEXT_ANNOTATION, DRILL_LABEL } from "./rules/snapshots.ts";
 import { TEMPLATE_FIELDS } from "./rules/templates.ts";
 
-/** Field managers of the controllers. A controller has several when a late write of one part must not undo a write of another. */
+/**
+ * Field managers of the controllers. A controller has several when a late write of one part must not undo a write of
+ * another.
+ */
 export const MANAGERS = {
   membership: "quorate-membership",
   replication: "quorate-replication",
@@ -48,13 +52,22 @@ export const MANAGERS = {
   ha: "quorate-ha",
   /** The condition StoreWentBack alone: it is written seldom. */
   haStore: "quorate-ha-store",
-  /** The condition VmidUnique of Guests. Also what is known of them while no agent speaks: the rest of their status is the agents'. */
+  /**
+   * The condition VmidUnique of Guests. Also what is known of them while no agent speaks: the rest of their status is
+   * the agents'.
+   */
   haGuests: "quorate-ha-guests",
   /** The record of a guest without an HAResource. */
   haLifecycle: "quorate-ha-lifecycle",
-  /** The reasons why a fence is not proven. They are written beside the rounds, and must not restore an old state of the node. */
+  /**
+   * The reasons why a fence is not proven. They are written beside the rounds, and must not restore an old state of the
+   * node.
+   */
   haProof: "quorate-ha-proof",
-  /** What fence devices are asked for. It is written when devices answer, and must not restore an old state of the node either. */
+  /**
+   * What fence devices are asked for. It is written when devices answer, and must not restore an old state of the node
+   * either.
+   */
   haFence: "quorate-ha-fence",
   assignment: "quorate-agent-assignment",
 } as const;
@@ -68,11 +81,15 @@ export interface Writer {
   /** For people. */
   readonly who: string;
   /**
-   * Fields that the writer owns, with everything below them. Server-side apply removes what a write leaves out. `conditions[Ready]` is the
-   * condition of that type. For an agent, `status` means all parts of it that no other writer owns.
+   * Fields that the writer owns, with everything below them. Server-side apply removes what a write leaves out.
+   * `conditions[Ready]` is the condition of that type. For an agent, `status` means all parts of it that no other
+   * writer owns.
    */
   readonly owns: readonly string[];
-  /** Fields that several writers set, one after the other. Each write is bound to the object or revision that it was decided on. */
+  /**
+   * Fields that several writers set, one after the other. Each write is bound to the object or revision that it was
+   * decided on.
+   */
   readonly sets?: readonly string[];
   /** It makes such objects, with the fields that it owns. */
   readonly creates?: true;

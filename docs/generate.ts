@@ -1,4 +1,7 @@
-/** Writes the parts of the manual that follow from the code: the timing tables, the table of locks and the list of reasons. Run by `make generate`. */
+/**
+ * Writes the parts of the manual that follow from the code: the timing tables, the table of locks and the list of
+ * reasons. Run by `make generate`.
+ */
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { withTable } from "../crds/codegen/generated-tables.ts";

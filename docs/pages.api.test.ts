@@ -20,7 +20,10 @@ const LEADER = "quorate-controllers-7fdbf459d8-w6vwv";
 const NODES = ["n1", "n2", "n3", "n4"];
 const skip = whyNoControlPlane() ?? false;
 
-/** The controllers are those that ship, and hosts are simulated. On real hosts, the pages are followed by e2e/scenarios/pages.lab.test.ts. */
+/**
+ * The controllers are those that ship, and hosts are simulated. On real hosts, the pages are followed by
+ * e2e/scenarios/pages.lab.test.ts.
+ */
 describe("a reader who types what the pages say", { skip }, () => {
   let controlPlane: ControlPlane;
   let reader: Reader;

@@ -1,5 +1,6 @@
 /**
- * `make demo`: from nothing to the failover of a Debian that serves HTTP, on this machine, with the seconds each step took. Leaves the lab up.
+ * `make demo`: from nothing to the failover of a Debian that serves HTTP, on this machine, with the seconds each step
+ * took. Leaves the lab up.
  *
  * usage: node e2e/demo.ts [--name NAME] [--hosts 3|2] [--sites 1|2] [--image-url URL]
  *

@@ -9,8 +9,8 @@ const repository = join(import.meta.dirname, "..");
 const ONLY_IN_CHECKOUT = /^(lab|kube\/testing)\//;
 
 /**
- * Bundles main.ts into `folder` as ES modules, one chunk a part, so that the keeper still loads little, with koffi and its
- * prebuilt library beside it. The result depends on the sources alone.
+ * Bundles main.ts into `folder` as ES modules, one chunk a part, so that the keeper still loads little, with koffi and
+ * its prebuilt library beside it. The result depends on the sources alone.
  */
 export async function bundleProgram(
   folder: string,
@@ -88,7 +88,10 @@ const webPage: Plugin = {
   },
 };
 
-/** koffi finds its library relative to itself, so it stays outside of the bundle; only what it loads at run time is copied. */
+/**
+ * koffi finds its library relative to itself, so it stays outside of the bundle; only what it loads at run time is
+ * copied.
+ */
 function copyKoffi(modules: string): void {
   const koffi = join(repository, "node_modules", "koffi");
   const prebuilt = `@koromix/koffi-linux-${process.arch}`;

@@ -35,8 +35,8 @@ export interface Image {
 }
 
 /**
- * Makes the container image of all parts without a container engine: a few Debian packages, Node and the bundled program.
- * The layers are cached by their content, so a change of the sources costs about two seconds.
+ * Makes the container image of all parts without a container engine: a few Debian packages, Node and the bundled
+ * program. The layers are cached by their content, so a change of the sources costs about two seconds.
  * Everything the program needs lies in /opt/quorate of the image, and runs from a copy of that folder on any host with
  * glibc 2.28 or later and libstdc++.
  *
@@ -69,7 +69,10 @@ export async function writeRoot(root: string): Promise<void> {
   await makeProgramLayer(root);
 }
 
-/** Puts the program into `folder` as the image has it, with the Node of this checkout. @returns the path of its command */
+/**
+ * Puts the program into `folder` as the image has it, with the Node of this checkout.
+ * @returns the path of its command
+ */
 export async function installProgram(folder: string): Promise<string> {
   await makeProgramLayer(folder);
   const bin = join(folder, "opt/quorate/bin");

@@ -11,8 +11,8 @@ export interface DebianPackage {
 }
 
 /**
- * What Node needs to run, a shell with nsenter, authorities, and the words on where it comes from (os-release, licences). And corosync-qnetd, which
- * gives an outside vote, with the tools that write its database of certificates.
+ * What Node needs to run, a shell with nsenter, authorities, and the words on where it comes from (os-release,
+ * licences). And corosync-qnetd, which gives an outside vote, with the tools that write its database of certificates.
  */
 export const PACKAGES = [
   "base-files",
@@ -90,7 +90,10 @@ export async function resolvePackages(): Promise<DebianPackage[]> {
   return packages.sort((a, b) => (a.file < b.file ? -1 : 1));
 }
 
-/** Unpacks packages into a root with merged /usr, downloading those that are not in the cache. apt checks their signature chain. */
+/**
+ * Unpacks packages into a root with merged /usr, downloading those that are not in the cache. apt checks their
+ * signature chain.
+ */
 export async function unpackPackages(packages: readonly DebianPackage[], root: string): Promise<void> {
   const files = await downloaded(packages);
   for (const file of files) {

@@ -3,7 +3,10 @@ import { LibraryMissing, type LinkTraffic, type QuorumLibrary, type QuorumState 
 import type { Answer } from "./proof.ts";
 import type { QuorumReply } from "./protocol.ts";
 
-/** Asks the host's own corosync once. Without an answer (stopped, frozen, not understood) the result is a string with the reason. */
+/**
+ * Asks the host's own corosync once. Without an answer (stopped, frozen, not understood) the result is a string with
+ * the reason.
+ */
 export type AskCorosync = () => Promise<Answer | { silent: string }>;
 
 /** Calls back after so many milliseconds. @returns takes that back */
@@ -12,8 +15,8 @@ export type Timer = (ms: number, ring: () => void) => () => void;
 const hostTimer: Timer = (ms, ring) => clearTimeout.bind(undefined, setTimeout(ring, ms));
 
 /**
- * An answer up to this age counts as fresh. A question also waits this long for a new answer. The proof that a node is gone takes the age into
- * account.
+ * An answer up to this age counts as fresh. A question also waits this long for a new answer. The proof that a node is
+ * gone takes the age into account.
  */
 const FRESH_MS = 100;
 /** The least time for a question after the previous one has used up the rest. */
@@ -30,8 +33,8 @@ export interface CorosyncViewOptions {
 }
 
 /**
- * Queries the host's corosync over permanent connections, one question at a time. While corosync is frozen there is no answer, and nothing else
- * is asked. A late answer to an abandoned question proves nothing. It only ends the waiting.
+ * Queries the host's corosync over permanent connections, one question at a time. While corosync is frozen there is no
+ * answer, and nothing else is asked. A late answer to an abandoned question proves nothing. It only ends the waiting.
  */
 export class CorosyncView {
   readonly #options: CorosyncViewOptions;
@@ -40,7 +43,8 @@ export class CorosyncView {
   #last: { reply: QuorumReply; askedAtMs: number } | undefined;
   #contacts: Contacts | undefined;
   /**
-   * Whether this corosync counts all answers to its pings. Once it does, quorum without contact proves nothing any more, whatever it counts later.
+   * Whether this corosync counts all answers to its pings. Once it does, quorum without contact proves nothing any
+   * more, whatever it counts later.
    * Undefined: not known yet, and that is no contact either. The others rely on it.
    */
   #countsAnswers: boolean | undefined;

@@ -16,7 +16,9 @@ import type {
 /** Requests that change nothing. They may be repeated. */
 const QUESTIONS: readonly Operation[] = ["hello", "status", "quorum", "cmap", "clock", "renewed"];
 
-/** Reaches a keeper without a socket, for simulations. Rejects with a message when no reply comes within the time-out. */
+/**
+ * Reaches a keeper without a socket, for simulations. Rejects with a message when no reply comes within the time-out.
+ */
 export type KeeperLine = (request: Request, timeoutMs: number) => Promise<Reply>;
 
 /** The agent's client of the keeper. Each request has its own connection, so that no order is given twice. */
@@ -46,8 +48,9 @@ export class KeeperClient {
   }
 
   /**
-   * Arms the watchdog. Returns when the device is open, its time-out was read back and it has taken its first pet. An armed watchdog is left as
-   * it is. Call it before the first guest starts here. @throws QuorateError with the keeper's reason
+   * Arms the watchdog. Returns when the device is open, its time-out was read back and it has taken its first pet. An
+   * armed watchdog is left as it is. Call it before the first guest starts here. @throws QuorateError with the keeper's
+   * reason
    */
   async arm(): Promise<KeeperStatus> {
     return (await this.#ask("arm")) as KeeperStatus;
@@ -58,7 +61,10 @@ export class KeeperClient {
     return (await this.#ask("disarm")) as KeeperStatus;
   }
 
-  /** Lets the watchdog reset the host within its time-out. This cannot be taken back. @throws QuorateError NotArmed: nothing will reset it. */
+  /**
+   * Lets the watchdog reset the host within its time-out. This cannot be taken back.
+   * @throws QuorateError NotArmed: nothing will reset it.
+   */
   async expire(): Promise<KeeperStatus> {
     return (await this.#ask("expire")) as KeeperStatus;
   }
@@ -79,13 +85,17 @@ export class KeeperClient {
   }
 
   /**
-   * Tells it that a renewal of the node's Lease was accepted. @param sentAtMs its clock, asked for before the renewal was sent. @throws QuorateError
+   * Tells it that a renewal of the node's Lease was accepted. @param sentAtMs its clock, asked for before the renewal
+   * was sent. @throws QuorateError
    */
   async renewed(sentAtMs: number): Promise<KeeperStatus> {
     return (await this.#ask("renewed", { sentAtMs })) as KeeperStatus;
   }
 
-  /** Tells it when a quorum override ends. Undefined: corosync runs without one. @throws QuorateError, also from a keeper of an earlier release */
+  /**
+   * Tells it when a quorum override ends. Undefined: corosync runs without one.
+   * @throws QuorateError, also from a keeper of an earlier release
+   */
   async override(override: OverrideLimit | undefined): Promise<KeeperStatus> {
     return (await this.#ask("override", override === undefined ? {} : { override })) as KeeperStatus;
   }

@@ -9,24 +9,29 @@ export interface KeeperConfig {
   /** F: how old a proof of quorum may be when the device is petted. */
   proofMaxAgeMilliseconds: number;
   /**
-   * After this time, a question to corosync counts as unanswered. It may be longer than F: an answer that is too late for a pet still shows that
-   * corosync was not silent. More than the token time-out makes no sense, because then corosync was silent.
+   * After this time, a question to corosync counts as unanswered. It may be longer than F: an answer that is too late
+   * for a pet still shows that corosync was not silent. More than the token time-out makes no sense, because then
+   * corosync was silent.
    */
   corosyncTimeoutMilliseconds: number;
   /** D: how old a ping may be whose answer shows that a member hears this host. Absent: corosync's word is enough. */
   contactMaxAgeMilliseconds?: number;
   /**
-   * F_L: the host also lives without quorum while a renewal of the node's Lease that was sent at most this long ago was accepted. Absent: it needs
-   * quorum.
+   * F_L: the host also lives without quorum while a renewal of the node's Lease that was sent at most this long ago was
+   * accepted. Absent: it needs quorum.
    */
   leaseMaxAgeMilliseconds?: number;
   /** Token time-out of corosync: a longer silence may have cost it its membership without its knowing. [3000] */
   tokenMilliseconds: number;
-  /** How long corosync must answer again after such a silence before it is believed: its consensus time-out and some. [5000] */
+  /**
+   * How long corosync must answer again after such a silence before it is believed: its consensus time-out and some.
+   * [5000]
+   */
   settleMilliseconds: number;
   /**
-   * Required: arm only when systemd takes a copy of the open device. The kernel pets a watchdog that is closed without the magic
-   * letter, so a keeper that dies without this gives the host up to one time-out more. None: for tests. [Required]
+   * Required: arm only when systemd takes a copy of the open device. The kernel pets a watchdog that is closed without
+   * the magic letter, so a keeper that dies without this gives the host up to one time-out more. None: for tests.
+   * [Required]
    */
   descriptorStore: "Required" | "None";
   /** [/sys/class/watchdog] */

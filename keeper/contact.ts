@@ -1,11 +1,11 @@
 import type { LinkTraffic, PeerLink, QuorumState } from "./corosync-library/index.ts";
 
 /**
- * Which peers hear this host, and since when a peer is silent. Both follow from the counters of pings of corosync's transport, which pings every
- * peer on every link. Pure. Times are CLOCK_BOOTTIME milliseconds.
+ * Which peers hear this host, and since when a peer is silent. Both follow from the counters of pings of corosync's
+ * transport, which pings every peer on every link. Pure. Times are CLOCK_BOOTTIME milliseconds.
  *
- * - The transport counts an answer only if it came soon after the ping. So when that count has grown, the peer heard a ping that was sent at
- *   most that time before the previous reading, however late anything was delivered or read.
+ * - The transport counts an answer only if it came soon after the ping. So when that count has grown, the peer heard a
+ *   ping that was sent at most that time before the previous reading, however late anything was delivered or read.
  * - The transport counts a ping before it answers it. So while that count stands still, this host has answered nothing.
  */
 export interface Contacts {
@@ -49,7 +49,8 @@ export function listen(before: Contacts | undefined, { askedAtMs, answeredAtMs, 
 }
 
 /**
- * Whether members with enough votes for the quorum have heard this host. Votes of a quorum device count as corosync has them.
+ * Whether members with enough votes for the quorum have heard this host. Votes of a quorum device count as corosync has
+ * them.
  * @param sinceMs a ping that was sent before this proves nothing
  */
 export function isInTouch(contacts: Contacts | undefined, word: QuorumState, sinceMs: number): boolean {

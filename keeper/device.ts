@@ -31,7 +31,10 @@ export interface WatchdogFacts {
 export interface OpenWatchdog {
   readonly fd: number;
   facts(): WatchdogFacts;
-  /** Turns the pretimeout off, asks for a time-out and returns what the device says it has now; undefined when it does not say. */
+  /**
+   * Turns the pretimeout off, asks for a time-out and returns what the device says it has now; undefined when it does
+   * not say.
+   */
   setTimeout(seconds: number): number | undefined;
   /** @throws Error */
   pet(): void;

@@ -1,4 +1,7 @@
-/** The watchdog's keeper as others see it: how it is asked, and where its files are. The keeper itself starts from main.ts. */
+/**
+ * The watchdog's keeper as others see it: how it is asked, and where its files are. The keeper itself starts from
+ * main.ts.
+ */
 export { CorosyncView } from "./ask-corosync.ts";
 export { KeeperClient, type KeeperLine } from "./client.ts";
 export { type KeeperConfig, POLL_MS, parseConfig, questionLimitMs } from "./config.ts";

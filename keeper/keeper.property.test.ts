@@ -4,8 +4,8 @@ import { fc } from "../lib/testing/properties.ts";
 import { CONFIG, World } from "./testing/world.ts";
 
 /**
- * Random lives of a host: partitions, frozen corosyncs, keepers that die and come back, orders at any moment, disks that
- * fail. The device and systemd behave as the kernel's and the real one.
+ * Random lives of a host: partitions, frozen corosyncs, keepers that die and come back, orders at any moment, disks
+ * that fail. The device and systemd behave as the kernel's and the real one.
  */
 const step = fc.oneof(
   { weight: 8, arbitrary: fc.record({ do: fc.constant("tick"), times: fc.integer({ min: 1, max: 6 }) }) },

@@ -30,9 +30,10 @@ const REPEAT_LOG_MS = 10_000;
 /**
  * The rules by which the watchdog is petted. What must never be broken:
  *
- * 1. A pet needs evidence that nobody may recover the guests of this host: a proof of quorum that is at most F old when the pet is written, or
- *    the word that the node's Lease was renewed, sent at most F_L ago. Nothing else pets: no timer, no opening or setting of the device without
- *    that evidence, no end of this process while systemd holds the device.
+ * 1. A pet needs evidence that nobody may recover the guests of this host: a proof of quorum that is at most F old when
+ *    the pet is written, or the word that the node's Lease was renewed, sent at most F_L ago. Nothing else pets: no
+ *    timer, no opening or setting of the device without that evidence, no end of this process while systemd holds the
+ *    device.
  * 2. What is armed or expiring is on the disk before anyone is told, and holds until the host was reset.
  * 3. After `expire`, or when the host outlived a time in which it had to be reset, nothing pets again in this boot.
  * 4. The device never has a longer time-out than was asked for when it was armed.
@@ -100,7 +101,10 @@ export class Keeper {
     log.warn({ since: this.#state.since, expiring: this.#state.expiring }, "armed by an earlier keeper: resuming");
   }
 
-  /** Systemd has handed over the open device, or the device is still counting. It counts as armed, unless the state file says "closed". */
+  /**
+   * Systemd has handed over the open device, or the device is still counting. It counts as armed, unless the state file
+   * says "closed".
+   */
   #takeUp(why: string, last: Proof | undefined): void {
     this.#state = { ...this.#state, armed: true, expiring: last?.expiring === true };
     this.#parts.log.error(`the keeper's state ${why}, and the watchdog is open: it counts as armed`);
@@ -244,7 +248,8 @@ export class Keeper {
       const why = `${device} cannot be closed before the next boot (nowayout); the keeper keeps petting it`;
       throw new Refused("WatchdogNoWayOut", why);
     }
-    // Written before anything is done: if the disk cannot take this write, it could not take the later one ("closed") either.
+    // Written before anything is done: if the disk cannot take this write, it could not take the later one ("closed")
+    // either.
     this.#save({});
     try {
       // A watchdog that an earlier keeper armed is still counting, also before this one has opened it.
@@ -256,7 +261,10 @@ export class Keeper {
     this.#parts.log.warn({ device }, "disarmed");
   }
 
-  /** Once the device is closed, nothing resets this host. So the watchdog must not be reported as armed, even if the write to the disk fails. */
+  /**
+   * Once the device is closed, nothing resets this host. So the watchdog must not be reported as armed, even if the
+   * write to the disk fails.
+   */
   async #release(): Promise<void> {
     const closed = () => {
       this.#state = { ...this.#state, armed: false };

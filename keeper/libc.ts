@@ -14,8 +14,8 @@ export function ioctl(fd: number, request: number, argument: Buffer): void {
 }
 
 /**
- * Releases pages with code and constants that only the start needed. If they are needed again, they are read from the file. Mappings with
- * changed pages are left alone. Call this before `lockProgram`, which would keep the pages.
+ * Releases pages with code and constants that only the start needed. If they are needed again, they are read from the
+ * file. Mappings with changed pages are left alone. Call this before `lockProgram`, which would keep the pages.
  * @throws Error
  */
 export function releaseStartedPages(): void {
@@ -25,8 +25,9 @@ export function releaseStartedPages(): void {
 }
 
 /**
- * Locks the loaded program and its libraries in memory, so that no page has to be read from the disk again. The heap is not locked: V8 ends the
- * process when it cannot release a page, and locked pages cannot be released. The unit keeps the heap out of swap (MemorySwapMax). @throws Error
+ * Locks the loaded program and its libraries in memory, so that no page has to be read from the disk again. The heap is
+ * not locked: V8 ends the process when it cannot release a page, and locked pages cannot be released. The unit keeps
+ * the heap out of swap (MemorySwapMax). @throws Error
  */
 export function lockProgram(): void {
   const onFault = 1;
@@ -44,8 +45,8 @@ function mappedFiles(): { start: bigint; length: bigint; isUnchanged: boolean }[
 }
 
 /**
- * Gives all threads of this process and its children real-time priority, as corosync does for itself. @throws Error where the host does not
- * grant it: without CAP_SYS_NICE, or in a control group without real time.
+ * Gives all threads of this process and its children real-time priority, as corosync does for itself. @throws Error
+ * where the host does not grant it: without CAP_SYS_NICE, or in a control group without real time.
  */
 export function raisePriority(): void {
   const roundRobin = 2;

@@ -1,17 +1,19 @@
 /**
  * Decides whether an answer of corosync proves that this host may live. Pure.
  *
- * All times are CLOCK_BOOTTIME milliseconds. A proof is as old as its question: an answer only describes the moment in which it was made.
+ * All times are CLOCK_BOOTTIME milliseconds. A proof is as old as its question: an answer only describes the moment in
+ * which it was made.
  *
- * One trap: a corosync that was frozen for longer than its token time-out is out of the ring, but says "quorate" from memory for another
- * consensus time-out after it wakes up (measured: 4.4 s with a token of 3.65 s). So after a silence that long its word counts only when the ring
- * id has changed, which shows that it took part in a new membership, or when it has gone on answering for the settle time. That counts from the
- * answer that ended the silence: the question may have waited for a corosync that slept.
+ * One trap: a corosync that was frozen for longer than its token time-out is out of the ring, but says "quorate" from
+ * memory for another consensus time-out after it wakes up (measured: 4.4 s with a token of 3.65 s). So after a silence
+ * that long its word counts only when the ring id has changed, which shows that it took part in a new membership, or
+ * when it has gone on answering for the settle time. That counts from the answer that ended the silence: the question
+ * may have waited for a corosync that slept.
  *
  * An answer that comes too late to pet with still shows that corosync was not silent.
  *
- * Without contact nothing is proven, also while corosync still says "quorate": it takes its token and consensus time-outs to notice a cut. The
- * others count on it that a host which they do not hear pets no longer.
+ * Without contact nothing is proven, also while corosync still says "quorate": it takes its token and consensus
+ * time-outs to notice a cut. The others count on it that a host which they do not hear pets no longer.
  */
 export interface Answer {
   askedAtMs: number;

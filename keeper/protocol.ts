@@ -8,18 +8,20 @@ const WATCHDOG_OPERATIONS = ["hello", "status", "arm", "disarm", "expire", "cloc
  *
  * - `hello`: which keeper this is.
  * - `status`: changes nothing.
- * - `arm`: open the watchdog; from now on the host resets unless its corosync is quorate. Needs a fresh proof of quorum.
+ * - `arm`: open the watchdog; from now on the host resets unless its corosync is quorate. Needs a fresh proof of
+ *   quorum.
  * - `disarm`: close it, verified. Refused after `expire`.
  * - `expire`: never pet again until the host was reset. Survives a restart of the keeper.
- * - `quorum`: the answer of corosync and its age. Corosync is asked anew if the last answer is not fresh. If it does not answer at once, the
- *   last answer is returned.
+ * - `quorum`: the answer of corosync and its age. Corosync is asked anew if the last answer is not fresh. If it does
+ *   not answer at once, the last answer is returned.
  * - `cmap`: corosync's configuration and links, read now.
  * - `clock`: the keeper's clock, for the next.
- * - `renewed`, with `sentAtMs`: the API server has accepted a renewal of the node's Lease by its agent. `sentAtMs` is the keeper's clock, asked
- *   for before the renewal was sent. While it is not too old, nobody else can have the Lease, and the host may live without quorum. Like
- *   `arm`, it ends the announcement of a vacant boot.
- * - `override`, with `override`: a quorum override is in force. Once it has expired, quorum counts only with the votes that are needed without
- *   it, so that a host that is cut off does not stay quorate alone for ever. Survives a restart of the keeper. Without `override`: forget it.
+ * - `renewed`, with `sentAtMs`: the API server has accepted a renewal of the node's Lease by its agent. `sentAtMs` is
+ *   the keeper's clock, asked for before the renewal was sent. While it is not too old, nobody else can have the Lease,
+ *   and the host may live without quorum. Like `arm`, it ends the announcement of a vacant boot.
+ * - `override`, with `override`: a quorum override is in force. Once it has expired, quorum counts only with the votes
+ *   that are needed without it, so that a host that is cut off does not stay quorate alone for ever. Survives a restart
+ *   of the keeper. Without `override`: forget it.
  */
 export const OPERATIONS = [...WATCHDOG_OPERATIONS, "quorum", "cmap"] as const;
 export type Operation = (typeof OPERATIONS)[number];
@@ -70,8 +72,8 @@ export interface KeeperStatus {
   /** There is a proof of quorum that is young enough to pet with. */
   quorate: boolean;
   /**
-   * Corosync says that it is quorate, but is not believed yet, because it was silent for longer than its token time-out. This goes away by
-   * itself.
+   * Corosync says that it is quorate, but is not believed yet, because it was silent for longer than its token
+   * time-out. This goes away by itself.
    */
   settling?: true;
   /** Age of the youngest proof; absent when there was none since the keeper started. */
@@ -79,8 +81,8 @@ export interface KeeperStatus {
   /** Since the device took the last pet of this keeper. */
   petAgeMs?: number;
   /**
-   * The host also lives without quorum while the last renewal of the node's Lease was sent at most this long ago. Absent: it needs quorum, also from
-   * earlier versions.
+   * The host also lives without quorum while the last renewal of the node's Lease was sent at most this long ago.
+   * Absent: it needs quorum, also from earlier versions.
    */
   leaseMaxAgeMs?: number;
   /** Without quorum, the watchdog is petted because the node's Lease is renewed. */
@@ -96,8 +98,8 @@ export interface KeeperStatus {
 export interface QuorumReply {
   ok: true;
   /**
-   * Unresponsive: corosync did not answer in time. Nothing may be concluded from that. Stopped: corosync does not run. Unknown: this keeper
-   * cannot ask.
+   * Unresponsive: corosync did not answer in time. Nothing may be concluded from that. Stopped: corosync does not run.
+   * Unknown: this keeper cannot ask.
    */
   state: "Running" | "Stopped" | "Unresponsive" | "Unknown";
   /** Since corosync was asked for this. */
@@ -107,7 +109,8 @@ export interface QuorumReply {
   /** Ids of the members whose keeper announces that no agent has worked in their present boot. */
   vacant?: number[];
   /**
-   * This host pets its watchdog only while members with enough votes answer its pings. Absent: it pets by corosync's word alone.
+   * This host pets its watchdog only while members with enough votes answer its pings. Absent: it pets by corosync's
+   * word alone.
    */
   contact?: {
     /** How old the ping may be that was answered. */

@@ -3,7 +3,10 @@ import { dirname } from "node:path";
 import { attempt } from "./attempt.ts";
 import type { OverrideLimit } from "./protocol.ts";
 
-/** State on the host's disk that must survive the keeper. It is written before the keeper confirms anything that depends on it. */
+/**
+ * State on the host's disk that must survive the keeper. It is written before the keeper confirms anything that depends
+ * on it.
+ */
 export interface StoredState {
   armed: boolean;
   expiring: boolean;
@@ -78,7 +81,10 @@ export interface Proof {
   expiring?: true;
 }
 
-/** The last answer that led to a pet, stored in memory of the host. A restarted keeper sees from it how long it was away. */
+/**
+ * The last answer that led to a pet, stored in memory of the host. A restarted keeper sees from it how long it was
+ * away.
+ */
 export interface ProofRecord {
   load(): Proof | undefined;
   /** A failure is ignored: without this file, the next keeper only believes corosync later. */

@@ -15,8 +15,8 @@ const HANGS_AFTER_MS = 2500;
  * - Its end does not pet: systemd keeps the open device (FileDescriptorStoreMax) and hands it to the next one.
  * - A keeper that hangs is started again at once, so soon that its absence is no silence of corosync.
  * - It is the last to be short of processor, memory or disk. Where a host does not grant that (a container without
- *   CAP_SYS_RESOURCE, control groups without these limits), systemd starts it all the same. So the settings that would keep it from
- *   starting, real time above all (CPUSchedulingPolicy), are not here: the keeper takes what it gets.
+ *   CAP_SYS_RESOURCE, control groups without these limits), systemd starts it all the same. So the settings that would
+ *   keep it from starting, real time above all (CPUSchedulingPolicy), are not here: the keeper takes what it gets.
  *
  * @param command absolute words; the first is the program
  */

@@ -5,8 +5,8 @@ import type { OpenWatchdog, WatchdogDevice, WatchdogFacts } from "./device.ts";
 import { Refused } from "./protocol.ts";
 
 /**
- * Operates the device, with systemd as the second owner of its descriptor. The Keeper decides when to call it: `open`, `setTimeout`, `pet` and
- * `abandon` each keep the host alive for one more time-out.
+ * Operates the device, with systemd as the second owner of its descriptor. The Keeper decides when to call it: `open`,
+ * `setTimeout`, `pet` and `abandon` each keep the host alive for one more time-out.
  */
 export class Watchdog {
   readonly #device: WatchdogDevice;
@@ -58,7 +58,9 @@ export class Watchdog {
     return this.#open?.facts() ?? this.#device.facts();
   }
 
-  /** Takes over the descriptor that systemd kept from an earlier keeper. Does not use the device: any call could pet it. */
+  /**
+   * Takes over the descriptor that systemd kept from an earlier keeper. Does not use the device: any call could pet it.
+   */
   adopt(): void {
     if (this.#store.inherited === undefined) return;
     this.#open = this.#device.adopt(this.#store.inherited);
@@ -89,7 +91,11 @@ export class Watchdog {
     this.#petAtMs = nowMs;
   }
 
-  /** Disarms, verified. @param closed called before another program can open the device @throws Refused when it is still counting */
+  /**
+   * Disarms, verified.
+   * @param closed called before another program can open the device
+   * @throws Refused when it is still counting
+   */
   async close(closed: () => void): Promise<void> {
     const notClosed = (why: string) =>
       new Refused("WatchdogNotClosed", `${this.#config.device} ${why}; the keeper keeps petting it`);

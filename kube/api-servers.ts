@@ -26,7 +26,10 @@ export interface EndpointSlice {
 /** The EndpointSlice that lists the API servers. */
 export const API_SERVERS_PATH = "/apis/discovery.k8s.io/v1/namespaces/default/endpointslices/kubernetes";
 const DISCOVER_EVERY_MS = 60_000;
-/** Kubernetes lists only the servers that are up. One that has returned since the last discovery may be the only one left. */
+/**
+ * Kubernetes lists only the servers that are up. One that has returned since the last discovery may be the only one
+ * left.
+ */
 const KEEP_UNLISTED_MS = 3_600_000;
 const PROBES = { baseMs: 1_000, maxMs: 16_000 };
 /** After this, the other servers are asked too. The present one stays in use if it still answers first. */

@@ -171,7 +171,10 @@ export class KubeClient {
     }
   }
 
-  /** @param options.dryRun the server checks the object, and stores nothing. @throws ConflictError (reason AlreadyExists) */
+  /**
+   * @param options.dryRun the server checks the object, and stores nothing.
+   * @throws ConflictError (reason AlreadyExists)
+   */
   async create<T extends KubeObject>(
     type: ResourceType<T>,
     object: Written<T>,
@@ -189,8 +192,8 @@ export class KubeClient {
   }
 
   /**
-   * Compare-and-swap: `object` is one that was read, changed, with its resourceVersion. A write that changes nothing always succeeds. So two
-   * writers of which only one may win must write different things.
+   * Compare-and-swap: `object` is one that was read, changed, with its resourceVersion. A write that changes nothing
+   * always succeeds. So two writers of which only one may win must write different things.
    * @throws ConflictError when it is no longer the current one.
    */
   async replace<T extends KubeObject>(
@@ -324,7 +327,8 @@ export class KubeClient {
   }
 
   /**
-   * A WebSocket to a pod of a Service, through the API server. It is paused, so that no message is lost before the caller listens.
+   * A WebSocket to a pod of a Service, through the API server. It is paused, so that no message is lost before the
+   * caller listens.
    * @param service its name is `NAME:PORT`
    */
   async webSocket(service: Required<ObjectKey>, path: string, options: CallOptions = {}): Promise<WebSocket> {
@@ -408,8 +412,8 @@ function bodyOf(type: ResourceType, object: object): string {
 }
 
 /**
- * When an object that had fields is applied empty, the API server stores `null` and then refuses it, because `null` is no object. Leaving the
- * object out removes its fields as well.
+ * When an object that had fields is applied empty, the API server stores `null` and then refuses it, because `null` is
+ * no object. Leaving the object out removes its fields as well.
  */
 function withoutEmptyObjects<T extends object>(object: T): T {
   const isObject = (value: unknown): value is object =>

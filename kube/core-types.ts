@@ -1,8 +1,8 @@
 import type { KubeObject, ResourceType } from "./resource.ts";
 
 /**
- * The built-in kinds of Kubernetes that are used here, as they travel in JSON (times are strings). Only the fields that are read or written are
- * listed.
+ * The built-in kinds of Kubernetes that are used here, as they travel in JSON (times are strings). Only the fields that
+ * are read or written are listed.
  */
 export interface Lease extends KubeObject {
   spec?: {

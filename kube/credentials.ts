@@ -71,7 +71,10 @@ export class Credentials {
     return this.#config.getCurrentCluster() ?? undefined;
   }
 
-  /** The client certificate of the last connection. Undefined before the first one, or when the client signs in by other means. */
+  /**
+   * The client certificate of the last connection. Undefined before the first one, or when the client signs in by other
+   * means.
+   */
   get certificate(): ClientCertificate | undefined {
     return this.#certificate;
   }

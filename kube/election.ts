@@ -36,20 +36,22 @@ const leading = gauge("quorate_leader", "1 while this process leads.", ["lease"]
 const changes = counter("quorate_leader_changes_total", "Times this process began or ceased to lead.", ["lease", "to"]);
 
 /**
- * How far two clocks may drift apart in the length of a lease: NTP slews by at most 0.05 %, a bad crystal drifts less; a
- * tenth is generous.
+ * How far two clocks may drift apart in the length of a lease: NTP slews by at most 0.05 %, a bad crystal drifts less;
+ * a tenth is generous.
  */
 const CLOCK_ERROR = 0.1;
 
 /**
- * Leader election on a Lease. At most one process leads. The leader's signal aborts `renewDeadlineMs` after it sent the last renewal that is
- * known to have succeeded, on a clock that counts suspend. A candidate waits `leaseMs` from the moment it saw that renewal, and then replaces
- * exactly the revision that it saw. Times written by other hosts are not used.
+ * Leader election on a Lease. At most one process leads. The leader's signal aborts `renewDeadlineMs` after it sent the
+ * last renewal that is known to have succeeded, on a clock that counts suspend. A candidate waits `leaseMs` from the
+ * moment it saw that renewal, and then replaces exactly the revision that it saw. Times written by other hosts are not
+ * used.
  *
- * One case breaks this, until the holder notices (`renewMs`): somebody deletes the Lease or restores a backup in which another process or nobody
- * held it, and a new process joins that never saw the present holder.
+ * One case breaks this, until the holder notices (`renewMs`): somebody deletes the Lease or restores a backup in which
+ * another process or nobody held it, and a new process joins that never saw the present holder.
  *
- * A process that was frozen may wake up after its term has ended. Code that must not act then asks `isLeading()` right before it acts.
+ * A process that was frozen may wake up after its term has ended. Code that must not act then asks `isLeading()` right
+ * before it acts.
  */
 export class LeaderElection {
   /** As it stands in the Lease. */
@@ -110,8 +112,8 @@ export class LeaderElection {
   }
 
   /**
-   * Waits for leadership, then runs `onStartedLeading`, which should end soon after its signal aborts; then again from the
-   * start, until `stop()`. Rejects with what `onStartedLeading` throws (the Lease is released first). When
+   * Waits for leadership, then runs `onStartedLeading`, which should end soon after its signal aborts; then again from
+   * the start, until `stop()`. Rejects with what `onStartedLeading` throws (the Lease is released first). When
    * `onStartedLeading` returns while it leads, the Lease is released and `run` resolves.
    */
   run(onStartedLeading: (signal: AbortSignal) => Promise<void>): Promise<void> {
@@ -215,7 +217,8 @@ export class LeaderElection {
     try {
       const lease = await client.get(LEASES, { namespace, name }, call);
       rival.read(lease);
-      // The Lease is another than the one seen: the watch lags, another process was faster, or the store went back in time.
+      // The Lease is another than the one seen: the watch lags, another process was faster, or the store went back in
+      // time.
       if (rival.leftMs() > 0) return false;
       const seen = lease === undefined ? {} : { seen: lease };
       const mayTake = () => lease !== undefined;

@@ -29,7 +29,10 @@ export interface EventRecorderOptions {
   controller: string;
   /** Which one of them: the pod or the node. */
   instance: string;
-  /** How many different events about one object for one reason are written at once. After that, one every `refillMs`. 10, and 30 s. */
+  /**
+   * How many different events about one object for one reason are written at once. After that, one every `refillMs`.
+   * 10, and 30 s.
+   */
   burst?: number;
   refillMs?: number;
   /** The count of an event that repeats is written at most this often; 10 s. */

@@ -1,5 +1,6 @@
 /**
- * Of client-node only what reads a kubeconfig and signs in. Its clients, and the HTTP library that is only for them, are a thousand modules:
+ * Of client-node only what reads a kubeconfig and signs in. Its clients, and the HTTP library that is only for them,
+ * are a thousand modules:
  * they would double the time that a command takes to start, and take each agent some 30 MB of its host's memory.
  */
 import { createRequire, registerHooks } from "node:module";

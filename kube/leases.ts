@@ -35,7 +35,8 @@ export interface LeaseClaim {
 }
 
 /**
- * @param claim `epoch`: the first epoch. If the Lease may have existed before, choose one above every known epoch. Default 1.
+ * @param claim `epoch`: the first epoch. If the Lease may have existed before, choose one above every known epoch.
+ * Default 1.
  * @throws ConflictError (AlreadyExists) when another was faster
  */
 export async function createLease(
@@ -79,9 +80,10 @@ export async function renewLease(
 }
 
 /**
- * Passes the Lease to another holder and begins a new epoch, if `lease` is still the current revision. The caller decides whether the Lease may
- * be taken: the Lease of a node only by the fencing rule.
- * @param claim `epoch`: the lowest epoch to use. For callers that know later epochs than the Lease shows, because the store went back.
+ * Passes the Lease to another holder and begins a new epoch, if `lease` is still the current revision. The caller
+ * decides whether the Lease may be taken: the Lease of a node only by the fencing rule.
+ * @param claim `epoch`: the lowest epoch to use. For callers that know later epochs than the Lease shows, because the
+ * store went back.
  * @throws ConflictError when someone changed it in between; begin the decision anew.
  */
 export async function takeLease(
@@ -141,8 +143,8 @@ export interface HeldLeaseOptions {
 }
 
 /**
- * One process's hold on one Lease, over an unreliable network. A renewal whose answer was lost is recognised as our own. The time for which the
- * hold is certain counts from just before the last successful request was sent.
+ * One process's hold on one Lease, over an unreliable network. A renewal whose answer was lost is recognised as our
+ * own. The time for which the hold is certain counts from just before the last successful request was sent.
  */
 export class HeldLease {
   readonly #options: HeldLeaseOptions;
@@ -166,8 +168,8 @@ export class HeldLease {
   }
 
   /**
-   * `elapsedMs` just before the last successful request was sent. Others can only see that renewal later. So a process that waits a time `t`
-   * after it saw the renewal does not act before `renewedMs + t`.
+   * `elapsedMs` just before the last successful request was sent. Others can only see that renewal later. So a process
+   * that waits a time `t` after it saw the renewal does not act before `renewedMs + t`.
    */
   get renewedMs(): number | undefined {
     return this.#renewedMs;
@@ -199,8 +201,8 @@ export class HeldLease {
 
   /**
    * Merges `annotations` into those of the Lease.
-   * @throws LeaseLostError when another holds it, or nobody. Then it is no longer held here. After any other error the outcome is unknown: the
-   * Lease is still held as long as `renewedMs` allows.
+   * @throws LeaseLostError when another holds it, or nobody. Then it is no longer held here. After any other error the
+   * outcome is unknown: the Lease is still held as long as `renewedMs` allows.
    */
   async renew(annotations: Record<string, string> | undefined, options: CallOptions = {}): Promise<Lease> {
     const { client, key, holder } = this.#options;

@@ -69,8 +69,8 @@ export interface HealthServerOptions {
   /** Ready: caches synced and the like. */
   ready?: Record<string, HealthCheck>;
   /**
-   * The lag of the event loop (`nodejs_eventloop_lag_*`) is measured by a timer with this interval. The metric shows the interval plus the lag;
-   * 10 ms.
+   * The lag of the event loop (`nodejs_eventloop_lag_*`) is measured by a timer with this interval. The metric shows
+   * the interval plus the lag; 10 ms.
    */
   lagEveryMs?: number;
 }
@@ -104,8 +104,8 @@ export async function serveHealth(options: HealthServerOptions): Promise<HealthS
 }
 
 /**
- * Limits what one client with many connections can take. The oldest connection is closed, not the newest, so that the kubelet still gets its
- * turn.
+ * Limits what one client with many connections can take. The oldest connection is closed, not the newest, so that the
+ * kubelet still gets its turn.
  */
 function limitConnections(server: Server): void {
   const open = new Set<Socket>();

@@ -1,4 +1,6 @@
-/** A MicroTime of Kubernetes: six digits after the second. The API server refuses a plain ISO string, which has three. */
+/**
+ * A MicroTime of Kubernetes: six digits after the second. The API server refuses a plain ISO string, which has three.
+ */
 export function microTime(wallMs: number): string {
   return new Date(wallMs).toISOString().replace("Z", "000Z");
 }

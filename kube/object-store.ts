@@ -45,7 +45,8 @@ export class ObjectStore<T extends KubeObject> {
   }
 
   /**
-   * @param wentBack the API server's store went back in time. Then it gives out resourceVersions again, for other contents.
+   * @param wentBack the API server's store went back in time. Then it gives out resourceVersions again, for other
+   * contents.
    * @returns false when it is the one that is here already
    */
   put(object: T, nowMs: number, wentBack = false): boolean {

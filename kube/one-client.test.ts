@@ -6,7 +6,9 @@ import { describe, it } from "node:test";
 
 const root = join(import.meta.dirname, "..");
 
-/** A second client would bring back old mistakes: patches without a content type, and typed objects that drop fields. */
+/**
+ * A second client would bring back old mistakes: patches without a content type, and typed objects that drop fields.
+ */
 describe("the Kubernetes client", () => {
   it("is imported by kube/kubeconfig.ts alone", () => {
     const tracked = execFileSync("git", ["ls-files", "--cached", "--others", "--exclude-standard", "*.ts"], {

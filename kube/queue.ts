@@ -33,8 +33,9 @@ export interface WorkQueueOptions {
 }
 
 /**
- * A transient error goes away soon. An environment must first be repaired by somebody. Trying again does not help a wrong object or a bug: a
- * change of the object brings its key back, and the slow retry is for changes of what the object refers to.
+ * A transient error goes away soon. An environment must first be repaired by somebody. Trying again does not help a
+ * wrong object or a bug: a change of the object brings its key back, and the slow retry is for changes of what the
+ * object refers to.
  */
 const RETRY: Record<ErrorClass, BackoffLimits> = {
   transient: { baseMs: 5, maxMs: 30_000 },
@@ -61,8 +62,9 @@ export function reconcileAges(): Map<string, number> {
 }
 
 /**
- * A queue of keys, never of objects or events. A key that is added ten times while it waits is worked on once. If it is added while it is worked
- * on, it is worked on once more. Level-based: the reconcile reads the present state, and no change is remembered.
+ * A queue of keys, never of objects or events. A key that is added ten times while it waits is worked on once. If it is
+ * added while it is worked on, it is worked on once more. Level-based: the reconcile reads the present state, and no
+ * change is remembered.
  */
 export class WorkQueue {
   readonly name: string;

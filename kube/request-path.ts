@@ -5,7 +5,9 @@ export type Query = Record<string, string | number | undefined>;
 /** A subresource such as `status` or `approval`. */
 export type Subresource = string;
 
-/** The path of an object on the API server, or of all objects without `name`. Names are escaped, whatever they contain. */
+/**
+ * The path of an object on the API server, or of all objects without `name`. Names are escaped, whatever they contain.
+ */
 export function pathOf(
   type: ResourceType,
   namespace: string | undefined,

@@ -1,4 +1,7 @@
-/** Compares two resourceVersions of one store. They are numbers that only grow, unless the store is restored from a backup. */
+/**
+ * Compares two resourceVersions of one store. They are numbers that only grow, unless the store is restored from a
+ * backup.
+ */
 export function isEarlierVersion(resourceVersion: string | undefined, than: string | undefined): boolean {
   const isNumber = /^\d+$/;
   if (resourceVersion === undefined || than === undefined) return false;

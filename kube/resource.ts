@@ -47,9 +47,9 @@ export interface ObjectKey {
 }
 
 /**
- * Names exactly this object, by its uid. An apply with it never creates an object, and fails when a newer object has the same name. This does
- * not hold for an apply of the status: there the API server does not compare the uid, as the conformance suite shows
- * (`simulator/api/testing/api-conformance.ts`).
+ * Names exactly this object, by its uid. An apply with it never creates an object, and fails when a newer object has
+ * the same name. This does not hold for an apply of the status: there the API server does not compare the uid, as the
+ * conformance suite shows (`simulator/api/testing/api-conformance.ts`).
  */
 export function identityOf({ metadata: { name, namespace, uid } }: { metadata: ObjectMeta }): {
   name: string;

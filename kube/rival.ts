@@ -3,8 +3,9 @@ import type { Lease } from "./core-types.ts";
 import { leaseEpoch, leaseHolder } from "./leases.ts";
 
 /**
- * A Lease that another process holds, and for how long it has not changed, on our own clock. The time counts only while we look without a gap.
- * The same Lease before and after a gap proves nothing: another process may have led in between, and the store may have gone back.
+ * A Lease that another process holds, and for how long it has not changed, on our own clock. The time counts only while
+ * we look without a gap. The same Lease before and after a gap proves nothing: another process may have led in between,
+ * and the store may have gone back.
  */
 export class Rival {
   readonly #clock: Clock;
@@ -44,7 +45,10 @@ export class Rival {
     this.#observedMs = this.#clock.elapsedMs();
   }
 
-  /** A Lease that was read from the store just now. It counts even if a later revision was seen before: then the store went back in time. */
+  /**
+   * A Lease that was read from the store just now. It counts even if a later revision was seen before: then the store
+   * went back in time.
+   */
   read(lease: Lease | undefined): void {
     const known = this.#lease;
     const now = this.#clock.elapsedMs();

@@ -35,8 +35,8 @@ const SERVICE_NAME = "kubernetes.default.svc";
 const MAX_ANSWER_BYTES = 256 * 1024 * 1024;
 
 /**
- * HTTP to one API server at a time. The only place that opens connections: every exchange has a time-out, honours Retry-After
- * and throws ApiErrors (or the caller's abort reason).
+ * HTTP to one API server at a time. The only place that opens connections: every exchange has a time-out, honours
+ * Retry-After and throws ApiErrors (or the caller's abort reason).
  */
 export class Transport {
   readonly #credentials: Credentials;

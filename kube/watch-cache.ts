@@ -19,8 +19,8 @@ export interface WatchCacheOptions<T extends KubeObject> {
   labelSelector?: string;
   fieldSelector?: string;
   /**
-   * An object appeared, changed or went away. Called in order, with the key only, and never after `stop()`. It should only put the key into a
-   * queue. What it throws is logged and does not disturb the cache.
+   * An object appeared, changed or went away. Called in order, with the key only, and never after `stop()`. It should
+   * only put the key into a queue. What it throws is logged and does not disturb the cache.
    */
   onChange?: (key: string) => void;
   /** In metrics and logs; default: the plural of the kind. */
@@ -33,7 +33,10 @@ export interface WatchCacheOptions<T extends KubeObject> {
   relistMs?: number;
   /** The server ends a watch after at most this long, so no stream is trusted for longer; 30 s. */
   watchSeconds?: number;
-  /** After this long without a word on the stream, and without any other answer to the client, the server is asked whether it is there; 10 s. */
+  /**
+   * After this long without a word on the stream, and without any other answer to the client, the server is asked
+   * whether it is there; 10 s.
+   */
   probeAfterMs?: number;
   /** How long the server may take to answer that; 5 s. */
   probeTimeoutMs?: number;
@@ -71,10 +74,10 @@ const WORKED_MS = 1_000;
 const SHORTEST_WATCH_SECONDS = 5;
 
 /**
- * A local copy of all objects of a kind, kept fresh by list and watch. Objects are frozen and come without managedFields. After a lost
- * connection it resumes where it was; it lists anew when the server has forgotten that place, and every few minutes in any case. When the
- * server's resourceVersions went down (its store was restored from a backup), all caches of its client list anew: a watch from a resourceVersion
- * that does not exist yet misses changes.
+ * A local copy of all objects of a kind, kept fresh by list and watch. Objects are frozen and come without
+ * managedFields. After a lost connection it resumes where it was; it lists anew when the server has forgotten that
+ * place, and every few minutes in any case. When the server's resourceVersions went down (its store was restored from a
+ * backup), all caches of its client list anew: a watch from a resourceVersion that does not exist yet misses changes.
  */
 export class WatchCache<T extends KubeObject> {
   readonly name: string;
@@ -92,7 +95,9 @@ export class WatchCache<T extends KubeObject> {
   /** The newest resourceVersion that was seen, even if no watch can resume from it. */
   #place: string | undefined;
   #relistAtMs = 0;
-  /** When the server last sent anything on the present stream, its opening included. It shows that the server is there. */
+  /**
+   * When the server last sent anything on the present stream, its opening included. It shows that the server is there.
+   */
   #heardMs: number;
   /** When the last list, event or bookmark came. It shows how fresh the objects are. */
   #lastSeenMs: number;
@@ -154,7 +159,8 @@ export class WatchCache<T extends KubeObject> {
   }
 
   /**
-   * Tells `onChange` (see `WatchCacheOptions.onChange`) of every object that is there, now, and of every change from now on.
+   * Tells `onChange` (see `WatchCacheOptions.onChange`) of every object that is there, now, and of every change from
+   * now on.
    * @returns ends that
    */
   subscribe(onChange: (key: string) => void): () => void {
@@ -182,16 +188,17 @@ export class WatchCache<T extends KubeObject> {
   }
 
   /**
-   * When this cache first saw the object as it is now, on the Clock's `elapsedMs`. No other host's clock is involved. Use it to measure "the
-   * Lease has not changed for …".
+   * When this cache first saw the object as it is now, on the Clock's `elapsedMs`. No other host's clock is involved.
+   * Use it to measure "the Lease has not changed for …".
    */
   changedAtMs(key: string): number | undefined {
     return this.#objects.get(key)?.changedAtMs;
   }
 
   /**
-   * How long ago the last list, event or bookmark came. The opening of a stream does not count: earlier changes may still arrive much later. A
-   * quiet stream ends after `watchSeconds`, often without a bookmark. Then a list brings the cache up to date.
+   * How long ago the last list, event or bookmark came. The opening of a stream does not count: earlier changes may
+   * still arrive much later. A quiet stream ends after `watchSeconds`, often without a bookmark. Then a list brings the
+   * cache up to date.
    */
   lastSeenAgeMs(): number {
     return this.#clock.elapsedMs() - this.#lastSeenMs;

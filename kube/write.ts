@@ -19,8 +19,8 @@ export interface PatchWrite {
   readonly type: ResourceType;
   readonly key: ObjectKey;
   /**
-   * `null` removes a field, a list is replaced as a whole. With a uid or resourceVersion in it, the patch only applies to that object or
-   * revision.
+   * `null` removes a field, a list is replaced as a whole. With a uid or resourceVersion in it, the patch only applies
+   * to that object or revision.
    */
   readonly change: object;
   /** Fields of other writers that it repeats unchanged, because a merge patch replaces a whole list. */

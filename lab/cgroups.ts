@@ -125,7 +125,9 @@ export class LabCgroups {
   }
 }
 
-/** Labs of another cache than the usual one may have the same name; they must not be taken for left over, nor killed. */
+/**
+ * Labs of another cache than the usual one may have the same name; they must not be taken for left over, nor killed.
+ */
 function cacheMark(): string {
   const other = process.env.QUORATE_CACHE;
   if (other === undefined || resolve(other) === join(homedir(), ".cache", "quorate")) return "";

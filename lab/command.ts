@@ -99,7 +99,9 @@ const COMMANDS: Record<string, Command> = {
   lockcheck,
 };
 
-/** `quorate lab …`; sets the exit status: 1 when it failed, 64 when it was called wrongly, for exec that of the command. */
+/**
+ * `quorate lab …`; sets the exit status: 1 when it failed, 64 when it was called wrongly, for exec that of the command.
+ */
 export async function main(args: string[]): Promise<void> {
   try {
     const { values, positionals } = parse(args);

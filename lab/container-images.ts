@@ -18,7 +18,8 @@ const TAR = ["tar", "--sort=name", "--mtime=@0", "--owner=0", "--group=0", "--nu
 
 /** The image that holds a pod's namespaces: a busybox that sleeps. The name is that of config.toml of containerd. */
 export function ensurePauseImage(): Promise<string> {
-  // It is the first process of its namespace, which no signal ends unless it asks for it; a host's shutdown would wait for it.
+  // It is the first process of its namespace, which no signal ends unless it asks for it; a host's shutdown would wait
+  // for it.
   const script = "trap 'exit 0' TERM INT; while :; do sleep 3600 & wait; done";
   return ensureImage("docker.io/library/pause:lab", "/usr/bin/busybox", ["sh", "-c", script]);
 }

@@ -18,7 +18,8 @@ const FILES = {
 const ENABLED = ["web.service", "systemd-networkd.service"];
 
 /**
- * A Debian with systemd as a tar archive, built once and kept in the cache. It serves /srv/www on port 80, and root is logged in on its console.
+ * A Debian with systemd as a tar archive, built once and kept in the cache. It serves /srv/www on port 80, and root is
+ * logged in on its console.
  * @returns its path. @throws QuorateError `environment`
  */
 export async function ensureDebianContainer(progress: Progress): Promise<string> {

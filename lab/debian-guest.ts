@@ -40,7 +40,10 @@ const DISK_BYTES = 2 ** 30;
 
 /** Paths on this machine. */
 export interface DebianGuest {
-  /** A qcow2 like Debian's cloud images: GRUB for BIOS and for UEFI with Secure Boot, systemd, cloud-init, sshd, the guest agent. */
+  /**
+   * A qcow2 like Debian's cloud images: GRUB for BIOS and for UEFI with Secure Boot, systemd, cloud-init, sshd, the
+   * guest agent.
+   */
   readonly disk: string;
   /** An ISO that prints BOOTED-FROM-CD on the console, and then has a shell there. */
   readonly cd: string;

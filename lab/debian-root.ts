@@ -53,7 +53,8 @@ function recipeWith(release: DebianRelease, more: readonly string[]) {
  * The folder of a whole Debian with everything a host needs, as a read-only lower layer for the hosts' overlays.
  * Built once (half a minute and 350 MB), then kept in the cache.
  *
- * @param more packages that only some labs need. They get a root of their own, and nobody starts the services named after them
+ * @param more packages that only some labs need. They get a root of their own, and nobody starts the services named
+ * after them
  * @throws QuorateError `environment` when it cannot be built.
  */
 export async function ensureDebianRoot(
@@ -124,7 +125,10 @@ export async function bootstrapDebian(
   writeFileSync(join(folder, "etc/fstab"), "");
 }
 
-/** The sources of this machine for the suite, so that a machine with a mirror of its own uses that. @throws QuorateError NoPackageSource */
+/**
+ * The sources of this machine for the suite, so that a machine with a mirror of its own uses that.
+ * @throws QuorateError NoPackageSource
+ */
 async function aptSources(suite: string): Promise<string[]> {
   const format = "$" + "(ORIGIN)\t$" + "(REPO_URI)\t$" + "(RELEASE)\t$" + "(COMPONENT)";
   const { stdout } = await run(["apt-get", "indextargets", "--format", format, "Created-By: Packages"], {

@@ -105,7 +105,9 @@ export async function makeHostFiles(record: LabRecord, files: LabLayout, host: s
   await run(["mkfs.btrfs", "--quiet", "--nodiscard", own.btrfsImage]);
 }
 
-/** Mounts a host's file systems inside the lab: its disk over the layers, and its btrfs (a host has no loop devices). */
+/**
+ * Mounts a host's file systems inside the lab: its disk over the layers, and its btrfs (a host has no loop devices).
+ */
 export async function mountHost(
   files: LabLayout,
   inside: CommandPrefix,

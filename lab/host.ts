@@ -48,7 +48,9 @@ export class LabHost {
     return (await this.run(command, args, options)).stdout.trim();
   }
 
-  /** The path, on this machine, of a file on the host's own disk, also while the host is off. Not for /run, /srv, /dev. */
+  /**
+   * The path, on this machine, of a file on the host's own disk, also while the host is off. Not for /run, /srv, /dev.
+   */
   diskPath(path: string): string {
     return insidePath(this.#holder, join(this.#container.files.host(this.name).root, path));
   }
@@ -66,7 +68,10 @@ export class LabHost {
 
   // Network
 
-  /** Drops frames in the switch, from this moment until `heal`, also across a restart of the host. Nothing given: all cables. */
+  /**
+   * Drops frames in the switch, from this moment until `heal`, also across a restart of the host. Nothing given: all
+   * cables.
+   */
   async cut(options: CutOptions = {}): Promise<void> {
     for (const what of cuts(options)) await cut(this.#container.inside, this.name, what);
   }

@@ -86,7 +86,10 @@ async function unpackKernel(image: Buffer, work: string, target: string): Promis
   await run([unpacker, "-d", "-c", compressed], { timeoutMs: 60_000, outputFile: target });
 }
 
-/** Files of the modules and of what they depend on, in the order in which to load them. @param unpacked as `buildKernel` returns it */
+/**
+ * Files of the modules and of what they depend on, in the order in which to load them.
+ * @param unpacked as `buildKernel` returns it
+ */
 export async function modulesInOrder(unpacked: string, names: readonly string[]): Promise<string[]> {
   const [version = ""] = readdirSync(join(unpacked, "lib/modules"));
   await run(["depmod", "--basedir", unpacked, version]);

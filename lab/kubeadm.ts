@@ -1,4 +1,6 @@
-/** A control plane on the hosts, as most users have it: kubeadm's static pods with stacked etcd, and no load balancer. */
+/**
+ * A control plane on the hosts, as most users have it: kubeadm's static pods with stacked etcd, and no load balancer.
+ */
 import { randomBytes } from "node:crypto";
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname } from "node:path";
@@ -72,7 +74,8 @@ async function kubeadm(host: LabHost, args: readonly string[], documents: readon
 function nodeRegistration(host: LabHost): object {
   return {
     imagePullPolicy: "Never",
-    // Hosts are containers: the kernel, its control groups and the swap are their machine's. The CNI plugin enables forwarding.
+    // Hosts are containers: the kernel, its control groups and the swap are their machine's. The CNI plugin enables
+    // forwarding.
     ignorePreflightErrors: ["SystemVerification", "Swap", "NumCPU", "FileContent--proc-sys-net-ipv4-ip_forward"],
     kubeletExtraArgs: [{ name: "node-ip", value: host.address() }],
   };
@@ -99,7 +102,8 @@ function initConfiguration(host: LabHost, token: string, certificateKey: string)
       // For the port on this machine's loopback.
       apiServer: { certSANs: ["127.0.0.1"] },
     },
-    // kubeadm fills in the authentication, with its own authority. It drops empty settings, so these say "none" explicitly.
+    // kubeadm fills in the authentication, with its own authority. It drops empty settings, so these say "none"
+    // explicitly.
     {
       ...kubelet,
       authentication: undefined,

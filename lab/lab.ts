@@ -39,7 +39,10 @@ export class Lab implements AsyncDisposable {
     );
   }
 
-  /** The external API server and what may be done to it (stop, start, pause, resume). Its own kubeconfig holds only inside the lab. */
+  /**
+   * The external API server and what may be done to it (stop, start, pause, resume). Its own kubeconfig holds only
+   * inside the lab.
+   */
   get controlPlane(): LocalControlPlane {
     if (this.#external !== undefined) return this.#external;
     throw new QuorateError(
@@ -82,7 +85,10 @@ export class Lab implements AsyncDisposable {
     return run([...this.#inside, command, ...args], { shownAs, ...options });
   }
 
-  /** What a client on the guests' network gets from a URL; with `body`, by POST. @throws QuorateError when there is no answer */
+  /**
+   * What a client on the guests' network gets from a URL; with `body`, by POST.
+   * @throws QuorateError when there is no answer
+   */
   async request(url: string, body?: string): Promise<string> {
     const post = body === undefined ? [] : ["--post-data", body];
     return (await this.run("busybox", ["wget", "-q", "-Y", "off", "-O", "-", ...post, url], { timeoutMs: 3_000 }))

@@ -43,7 +43,10 @@ export async function startHolder(files: LabLayout, cgroups: LabCgroups): Promis
   return holder;
 }
 
-/** Put before a command to run it as a process of the lab in its namespaces. @throws QuorateError when the lab is dead. */
+/**
+ * Put before a command to run it as a process of the lab in its namespaces.
+ * @throws QuorateError when the lab is dead.
+ */
 export function insidePrefix(holder: ProcessIdentity | undefined, cgroups: LabCgroups): CommandPrefix {
   if (holder === undefined || !processLives(holder)) {
     throw new QuorateError("LabNotUp", "the lab is not up; run: quorate lab up");

@@ -35,7 +35,9 @@ export function apiAddresses({ controlPlane, hosts }: LabRecord): string[] {
   return Array.from({ length: Math.min(hosts, CONTROL_PLANE_HOSTS) }, (_, index) => hostAddress(index + 1, 0));
 }
 
-/** Writes the administrator's kubeconfig for programs on this machine, which reach the API server over a loopback port. */
+/**
+ * Writes the administrator's kubeconfig for programs on this machine, which reach the API server over a loopback port.
+ */
 export function writeMachineKubeconfig(inLab: string, files: LabLayout, port: number): void {
   const kubeconfig = load(inLab) as {
     clusters: { cluster: { server: string } }[];
@@ -44,7 +46,9 @@ export function writeMachineKubeconfig(inLab: string, files: LabLayout, port: nu
   writeFileSync(files.kubeconfig, dump(kubeconfig), { mode: 0o600 });
 }
 
-/** Gives a host's kubelet, and its kube-proxy, their identities and starts them. From then on they start with the host. */
+/**
+ * Gives a host's kubelet, and its kube-proxy, their identities and starts them. From then on they start with the host.
+ */
 export async function joinNode(controlPlane: LocalControlPlane, host: LabHost, withProxy: boolean): Promise<void> {
   const users = [
     { program: "kubelet", name: `system:node:${host.name}`, groups: ["system:nodes"] },

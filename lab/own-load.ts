@@ -5,8 +5,8 @@ import type { LabHost } from "./host.ts";
 import type { Lab } from "./lab.ts";
 
 /**
- * The hosts of a lab share a kernel, so each sees the load of all in /proc/stat and /proc/meminfo. This gives each host the figures of its own
- * processes, as LXCFS does, until its next boot. @returns what ends the updates
+ * The hosts of a lab share a kernel, so each sees the load of all in /proc/stat and /proc/meminfo. This gives each host
+ * the figures of its own processes, as LXCFS does, until its next boot. @returns what ends the updates
  */
 export async function showOwnLoads(lab: Lab): Promise<() => void> {
   const updates = await Promise.all(lab.hosts.map((host) => showOwnLoad(lab, host)));

@@ -4,8 +4,8 @@ import { LabCgroups } from "./cgroups.ts";
 import { controlPlaneName, forgetLab, hostNames, labExists, listLabs, MAX_HOSTS, readRecord } from "./state.ts";
 
 /**
- * Ends every process of a lab and removes what it left: control groups, files. Its namespaces, interfaces and mounts end
- * with its processes. Works from the control groups and the name alone, whatever happened to the lab before.
+ * Ends every process of a lab and removes what it left: control groups, files. Its namespaces, interfaces and mounts
+ * end with its processes. Works from the control groups and the name alone, whatever happened to the lab before.
  * Returns whether there was anything.
  */
 export async function tearDown(name: string): Promise<boolean> {

@@ -46,7 +46,10 @@ export interface LabOptions {
   name?: string;
   /** DaemonSet: the hosts are Kubernetes nodes. SystemdUnit: they are not, and need no kubelet [DaemonSet]. */
   agent?: AgentMode;
-  /** Whether the hosts reach Services by their addresses, by a kube-proxy on each. Without it only the API server's works [no]. */
+  /**
+   * Whether the hosts reach Services by their addresses, by a kube-proxy on each. Without it only the API server's
+   * works [no].
+   */
   services?: boolean;
   /** With `hosts`, kubeadm sets it up on the first three, which takes minutes [external]. */
   controlPlane?: ControlPlaneMode;
@@ -56,7 +59,10 @@ export interface LabOptions {
   onReset?: OnReset;
   /** Debian packages of the hosts, beside those that all labs have. Nobody starts their services [none]. */
   packages?: readonly string[];
-  /** Programs that are not in the cache come from conda-forge where that is possible. Not for tests: its Kubernetes is older [no]. */
+  /**
+   * Programs that are not in the cache come from conda-forge where that is possible. Not for tests: its Kubernetes is
+   * older [no].
+   */
   prebuilt?: boolean;
   /** Told what happens [standard error]. */
   progress?: Progress;
@@ -68,7 +74,8 @@ export interface LabOptions {
  *
  * The lab outlives this process: end it with `lab.down()`.
  *
- * @throws QuorateError `user` LabExists when a lab of that name is up; `environment` when a part cannot be had or does not
+ * @throws QuorateError `user` LabExists when a lab of that name is up; `environment` when a part cannot be had or does
+ * not
  *   start; nothing of the lab is left then.
  */
 export async function labUp(options: LabOptions): Promise<Lab> {

@@ -24,7 +24,10 @@ export function wanAddress(end: End, number = 254): string {
   return `10.8.${end}.${number}`;
 }
 
-/** A link with delay and a limit of bandwidth between two network namespaces. It carries IP packets, so TCP behaves as on a real one. */
+/**
+ * A link with delay and a limit of bandwidth between two network namespaces. It carries IP packets, so TCP behaves as
+ * on a real one.
+ */
 export class Wan {
   readonly #pids: Readonly<Record<End, number>>;
 

@@ -1,4 +1,7 @@
-/** An iterable set that does not keep its members alive. For process-wide registries: the simulator drops processes without stopping their parts. */
+/**
+ * An iterable set that does not keep its members alive. For process-wide registries: the simulator drops processes
+ * without stopping their parts.
+ */
 export class LiveSet<T extends object> implements Iterable<T> {
   readonly #refs = new Set<WeakRef<T>>();
   readonly #refOf = new WeakMap<T, WeakRef<T>>();

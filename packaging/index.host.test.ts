@@ -1,4 +1,7 @@
-/** Each package is installed below a scratch folder and used from there, with the Node and npm of the machine on the PATH. */
+/**
+ * Each package is installed below a scratch folder and used from there, with the Node and npm of the machine on the
+ * PATH.
+ */
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
@@ -54,7 +57,10 @@ describe("the files of a release", { skip: whyNoControlPlane() ?? false, timeout
     rmSync(scratch, { recursive: true, force: true });
   });
 
-  /** kubectl finds the plugin in `bin`, and it gets a certificate from the API server; `quorate` loads its parts and simulates a failover. */
+  /**
+   * kubectl finds the plugin in `bin`, and it gets a certificate from the API server; `quorate` loads its parts and
+   * simulates a failover.
+   */
   async function use(bin: string): Promise<void> {
     const env = { PATH: `${bin}:${process.env.PATH}`, KUBECONFIG: plane.kubeconfig };
     const cwd = mkdtempSync(join(scratch, "use-"));

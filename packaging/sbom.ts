@@ -4,7 +4,10 @@ import { execa } from "execa";
 import { programVersion, resolvePackages } from "../image/index.ts";
 import { RESTIC_VERSION } from "../tools/index.ts";
 
-/** CycloneDX: the npm packages of the program, Node among them, restic, and the Debian packages of the image. @returns the name of the file in `out` */
+/**
+ * CycloneDX: the npm packages of the program, Node among them, restic, and the Debian packages of the image.
+ * @returns the name of the file in `out`
+ */
 export async function writeSbom(repository: string, out: string): Promise<string> {
   const args = ["sbom", "--sbom-format=cyclonedx", "--sbom-type=application", "--omit=dev", "--package-lock-only"];
   const { stdout } = await execa("npm", args, { cwd: repository, timeout: 300_000 });

@@ -1,4 +1,7 @@
-/** Shell completion. kubectl runs `kubectl_complete-quorate` with the words so far, and reads one choice a line, then a directive of Cobra. */
+/**
+ * Shell completion. kubectl runs `kubectl_complete-quorate` with the words so far, and reads one choice a line, then a
+ * directive of Cobra.
+ */
 import type { Argument, Command, Option } from "commander";
 import { API_VERSION, CLUSTERS } from "../crds/index.ts";
 import { connectTo } from "./shared/connection.ts";

@@ -22,7 +22,10 @@ interface Ended {
   exitCode: number | undefined;
 }
 
-/** The plugin as a process, against a real API server with the objects of a lab whose statuses are written as by controllers. */
+/**
+ * The plugin as a process, against a real API server with the objects of a lab whose statuses are written as by
+ * controllers.
+ */
 describe("kubectl quorate, against a real API server", { skip: whyNoControlPlane() ?? false, timeout: 900_000 }, () => {
   let controlPlane: ControlPlane;
   let folder: string;

@@ -1,4 +1,7 @@
-/** The commands of `kubectl quorate`. Loading their modules is most of the time of a call, so only the called one is loaded. */
+/**
+ * The commands of `kubectl quorate`. Loading their modules is most of the time of a call, so only the called one is
+ * loaded.
+ */
 import { Command } from "commander";
 import { addConnectionFlags } from "./shared/connection.ts";
 

@@ -1,12 +1,16 @@
 /**
- * What is said in a tunnel. A message is a line of JSON, which may announce raw bytes that follow it. The agent speaks first: `{}` or an error.
+ * What is said in a tunnel. A message is a line of JSON, which may announce raw bytes that follow it. The agent speaks
+ * first: `{}` or an error.
  *
- * - Serial, VNC: raw bytes follow in both directions. With `replay`, the first message announces the end of the console's log, which comes first.
+ * - Serial, VNC: raw bytes follow in both directions. With `replay`, the first message announces the end of the
+ *   console's log, which comes first.
  * - Usage: see `usage.ts`.
  * - Log: the agent sends `{bytes}` and the log. With `follow`, it sends more of the same as the log grows.
- * - Upload: the user sends `{bytes}` and the file. The agent answers `{}` when the image is stored, or an error at any time.
- * - Exec: pieces. The user sends the request as JSON, then input; an empty piece ends that. The agent sends output, and last the exit code.
- *   If the request has `followsSize`, the agent first sends an empty `Size`. Only then may the user send sizes, as `ROWS COLUMNS`.
+ * - Upload: the user sends `{bytes}` and the file. The agent answers `{}` when the image is stored, or an error at any
+ *   time.
+ * - Exec: pieces. The user sends the request as JSON, then input; an empty piece ends that. The agent sends output, and
+ *   last the exit code. If the request has `followsSize`, the agent first sends an empty `Size`. Only then may the user
+ *   send sizes, as `ROWS COLUMNS`.
  */
 import type { Readable, Writable } from "node:stream";
 import { buffer } from "node:stream/consumers";
@@ -29,7 +33,10 @@ export function sendError(tunnel: Writable, error: QuorateError): void {
   sendMessage(tunnel, { error: { class: error.class, reason: error.reason, message: error.message.slice(0, 2000) } });
 }
 
-/** @returns how many bytes follow. @throws QuorateError the error that the message tells, ConnectionLost, ProtocolError */
+/**
+ * @returns how many bytes follow.
+ * @throws QuorateError the error that the message tells, ConnectionLost, ProtocolError
+ */
 export async function readMessage(tunnel: Readable): Promise<number> {
   let line = Buffer.alloc(0);
   while (!line.includes("\n") && line.length < MAX_LINE_BYTES) line = Buffer.concat([line, await readSome(tunnel, 1)]);
@@ -70,7 +77,9 @@ export async function readPiece(tunnel: Readable): Promise<{ kind: PieceKind; da
   return { kind, data: piece.subarray(1) };
 }
 
-/** The part of a log that is new. The log may have lost its beginning meanwhile; one of another host is new as a whole. */
+/**
+ * The part of a log that is new. The log may have lost its beginning meanwhile; one of another host is new as a whole.
+ */
 export function newInLog(before: Buffer, log: Buffer): Buffer {
   if (log.subarray(0, before.length).equals(before)) return log.subarray(before.length);
   const end = before.subarray(-OVERLAP_BYTES);

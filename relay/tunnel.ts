@@ -1,4 +1,6 @@
-/** The two ends of a tunnel through the relay: TLS 1.3 with a pre-shared key, inside a WebSocket through the API server. */
+/**
+ * The two ends of a tunnel through the relay: TLS 1.3 with a pre-shared key, inside a WebSocket through the API server.
+ */
 import { once } from "node:events";
 import type { Duplex } from "node:stream";
 import { connect, createServer, type TLSSocket } from "node:tls";
@@ -29,7 +31,10 @@ export interface TunnelOptions {
   readonly signal: AbortSignal;
 }
 
-/** The agent's end. Resolves when it waits at the relay; `accepted` resolves when the user is there and has proven the key. */
+/**
+ * The agent's end. Resolves when it waits at the relay; `accepted` resolves when the user is there and has proven the
+ * key.
+ */
 export async function listenAtRelay(options: TunnelOptions): Promise<{ accepted: Promise<Duplex> }> {
   const link = await linkOf(await dial("listen", options), options.signal);
   const server = createServer({ ...TLS, handshakeTimeout: HANDSHAKE_MS, pskCallback: () => options.secret.psk });
@@ -86,8 +91,8 @@ async function linkOf(socket: WebSocket, signal: AbortSignal): Promise<Duplex> {
 }
 
 /**
- * The API server chooses a replica of the relay by chance, also one whose node has just died. So attempts overlap, and the first that succeeds
- * is taken.
+ * The API server chooses a replica of the relay by chance, also one whose node has just died. So attempts overlap, and
+ * the first that succeeds is taken.
  */
 async function dial(role: "listen" | "connect", options: TunnelOptions): Promise<WebSocket> {
   const { client, relayNamespace: namespace, secret } = options;

@@ -1,6 +1,12 @@
-/** The messages of a Usage session. The user sends a `UsageRequest` as a piece, and the agent answers each with one piece of JSON. */
+/**
+ * The messages of a Usage session. The user sends a `UsageRequest` as a piece, and the agent answers each with one
+ * piece of JSON.
+ */
 
-/** The `targetName` of each Usage session. No Guest can have this name, so an agent that does not know the type opens no console. */
+/**
+ * The `targetName` of each Usage session. No Guest can have this name, so an agent that does not know the type opens no
+ * console.
+ */
 export const USAGE_TARGET = "node.usage";
 
 export type UsageRange = "Hour" | "Day";

@@ -96,7 +96,10 @@ const COMMANDS: Readonly<Record<string, Command>> = {
       spec: { fencing: { mode: op.only === true ? "Hardware" : "Both", afterFailure: null, devices } },
     });
   },
-  /** Done by a person who believes that the other hosts are off. Without `expected_votes` the override ends. It expires after `seconds`. */
+  /**
+   * Done by a person who believes that the other hosts are off. Without `expected_votes` the override ends. It expires
+   * after `seconds`.
+   */
   "quorum.override": (op, world) => {
     const lastsMs = typeof op.seconds === "number" ? op.seconds * 1000 : OVERRIDE_MS;
     const expirationTime = new Date(world.clock.wallMs() + lastsMs).toISOString();

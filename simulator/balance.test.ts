@@ -1,4 +1,7 @@
-/** The dynamic scheduler in a closed loop: the agents' own measurement feeds the CRM's step, whose moves change what is measured. */
+/**
+ * The dynamic scheduler in a closed loop: the agents' own measurement feeds the CRM's step, whose moves change what is
+ * measured.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { NodeLoad } from "../agent/guests/node-load.ts";

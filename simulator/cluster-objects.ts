@@ -1,4 +1,7 @@
-/** The objects at the start of a scenario. They look as if administrators and controllers had made them in a running cluster. */
+/**
+ * The objects at the start of a scenario. They look as if administrators and controllers had made them in a running
+ * cluster.
+ */
 
 import { TOKEN_COEFFICIENT_MS } from "../controllers/ha/step/index.ts";
 import { type CorosyncConfig, publish, renderCorosync } from "../controllers/membership/index.ts";

@@ -1,7 +1,7 @@
 /**
- * Every scenario of the conformance data beside the project, with the timings of its file: the decisions and actions of each subject in
- * order, their times within a round, and where all ends. The shipped parts must end each guest as the file does, or as
- * `conformance-differences.ts` says. Where the data is absent this says so.
+ * Every scenario of the conformance data beside the project, with the timings of its file: the decisions and actions of
+ * each subject in order, their times within a round, and where all ends. The shipped parts must end each guest as the
+ * file does, or as `conformance-differences.ts` says. Where the data is absent this says so.
  */
 import assert from "node:assert/strict";
 import { existsSync, readdirSync, readFileSync } from "node:fs";

@@ -1,7 +1,8 @@
 /**
- * The membership as each host's corosync sees it, with the configuration that it has loaded. After a loss, every host of a partition knows it
- * within T. After a gain, it takes a second. Until then each host reports its last membership. A frozen corosync reports it until it wakes up,
- * and then for the consensus time-out if its token had run out, else for T.
+ * The membership as each host's corosync sees it, with the configuration that it has loaded. After a loss, every host
+ * of a partition knows it within T. After a gain, it takes a second. Until then each host reports its last membership.
+ * A frozen corosync reports it until it wakes up, and then for the consensus time-out if its token had run out, else
+ * for T.
  */
 import { deriveTimings, effectiveToken } from "../controllers/ha/step/index.ts";
 import type { CorosyncConfig } from "../controllers/membership/index.ts";
@@ -9,7 +10,10 @@ import type { Network } from "./network.ts";
 import type { VirtualTime } from "./virtual-time.ts";
 
 const JOIN_MILLISECONDS = 1000;
-/** A host that is heard by some members of a ring but not by all makes them form it anew this often: 5 to 30 s were seen. */
+/**
+ * A host that is heard by some members of a ring but not by all makes them form it anew this often: 5 to 30 s were
+ * seen.
+ */
 const DISTURBED_MILLISECONDS = 7000;
 
 /** A configuration that a corosync runs with. */
@@ -145,7 +149,9 @@ export class Corosync {
     return daemon?.loaded !== undefined && !daemon.frozen;
   }
 
-  /** Who would be in a ring with whom if nothing changed any more. Rings that a host outside keeps disturbing are none. */
+  /**
+   * Who would be in a ring with whom if nothing changed any more. Rings that a host outside keeps disturbing are none.
+   */
   rings(): { readonly members: readonly string[] }[] {
     const rings = new Map<string, { members: readonly string[] }>();
     for (const name of this.#running()) {
@@ -155,7 +161,10 @@ export class Corosync {
     return [...rings.values()];
   }
 
-  /** @param witnesses of the hosts that form a ring. @returns whether they have most votes, with the device's where it is for them. */
+  /**
+   * @param witnesses of the hosts that form a ring.
+   * @returns whether they have most votes, with the device's where it is for them.
+   */
   isMajority(witnesses: readonly string[], ring: readonly string[]): boolean {
     const loaded = this.#daemons.get(ring[0] ?? "")?.loaded;
     if (loaded === undefined) return false;
@@ -213,7 +222,10 @@ export class Corosync {
       if (membership.qdeviceVotes > 0 && !favoured.includes(name)) this.#form(name);
   }
 
-  /** All hosts of a ring hear and know each other. If a host hears two others that do not hear each other, it joins the one with the first name. */
+  /**
+   * All hosts of a ring hear and know each other. If a host hears two others that do not hear each other, it joins the
+   * one with the first name.
+   */
   #reached(name: string): string[] {
     const running = this.#running().sort();
     if (!this.#network.isUneven && running.every((other) => this.#knows(name, other)))
@@ -255,7 +267,10 @@ export class Corosync {
     this.#time.after(DISTURBED_MILLISECONDS, () => this.#disturb());
   }
 
-  /** Fifty-fifty: the larger partition, or the one with the first name, if it reaches the device (which a cut host does not). */
+  /**
+   * Fifty-fifty: the larger partition, or the one with the first name, if it reaches the device (which a cut host does
+   * not).
+   */
   #qdeviceFavours(members: readonly string[]): boolean {
     const partitions = new Map<string, string[]>();
     for (const name of this.#running()) {

@@ -1,6 +1,6 @@
 /**
- * Each known defect has a short history that fails with the defect and passes without it. So each defect has an effect, and the invariants
- * notice it. The search finds such histories by itself.
+ * Each known defect has a short history that fails with the defect and passes without it. So each defect has an effect,
+ * and the invariants notice it. The search finds such histories by itself.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -124,7 +124,8 @@ const HISTORIES: Readonly<Record<string, Shown>> = {
     by: "guest.runs-twice",
     until: 60,
   },
-  // The watchdog of a host can't be armed, where a guest ran on through a disarm. It can't be moved away either, and the host is cut.
+  // The watchdog of a host can't be armed, where a guest ran on through a disarm. It can't be moved away either, and
+  // the host is cut.
   "any-answer-guards": {
     steps: [
       [8, { op: "disarm", mode: "ignore" }],

@@ -1,6 +1,7 @@
 /**
- * Known defects that can be planted in the simulated cluster, one at a time. Each disables one rule that protects guests. It is placed between a
- * part and its surroundings, so the shipped parts stay unchanged. A search that misses one of these defects would also miss new ones.
+ * Known defects that can be planted in the simulated cluster, one at a time. Each disables one rule that protects
+ * guests. It is placed between a part and its surroundings, so the shipped parts stay unchanged. A search that misses
+ * one of these defects would also miss new ones.
  */
 import { CLUSTER_NODES, CRM_HOLDER, HA_RESOURCES, type HAResource, nodeOfLease } from "../crds/index.ts";
 import { type KubeObject, LEASES, type Lease, leaseHolder, type ResourceType } from "../kube/index.ts";
@@ -135,7 +136,10 @@ export const DEFECTS: Readonly<Record<string, Defect>> = {
 
 const NONE: Defect = { summary: "nothing is broken", plant: () => ({}) };
 
-/** @param name "none" or undefined: no defect. @throws QuorateError of class user for a name that is not one of DEFECTS. */
+/**
+ * @param name "none" or undefined: no defect.
+ * @throws QuorateError of class user for a name that is not one of DEFECTS.
+ */
 export function defectNamed(name: string | undefined): Defect {
   if (name === undefined || name === "none") return NONE;
   const defect = Object.hasOwn(DEFECTS, name) ? DEFECTS[name] : undefined;

@@ -1,4 +1,6 @@
-/** The fast failover profile in virtual time: how soon it recovers a guest, and which outages of a link it tolerates. */
+/**
+ * The fast failover profile in virtual time: how soon it recovers a guest, and which outages of a link it tolerates.
+ */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { FAST_FAILOVER } from "../crds/index.ts";
@@ -18,7 +20,10 @@ const TWO: Setup = { nodes: ["n1", "n2"], qdevice: true };
 /** Seconds. The cluster has settled by then. */
 const BEGIN = 22;
 
-/** @param outages of all links of n2, which has a guest: when each begins and ends. @returns the events from the first one on */
+/**
+ * @param outages of all links of n2, which has a guest: when each begins and ends.
+ * @returns the events from the first one on
+ */
 async function play({ nodes, qdevice, ops = [] }: Setup, outages: readonly number[][], seconds: number) {
   const times = outages.flat();
   const events = await simulate(

@@ -40,9 +40,9 @@ const FAULTS: Readonly<Record<string, Fault>> = {
     if (op.controllers !== false) for (const pod of world.pods) pod.link.set({ cut });
   },
   /**
-   * The API server works badly for these `nodes` [all] and, unless `controllers` is false, for the controllers. A request takes up to `delay_ms`
-   * in each direction, a share fails (`failing`) or loses its answer (`answers_lost`), and watches lag by `watch_lag_ms`. Fields that are left
-   * out mean no such fault.
+   * The API server works badly for these `nodes` [all] and, unless `controllers` is false, for the controllers. A
+   * request takes up to `delay_ms` in each direction, a share fails (`failing`) or loses its answer (`answers_lost`),
+   * and watches lag by `watch_lag_ms`. Fields that are left out mean no such fault.
    */
   "api.ails": (op, world) => {
     const ails = {
@@ -102,8 +102,8 @@ const FAULTS: Readonly<Record<string, Fault>> = {
     world.host(node(op)).wallOffset += Number(op.seconds) * 1000;
   },
   /**
-   * The leading controllers die, right after they wrote the next effect of type `after` where given, and are started again `seconds` later.
-   * The other replica has watched meanwhile, unless `standby` is false: then both die.
+   * The leading controllers die, right after they wrote the next effect of type `after` where given, and are started
+   * again `seconds` later. The other replica has watched meanwhile, unless `standby` is false: then both die.
    */
   "leader.crash": (op, world) => {
     const crash = { afterMs: Number(op.seconds ?? 5) * 1000, withStandby: op.standby === false };
@@ -111,8 +111,8 @@ const FAULTS: Readonly<Record<string, Fault>> = {
     else world.crashLeader(crash);
   },
   /**
-   * Repairs everything: hosts, links, API, processes, devices. Ends maintenance, disarms and locks. A host that is shutting down is switched on
-   * again. Otherwise it could wait for its guests and go down long after the last repair.
+   * Repairs everything: hosts, links, API, processes, devices. Ends maintenance, disarms and locks. A host that is
+   * shutting down is switched on again. Otherwise it could wait for its guests and go down long after the last repair.
    */
   repair: (_op, world) => {
     world.network.mend();

@@ -1,4 +1,6 @@
-/** Runs the steps of CRM and LRM together with random histories. A guest that counts as guarded must really be guarded. */
+/**
+ * Runs the steps of CRM and LRM together with random histories. A guest that counts as guarded must really be guarded.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import {

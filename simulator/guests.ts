@@ -1,6 +1,6 @@
 /**
- * Simulated guests: where each one runs, and which starts, stops and moves fail. A guest can run on several hosts at once, as in reality. The
- * invariants check that this never happens.
+ * Simulated guests: where each one runs, and which starts, stops and moves fail. A guest can run on several hosts at
+ * once, as in reality. The invariants check that this never happens.
  */
 import { type FailureModel, failureModel, type Scenario } from "./scenario.ts";
 

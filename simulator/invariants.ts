@@ -1,9 +1,11 @@
 /**
- * The invariants of every run with shipped parts. They are checked after each event. A failure becomes an event of class `violation`:
+ * The invariants of every run with shipped parts. They are checked after each event. A failure becomes an event of
+ * class `violation`:
  *
  * - guest.runs-twice: on two hosts that both run.
  * - guest.started-without-lease: on a node whose lease its agent no longer holds.
- * - guest.not-running: wanted, and not up where it belongs, when the scenario says that all must be well again (`settled_at`).
+ * - guest.not-running: wanted, and not up where it belongs, when the scenario says that all must be well again
+ *   (`settled_at`).
  * - guest.in-error: given up although nothing of it ever failed.
  * - lease.held-again: by a boot that was fenced while guests ran there.
  * - start.too-often: tried again more often on a node, or on more nodes, than its policy allows.
@@ -20,8 +22,8 @@
  *
  * What is decided is read from the store itself, as it is at that moment.
  *
- * With `because` it is no fault of the decisions: a watchdog that does not fire makes a fence by time-outs wrong, as documented, and nobody
- * moves other guests to make room for one.
+ * With `because` it is no fault of the decisions: a watchdog that does not fire makes a fence by time-outs wrong, as
+ * documented, and nobody moves other guests to make room for one.
  */
 import { compileRules, type Rule } from "../controllers/ha/step/index.ts";
 import {

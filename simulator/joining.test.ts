@@ -1,4 +1,7 @@
-/** Hosts that join, with the shipped controllers and agents: the checks before it hold nobody up, and nothing is done to a host that fails one. */
+/**
+ * Hosts that join, with the shipped controllers and agents: the checks before it hold nobody up, and nothing is done to
+ * a host that fails one.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { CLUSTER_NODES, type ClusterNode, COROSYNC_CONFIG } from "../crds/index.ts";

@@ -1,15 +1,17 @@
 /**
- * Checks the liveness of fencing: a possible proof must be complete in time. The proof is possible while nothing of this changes: hosts with a
- * majority of the votes hear each other, their agents work and reach the API, and a leader watches. Then every other host must lose its Lease
- * within the bound in the Cluster's status. Otherwise there is a violation `late-fence`, with the start and the limit of the wait.
+ * Checks the liveness of fencing: a possible proof must be complete in time. The proof is possible while nothing of
+ * this changes: hosts with a majority of the votes hear each other, their agents work and reach the API, and a leader
+ * watches. Then every other host must lose its Lease within the bound in the Cluster's status. Otherwise there is a
+ * violation `late-fence`, with the start and the limit of the wait.
  *
- * This check uses only the real state of the world, never the state of the decisions. Otherwise a gate that counts wrongly would excuse itself.
- * Every change of the conditions starts the wait again. A host whose last word says nothing of contact is proven off by membership only, which
- * takes longer. A host whose agent reaches the API lives by its Lease. So it gives its guests up in the same time, unless it is to let them run on.
+ * This check uses only the real state of the world, never the state of the decisions. Otherwise a gate that counts
+ * wrongly would excuse itself. Every change of the conditions starts the wait again. A host whose last word says
+ * nothing of contact is proven off by membership only, which takes longer. A host whose agent reaches the API lives by
+ * its Lease. So it gives its guests up in the same time, unless it is to let them run on.
  *
- * The bound counts from a cut, which agents hear of: they renew more often when the proof from then on can end. Of another beginning (a leader
- * that has watched nothing before, the end of an override, the API back) they know nothing: its first report comes up to one renewal later, the
- * last two as they come.
+ * The bound counts from a cut, which agents hear of: they renew more often when the proof from then on can end. Of
+ * another beginning (a leader that has watched nothing before, the end of an override, the API back) they know nothing:
+ * its first report comes up to one renewal later, the last two as they come.
  */
 import {
   ARMED,
@@ -33,10 +35,16 @@ import type { SimulatedNode } from "./host/node.ts";
 import type { Recorder } from "./recorder.ts";
 import type { VirtualTime } from "./virtual-time.ts";
 
-/** How much later a proof may be whose beginning agents do not know of: three renewals, and the pause until a broken watch is opened anew. */
+/**
+ * How much later a proof may be whose beginning agents do not know of: three renewals, and the pause until a broken
+ * watch is opened anew.
+ */
 const UNTIMED_MS = 3 * 2_000 + 5_000;
 
-/** The CRM looks at least this often, and corosync's answer in the last words may be as old: so much later it may all be seen. */
+/**
+ * The CRM looks at least this often, and corosync's answer in the last words may be as old: so much later it may all be
+ * seen.
+ */
 const RESOLUTION = 1_000;
 
 /** A host keeps its Lease while its last difference is on its way: this long at most. */
@@ -87,8 +95,8 @@ export class LateFence {
   }
 
   /**
-   * After each event. What only an operation changes is looked at right after it; the rest is counted (leaders, agents, boots, leases), so
-   * that a change is seen soon enough, however short it was.
+   * After each event. What only an operation changes is looked at right after it; the rest is counted (leaders, agents,
+   * boots, leases), so that a change is seen soon enough, however short it was.
    */
   check(): void {
     const { time } = this.#world;

@@ -5,8 +5,8 @@ import type { StoreWrite } from "./api/memory-api.ts";
 const MOST_WRITES = 1_000;
 
 /**
- * Finds processes that react to each other's writes for ever. Virtual time moves only when no process has anything left to do, so it would
- * stand still. The sign of it is the number of writes at one moment.
+ * Finds processes that react to each other's writes for ever. Virtual time moves only when no process has anything left
+ * to do, so it would stand still. The sign of it is the number of writes at one moment.
  */
 export class Livelock {
   #moment = 0;

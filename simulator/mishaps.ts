@@ -1,6 +1,6 @@
 /**
- * Unusual actions of administrators: objects are deleted and applied again, settings are edited, the store is restored, a finalizer is removed,
- * the release is installed again or twice. The admission policies can refuse them.
+ * Unusual actions of administrators: objects are deleted and applied again, settings are edited, the store is restored,
+ * a finalizer is removed, the release is installed again or twice. The admission policies can refuse them.
  */
 import { ADOPT_ANNOTATION, CLUSTER_NODES, CLUSTERS, GUESTS } from "../crds/index.ts";
 import { NAMESPACES } from "../kube/index.ts";
@@ -36,7 +36,9 @@ const MISHAPS: Readonly<Record<string, Mishap>> = {
       if (op.adopt_after !== undefined) world.time.after(Number(op.adopt_after) * 1000, adopt);
     });
   },
-  /** `kubectl quorate adopt`: a person consents to what the Cluster object that was made anew says it would take over. */
+  /**
+   * `kubectl quorate adopt`: a person consents to what the Cluster object that was made anew says it would take over.
+   */
   "cluster.adopt": (_op, world) => {
     const uid = world.api.peek(CLUSTERS, { namespace: NAMESPACE, name: CLUSTER })?.metadata.uid;
     if (uid !== undefined)

@@ -1,7 +1,7 @@
 /**
- * Checks that no host is reset that had no reason: its agent has worked, has reached the API server and has held the node's Lease for longer than a
- * host can live without any evidence. Whatever happened to the network of the cluster, such a host lives on. Otherwise there is a violation
- * `reset.needless`.
+ * Checks that no host is reset that had no reason: its agent has worked, has reached the API server and has held the
+ * node's Lease for longer than a host can live without any evidence. Whatever happened to the network of the cluster,
+ * such a host lives on. Otherwise there is a violation `reset.needless`.
  */
 import { BEAT_ANNOTATION, CLUSTERS, nodeLeaseName, parseBeat, STORE_WENT_BACK_ANNOTATION } from "../crds/index.ts";
 import { STATE_PATH, type StoredState } from "../keeper/index.ts";

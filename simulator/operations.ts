@@ -1,10 +1,16 @@
-/** Operations of a scenario that change only objects, the same in both worlds. The worlds handle those that change hosts themselves. */
+/**
+ * Operations of a scenario that change only objects, the same in both worlds. The worlds handle those that change hosts
+ * themselves.
+ */
 import { QuorateError } from "../lib/errors.ts";
 import type { Guests } from "./guests.ts";
 import type { Op, Want } from "./scenario.ts";
 import type { SharedObjects } from "./shared-objects.ts";
 
-/** @returns false when the operation is not one of these. @throws QuorateError of class user when it names what is not there. */
+/**
+ * @returns false when the operation is not one of these.
+ * @throws QuorateError of class user when it names what is not there.
+ */
 export function applyToObjects(op: Op, objects: SharedObjects, guests: Guests): boolean {
   const service = typeof op.service === "string" ? op.service : "";
   const known = (): void => {

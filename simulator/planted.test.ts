@@ -1,6 +1,6 @@
 /**
- * The ordinary random search finds each way in which this project once lost data, or ran a guest twice after a quorum override. All take the
- * worlds of one seed, in their order.
+ * The ordinary random search finds each way in which this project once lost data, or ran a guest twice after a quorum
+ * override. All take the worlds of one seed, in their order.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -6,7 +6,10 @@ interface Sleeper {
   readonly reject: (reason: unknown) => void;
 }
 
-/** As Node's timers. A shorter one may not move time at all, and who sleeps until a moment would ask for ever how long that is. */
+/**
+ * As Node's timers. A shorter one may not move time at all, and who sleeps until a moment would ask for ever how long
+ * that is.
+ */
 const LEAST_SLEEP_MS = 1;
 
 /** When the world begins, for people who read its objects. */
@@ -16,8 +19,9 @@ const BEGINNING = Date.UTC(2026, 0, 1);
 const STEP_BACK_MS = 500;
 
 /**
- * A process of the simulated cluster. Everything that it waits for passes through this class. So the world can freeze it: results are kept until
- * it goes on. And the world can kill it: then no result arrives any more, and the process stops at that point for ever.
+ * A process of the simulated cluster. Everything that it waits for passes through this class. So the world can freeze
+ * it: results are kept until it goes on. And the world can kill it: then no result arrives any more, and the process
+ * stops at that point for ever.
  */
 export class Process implements Clock {
   readonly time: VirtualTime;

@@ -1,4 +1,6 @@
-/** What people do to a cluster: the commands by which they run it, and what they do to its objects, settings and store. */
+/**
+ * What people do to a cluster: the commands by which they run it, and what they do to its objects, settings and store.
+ */
 
 import { duration, lasting, type Motif } from "./motif.ts";
 import { agentRestarts } from "./random-faults.ts";
@@ -130,7 +132,10 @@ const installs: Motif = ({ random, at }) => [
 export const deletesNamespace: Motif = ({ random, at }) => [
   { at, op: { op: "namespace.delete", ...(random.chance(0.5) ? { first: "Lease" } : {}) } },
 ];
-/** The watchdog can't be armed where guests run on through a disarm; somebody moves one away, which fails, and the host is cut. */
+/**
+ * The watchdog can't be armed where guests run on through a disarm; somebody moves one away, which fails, and the host
+ * is cut.
+ */
 export const unguarded: Motif = ({ random, node, nodes, services, at }) => {
   const name = node();
   const target = random.pick(nodes.filter((other) => other !== name));

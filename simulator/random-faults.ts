@@ -1,4 +1,7 @@
-/** Faults as they happen to clusters: of the API server and the way to it, of agents and controllers, of hosts and their network. */
+/**
+ * Faults as they happen to clusters: of the API server and the way to it, of agents and controllers, of hosts and their
+ * network.
+ */
 import { duration, lasting, type Motif, type Timed } from "./motif.ts";
 
 const apiForSome: Motif = ({ random, nodes, at }) => {
@@ -176,8 +179,8 @@ export const outlives: Motif = ({ random, node, at }) => {
   ];
 };
 /**
- * A host is reset and boots by itself. Its switch lets corosync through later than the rest, and a busy API server tells it late of what
- * has changed.
+ * A host is reset and boots by itself. Its switch lets corosync through later than the rest, and a busy API server
+ * tells it late of what has changed.
  */
 export const bootsAgain: Motif = ({ random, node, at }) => {
   const name = node();

@@ -66,7 +66,10 @@ const CROWDED: Rhythm = {
     return random.chance(0.6) ? random.between(0, 0.5) : random.between(0.5, 5);
   },
 };
-/** Who changes a cluster mostly looks what comes of it before the next change: what is never at rest shows little of what a change does. */
+/**
+ * Who changes a cluster mostly looks what comes of it before the next change: what is never at rest shows little of
+ * what a change does.
+ */
 const WATCHED: Rhythm = {
   count: [3, 12],
   share: 0.4,

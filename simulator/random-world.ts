@@ -1,6 +1,7 @@
 /**
- * Random worlds for the search: a cluster with its guests and rules, and a history of faults and commands. Everything is repaired in the
- * end. A world is plain data in the words of a scenario file, so that it can be shrunk and written down.
+ * Random worlds for the search: a cluster with its guests and rules, and a history of faults and commands. Everything
+ * is repaired in the end. A world is plain data in the words of a scenario file, so that it can be shrunk and written
+ * down.
  */
 import type { Timed } from "./motif.ts";
 import type { Random } from "./random.ts";
@@ -41,9 +42,14 @@ export interface World {
 }
 
 export const FIRST_FAULT = 25;
-/** Seconds after the last fault at which everything is repaired: at once, when doomed hosts are down, and when the slowest shutdown is over. */
+/**
+ * Seconds after the last fault at which everything is repaired: at once, when doomed hosts are down, and when the
+ * slowest shutdown is over.
+ */
 const REPAIRS = [10, 90, 170];
-/** Seconds after the last repair by which every guest that is wanted must run: boots, failing and hanging starts, moves. */
+/**
+ * Seconds after the last repair by which every guest that is wanted must run: boots, failing and hanging starts, moves.
+ */
 const SETTLES = 150;
 
 export function randomWorld(random: Random, defect?: string): World {

@@ -5,8 +5,8 @@ import type { Recorder } from "./recorder.ts";
 type Said = Readonly<Record<string, unknown>>;
 
 /**
- * The log of a simulated process. Log entries with a kind are decisions and actions, and become events. Errors of class bug become violations.
- * Other entries are ignored.
+ * The log of a simulated process. Log entries with a kind are decisions and actions, and become events. Errors of class
+ * bug become violations. Other entries are ignored.
  * @param at the host; undefined for the controllers
  * @param now virtual seconds
  */

@@ -1,6 +1,6 @@
 /**
- * A CRM replica of the round-based world: it lives on a host, competes for the leader's lease, and leads with `crmStep`. The shell
- * around the step with the timings of the scenario file.
+ * A CRM replica of the round-based world: it lives on a host, competes for the leader's lease, and leads with
+ * `crmStep`. The shell around the step with the timings of the scenario file.
  */
 
 import { type CrmEffect, type CrmView, crmStep, initialCrmState, type NodeView } from "../controllers/ha/step/index.ts";

@@ -1,6 +1,6 @@
 /**
- * A host of the round-based world and its agent: the shell around `lrmStep` with the timings of the scenario file. Work is done
- * inline, so the step is called again until it asks for nothing more.
+ * A host of the round-based world and its agent: the shell around `lrmStep` with the timings of the scenario file. Work
+ * is done inline, so the step is called again until it asks for nothing more.
  */
 
 import {

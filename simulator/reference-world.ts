@@ -1,6 +1,7 @@
 /**
- * The round-based world with the timings of the scenario file: rounds of max(20, 2 x nodes) seconds in which, node by node, the
- * coordinator and then the agent take one second each. For results that can be compared with the expected events.
+ * The round-based world with the timings of the scenario file: rounds of max(20, 2 x nodes) seconds in which, node by
+ * node, the coordinator and then the agent take one second each. For results that can be compared with the expected
+ * events.
  */
 import { QuorateError } from "../lib/errors.ts";
 import { Guests } from "./guests.ts";

@@ -1,6 +1,6 @@
 /**
- * Defects that this project once had. They can be planted again, one at a time, and the search must find them. If several rules now prevent the
- * same history, the defect disables all of them.
+ * Defects that this project once had. They can be planted again, one at a time, and the search must find them. If
+ * several rules now prevent the same history, the defect disables all of them.
  */
 import { deriveTimings } from "../controllers/ha/step/index.ts";
 import {

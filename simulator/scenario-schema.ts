@@ -1,6 +1,6 @@
 /**
- * What a scenario file must have. Files of other tools write numbers as texts and carry fields of their own, so the schema leaves open
- * whatever `scenario.ts` has a default for.
+ * What a scenario file must have. Files of other tools write numbers as texts and carry fields of their own, so the
+ * schema leaves open whatever `scenario.ts` has a default for.
  */
 import { Ajv, type ValidateFunction } from "ajv";
 import { QuorateError } from "../lib/errors.ts";

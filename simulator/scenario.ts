@@ -1,6 +1,6 @@
 /**
- * A scenario file: the world at its start, what happens to it and when, and (for comparison) what is expected. Read once, checked,
- * and given defaults, so that the worlds never ask whether a field is there.
+ * A scenario file: the world at its start, what happens to it and when, and (for comparison) what is expected. Read
+ * once, checked, and given defaults, so that the worlds never ask whether a field is there.
  */
 import { readFileSync } from "node:fs";
 import { QuorateError } from "../lib/errors.ts";
@@ -152,8 +152,8 @@ export interface InitialState {
 }
 
 /**
- * Events with all these fields: exactly `count` of them (default at least one; 0: none) between `after` and `before` seconds, or `after`
- * and the recovery bound of Cluster.status.timings later.
+ * Events with all these fields: exactly `count` of them (default at least one; 0: none) between `after` and `before`
+ * seconds, or `after` and the recovery bound of Cluster.status.timings later.
  */
 export interface Check {
   readonly match: Readonly<Record<string, unknown>>;
@@ -316,7 +316,10 @@ function parseRebalance(rebalance: Json): {
   };
 }
 
-/** `fa:abcdef`: b start failures, c move failures, d not 0: cannot be stopped, f: number of the node to which b and c are limited. */
+/**
+ * `fa:abcdef`: b start failures, c move failures, d not 0: cannot be stopped, f: number of the node to which b and c
+ * are limited.
+ */
 export function failureModel(id: string, given: FailureModel | undefined): FailureModel {
   if (given) return given;
   const digits = /^fa:(\d+)$/.exec(id)?.[1];

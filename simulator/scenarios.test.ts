@@ -12,7 +12,10 @@ import { simulateWithBound } from "./testing/thread.ts";
 /** By which corosync's answer in the last words may be old: the bound that is shown comes without it. */
 const ANSWER_AGE_MS = 500;
 
-/** A scenario costs by its nodes and its seconds. `make test-long` runs the large and long ones, and each to its very end. */
+/**
+ * A scenario costs by its nodes and its seconds. `make test-long` runs the large and long ones, and each to its very
+ * end.
+ */
 const MOST_NODE_SECONDS = LONG ? Number.POSITIVE_INFINITY : 800;
 const AFTERMATH_SECONDS = 70;
 

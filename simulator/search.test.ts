@@ -1,6 +1,6 @@
 /**
- * The fault search finds nothing where nothing is broken, and finds each known defect that is planted: a search that misses one of those
- * would prove nothing. The same worlds every time; `quorate search --seed` looks at others.
+ * The fault search finds nothing where nothing is broken, and finds each known defect that is planted: a search that
+ * misses one of those would prove nothing. The same worlds every time; `quorate search --seed` looks at others.
  */
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
@@ -25,7 +25,10 @@ test(`what must hold does in ${FAULTS} random faults`, async () => {
   assert.ok(faults >= FAULTS);
 });
 
-/** Each of `DEFECTS` has its own history in defects.test.ts; these are found by chance, and made small. The first world of the seed has them. */
+/**
+ * Each of `DEFECTS` has its own history in defects.test.ts; these are found by chance, and made small. The first world
+ * of the seed has them.
+ */
 const FOUND_AT_ONCE = LONG ? { "fence-on-api-outage": 8, "fence-lost-agent": 28 } : {};
 
 for (const [defect, seed] of Object.entries(FOUND_AT_ONCE)) {

@@ -1,6 +1,6 @@
 /**
- * The fault search. It plays random worlds until enough faults have happened, or until an invariant fails. A failing world is reduced to a small
- * one. World `i` of a kind and a seed is always the same.
+ * The fault search. It plays random worlds until enough faults have happened, or until an invariant fails. A failing
+ * world is reduced to a small one. World `i` of a kind and a seed is always the same.
  */
 
 import { systemClock } from "../lib/clock.ts";

@@ -1,6 +1,6 @@
 /**
- * The objects that all parts of a simulated cluster share: what users asked for, what the CRM and the agents wrote, the leases. Both
- * worlds use it; they differ in who may read and write it when.
+ * The objects that all parts of a simulated cluster share: what users asked for, what the CRM and the agents wrote, the
+ * leases. Both worlds use it; they differ in who may read and write it when.
  */
 import type {
   AgentMode,
@@ -170,7 +170,10 @@ export class SharedObjects {
     };
   }
 
-  /** The CRM's view of all guests. One object is updated during the whole run, so the result is valid until the next call. */
+  /**
+   * The CRM's view of all guests. One object is updated during the whole run, so the result is valid until the next
+   * call.
+   */
   guestViews(guests: Guests): Readonly<Record<string, GuestView>> {
     for (const id in this.#seen) if (!this.services.has(id)) delete this.#seen[id];
     for (const [id, service] of this.services) {

@@ -20,7 +20,9 @@ export interface Crash {
   readonly withStandby: boolean;
 }
 
-/** What makes a cluster one of two sites. Both have the same guests and pools, so a guest that runs at both runs twice. */
+/**
+ * What makes a cluster one of two sites. Both have the same guests and pools, so a guest that runs at both runs twice.
+ */
 export interface Site {
   readonly name: string;
   readonly time: VirtualTime;

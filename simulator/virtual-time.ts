@@ -1,6 +1,7 @@
 /**
- * Virtual time and the single run queue of a simulated cluster. Time moves only when all begun work has come to rest. Events of the same moment
- * happen in the order in which they were scheduled. So the same world always has the same history.
+ * Virtual time and the single run queue of a simulated cluster. Time moves only when all begun work has come to rest.
+ * Events of the same moment happen in the order in which they were scheduled. So the same world always has the same
+ * history.
  */
 export class VirtualTime {
   /** Virtual milliseconds since the world began. */
@@ -93,8 +94,8 @@ function isBefore(a: Alarm, b: Alarm): boolean {
 }
 
 /**
- * Resolves when no callback of any promise is left to run. Node calls what `nextTick` was given only then, and this without a turn of its
- * event loop, which would cost more than most of what happens here.
+ * Resolves when no callback of any promise is left to run. Node calls what `nextTick` was given only then, and this
+ * without a turn of its event loop, which would cost more than most of what happens here.
  */
 function atRest(): Promise<void> {
   return new Promise((resolve) => process.nextTick(resolve));

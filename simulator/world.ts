@@ -1,6 +1,6 @@
 /**
- * A cluster in virtual time. Its controllers, agents and keepers are the shipped ones. Everything around them is simulated: the API server, the
- * network, corosync, the watchdogs, the guests on the hosts, and the administrators.
+ * A cluster in virtual time. Its controllers, agents and keepers are the shipped ones. Everything around them is
+ * simulated: the API server, the network, corosync, the watchdogs, the guests on the hosts, and the administrators.
  *
  * It checks the invariants (invariants.ts) and records each failure as an event of class `violation`.
  */
@@ -52,7 +52,9 @@ const SETTLING = [20, 15, 10, 5];
 const WELL_AFTER = 25;
 const RECHECK_MS = 5_000;
 const WRITE_MS = 1_000;
-/** Operations that can make another replica of the controllers take over. Without them a standby would only cost time. */
+/**
+ * Operations that can make another replica of the controllers take over. Without them a standby would only cost time.
+ */
 const NEEDS_STANDBY = /^(leader|coordinator|api|watches|release|namespace)\.|^store\.(?!reach)/;
 
 export class World implements Stage {

@@ -1,4 +1,6 @@
-/** Colours for light and dark backgrounds. A viewer chooses by the preference of its reader, also for an SVG in a page. */
+/**
+ * Colours for light and dark backgrounds. A viewer chooses by the preference of its reader, also for an SVG in a page.
+ */
 import type { Accent, Tone } from "./picture.ts";
 
 /** Of a bar and of the text in it, on a light background and on a dark one. */

@@ -128,7 +128,9 @@ interface Placed {
   readonly line: number;
 }
 
-/** Each label beside its time, on the first line on which it overlaps no other. No stem from above crosses one of these. */
+/**
+ * Each label beside its time, on the first line on which it overlaps no other. No stem from above crosses one of these.
+ */
 function placed(marks: readonly Mark[], sheet: Sheet): Placed[] {
   const ends: number[] = [];
   return marks.map((mark) => {
@@ -140,7 +142,9 @@ function placed(marks: readonly Mark[], sheet: Sheet): Placed[] {
   });
 }
 
-/** The same for labels below what they name: the last comes first, so that its stem crosses none of the earlier ones. */
+/**
+ * The same for labels below what they name: the last comes first, so that its stem crosses none of the earlier ones.
+ */
 function placedBelow(marks: readonly Mark[], sheet: Sheet): Placed[] {
   const starts: number[] = [];
   return marks

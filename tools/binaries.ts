@@ -21,8 +21,9 @@ export const SHORT_LIVED_GO = { GOGC: "400", GOMAXPROCS: "1" } as const;
 const fromCondaForge = new Map<ToolName, string>();
 
 /**
- * Takes from conda-forge what it has of the programs that would have to be built, if micromamba, mamba or conda is on the PATH. This process
- * then finds them first. For people who wait for a lab, and for restic, whose version is the same there.
+ * Takes from conda-forge what it has of the programs that would have to be built, if micromamba, mamba or conda is on
+ * the PATH. This process then finds them first. For people who wait for a lab, and for restic, whose version is the
+ * same there.
  */
 export async function preferCondaForge(names: readonly ToolName[], progress: Progress): Promise<void> {
   const client = condaClient();
@@ -61,7 +62,8 @@ export async function kubernetesMinor(name: ToolName, path: string): Promise<num
 
 /**
  * Paths of programs, each from the first place that has it: `$KUBEBUILDER_ASSETS`, the cache, or built into the cache
- * from its pinned Go module (minutes, once). Only what is asked for is built; processes that ask at the same time build once.
+ * from its pinned Go module (minutes, once). Only what is asked for is built; processes that ask at the same time build
+ * once.
  *
  * @throws QuorateError `environment` when something must be built and there is no Go toolchain, or the build fails.
  */

@@ -1,4 +1,7 @@
-/** The choice between conda-forge and a build. The client is a script that notes its arguments, so that nothing is downloaded. */
+/**
+ * The choice between conda-forge and a build. The client is a script that notes its arguments, so that nothing is
+ * downloaded.
+ */
 import assert from "node:assert/strict";
 import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";

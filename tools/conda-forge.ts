@@ -1,4 +1,7 @@
-/** Programs from conda-forge, which spare the first demo most of its builds. Tests never use its Kubernetes, which is older than the pinned one. */
+/**
+ * Programs from conda-forge, which spare the first demo most of its builds. Tests never use its Kubernetes, which is
+ * older than the pinned one.
+ */
 import { existsSync, mkdirSync, renameSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { cacheFolder } from "./cache.ts";

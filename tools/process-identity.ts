@@ -15,7 +15,10 @@ export function currentBootId(): string {
   return readFileSync("/proc/sys/kernel/random/boot_id", "utf8").trim();
 }
 
-/** The identity of a running process, or undefined when there is none (a zombie without threads has ended: it only waits for its parent). */
+/**
+ * The identity of a running process, or undefined when there is none (a zombie without threads has ended: it only waits
+ * for its parent).
+ */
 export function identifyProcess(pid: number): ProcessIdentity | undefined {
   let stat: string;
   try {

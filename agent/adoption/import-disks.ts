@@ -11,10 +11,11 @@ export interface ImportParts {
 }
 
 /**
- * Makes the volumes that have an image, and adopts the others in place. Nothing is made or changed until all disks have passed their checks, and none
- * is ever written or destroyed. It can be interrupted and repeated.
+ * Makes the volumes that have an image, and adopts the others in place. Nothing is made or changed until all disks have
+ * passed their checks, and none is ever written or destroyed. It can be interrupted and repeated.
  * @returns the names of the volumes
- * @throws QuorateError NothingToAdopt, NotSupported, DataMissing, OtherGuest, Locked, InvalidSize, and those of `Guests.provision`
+ * @throws QuorateError NothingToAdopt, NotSupported, DataMissing, OtherGuest, Locked, InvalidSize, and those of
+ * `Guests.provision`
  */
 export async function importDisks(
   guest: Guest,

@@ -6,7 +6,10 @@ export interface AssignmentInput {
   readonly namespaces: readonly string[];
   /** The namespace that the host is assigned to. */
   readonly given: string | undefined;
-  /** Namespaces that have a Lease of the node. Only this host's agent and the controllers write it, and it is deleted with the ClusterNode. */
+  /**
+   * Namespaces that have a Lease of the node. Only this host's agent and the controllers write it, and it is deleted
+   * with the ClusterNode.
+   */
   readonly held: readonly string[];
 }
 
@@ -25,8 +28,8 @@ export interface Refusal {
 }
 
 /**
- * Chooses the cluster that a host serves. The host stays in its cluster until its ClusterNode is gone. If an agent left the cluster because of a
- * missing label, the watchdog would end its guests. Pure.
+ * Chooses the cluster that a host serves. The host stays in its cluster until its ClusterNode is gone. If an agent left
+ * the cluster because of a missing label, the watchdog would end its guests. Pure.
  */
 export function assignHost({ node, namespaces, given, held }: AssignmentInput): Assignment {
   const served = namespaces.filter((namespace) => held.includes(namespace));

@@ -31,7 +31,10 @@ const FIELD_MANAGER = "quorate-agent-assignment";
 /** A host without a ClusterNode looks for one that may be meant for it this often. */
 const OTHER_NAME_EVERY_MS = 60_000;
 
-/** Finds the cluster that this host serves. Other ClusterNodes with the host's name get a condition that says why it does not serve them. */
+/**
+ * Finds the cluster that this host serves. Other ClusterNodes with the host's name get a condition that says why it
+ * does not serve them.
+ */
 export class HostAssignment {
   readonly #options: HostAssignmentOptions;
   #given: string | undefined;
@@ -62,7 +65,8 @@ export class HostAssignment {
   }
 
   /**
-   * Writes the condition HostAssigned where it has changed. Never throws: the host serves its cluster even if this write fails.
+   * Writes the condition HostAssigned where it has changed. Never throws: the host serves its cluster even if this
+   * write fails.
    * @param serves the namespace that is served
    */
   async tell(serves: string | undefined): Promise<void> {
@@ -75,7 +79,8 @@ export class HostAssignment {
     if (said !== this.#logged && said !== "") log.warn(said);
     this.#logged = said;
     try {
-      // The agent of one namespace may only write in that namespace. Objects of this name elsewhere may be of other hosts.
+      // The agent of one namespace may only write in that namespace. Objects of this name elsewhere may be of other
+      // hosts.
       const isOurs = ({ namespace = "" }: { readonly namespace?: string }) =>
         configured === undefined || configured === namespace;
       for (const object of found.filter(({ metadata }) => isOurs(metadata)))

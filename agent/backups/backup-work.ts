@@ -201,7 +201,10 @@ async function disksOfSet(parts: BackupParts, volumes: readonly GuestVolume[], n
   return { disks };
 }
 
-/** Without snapshots, only a guest that stays stopped has disks of one moment. A start is never held up: it fails the backup. */
+/**
+ * Without snapshots, only a guest that stays stopped has disks of one moment. A start is never held up: it fails the
+ * backup.
+ */
 async function stoppedDisks(parts: BackupParts, backup: Backup, guest: Guest) {
   const volumes = volumeRefs(guest);
   const confirm = async () => {

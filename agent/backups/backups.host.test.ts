@@ -80,7 +80,8 @@ if (LONG) {
       const mislead = () => host.writeFileAtomic("/run/work/last", `${other}\n${index}`, { mode: 0o600 });
       await mislead();
       await disk.save(restic, await disk.snapshot());
-      // The second guard alone: this restic keeps its capabilities, and reads the placeholders. It cannot forget what it has made.
+      // The second guard alone: this restic keeps its capabilities, and reads the placeholders. It cannot forget what
+      // it has made.
       await mislead();
       const spawn: Host["spawn"] = (command, args, options) =>
         host.spawn(

@@ -85,7 +85,10 @@ async function unwantedIds(
   }).map(({ id }) => id);
 }
 
-/** Restic reports success when the server refuses, so only a new listing shows what is gone. @returns how many remain */
+/**
+ * Restic reports success when the server refuses, so only a new listing shows what is gone.
+ * @returns how many remain
+ */
 async function forget(parts: BackupParts, store: BackupStore, repository: Repository, ids: readonly string[]) {
   await repository.forget(ids);
   const { stored } = await repository.listing();

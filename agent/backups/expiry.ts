@@ -12,7 +12,10 @@ export interface StoreContent {
   readonly stored: readonly StoredBackup[];
   readonly objects: readonly Backup[];
   readonly policies: readonly BackupPolicy[];
-  /** The uids of the present Guests. The backups of an earlier guest, or of another cluster's, may be the last of its data. */
+  /**
+   * The uids of the present Guests. The backups of an earlier guest, or of another cluster's, may be the last of its
+   * data.
+   */
   readonly guests: ReadonlySet<string | undefined>;
   /** In a store that may be damaged, nobody knows which backup is the last good one. Only discards apply. */
   readonly isPaused: boolean;

@@ -1,4 +1,7 @@
-/** Backs up the file systems of a container, and gets them back. Restic sees their files, so one can be fetched without the rest. */
+/**
+ * Backs up the file systems of a container, and gets them back. Restic sees their files, so one can be fetched without
+ * the rest.
+ */
 import { QuorateError } from "../../lib/errors.ts";
 import type { Host } from "../host/index.ts";
 import {
@@ -23,7 +26,10 @@ const TIMEOUT_MS = 3_600_000;
 /** What it takes to give files their owners, modes, capabilities and `security.*` attributes, and to make devices. */
 const TO_RESTORE = ["chown", "dac_override", "fowner", "fsetid", "setfcap", "sys_admin", "mknod"];
 
-/** A privileged container has `trusted.*` attributes, such as those of overlayfs. Without this capability, the kernel hides them. */
+/**
+ * A privileged container has `trusted.*` attributes, such as those of overlayfs. Without this capability, the kernel
+ * hides them.
+ */
 function forTrusted(isPrivileged: boolean): string[] {
   return isPrivileged ? ["sys_admin"] : [];
 }

@@ -1,4 +1,7 @@
-/** How a backup lies in a restic repository. Every later release must read this; docs/backup-format.md describes it. Pure. */
+/**
+ * How a backup lies in a restic repository. Every later release must read this; docs/backup-format.md describes it.
+ * Pure.
+ */
 import { QuorateError } from "../../lib/errors.ts";
 
 /** Of a guest with disks. */

@@ -1,4 +1,7 @@
-/** Random histories of a disk on two nodes, with real replication between them and real restic. `QUORATE_STORAGE` chooses the storage. */
+/**
+ * Random histories of a disk on two nodes, with real replication between them and real restic. `QUORATE_STORAGE`
+ * chooses the storage.
+ */
 import assert from "node:assert/strict";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -195,7 +198,10 @@ async function download(restic: Restic, id: string): Promise<string> {
   return target.path;
 }
 
-/** @returns a restic that is killed in its first or second `backup`: early, in the middle, or when it has just saved its snapshot */
+/**
+ * @returns a restic that is killed in its first or second `backup`: early, in the middle, or when it has just saved its
+ * snapshot
+ */
 async function killer({ machine: { host } }: TestNode, { at, blocks }: Step): Promise<string> {
   const restic = await resticBinary();
   const end = blocks % 3 === 0 ? `${restic} "$@"` : `timeout --foreground -s KILL ${(at + 1) / 4000} ${restic} "$@"`;

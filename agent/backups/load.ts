@@ -11,7 +11,10 @@ export interface OpenBackup extends StoredBackup {
 
 export interface Target {
   readonly name: string;
-  /** A file or device that is large enough, and has only zeros or pieces of this same backup. Of a file system: its `loadedFolder`. */
+  /**
+   * A file or device that is large enough, and has only zeros or pieces of this same backup. Of a file system: its
+   * `loadedFolder`.
+   */
   readonly path: string;
   /** A folder with room for the volume's data. */
   readonly scratch: string;

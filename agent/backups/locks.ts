@@ -1,4 +1,7 @@
-/** Whose a lock of restic is. Restic knows a lock's host by name, and two clusters on one repository may both have an n1. */
+/**
+ * Whose a lock of restic is. Restic knows a lock's host by name, and two clusters on one repository may both have an
+ * n1.
+ */
 import { createHash } from "node:crypto";
 import type { Restic } from "./restic.ts";
 
@@ -23,8 +26,8 @@ function short(text: string): string {
 }
 
 /**
- * Removes the exclusive lock of an earlier boot of this node, or of a node that was fenced. Restic would respect it for 30 minutes. Only the
- * store's node calls this. It alone takes exclusive locks, and beside one there is no other lock.
+ * Removes the exclusive lock of an earlier boot of this node, or of a node that was fenced. Restic would respect it for
+ * 30 minutes. Only the store's node calls this. It alone takes exclusive locks, and beside one there is no other lock.
  * @param fences when nodes were last fenced, in milliseconds since the epoch
  */
 export async function removeDeadLock(restic: Restic, self: Boot, fences: ReadonlyMap<string, number>): Promise<void> {

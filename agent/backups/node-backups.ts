@@ -174,7 +174,10 @@ export class NodeBackups {
     });
   }
 
-  /** Each report of progress is an event, and the cluster may have thousands of guests. Their list is the same object until one changes. */
+  /**
+   * Each report of progress is an event, and the cluster may have thousands of guests. Their list is the same object
+   * until one changes.
+   */
   #guestsHere(): readonly Guest[] {
     const { caches, node } = this.#parts;
     const of = caches.guests();

@@ -1,4 +1,7 @@
-/** Opens the repository of a BackupStore for one piece of work. Credentials go to restic in its environment, or in files in memory. */
+/**
+ * Opens the repository of a BackupStore for one piece of work. Credentials go to restic in its environment, or in files
+ * in memory.
+ */
 import { randomUUID } from "node:crypto";
 import type { BackupStore, BackupStoreSpec } from "../../crds/index.ts";
 import { QuorateError } from "../../lib/errors.ts";

@@ -39,7 +39,8 @@ export interface Repository {
   /** @returns the damage, if there is any @throws QuorateError StoreLocked, while somebody else prunes */
   check(subset: DataSubset): Promise<QuorateError | undefined>;
   /**
-   * Removes what is lost from the index, so that new backups upload it again. Keeps every snapshot, and all readable data.
+   * Removes what is lost from the index, so that new backups upload it again. Keeps every snapshot, and all readable
+   * data.
    * @param folder receives a copy of each damaged file
    * @returns the short ids of the snapshots that lack data
    */
@@ -93,7 +94,10 @@ export class ResticRepository extends Restic implements Repository {
     await this.run(["prune", "--quiet", "--cleanup-cache"]);
   }
 
-  /** It holds no lock, so that backups continue. A prune from elsewhere therefore looks like damage, and a second check confirms it. */
+  /**
+   * It holds no lock, so that backups continue. A prune from elsewhere therefore looks like damage, and a second check
+   * confirms it.
+   */
   async check(subset: DataSubset): Promise<QuorateError | undefined> {
     if ((await this.#check(subset)).damage === undefined) return undefined;
     await this.run(["cat", "config"]).catch((error: unknown) => {

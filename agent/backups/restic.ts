@@ -41,7 +41,10 @@ export interface Call {
 
 /** Without capabilities, root obeys file modes: restic cannot read a placeholder. And it ends with the agent. */
 const CONFINED = ["--inh-caps=-all", "--no-new-privs", "--pdeathsig=TERM", "nice", "-n", "10"];
-/** Gives a command a host name of its own, which no program does in one step. The script is constant, and reads only its arguments. */
+/**
+ * Gives a command a host name of its own, which no program does in one step. The script is constant, and reads only its
+ * arguments.
+ */
 const NAMED = ["--uts", "sh", "-c", 'hostname "$0" && exec "$@"'];
 /** Constant as well. */
 const MOUNTING = ["sh", "-c", 'mount --bind -o ro,nosuid,nodev -- "$0" "$1" && shift && exec "$@"'];

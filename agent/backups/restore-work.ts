@@ -1,4 +1,6 @@
-/** Disks are downloaded beside the volumes first. So a restore that fails or is killed on the way has changed nothing. */
+/**
+ * Disks are downloaded beside the volumes first. So a restore that fails or is killed on the way has changed nothing.
+ */
 import {
   BACKUPS,
   type ClusterStorage,
@@ -42,7 +44,10 @@ interface Downloaded {
 }
 
 const TIMEOUT_MS = 3_600_000;
-/** Has the vmid of each Restore in place that was done, by its uid. One that returns with a backup of etcd must not roll the guest back again. */
+/**
+ * Has the vmid of each Restore in place that was done, by its uid. One that returns with a backup of etcd must not roll
+ * the guest back again.
+ */
 const RESTORED = `${STATE}/restored`;
 /** Has a file for each download under way, named after the vmid. */
 const DOWNLOADS = `${STATE}/downloads`;
@@ -179,7 +184,10 @@ function requirePrimary(locks: BackupParts["locks"], guest: string): void {
   throw new QuorateError("NotPrimary", `the peer has become the primary of Guest "${guest}"; restore it there`);
 }
 
-/** Each disk is replaced at once or not at all. While several may be a mixture, the journal keeps the guest from being started or copied. */
+/**
+ * Each disk is replaced at once or not at all. While several may be a mixture, the journal keeps the guest from being
+ * started or copied.
+ */
 async function replaceAll({ host, clock }: BackupParts, guest: Guest, disks: readonly Downloaded[], restore: string) {
   const vmid = vmidOf(guest);
   const volumes = disks.map(({ ref: { volume } }) => ({ volume }));
@@ -275,7 +283,10 @@ async function withDisks(
   }
 }
 
-/** While the named guest exists, another cluster's backups do not stand in for its own. A drill tests only the guest's own. */
+/**
+ * While the named guest exists, another cluster's backups do not stand in for its own. A drill tests only the guest's
+ * own.
+ */
 function wantedBackup(
   parts: BackupParts,
   { metadata }: Guest,

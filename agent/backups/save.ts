@@ -1,7 +1,8 @@
 /**
- * Makes a backup. Restic is shown each disk as a folder of pieces. Only changed pieces have content. The others are placeholders with the length and
- * time that they have in the parent, from which restic takes them unread. Two guards keep a placeholder from being stored as zeros: restic cannot read
- * one, and a snapshot counts only if restic's own counts are the planned ones.
+ * Makes a backup. Restic is shown each disk as a folder of pieces. Only changed pieces have content. The others are
+ * placeholders with the length and time that they have in the parent, from which restic takes them unread. Two guards
+ * keep a placeholder from being stored as zeros: restic cannot read one, and a snapshot counts only if restic's own
+ * counts are the planned ones.
  */
 import { classify, QuorateError } from "../../lib/errors.ts";
 import { type Host, PieceReader, type Placeholder, writePlaceholders } from "../host/index.ts";
@@ -46,9 +47,15 @@ export interface SaveOrder {
   readonly bytesPerSecond?: number | undefined;
   /** How much is staged at a time [a quarter of the free room, at most 16 GiB]. */
   readonly batchBytes?: number;
-  /** In a damaged store: earlier backups are no parents, and a backup without a parent is read back before it is complete. */
+  /**
+   * In a damaged store: earlier backups are no parents, and a backup without a parent is read back before it is
+   * complete.
+   */
   readonly trustedSinceMs?: number | undefined;
-  /** Called before each upload. Throws if the disks may have changed while they were read, or the repository is another one. */
+  /**
+   * Called before each upload. Throws if the disks may have changed while they were read, or the repository is another
+   * one.
+   */
   readonly confirm?: () => Promise<void>;
   readonly onProgress?: (bytes: number, totalBytes: number) => void;
 }

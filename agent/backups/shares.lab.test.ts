@@ -1,4 +1,7 @@
-/** Real NFS and CIFS mounts, which need a kernel that has them: Debian's, in an emulated machine without a network, with both servers on its loopback. */
+/**
+ * Real NFS and CIFS mounts, which need a kernel that has them: Debian's, in an emulated machine without a network, with
+ * both servers on its loopback.
+ */
 import assert from "node:assert/strict";
 import { copyFileSync, existsSync, mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";

@@ -7,7 +7,10 @@ import { PATHS } from "../runtime/index.ts";
 /** Nothing in it is ever removed recursively: it may still be a share. */
 const SHARES = PATHS.shares;
 const TIMEOUT_MS = 120_000;
-/** With `soft`, a server that is away fails the run. A hard mount would hold restic in the kernel until the server returns. */
+/**
+ * With `soft`, a server that is away fails the run. A hard mount would hold restic in the kernel until the server
+ * returns.
+ */
 const OPTIONS = ["soft", "nosuid", "nodev", "noexec"];
 const DENIED = /access denied|permission denied|not permitted/i;
 const MISSING = /no such file or directory/i;

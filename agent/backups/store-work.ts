@@ -1,4 +1,7 @@
-/** What one agent does for a BackupStore: create it, keep a Backup object for each backup, verify it, and apply retention. */
+/**
+ * What one agent does for a BackupStore: create it, keep a Backup object for each backup, verify it, and apply
+ * retention.
+ */
 import { BACKUP_STORES, type BackupStore, type ClusterNode, repositoryIdOf } from "../../crds/index.ts";
 import { classify, QuorateError } from "../../lib/errors.ts";
 import { patchStatus } from "../runtime/index.ts";

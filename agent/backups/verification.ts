@@ -71,7 +71,9 @@ export async function inheritPause(parts: BackupParts, store: BackupStore): Prom
   await setCondition(parts, store, { type: "Verified", ...finding, message });
 }
 
-/** Restic uploads nothing that its index lists, even if it is lost. The store stays damaged until a verification passes. */
+/**
+ * Restic uploads nothing that its index lists, even if it is lost. The store stays damaged until a verification passes.
+ */
 export async function repairIfDue(parts: BackupParts, store: BackupStore, repository: Repository): Promise<void> {
   const { metadata, spec, status } = store;
   if (!isDamaged(store) || status?.repair !== undefined || spec.appendOnly) return;

@@ -1,4 +1,7 @@
-/** Looks at what docs/install.md asks of a host. It leaves no change behind, and never opens the watchdog, which would arm it. */
+/**
+ * Looks at what docs/install.md asks of a host. It leaves no change behind, and never opens the watchdog, which would
+ * arm it.
+ */
 import type { Cluster, ClusterStorage } from "../../crds/index.ts";
 import { classify } from "../../lib/errors.ts";
 import { CONF_PATH, judgePresentConf, readVersion } from "../corosync/index.ts";
@@ -9,7 +12,9 @@ import { watchdogHolder } from "../watchdog/index.ts";
 
 export interface Finding {
   readonly check: string;
-  /** `Missing`: the host cannot join or guard guests. `Warning`: it can, but lacks something that most clusters need. */
+  /**
+   * `Missing`: the host cannot join or guard guests. `Warning`: it can, but lacks something that most clusters need.
+   */
   readonly result: "OK" | "Warning" | "Missing";
   readonly message: string;
 }

@@ -1,4 +1,7 @@
-/** The files of a NoCloud seed. They are written as JSON, which is YAML too and keeps users' text from becoming structure. Pure. */
+/**
+ * The files of a NoCloud seed. They are written as JSON, which is YAML too and keeps users' text from becoming
+ * structure. Pure.
+ */
 import { type Guest, type GuestNetwork, instanceIdOf } from "../../crds/index.ts";
 import { macAddressOf, StartRefused, vmidOf } from "../guests/index.ts";
 
@@ -82,7 +85,10 @@ function subnetOf({ address, gateway }: GuestNetwork, nameservers: readonly stri
   };
 }
 
-/** Text as an editor on Windows saves it: cloud-init ignores a file that begins with a BOM, and a script with CRLF does not run. Other data stay. */
+/**
+ * Text as an editor on Windows saves it: cloud-init ignores a file that begins with a BOM, and a script with CRLF does
+ * not run. Other data stay.
+ */
 function cleaned(data: Buffer): Buffer {
   const encoding = data[0] === 0xff && data[1] === 0xfe ? "utf-16le" : "utf-8";
   try {

@@ -40,7 +40,11 @@ export class Seeds {
     return this.#options.host.readFile(`${this.#folderOf(name)}/seed.raw`);
   }
 
-  /** Stores a seed. A guest that arrives running brings its own: one that was made here could differ from what it has read. @returns its path */
+  /**
+   * Stores a seed. A guest that arrives running brings its own: one that was made here could differ from what it has
+   * read.
+   * @returns its path
+   */
   async put(name: string, seed: Buffer): Promise<string> {
     const { host } = this.#options;
     const folder = this.#folderOf(name);
@@ -59,8 +63,8 @@ export class Seeds {
   }
 
   /**
-   * A guest that has run starts without the data that are gone or unfit. cloud-init applies them once for each instance id, so they are on its disk
-   * already, and a deleted Secret must not hold up a failover.
+   * A guest that has run starts without the data that are gone or unfit. cloud-init applies them once for each instance
+   * id, so they are on its disk already, and a deleted Secret must not hold up a failover.
    */
   async #files(guest: Guest): Promise<Map<string, Buffer>> {
     const { namespace, events } = this.#options;

@@ -23,7 +23,10 @@ export interface ConsoleSessionsOptions extends Omit<TargetsOptions, "events">, 
   readonly relayNamespace: () => string | undefined;
 }
 
-/** Serves each ConsoleSession of this node once, and deletes it afterwards. Admission has checked its user's name and rights. */
+/**
+ * Serves each ConsoleSession of this node once, and deletes it afterwards. Admission has checked its user's name and
+ * rights.
+ */
 export class ConsoleSessions {
   readonly #options: ConsoleSessionsOptions;
   readonly #events: EventRecorder;

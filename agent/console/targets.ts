@@ -10,7 +10,9 @@ import { serveUsage, type UsageSources } from "../usage/index.ts";
 import { serveExec } from "./exec.ts";
 
 const FOLLOW_MS = 500;
-/** A serial port that nobody reads can stall its guest. So a user who falls behind by more than this is disconnected. */
+/**
+ * A serial port that nobody reads can stall its guest. So a user who falls behind by more than this is disconnected.
+ */
 const BACKLOG_BYTES = 1024 * 1024;
 /** So much of the log is shown before the console. */
 const REPLAY_BYTES = 64 * 1024;

@@ -27,9 +27,9 @@ const address = (text: string) => isIP(text) !== 0 && !text.includes("%");
 const RINGS = Object.fromEntries([0, 1, 2, 3, 4, 5, 6, 7].map((link) => [`ring${link}_addr`, address]));
 
 /**
- * All that the membership controller writes. What corosync knows beyond it can run programs (`heuristics`), write files (`logfile`), let users
- * of the host in (`uidgid`), leave the ring open (`crypto_cipher: none`) or make both halves of a cut pair quorate (`two_node`): A person who
- * can write the ConfigMap must not gain control of a host.
+ * All that the membership controller writes. What corosync knows beyond it can run programs (`heuristics`), write files
+ * (`logfile`), let users of the host in (`uidgid`), leave the ring open (`crypto_cipher: none`) or make both halves of
+ * a cut pair quorate (`two_node`): A person who can write the ConfigMap must not gain control of a host.
  */
 const ROOT: Shape = {
   values: {},
@@ -104,8 +104,8 @@ const ROOT: Shape = {
 };
 
 /**
- * Accepts only a corosync.conf that the membership controller could have written. Corosync's own parser accepts more. So text that is not
- * understood here must not reach it.
+ * Accepts only a corosync.conf that the membership controller could have written. Corosync's own parser accepts more.
+ * So text that is not understood here must not reach it.
  * @throws QuorateError ConfigInvalid, naming line and key
  */
 export function requireAllowedConf(text: string): void {

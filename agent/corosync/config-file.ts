@@ -29,7 +29,10 @@ export interface WantedConfig {
   /** The corosync key. It is written when it differs, and only while corosync does not run. Never part of a message. */
   authkey?: Uint8Array;
   permit?: WritePermit;
-  /** Stops corosync, writes, and starts it again. With this, a host that has missed changes (`needsRestart`) needs no permit. */
+  /**
+   * Stops corosync, writes, and starts it again. With this, a host that has missed changes (`needsRestart`) needs no
+   * permit.
+   */
   restart?: (write: () => Promise<void>) => Promise<void>;
   /** A person gave up the cluster that this host was configured for by others. */
   replacesForeign?: boolean;
@@ -38,16 +41,20 @@ export interface WantedConfig {
 /**
  * When a host's configuration may change. A partition without quorum changes nothing.
  *
- * - `Quorate` (default): corosync runs and is quorate or among a majority (`isMajorityOf`), or the host has no configuration yet.
- * - `Stopped`: also when corosync does not run. A node that missed changes while it was down needs this: corosync leaves the ring again if its
- *   config_version is lower than that of the members.
+ * - `Quorate` (default): corosync runs and is quorate or among a majority (`isMajorityOf`), or the host has no
+ *   configuration yet.
+ * - `Stopped`: also when corosync does not run. A node that missed changes while it was down needs this: corosync
+ *   leaves the ring again if its config_version is lower than that of the members.
  * - `OldKey`: also when corosync runs without quorum, because it has a key from before a rotation and nobody hears it.
  * - `Override`: in any state of corosync. Only while a quorum override is active.
  */
 export type WritePermit = "Quorate" | "Stopped" | "OldKey" | "Override";
 
 export interface AppliedConfig {
-  /** `Unchanged`: written and running already. `Written`: corosync does not run (or answer) and reads it when it starts. `Loaded`, `Restarted`: it runs. */
+  /**
+   * `Unchanged`: written and running already. `Written`: corosync does not run (or answer) and reads it when it starts.
+   * `Loaded`, `Restarted`: it runs.
+   */
   outcome: "Unchanged" | "Written" | "Loaded" | "Restarted";
   version: number;
 }
@@ -55,13 +62,15 @@ export interface AppliedConfig {
 /**
  * Writes corosync.conf and the key on the host, and loads them into the running corosync.
  *
- * The file always holds either the old or the new text. If corosync refuses the new configuration, the previous one is restored and loaded
- * again. `corosync-cfgtool -R` makes every node of the ring read its own file again; those without a new one go on unchanged.
+ * The file always holds either the old or the new text. If corosync refuses the new configuration, the previous one is
+ * restored and loaded again. `corosync-cfgtool -R` makes every node of the ring read its own file again; those without
+ * a new one go on unchanged.
  *
- * A file that Quorate did not write stays, and its key too, unless a person gave that cluster up, or this one continues it: it has its name and its
- * key. What is replaced then is kept (`keepForeignFile`).
+ * A file that Quorate did not write stays, and its key too, unless a person gave that cluster up, or this one continues
+ * it: it has its name and its key. What is replaced then is kept (`keepForeignFile`).
  *
- * @throws QuorateError ConfigInvalid, HostNameTaken, ConfigVersionNotNewer, OtherCluster, AuthKeyInUse, NodeNotQuorate: nothing was written. ConfigNotLoaded:
+ * @throws QuorateError ConfigInvalid, HostNameTaken, ConfigVersionNotNewer, OtherCluster, AuthKeyInUse, NodeNotQuorate:
+ * nothing was written. ConfigNotLoaded:
  * the message says what is running and on the disk now.
  */
 export async function applyConfig(
@@ -88,7 +97,8 @@ export async function applyConfig(
   if (restart === undefined) checkPermit(wanted.permit ?? "Quorate", quorum, oldText);
   if (keyDiffers && quorum.state !== "Stopped") throw keyInUse();
   if (!isWritten) checkSuccession(next, old);
-  // The members use the key that this host has. With another key, the host would be alone after the next start of corosync.
+  // The members use the key that this host has. With another key, the host would be alone after the next start of
+  // corosync.
   if (keyDiffers && present.kind === "Own" && (await host.readFile(AUTHKEY_PATH)) !== undefined) throw keyOfMember();
 
   if (present.kind === "Foreign") {
@@ -159,8 +169,9 @@ function checkPermit(permit: WritePermit, quorum: Quorum, conf: string | undefin
 }
 
 /**
- * Whether the members have the majority of the votes in this configuration. Corosync may still deny them quorum while a vote changes: some already
- * expect it, and its host does not give it yet. That ends only when all have loaded the change.
+ * Whether the members have the majority of the votes in this configuration. Corosync may still deny them quorum while a
+ * vote changes: some already expect it, and its host does not give it yet. That ends only when all have loaded the
+ * change.
  */
 function isMajorityOf(conf: string | undefined, members: readonly { readonly nodeId: number }[]): boolean {
   const present = judgePresentConf(conf);

@@ -13,8 +13,8 @@ const KEEPER_TIMEOUT_MS = 1_000;
 const MAPS_TIMEOUT_MS = 3_000;
 
 /**
- * The agent's source of corosync's answers. It asks the keeper, which asks corosync all the time. Without an answer of the keeper, it runs
- * corosync's commands.
+ * The agent's source of corosync's answers. It asks the keeper, which asks corosync all the time. Without an answer of
+ * the keeper, it runs corosync's commands.
  */
 export class CorosyncSource {
   readonly #host: Host;
@@ -22,7 +22,10 @@ export class CorosyncSource {
   readonly #quorum: KeeperClient;
   readonly #maps: KeeperClient;
   #keeperFailedAt = Number.NEGATIVE_INFINITY;
-  /** The keeper's rule of contact, as it last said. It holds for a keeper that does not answer, and for the one that systemd starts after it. */
+  /**
+   * The keeper's rule of contact, as it last said. It holds for a keeper that does not answer, and for the one that
+   * systemd starts after it.
+   */
   #contactMaxAgeMs: number | undefined;
 
   constructor(host: Host, clock: Clock) {

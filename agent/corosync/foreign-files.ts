@@ -4,8 +4,8 @@ import type { Host } from "../host/index.ts";
 import { parseCmap } from "./cmap.ts";
 
 /**
- * Keeps a file that Quorate did not write, before it is replaced: as `corosync.conf.before-quorate`, or with a number after it if another one is there.
- * Nothing is ever written to these names again, and nothing removes them.
+ * Keeps a file that Quorate did not write, before it is replaced: as `corosync.conf.before-quorate`, or with a number
+ * after it if another one is there. Nothing is ever written to these names again, and nothing removes them.
  */
 export async function keepForeignFile(host: Host, path: string): Promise<void> {
   const content = await host.readFile(path);
@@ -22,8 +22,9 @@ export async function keepForeignFile(host: Host, path: string): Promise<void> {
 const USERS_PATH = "/etc/corosync/uidgid.d/before-quorate";
 
 /**
- * Programs that run under other users than root, such as Pacemaker, talk to corosync because its configuration names these users. Ours names none. So
- * those of a cluster that is taken over move to a file of their own, which corosync reads too.
+ * Programs that run under other users than root, such as Pacemaker, talk to corosync because its configuration names
+ * these users. Ours names none. So those of a cluster that is taken over move to a file of their own, which corosync
+ * reads too.
  */
 export async function keepForeignUsers(host: Host, conf: string): Promise<void> {
   const users = [...readConf(conf).settings.keys()].flatMap((name): Entry[] => {
@@ -35,7 +36,8 @@ export async function keepForeignUsers(host: Host, conf: string): Promise<void> 
 }
 
 /**
- * A file that was edited and not loaded says nothing of the corosync that runs. What follows from it could part this host from the others.
+ * A file that was edited and not loaded says nothing of the corosync that runs. What follows from it could part this
+ * host from the others.
  * @throws QuorateError OtherCluster
  */
 export async function requireLoadedConf(host: Host, conf: string, timeoutMs: number): Promise<void> {

@@ -7,8 +7,8 @@ export interface NamedNode {
 }
 
 /**
- * Corosync finds its own node first by the name of the host, and only then by its addresses. A host that is called like another node would run as that
- * one, with its id and its votes.
+ * Corosync finds its own node first by the name of the host, and only then by its addresses. A host that is called like
+ * another node would run as that one, with its id and its votes.
  * @throws QuorateError HostNameTaken
  */
 export async function checkHostName(

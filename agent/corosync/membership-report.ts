@@ -14,8 +14,8 @@ export interface ReportFacts {
 const SHORTEST_SILENCE_MS = 3_000;
 
 /**
- * The membership report for this node's Lease. Without an answer of corosync it reports no membership. Names are included only if every member
- * has one. They tell a node from an earlier one with the same id.
+ * The membership report for this node's Lease. Without an answer of corosync it reports no membership. Names are
+ * included only if every member has one. They tell a node from an earlier one with the same id.
  */
 export function membershipReport(quorum: Quorum | undefined, facts: ReportFacts): NodeMembership {
   if (quorum?.state !== "Running") return { ringId: "", quorate: false, members: [], nodeId: facts.nodeId };

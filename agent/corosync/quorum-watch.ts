@@ -10,8 +10,8 @@ export interface QuorumReport {
 }
 
 /**
- * Returns corosync's answer and its age: how long ago the question was asked, 0 for a new question. Takes only a moment longer than the
- * time-out.
+ * Returns corosync's answer and its age: how long ago the question was asked, 0 for a new question. Takes only a moment
+ * longer than the time-out.
  */
 export type AskQuorum = (options: {
   timeoutMs: number;
@@ -20,7 +20,9 @@ export type AskQuorum = (options: {
 
 export interface QuorumWatchOptions {
   ask: AskQuorum;
-  /** Called when the state, the ring, the members or quorum changed, and with the first answer. Must not throw or wait. */
+  /**
+   * Called when the state, the ring, the members or quorum changed, and with the first answer. Must not throw or wait.
+   */
   onChange: (report: QuorumReport, before: QuorumReport | undefined) => void;
   log: Logger;
   clock?: Clock;

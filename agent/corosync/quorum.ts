@@ -73,7 +73,10 @@ function quorumWithoutAnswer(error: unknown): Quorum {
   throw error;
 }
 
-/** Reads what `corosync-quorumtool -s -i` writes. @throws QuorateError CorosyncOutputUnreadable: also for an incomplete answer. */
+/**
+ * Reads what `corosync-quorumtool -s -i` writes.
+ * @throws QuorateError CorosyncOutputUnreadable: also for an incomplete answer.
+ */
 export function parseQuorum(output: string): QuorumAnswer {
   const field = (name: string, pattern: string) => {
     const found = new RegExp(`^${name}:[ \\t]*${pattern}`, "m").exec(output)?.[1];

@@ -16,7 +16,10 @@ const ALONE = { state: "Running", quorate: false } as Quorum;
 const STOPPED = { state: "Stopped", message: "" } as Quorum;
 const SILENT = { state: "Unresponsive", message: "" } as Quorum;
 
-/** A host with the old key that runs version 4. @returns whether it has the new key now, and whether it ran alone with the old one */
+/**
+ * A host with the old key that runs version 4.
+ * @returns whether it has the new key now, and whether it ran alone with the old one
+ */
 async function follow(wanted: Partial<WantedKey>, quorum: Quorum, conf = sampleConf(4)): Promise<[boolean, boolean]> {
   using host = new FakeHost();
   await host.writeFileAtomic(CONF_PATH, conf, { mode: 0o644 });

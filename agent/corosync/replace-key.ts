@@ -17,11 +17,12 @@ export interface KeyToReplace {
 }
 
 /**
- * Replaces the host's key when that of the cluster is rotated. Corosync reads the file when it starts, and at each reload. So while all hosts
- * replace it, nothing is reloaded: the members change to the new key together, with the next configuration.
+ * Replaces the host's key when that of the cluster is rotated. Corosync reads the file when it starts, and at each
+ * reload. So while all hosts replace it, nothing is reloaded: the members change to the new key together, with the next
+ * configuration.
  *
- * A host that was away meanwhile has the old key in its file, or in its running corosync. Then no member hears it. It takes the new key when it
- * has no quorum. Any other key is left as it is: `applyConfig` refuses to change it.
+ * A host that was away meanwhile has the old key in its file, or in its running corosync. Then no member hears it. It
+ * takes the new key when it has no quorum. Any other key is left as it is: `applyConfig` refuses to change it.
  *
  * @returns whether corosync runs with an old key, alone. It may then load the configuration without quorum.
  */
@@ -41,7 +42,10 @@ export async function replaceKey(host: Host, change: KeyToReplace, log: Logger):
   return isAlone && wasAway;
 }
 
-/** Whether the host has an older configuration than `version`, of the same cluster. That of others is no older one, whatever its name. */
+/**
+ * Whether the host has an older configuration than `version`, of the same cluster. That of others is no older one,
+ * whatever its name.
+ */
 async function isOlder(host: Host, published: string, version: number): Promise<boolean> {
   const present = judgePresentConf((await host.readFile(CONF_PATH))?.toString());
   if (present.kind !== "Own" || present.summary === undefined) return false;

@@ -14,8 +14,8 @@ interface Path {
 }
 
 /**
- * The present round trips to the other hosts. Knet's own mean cannot tell: the keeper needs it to count all answers, and a mean in whole
- * microseconds over so many rounds each slower answer away.
+ * The present round trips to the other hosts. Knet's own mean cannot tell: the keeper needs it to count all answers,
+ * and a mean in whole microseconds over so many rounds each slower answer away.
  */
 export class RoundTrips {
   readonly #host: Pick<Host, "openEcho">;
@@ -27,7 +27,10 @@ export class RoundTrips {
     this.#clock = clock;
   }
 
-  /** Pings if that is due, and never waits. @returns undefined while too few pings are answered, as behind a firewall that drops them */
+  /**
+   * Pings if that is due, and never waits.
+   * @returns undefined while too few pings are answered, as behind a firewall that drops them
+   */
   microseconds(local: string, remote: string): number | undefined {
     if (isIP(local) === 0 || isIP(local) !== isIP(remote)) return undefined;
     const key = `${local} ${remote}`;

@@ -8,9 +8,10 @@ const DROP_IN = "quorate";
 const STATE_FOLDER = "/var/lib/corosync";
 
 /**
- * A crash or a restart of corosync must not cost the host: corosync must be back before the others declare the host lost. There is no start
- * limit, because five crashes in ten seconds would otherwise keep corosync down. Until corosync has its own real-time priority, it competes with
- * everything else on a busy host while the watchdog counts. So its unit gets the highest ordinary priority, and the OOM killer spares it.
+ * A crash or a restart of corosync must not cost the host: corosync must be back before the others declare the host
+ * lost. There is no start limit, because five crashes in ten seconds would otherwise keep corosync down. Until corosync
+ * has its own real-time priority, it competes with everything else on a busy host while the watchdog counts. So its
+ * unit gets the highest ordinary priority, and the OOM killer spares it.
  */
 const DROP_IN_TEXT = `[Unit]
 StartLimitIntervalSec=0
@@ -30,7 +31,10 @@ export async function startCorosync(host: Host): Promise<void> {
   await startUnit(host, UNIT, { enable: true });
 }
 
-/** Gives a corosync that runs the same care as one that Quorate started: others may have started it. Does nothing where it has that. */
+/**
+ * Gives a corosync that runs the same care as one that Quorate started: others may have started it. Does nothing where
+ * it has that.
+ */
 export async function superviseCorosync(host: Host): Promise<void> {
   if (await installDropIn(host, UNIT, DROP_IN, DROP_IN_TEXT)) await startUnit(host, UNIT, { enable: true });
 }
@@ -51,8 +55,8 @@ export async function whileCorosyncIsStopped(host: Host, work: () => Promise<voi
 }
 
 /**
- * Resets the host to one that was never in a cluster: corosync is off, and its configuration, key and ring state are removed. The caller has
- * made sure that no guest runs here and that this was requested for this host.
+ * Resets the host to one that was never in a cluster: corosync is off, and its configuration, key and ring state are
+ * removed. The caller has made sure that no guest runs here and that this was requested for this host.
  */
 export async function wipeCorosync(host: Host): Promise<void> {
   if ((await unitState(host, QDEVICE_UNIT)) !== "unknown") await stopUnit(host, QDEVICE_UNIT, { disable: true });

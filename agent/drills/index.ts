@@ -18,7 +18,10 @@ export interface DrillParts extends Pick<SnapshotParts, "caches" | "client" | "c
   readonly drivers: Pick<Guests, "console">;
 }
 
-/** Each clone has a new name, so its log has nothing of an earlier drill. The log itself stays on the host: it may hold secrets. */
+/**
+ * Each clone has a new name, so its log has nothing of an earlier drill. The log itself stays on the host: it may hold
+ * secrets.
+ */
 export function watchDrills(parts: DrillParts, signal: AbortSignal): Promise<void> {
   const { caches, clock, drivers, namespace, node } = parts;
   const awaited = (guest: Guest) =>

@@ -35,8 +35,9 @@ interface Checked {
 }
 
 /**
- * Asks the fence devices of the node that this one looks after whether they are there, before they are needed. Among the members in the order of
- * their names, each looks after the one before it. So each node has one agent that does it, and all agree on it.
+ * Asks the fence devices of the node that this one looks after whether they are there, before they are needed. Among
+ * the members in the order of their names, each looks after the one before it. So each node has one agent that does it,
+ * and all agree on it.
  */
 export class DeviceChecks {
   readonly #options: DeviceChecksOptions;

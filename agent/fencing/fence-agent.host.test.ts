@@ -1,4 +1,6 @@
-/** The fence agents of the distribution against emulated devices. The host that they switch is a process of this test. */
+/**
+ * The fence agents of the distribution against emulated devices. The host that they switch is a process of this test.
+ */
 import assert from "node:assert/strict";
 import { type ChildProcess, spawn, spawnSync } from "node:child_process";
 import { after, afterEach, before, describe, test } from "node:test";

@@ -48,7 +48,8 @@ export class FenceAgent {
   }
 
   /**
-   * A parameter that the fence agent does not know would be ignored, and written into the log of the host with its value.
+   * A parameter that the fence agent does not know would be ignored, and written into the log of the host with its
+   * value.
    * @param known names of its parameters
    * @throws QuorateError InvalidDevice
    */

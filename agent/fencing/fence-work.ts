@@ -35,7 +35,10 @@ export class FenceWork {
     this.#options = options;
   }
 
-  /** For the status of this node. Also those that this agent gave before it was restarted, as long as they are asked for. */
+  /**
+   * For the status of this node. Also those that this agent gave before it was restarted, as long as they are asked
+   * for.
+   */
   get answers(): readonly FenceAnswer[] {
     const { node, nodes } = this.#options;
     const all = nodes();

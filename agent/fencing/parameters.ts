@@ -10,8 +10,8 @@ export interface DeviceParameters {
 }
 
 /**
- * What may be in the Secret. Whoever can write Secrets in the namespace must not be able to choose another device, which would confirm anything, or
- * a program that runs as root.
+ * What may be in the Secret. Whoever can write Secrets in the namespace must not be able to choose another device,
+ * which would confirm anything, or a program that runs as root.
  */
 const CREDENTIAL =
   /^(username|login|password|passwd|community|snmp[-_]priv[-_]passwd|hexadecimal[-_]kg|(api|auth|access|secret)?[-_]?(token|key))$/;

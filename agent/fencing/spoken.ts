@@ -3,8 +3,8 @@
 const LIMIT = 300;
 
 /**
- * The last words of a program, without every line that may contain a secret, in whatever way that is written (quoted, encoded for a URL or in
- * base64).
+ * The last words of a program, without every line that may contain a secret, in whatever way that is written (quoted,
+ * encoded for a URL or in base64).
  * @returns "" when there is nothing to tell
  */
 export function withoutSecrets(text: string, secrets: readonly string[]): string {
@@ -26,7 +26,8 @@ function lettersOf(text: string): string {
 }
 
 function formsOf(secret: string): string[] {
-  // In base64, what a text becomes depends on how many bytes are before it. The first and last characters also depend on its neighbours.
+  // In base64, what a text becomes depends on how many bytes are before it. The first and last characters also depend
+  // on its neighbours.
   const encoded = [0, 1, 2].map((before) =>
     Buffer.concat([Buffer.alloc(before), Buffer.from(secret)])
       .toString("base64")

@@ -8,7 +8,8 @@ const POLL_MS = 1_000;
 
 /**
  * Switches a host off by all of these devices, which belong together (such as those of two power supplies).
- * @param requireInForce asked when all devices have answered, right before the first is switched. Throws when the host must be left alone.
+ * @param requireInForce asked when all devices have answered, right before the first is switched. Throws when the host
+ * must be left alone.
  * @returns when all of them say in one look that the host is off. That look begins after the order.
  * @throws QuorateError DeviceFailed, or what `requireInForce` throws
  */

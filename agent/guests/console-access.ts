@@ -20,6 +20,8 @@ export interface ConsoleAccess {
   connect(guest: GuestKey, kind: "Serial" | "VNC"): Promise<Duplex>;
   /** What the serial console printed on this host, as far as it is kept. Empty if the guest never ran here. */
   log(guest: GuestKey): Promise<Buffer>;
-  /** Starts a command as the guest's root. The caller listens for `error`, and ends the process. Errors: `NotStarted`. */
+  /**
+   * Starts a command as the guest's root. The caller listens for `error`, and ends the process. Errors: `NotStarted`.
+   */
   exec?(guest: GuestKey, execution: Execution): Promise<Executed>;
 }

@@ -15,7 +15,9 @@ export interface GuestProcess extends GuestKey {
 
 export interface VolumeDefinition extends VolumeRef, Pick<GuestVolume, "bootOrder" | "bus" | "image" | "limits"> {
   readonly sizeBytes: number;
-  /** It holds UEFI variables or the state of a TPM. It is no disk of the guest, and its size is that of what it holds. */
+  /**
+   * It holds UEFI variables or the state of a TPM. It is no disk of the guest, and its size is that of what it holds.
+   */
   readonly isState?: true;
   /** Other guests are likely to begin with the same image, so they may share its blocks. */
   readonly mayClone?: true;
@@ -44,7 +46,10 @@ export interface GuestShape<Spec = unknown> {
   spec(guest: Guest): Spec;
 }
 
-/** `Unknown`: the state could not be determined. To avoid a second start, treat it as running. Silence alone never makes a guest `Stopped`. */
+/**
+ * `Unknown`: the state could not be determined. To avoid a second start, treat it as running. Silence alone never makes
+ * a guest `Stopped`.
+ */
 export type GuestState = "Running" | "Paused" | "Starting" | "Stopping" | "Stopped" | "Unknown";
 
 /** Why a guest does not work. The reason is one of the condition Ready. The message has the cause and the remedy. */
@@ -60,7 +65,10 @@ export interface GuestStatus {
   readonly startedAt?: string;
   /** The reason, if there is more to say: how the guest ended, or what did not answer. */
   readonly message?: string;
-  /** `Paused`: it waits for something, or has failed and is about to be ended. `Stopped`: its last run ended with this failure. */
+  /**
+   * `Paused`: it waits for something, or has failed and is about to be ended. `Stopped`: its last run ended with this
+   * failure.
+   */
   readonly fault?: GuestFault;
   /** With `Unknown`: its emulator does not answer. `Waits`: the host explains that, as by a freeze or a slow disk. */
   readonly unresponsive?: "Hangs" | "Waits";
@@ -91,7 +99,10 @@ export interface VolumeChanges {
   readonly remove: readonly string[];
 }
 
-/** Carries out `VolumeChanges`. Call it with the guest's lock held. A call does nothing during a snapshot, so repeat it while the change is listed. */
+/**
+ * Carries out `VolumeChanges`. Call it with the guest's lock held. A call does nothing during a snapshot, so repeat it
+ * while the change is listed.
+ */
 export interface HotPlug<Spec = unknown> {
   attach(guest: GuestDefinition<Spec>, disk: Disk): Promise<void>;
   /** @returns false while the guest has not released it */
@@ -107,7 +118,10 @@ export interface DiskMirrors extends Disposable {
   progress(): Promise<ReadonlyMap<string, { readonly leftBytes: number; readonly totalBytes: number }>>;
   /** Resolves when the new disks equal the old ones. The machine must be paused. */
   drain(signal: AbortSignal): Promise<void>;
-  /** Pauses the machine, and gives it all new disks at once. Whatever the outcome, only `DiskSwitcher.resume` resumes it. */
+  /**
+   * Pauses the machine, and gives it all new disks at once. Whatever the outcome, only `DiskSwitcher.resume` resumes
+   * it.
+   */
   switchOver(signal: AbortSignal): Promise<void>;
 }
 
@@ -119,7 +133,10 @@ export interface DiskSwitcher {
   open(guest: GuestKey, id: string): Promise<DiskMirrors>;
   /** Removes the mirrors. It can be repeated. @returns whether the machine uses the new disks of that attempt */
   settle(guest: GuestKey, id: string): Promise<boolean>;
-  /** Ends the pause of `switchOver`, if there is one. @param storages by volume, where the disks that it has switched to are */
+  /**
+   * Ends the pause of `switchOver`, if there is one.
+   * @param storages by volume, where the disks that it has switched to are
+   */
   resume(guest: GuestKey, storages: Readonly<Record<string, string>>): Promise<void>;
 }
 
@@ -148,7 +165,10 @@ export interface StartOptions {
   readonly disks: readonly Disk[];
   readonly media?: Media;
   readonly signal?: AbortSignal;
-  /** Called when everything is ready, right before the process starts, with the virtual hardware that it gets. If it throws, the start ends. */
+  /**
+   * Called when everything is ready, right before the process starts, with the virtual hardware that it gets. If it
+   * throws, the start ends.
+   */
   readonly launch?: (hardware?: GuestHardware) => Promise<void>;
 }
 
@@ -191,9 +211,10 @@ export type ReleaseHold = () => Promise<Held | undefined> | Promise<void>;
 /** Holds running guests still for snapshots. */
 export interface Quiescer<Spec> {
   /**
-   * Keeps the guest from writing until the returned function is called, or for about a second. Waits for other holds of the guest. Does nothing
-   * for a stopped guest.
-   * @param level `Freeze`: as well as it can, for one atomic snapshot. `Pause`: for certain, or this or the returned function throws.
+   * Keeps the guest from writing until the returned function is called, or for about a second. Waits for other holds of
+   * the guest. Does nothing for a stopped guest.
+   * @param level `Freeze`: as well as it can, for one atomic snapshot. `Pause`: for certain, or this or the returned
+   * function throws.
    */
   hold(guest: GuestDefinition<Spec>, level: "Freeze" | "Pause"): Promise<ReleaseHold>;
   /** Resumes the guest if a snapshot left it paused or frozen. Returns whether it did. */
@@ -203,25 +224,34 @@ export interface Quiescer<Spec> {
 /** What a volume is filled with when it is made: an image by its name, or a file of the host. */
 export type VolumeContent = { readonly image: string } | { readonly file: string };
 
-/** Runs guests of one kind as units of the host: they outlive the agent. All members that are not optional are the core. */
+/**
+ * Runs guests of one kind as units of the host: they outlive the agent. All members that are not optional are the core.
+ */
 export interface GuestDriver<Spec = unknown> {
   readonly name: string;
 
-  /** All guests of this host, of all namespaces, that may have a process. Needs no knowledge of the cluster. @throws UnitUnknown */
+  /**
+   * All guests of this host, of all namespaces, that may have a process. Needs no knowledge of the cluster.
+   * @throws UnitUnknown
+   */
   running(): Promise<GuestProcess[]>;
 
   /**
-   * Finds the guests that may run here, whether they are bound to this node or not. @throws QuorateError UnitUnknown when the host can't say it
+   * Finds the guests that may run here, whether they are bound to this node or not. @throws QuorateError UnitUnknown
+   * when the host can't say it
    * @param guests all guests of the cluster, without those that another driver has found here
    */
   suspects(guests: readonly Guest[], namespace: string, node: string): Promise<Suspects>;
 
-  /** The states of the guests, in their order, from a single query. Never throws: a state that can't be determined is `Unknown`. */
+  /**
+   * The states of the guests, in their order, from a single query. Never throws: a state that can't be determined is
+   * `Unknown`.
+   */
   states(guests: readonly GuestProcess[]): Promise<GuestStatus[]>;
 
   /**
-   * Starts the guest and resolves when it runs. A running guest is left alone. Call it only on the node that owns the guest, with the guest's
-   * lock held. Errors: `ImageMissing`, `InvalidDefinition`, `Locked`, `StartFailed`.
+   * Starts the guest and resolves when it runs. A running guest is left alone. Call it only on the node that owns the
+   * guest, with the guest's lock held. Errors: `ImageMissing`, `InvalidDefinition`, `Locked`, `StartFailed`.
    */
   start(guest: GuestDefinition<Spec>, options: StartOptions): Promise<void>;
 
@@ -248,7 +278,8 @@ export interface GuestDriver<Spec = unknown> {
   content?(guest: GuestDefinition<Spec>, volume: string): Promise<VolumeContent | undefined>;
 
   /**
-   * Brings a running guest in line with its definition as far as that works without a restart, and repairs what the host has changed under it.
+   * Brings a running guest in line with its definition as far as that works without a restart, and repairs what the
+   * host has changed under it.
    */
   reconcile?(guest: GuestDefinition<Spec>, options: ReconcileOptions): Promise<GuestDetails>;
 

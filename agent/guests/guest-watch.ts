@@ -46,7 +46,10 @@ export interface GuestWatchOptions {
   readonly onChange: () => void;
   /** The highest run that a disk of the guest records on this host [0]. */
   readonly runOnDisks?: (guest: Guest) => number;
-  /** A live migration has set the guest's next run aside, so none is counted here. While it is unsettled, the process here says nothing. */
+  /**
+   * A live migration has set the guest's next run aside, so none is counted here. While it is unsettled, the process
+   * here says nothing.
+   */
   readonly migrations?: { has(guest: string): boolean; isUnsettled(guest: string): boolean };
   /** Why a guest is not killed when it hangs [all of this node are]. */
   readonly whySpared?: (guest: Guest) => string | undefined;
@@ -78,7 +81,10 @@ export class GuestWatch {
   #startedAt = new Map<string, string>();
   #askedAt = Number.NEGATIVE_INFINITY;
   #written = new Map<string, string>();
-  /** Guests that are being started, and since when. `endedAt`: the start is over, and the next answer of the host decides. */
+  /**
+   * Guests that are being started, and since when. `endedAt`: the start is over, and the next answer of the host
+   * decides.
+   */
   readonly #expected = new Map<string, { since: string; endedAt?: number }>();
   /** Guests whose next process belongs to the run that `intend` has begun. */
   readonly #intended = new Set<string>();
@@ -118,8 +124,8 @@ export class GuestWatch {
   }
 
   /**
-   * The running guests for this node's Lease: those in the host's last answer, however old, and those that were started since. So no running
-   * guest is missing.
+   * The running guests for this node's Lease: those in the host's last answer, however old, and those that were started
+   * since. So no running guest is missing.
    */
   listed(): RunningGuests {
     const listed = new Map(this.here().map((name) => [name, this.#startedAt.get(name) ?? ""]));
@@ -139,7 +145,10 @@ export class GuestWatch {
     if (expected !== undefined) this.#expected.set(guest, { ...expected, endedAt: this.#options.clock.elapsedMs() });
   }
 
-  /** Returns the Guest as this agent wrote it last, if that is newer than the given one. The caches get it a moment later. */
+  /**
+   * Returns the Guest as this agent wrote it last, if that is newer than the given one. The caches get it a moment
+   * later.
+   */
   latest(guest: Guest): Guest {
     const own = this.#own.get(guest.metadata.name);
     if (own === undefined || own.guest.metadata.uid !== guest.metadata.uid) return guest;
@@ -148,7 +157,8 @@ export class GuestWatch {
   }
 
   /**
-   * Writes before a start that the guest runs here from now on, and with which volumes. Fails if the Guest object has been replaced.
+   * Writes before a start that the guest runs here from now on, and with which volumes. Fails if the Guest object has
+   * been replaced.
    * @returns the number of the run that begins; undefined for a guest without volumes
    * @throws StartRefused IntentNotWritten
    */
@@ -178,7 +188,10 @@ export class GuestWatch {
     }
   }
 
-  /** The guest may come to run here without a start. Then this host's record of its volumes counts, so that must not be of an earlier run. */
+  /**
+   * The guest may come to run here without a start. Then this host's record of its volumes counts, so that must not be
+   * of an earlier run.
+   */
   mayArrive(guest: Guest): Promise<void> {
     return this.#options.memory.update(guest);
   }
@@ -205,7 +218,10 @@ export class GuestWatch {
     return Math.max(run?.number ?? 0, reservedRun, this.#options.runOnDisks?.(guest) ?? 0) + 1;
   }
 
-  /** A guest gets a new run if nobody has counted its last start: by hand, by an earlier release, or in a status that was lost. */
+  /**
+   * A guest gets a new run if nobody has counted its last start: by hand, by an earlier release, or in a status that
+   * was lost.
+   */
   #run(guest: Guest, running: boolean, startedAt: string | undefined): Pick<GuestStatus, "run"> {
     const { node, runOnDisks } = this.#options;
     const { run, lastNodeName, startTime, state, volumes = [] } = guest.status ?? {};
@@ -290,8 +306,9 @@ export class GuestWatch {
   }
 
   /**
-   * Writes Guest.status of the guests that this node owns, where it changed. If the API server is slow, the host's answer may become too old on
-   * the way. Then the rest waits for the next answer: the host did say what runs, so nothing is shown as unknown.
+   * Writes Guest.status of the guests that this node owns, where it changed. If the API server is slow, the host's
+   * answer may become too old on the way. Then the rest waits for the next answer: the host did say what runs, so
+   * nothing is shown as unknown.
    */
   async report(): Promise<void> {
     const { guests, node, clock } = this.#options;
@@ -311,7 +328,9 @@ export class GuestWatch {
     }
   }
 
-  /** Reports one guest at once. After a start, that precedes the command's result, so the CRM records both in one write. */
+  /**
+   * Reports one guest at once. After a start, that precedes the command's result, so the CRM records both in one write.
+   */
   async reportNow(name: string): Promise<void> {
     const { guests, node } = this.#options;
     await this.observe();
@@ -345,8 +364,8 @@ export class GuestWatch {
   }
 
   /**
-   * The controllers took this host for lost, or rebound the guest, and withdrew what this agent had written. It is written again when they hear the agent. Before that
-   * they would withdraw it again.
+   * The controllers took this host for lost, or rebound the guest, and withdrew what this agent had written. It is
+   * written again when they hear the agent. Before that they would withdraw it again.
    */
   #wasWithdrawn(guest: Guest): boolean {
     const renewedAt = this.#options.renewedAt() ?? Number.NEGATIVE_INFINITY;
@@ -385,7 +404,8 @@ export class GuestWatch {
       state,
       // Where the guest runs, or ran last. That node's disks hold the newest data.
       lastNodeName: running ? this.#options.node : (guest.status?.lastNodeName ?? this.#options.node),
-      // The start time of that run. A node that takes the guest over sees from it whether the guest ran elsewhere in the meantime.
+      // The start time of that run. A node that takes the guest over sees from it whether the guest ran elsewhere in
+      // the meantime.
       ...(startedAt === undefined ? {} : { startTime: startedAt }),
       ...this.#run(guest, running, startedAt),
       ...(volumes.length === 0 ? {} : { volumes }),
@@ -417,8 +437,8 @@ function runOf(number: number, startTime: string | undefined): NonNullable<Guest
 }
 
 /**
- * The guest has disks for all volumes of its spec now. So none is ever made a second time. A volume that was taken out of the spec stays in the
- * status, because its disk stays, too. Its newest data are where the guest ran with it.
+ * The guest has disks for all volumes of its spec now. So none is ever made a second time. A volume that was taken out
+ * of the spec stays in the status, because its disk stays, too. Its newest data are where the guest ran with it.
  */
 function volumesAtStart(guest: Guest): Pick<GuestStatus, "volumes"> {
   const { volumes: known = [], lastNodeName } = guest.status ?? {};

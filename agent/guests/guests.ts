@@ -26,7 +26,10 @@ import { storageOf } from "./volumes.ts";
 export interface GuestsOptions extends DriversOptions {
   /** The storages this node has. */
   readonly storage: (name: string) => StorageDriver | undefined;
-  /** The path of the raw disk or tar archive of an image. Default: the file of that name in the image folder. @throws StartRefused while it is not ready */
+  /**
+   * The path of the raw disk or tar archive of an image. Default: the file of that name in the image folder.
+   * @throws StartRefused while it is not ready
+   */
   readonly image?: (name: string, kind: "Disk" | "Archive") => Promise<string>;
   /** Replaces the drivers of this version. */
   readonly drivers?: readonly GuestDriver[];
@@ -155,7 +158,10 @@ export class Guests {
     return this.#driver(guest).switcher;
   }
 
-  /** See `GuestDriver.reconcile`. Call it every few seconds for each guest that this node owns and that has a process, and not during its start. */
+  /**
+   * See `GuestDriver.reconcile`. Call it every few seconds for each guest that this node owns and that has a process,
+   * and not during its start.
+   */
   async reconcile(guest: GuestDefinition, { resetsFailed = false, keepsDevices = false } = {}): Promise<GuestDetails> {
     const grow = async (ref: VolumeDefinition) => {
       await storageOf(guest, ref, this.#options.storage).grow(ref, ref.sizeBytes);
@@ -175,8 +181,8 @@ export class Guests {
   }
 
   /**
-   * The states of all guests of the cluster that run here, may run here, or shall run here, by name. When one driver has found a guest's
-   * process, the others are not asked. @throws QuorateError UnitUnknown when the host can't say it
+   * The states of all guests of the cluster that run here, may run here, or shall run here, by name. When one driver
+   * has found a guest's process, the others are not asked. @throws QuorateError UnitUnknown when the host can't say it
    */
   async here(guests: readonly Guest[], namespace: string, node: string): Promise<Map<string, GuestStatus>> {
     const ask = new Map<string, GuestProcess>();
@@ -213,14 +219,17 @@ export class Guests {
     return (await this.#running(this.#drivers)).map(labelOf);
   }
 
-  /** Stops all guests that would not end by themselves with the host. Tries all of them, then throws the first failure. */
+  /**
+   * Stops all guests that would not end by themselves with the host. Tries all of them, then throws the first failure.
+   */
   async stopMachines(timeoutSeconds: number): Promise<void> {
     const running = await this.#running(this.#drivers.filter(({ stopsWithHost }) => stopsWithHost !== true));
     await eachOf(running, (guest) => this.stop(guest, { timeoutSeconds }));
   }
 
   /**
-   * Makes the disks of new volumes. Existing data is never touched. Nothing is made before the content of all of them is there.
+   * Makes the disks of new volumes. Existing data is never touched. Nothing is made before the content of all of them
+   * is there.
    * @param fresh names of the volumes that never had a disk
    */
   async provision(guest: GuestDefinition, fresh: ReadonlySet<string>): Promise<void> {
@@ -244,8 +253,8 @@ export class Guests {
   }
 
   /**
-   * Resumes guests that a snapshot left paused or frozen. An agent calls it first of all, and then every few seconds. A guest that does not
-   * answer does not hold up the others. @returns their names
+   * Resumes guests that a snapshot left paused or frozen. An agent calls it first of all, and then every few seconds. A
+   * guest that does not answer does not hold up the others. @returns their names
    */
   async resumeForgotten(): Promise<string[]> {
     const running = await this.#running(this.#drivers.filter(({ quiesce }) => quiesce !== undefined));

@@ -17,7 +17,10 @@ export const RECORD = new StateFile<HardwareRecord>(
   { use: undefined },
 );
 
-/** This host's copies of `Guest.status.hardware`. Every host has those of all guests, so they survive the loss of the objects and of any host. */
+/**
+ * This host's copies of `Guest.status.hardware`. Every host has those of all guests, so they survive the loss of the
+ * objects and of any host.
+ */
 export class HardwareRecords {
   readonly #host: Host;
   readonly #namespace: string;
@@ -28,7 +31,10 @@ export class HardwareRecords {
     this.#namespace = namespace;
   }
 
-  /** The newest record: a status may be lost, or come from a backup. Undefined before the first start of a machine, and for other guests. */
+  /**
+   * The newest record: a status may be lost, or come from a backup. Undefined before the first start of a machine, and
+   * for other guests.
+   */
   async of(guest: Guest): Promise<GuestHardware | undefined> {
     if (guest.spec.machine === undefined) return undefined;
     const { vmid, adoptedFrom = [], hardware } = guest.status ?? {};
@@ -65,7 +71,8 @@ export class HardwareRecords {
     const record = { vmid: status.vmid, uid, hardware };
     const before = await this.#read(name);
     if (isDeepStrictEqual(record, before)) return;
-    // A Guest that was applied again has no hardware in its status until it is adopted, so it never replaces the record that it needs.
+    // A Guest that was applied again has no hardware in its status until it is adopted, so it never replaces the record
+    // that it needs.
     await RECORD.write(this.#host, this.#file(name), record);
     this.#known.set(name, record);
   }

@@ -61,7 +61,10 @@ export class GuestHealth {
     this.#options = options;
   }
 
-  /** Begins the checks that are due. It does not wait, so no guest delays another. @param guests those of this node that have a process */
+  /**
+   * Begins the checks that are due. It does not wait, so no guest delays another.
+   * @param guests those of this node that have a process
+   */
   check(guests: readonly Guest[]): void {
     const { clock, log } = this.#options;
     const names = new Set(guests.map(({ metadata }) => metadata.name));

@@ -6,8 +6,8 @@ const TIMEOUT_MS = 10_000;
 const UNIT = /^[A-Za-z0-9_][A-Za-z0-9:_.@\\-]{0,240}\.(service|scope)$/;
 
 /**
- * Freezes all processes of guests until it is certain that they may go on. A file names the frozen units, so that a restarted agent knows them.
- * The file is lost with the boot.
+ * Freezes all processes of guests until it is certain that they may go on. A file names the frozen units, so that a
+ * restarted agent knows them. The file is lost with the boot.
  */
 export class GuestHold {
   readonly #host: Host;

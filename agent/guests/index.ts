@@ -1,4 +1,7 @@
-/** Guests of this host: what runs them, what is seen of them, how they are held. A driver is a folder here, and one line in registry.ts. */
+/**
+ * Guests of this host: what runs them, what is seen of them, how they are held. A driver is a folder here, and one line
+ * in registry.ts.
+ */
 
 export type { ConsoleAccess, Execution } from "./console-access.ts";
 export { lxcVersion } from "./container/index.ts";

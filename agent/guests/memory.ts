@@ -13,15 +13,18 @@ import { count, KeyedMutex, list, optional, PATHS, record, StateFile, text } fro
 import { HardwareRecords } from "./hardware-records.ts";
 
 /**
- * What a host remembers of a guest that ran on it. Disks are named after the vmid, not after the guest. If the objects are lost, this record is
- * needed to find the guest's disks, and to know which of them there should be.
+ * What a host remembers of a guest that ran on it. Disks are named after the vmid, not after the guest. If the objects
+ * are lost, this record is needed to find the guest's disks, and to know which of them there should be.
  */
 export interface GuestMemory {
   readonly guest: string;
   readonly vmid: number;
   /** The uids of the Guest objects that it ran for, the latest first. */
   readonly uids: readonly string[];
-  /** As in `Guest.status.volumes` at its last start or hot-plug here, or its last live migration to this host. Absent: not known. */
+  /**
+   * As in `Guest.status.volumes` at its last start or hot-plug here, or its last live migration to this host. Absent:
+   * not known.
+   */
   readonly volumes?: readonly GuestVolumeStatus[];
   /** See `templateRecord`. */
   readonly template?: string;
@@ -141,7 +144,8 @@ export class HostMemory {
   }
 
   /**
-   * The Guest with all volumes that it ever ran with, and its hardware, in its status. A status that was lost, or that came from a backup, may lack some.
+   * The Guest with all volumes that it ever ran with, and its hardware, in its status. A status that was lost, or that
+   * came from a backup, may lack some.
    * @param runs the guest runs on this host. Then this host knows best with which volumes.
    */
   async complete(guest: Guest, runs: boolean): Promise<Guest> {

@@ -26,7 +26,10 @@ export interface Reading {
 
 /** Peaks shorter than this are no reason to move a guest. */
 const SMOOTHED_OVER_MS = 60_000;
-/** The load of a host and all its guests is one write, at most this often, and only after a relevant change. A guest that comes or goes is shown at once. */
+/**
+ * The load of a host and all its guests is one write, at most this often, and only after a relevant change. A guest
+ * that comes or goes is shown at once.
+ */
 const SHOWN_EVERY_MS = 60_000;
 const MATTERS = { share: 0.1, cpuMillicores: 50, memoryBytes: 16 * 1024 * 1024 };
 

@@ -4,8 +4,9 @@ import { type Host, installRuntimeUnit, startUnit } from "../host/index.ts";
 const SLICE = "quorate.slice";
 
 /**
- * Weights count among siblings. Those of this slice are `system.slice`, with corosync, the keeper and the kubelet, and the slice of the pods, with
- * the agent and etcd. The former has 100, and the kubelet gives the latter about 39 for each CPU.
+ * Weights count among siblings. Those of this slice are `system.slice`, with corosync, the keeper and the kubelet, and
+ * the slice of the pods, with the agent and etcd. The former has 100, and the kubelet gives the latter about 39 for
+ * each CPU.
  */
 const UNIT = `[Unit]
 Description=Quorate guests
@@ -15,9 +16,12 @@ CPUWeight=50
 IOWeight=50
 `;
 
-/** Ranks all guests together below the cluster's own processes until the next boot, also the guests that already run. */
+/**
+ * Ranks all guests together below the cluster's own processes until the next boot, also the guests that already run.
+ */
 export async function lowerGuestPriority(host: Host): Promise<void> {
   await installRuntimeUnit(host, SLICE, UNIT);
-  // systemd unloads an inactive slice. With cgroup v1 it then removes the pods' blkio groups, which breaks `kubectl exec`.
+  // systemd unloads an inactive slice. With cgroup v1 it then removes the pods' blkio groups, which breaks
+  // `kubectl exec`.
   await startUnit(host, SLICE);
 }

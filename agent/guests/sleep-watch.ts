@@ -18,8 +18,9 @@ export interface SleepWatchOptions {
 const SLEPT_MS = 1_000;
 
 /**
- * Freezes the guests of a host that has slept. Others may have fenced the host meanwhile, because its watchdog slept too. The guests go on only
- * after the API server has accepted a renewal of the Lease that was sent after the host woke up. Then nobody has fenced this host.
+ * Freezes the guests of a host that has slept. Others may have fenced the host meanwhile, because its watchdog slept
+ * too. The guests go on only after the API server has accepted a renewal of the Lease that was sent after the host woke
+ * up. Then nobody has fenced this host.
  */
 export class SleepWatch {
   readonly #options: SleepWatchOptions;
@@ -31,7 +32,10 @@ export class SleepWatch {
     this.#options = options;
   }
 
-  /** Checks whether the host has slept, and freezes its guests or lets them go on. @throws QuorateError NotHeld, NotReleased */
+  /**
+   * Checks whether the host has slept, and freezes its guests or lets them go on.
+   * @throws QuorateError NotHeld, NotReleased
+   */
   async check(): Promise<void> {
     const { clock, awakeMs, hold, units, renewedAt, log } = this.#options;
     const sleptMs = clock.elapsedMs() - awakeMs();

@@ -7,7 +7,10 @@ const ORDER = new StateFile<BootOrder>(record({ turns: list(list(text)), since: 
   use: NOBODY_LEFT,
 });
 
-/** Keeps which guests are still to be started in this boot. A restarted agent finds it there, and a reset of the host deletes it. */
+/**
+ * Keeps which guests are still to be started in this boot. A restarted agent finds it there, and a reset of the host
+ * deletes it.
+ */
 export class BootFile {
   readonly #host: Host;
   #kept: BootOrder["turns"] | undefined;

@@ -24,8 +24,8 @@ export interface GuestsHere {
 }
 
 /**
- * The implicit resource of a guest without HA. One without a record is stopped, so it starts with its host while the controllers are away.
- * Controllers of an earlier release write no record, and ask for a start with `migrationUid`.
+ * The implicit resource of a guest without HA. One without a record is stopped, so it starts with its host while the
+ * controllers are away. Controllers of an earlier release write no record, and ask for a start with `migrationUid`.
  */
 export function standingResource(guest: Guest): AnyResource {
   const resource = implicitResource(guest);
@@ -136,8 +136,9 @@ export function boundHere(
 }
 
 /**
- * Results that this node's agent wrote before it was restarted. Their commands are not carried out again. Earlier versions wrote results without
- * the node. Those do not count: the CRM does not accept them either and waits for an answer.
+ * Results that this node's agent wrote before it was restarted. Their commands are not carried out again. Earlier
+ * versions wrote results without the node. Those do not count: the CRM does not accept them either and waits for an
+ * answer.
  */
 export function knownResults(node: string, resources: readonly HAResource[]): LrmState["done"] {
   return Object.fromEntries(

@@ -11,7 +11,10 @@ const LEASE = new StateFile<LeasePast & { readonly bootId: string; readonly leas
   },
 );
 
-/** Keeps what this boot of the host knows of its node's Lease. A restarted agent finds it there, and a reset of the host deletes it. */
+/**
+ * Keeps what this boot of the host knows of its node's Lease. A restarted agent finds it there, and a reset of the host
+ * deletes it.
+ */
 export class LeaseFile {
   readonly #host: Host;
   readonly #lease: string;

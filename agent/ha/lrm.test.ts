@@ -23,7 +23,10 @@ import { NodeLease } from "./node-lease.ts";
 import { DEFAULT_LRM_PARAMETERS, type LrmState } from "./step/index.ts";
 import { WorkTable } from "./work.ts";
 
-/** One Lease on a server that can be away: writes are compare-and-swap, and one that the CRM holds is not the agent's to write. */
+/**
+ * One Lease on a server that can be away: writes are compare-and-swap, and one that the CRM holds is not the agent's to
+ * write.
+ */
 class LeaseServer {
   away = false;
   /** Its namespace is being deleted: nothing is made in it any more. */
@@ -549,7 +552,8 @@ describe("the LRM and the present", () => {
     const started: string[] = [];
     let known: Partial<LrmSurroundings> = { guests: { web: stopped } };
     let lists = 0;
-    // The CRM fenced the node, bound web elsewhere and gave the Lease back, of which the streams of this agent have brought nothing.
+    // The CRM fenced the node, bound web elsewhere and gave the Lease back, of which the streams of this agent have
+    // brought nothing.
     const act = once({ 5: () => server.take(), 6: () => server.giveBack() });
     await live(
       20,

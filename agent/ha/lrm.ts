@@ -43,7 +43,9 @@ export interface LrmSurroundings {
   /** The report of live migrations for the Lease. Absent: this host takes part in none. */
   readonly moves?: string;
   readonly receives?: boolean;
-  /** The controllers know that the store went back, and compare the records with what runs. Nothing is begun meanwhile. */
+  /**
+   * The controllers know that the store went back, and compare the records with what runs. Nothing is begun meanwhile.
+   */
   readonly storeWentBack: boolean;
   /** The caches hear from the API server. */
   readonly storeReadable: boolean;
@@ -73,11 +75,20 @@ export interface LrmOptions {
   readonly observe: () => Promise<LrmSurroundings>;
   /** Reads all objects of guests with quorum, so that `observe` is up to date. */
   readonly relist: () => Promise<void>;
-  /** Whether the agent may go on after the store went back. Called once a round while the agent's Lease shows the return. */
+  /**
+   * Whether the agent may go on after the store went back. Called once a round while the agent's Lease shows the
+   * return.
+   */
   readonly mayResume: (since: string) => Promise<boolean>;
-  /** Whether others have quorum without this host. Called once a round while it has none itself. @param isNewLoss it had quorum since the last call */
+  /**
+   * Whether others have quorum without this host. Called once a round while it has none itself.
+   * @param isNewLoss it had quorum since the last call
+   */
   readonly isReplaced: (isNewLoss: boolean) => Promise<boolean>;
-  /** Ends the strays that certainly run on another node, too. Calls `expire` if that fails. Called once a round. Does not wait. */
+  /**
+   * Ends the strays that certainly run on another node, too. Calls `expire` if that fails. Called once a round. Does
+   * not wait.
+   */
   readonly endStrays: (strays: readonly string[], expire: (why: string) => Promise<void>) => void;
   readonly keeper: {
     arm(): Promise<unknown>;
@@ -93,7 +104,9 @@ export interface LrmOptions {
   readonly renewIntervalMs: number;
   /** How long the agent may act after a renewal, measured from before it was sent. At most L of the fencing rule. */
   readonly leaseMs: () => number;
-  /** The delays of the timings in force after which a majority's reports prove a node gone; undefined: not known yet. */
+  /**
+   * The delays of the timings in force after which a majority's reports prove a node gone; undefined: not known yet.
+   */
   readonly proofDelays: () => { readonly fenceMs: number | undefined; readonly silenceMs: number | undefined };
   /** Results that earlier runs of this agent have written: guest -> uid and outcome. */
   readonly knownResults: LrmState["done"];
@@ -118,8 +131,8 @@ const WOKEN = "woken";
 const STEPS_A_ROUND = 8;
 
 /**
- * The shell around `lrmStep`. It gathers the input, makes the step and carries out its effects. While that changes anything, it steps again at
- * once. If an effect fails, the next round sees the real state and repeats it.
+ * The shell around `lrmStep`. It gathers the input, makes the step and carries out its effects. While that changes
+ * anything, it steps again at once. If an effect fails, the next round sees the real state and repeats it.
  */
 export class Lrm {
   readonly #options: LrmOptions;
@@ -270,8 +283,9 @@ export class Lrm {
   }
 
   /**
-   * Whether the view of the Lease is fresh enough. After an old renewal nothing may be begun. A Lease that is missing or held by somebody else
-   * cannot be renewed here. Then the last read counts, because this host must know that its Lease was taken.
+   * Whether the view of the Lease is fresh enough. After an old renewal nothing may be begun. A Lease that is missing
+   * or held by somebody else cannot be renewed here. Then the last read counts, because this host must know that its
+   * Lease was taken.
    */
   #observationIsFresh(now: number): boolean {
     const { holder, renewedAt, readAt } = this.#options.lease.observation;
@@ -318,8 +332,8 @@ export class Lrm {
   }
 
   /**
-   * Without quorum, only a boot that lives by its Lease renews it. The others must be able to prove that a host is gone that is to be reset, and that
-   * an earlier boot is, whose guests ended with it.
+   * Without quorum, only a boot that lives by its Lease renews it. The others must be able to prove that a host is gone
+   * that is to be reset, and that an earlier boot is, whose guests ended with it.
    */
   #mayRenew({ quorate, isolation }: Observed): boolean {
     return quorate || (isolation !== "Reset" && this.#options.lease.isHeld);
@@ -329,7 +343,10 @@ export class Lrm {
     return this.#state.epoch !== undefined && this.#listedEpoch === this.#state.epoch;
   }
 
-  /** The caches may be older than the acquisition of the Lease. Guests that they show here may belong to other nodes by now. */
+  /**
+   * The caches may be older than the acquisition of the Lease. Guests that they show here may belong to other nodes by
+   * now.
+   */
   #listOnce({ storeWentBack }: Observed): void {
     const { epoch } = this.#state;
     // The corrections of the controllers are read when they are complete.
@@ -470,7 +487,10 @@ export class Lrm {
     }
   }
 
-  /** A node left the membership or fell silent some time ago, and the proof that it is gone may now need just one more report of this host. */
+  /**
+   * A node left the membership or fell silent some time ago, and the proof that it is gone may now need just one more
+   * report of this host.
+   */
   #isClosing(): boolean {
     return this.#closings(this.#options.clock.elapsedMs()).some((since) => since >= 0 && since < CLOSING_MS);
   }
@@ -527,7 +547,10 @@ export class Lrm {
     });
   }
 
-  /** Nothing may be awaited between the observation and the write: an older list of guests would withdraw an announced start. */
+  /**
+   * Nothing may be awaited between the observation and the write: an older list of guests would withdraw an announced
+   * start.
+   */
   async #renew(signal: AbortSignal): Promise<Observed> {
     const around = await this.#observe();
     const report = this.#reportOf(around);
@@ -536,7 +559,9 @@ export class Lrm {
     return around;
   }
 
-  /** A change of this is reported at once. The start times of guests decide nothing, so they wait for the next renewal. */
+  /**
+   * A change of this is reported at once. The start times of guests decide nothing, so they wait for the next renewal.
+   */
   #reportOf({ membership, processes, moves }: Observed): string {
     return `${reportWithoutAge(membership)}\n${this.#mode}\n${[...processes.keys()].sort()}\n${moves}`;
   }

@@ -31,8 +31,9 @@ export interface Beat {
   /** Called right before the write, so that the ages in the report are right at that moment. */
   readonly annotations: () => Record<string, string>;
   /**
-   * Send the beat only while nobody holds the Lease. A host without quorum must not renew a Lease that it (or its earlier boot) holds: the
-   * others must be able to prove that it is gone. A host that has not joined yet holds none, and may report.
+   * Send the beat only while nobody holds the Lease. A host without quorum must not renew a Lease that it (or its
+   * earlier boot) holds: the others must be able to prove that it is gone. A host that has not joined yet holds none,
+   * and may report.
    */
   readonly onlyIfFree?: boolean;
   /** See `VACATED_ANNOTATION`. */
@@ -73,11 +74,12 @@ export interface LeaseObservation {
 }
 
 /**
- * The agent's side of the node's Lease. Every beat writes the heartbeat and the membership report. While the LRM holds the Lease, it is also a
- * lock. A beat never changes the holder. Every write is a compare-and-swap on the last revision that was seen. One call at a time.
+ * The agent's side of the node's Lease. Every beat writes the heartbeat and the membership report. While the LRM holds
+ * the Lease, it is also a lock. A beat never changes the holder. Every write is a compare-and-swap on the last revision
+ * that was seen. One call at a time.
  *
- * The host remembers what this boot held. So even a restarted agent knows whether its boot was fenced, and whether the store went back in time.
- * An acquired Lease counts only when the host has stored it.
+ * The host remembers what this boot held. So even a restarted agent knows whether its boot was fenced, and whether the
+ * store went back in time. An acquired Lease counts only when the host has stored it.
  */
 export class NodeLease {
   readonly #options: NodeLeaseOptions;
@@ -134,9 +136,9 @@ export class NodeLease {
   }
 
   /**
-   * Writes a heartbeat with the report. Creates a missing Lease without a holder. If somebody deleted it while this agent held it, it is held as
-   * before: the CRM cannot have taken it in between, because it waits longer than the age of the last renewal. A Lease that the CRM holds is
-   * only read. The CRM gives it back itself.
+   * Writes a heartbeat with the report. Creates a missing Lease without a holder. If somebody deleted it while this
+   * agent held it, it is held as before: the CRM cannot have taken it in between, because it waits longer than the age
+   * of the last renewal. A Lease that the CRM holds is only read. The CRM gives it back itself.
    */
   beat(beat: Beat, signal?: AbortSignal): Promise<void> {
     return this.#write(async (lease, call) => {
@@ -162,9 +164,9 @@ export class NodeLease {
   }
 
   /**
-   * Makes this boot of the host the holder, with a new epoch. Takes the Lease only if nobody holds it, or an earlier boot of the same host,
-   * whose guests ended with it. Never takes it from the CRM, in a boot that lost it, or while the store is known to have gone back. After
-   * somebody took it, it is acquired again only where no guest may run.
+   * Makes this boot of the host the holder, with a new epoch. Takes the Lease only if nobody holds it, or an earlier
+   * boot of the same host, whose guests ended with it. Never takes it from the CRM, in a boot that lost it, or while
+   * the store is known to have gone back. After somebody took it, it is acquired again only where no guest may run.
    * @returns whether it is held now.
    */
   async acquire(beat: Beat & { readonly guestsMayRun: boolean }, signal?: AbortSignal): Promise<boolean> {
@@ -184,8 +186,8 @@ export class NodeLease {
   }
 
   /**
-   * Ends the state "the store went back". Acquires the Lease again, under an epoch above all that this boot has seen before and after the
-   * return. Does nothing while the CRM holds the Lease, or after this boot lost it.
+   * Ends the state "the store went back". Acquires the Lease again, under an epoch above all that this boot has seen
+   * before and after the return. Does nothing while the CRM holds the Lease, or after this boot lost it.
    * @returns whether it is held now.
    */
   async resume(beat: Beat, signal?: AbortSignal): Promise<boolean> {
@@ -207,8 +209,8 @@ export class NodeLease {
   }
 
   /**
-   * Notes that this boot never holds the Lease again, because it was taken while guests may have run here. @throws when the host can't store
-   * that
+   * Notes that this boot never holds the Lease again, because it was taken while guests may have run here. @throws when
+   * the host can't store that
    */
   async lose(why: string): Promise<void> {
     await this.#exclusive(async () => {

@@ -46,7 +46,10 @@ export class NodeLrm {
   readonly #work: WorkTable;
   readonly #shutdowns: SelfShutdowns;
   readonly #strays: StraySupervisor;
-  /** The checks and announcements around each start. A start is announced in the Lease and in the Guest, and decided on fresh reads. */
+  /**
+   * The checks and announcements around each start. A start is announced in the Lease and in the Guest, and decided on
+   * fresh reads.
+   */
   readonly permit: StartPermit;
   readonly #lease: NodeLease;
 
@@ -154,7 +157,10 @@ export class NodeLrm {
     this.#lrm.poke();
   }
 
-  /** When the newest successful renewal of the node's Lease was sent, on the clock's elapsedMs. Undefined while it is not held. */
+  /**
+   * When the newest successful renewal of the node's Lease was sent, on the clock's elapsedMs. Undefined while it is
+   * not held.
+   */
   get renewedAt(): number | undefined {
     const { holder, renewedAt } = this.#lease.observation;
     return holder === "self" ? renewedAt : undefined;
@@ -230,7 +236,10 @@ function storeReturn({ client, clock, log, namespace, caches, members }: NodeLrm
   });
 }
 
-/** Writes the result of a command. It names the uid of the object, so that a newer object of the same name does not get it. */
+/**
+ * Writes the result of a command. It names the uid of the object, so that a newer object of the same name does not get
+ * it.
+ */
 async function writeResult(
   { client, clock, node, caches }: NodeLrmOptions,
   guest: string,

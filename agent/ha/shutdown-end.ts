@@ -1,4 +1,7 @@
-/** The last effects of a shutdown. The step asks for them only once, when no guest is left, so they are repeated here until they succeed. */
+/**
+ * The last effects of a shutdown. The step asks for them only once, when no guest is left, so they are repeated here
+ * until they succeed.
+ */
 import type { Clock } from "../../lib/clock.ts";
 
 type Debt = "disarmWatchdog" | "releaseLease" | "vacate";

@@ -39,7 +39,10 @@ const HEARD_WITHIN_MS = 30_000;
 /** Decides starts on fresh reads. Caches may be older than a fence, or than a return of the store. */
 export class StartGate {
   readonly #options: StartGateOptions;
-  /** The beats of all Leases, and when they were read. They are read when this agent's present series of renewals begins. */
+  /**
+   * The beats of all Leases, and when they were read. They are read when this agent's present series of renewals
+   * begins.
+   */
   #began: { readonly beats: ReadonlyMap<string, string>; readonly at: number } | undefined;
   readonly #readLeases = sharedCall(() => readNodeLeases(this.#options.client, this.#options.namespace));
 
@@ -48,8 +51,8 @@ export class StartGate {
   }
 
   /**
-   * Call this when this agent's renewals begin, or begin again after a gap. From then on, another node's Lease counts only after its next
-   * renewal. @throws ApiError
+   * Call this when this agent's renewals begin, or begin again after a gap. From then on, another node's Lease counts
+   * only after its next renewal. @throws ApiError
    */
   async begin(): Promise<void> {
     const { client, namespace } = this.#options;

@@ -78,8 +78,9 @@ export function surroundings(parts: SurroundingsParts): LrmSurroundings {
 }
 
 /**
- * An armed keeper that does not know the Lease resets the host without quorum, whatever the cluster wants. Without a Cluster that the host follows
- * (it was deleted, or applied again and not adopted yet), nobody could take over, so the host runs on.
+ * An armed keeper that does not know the Lease resets the host without quorum, whatever the cluster wants. Without a
+ * Cluster that the host follows (it was deleted, or applied again and not adopted yet), nobody could take over, so the
+ * host runs on.
  */
 function isolationOf({ caches, keeper, membership }: SurroundingsParts): IsolationPolicy {
   const needsQuorum = keeper.status?.armed === true && keeper.status.leaseMaxAgeMs === undefined;

@@ -7,8 +7,8 @@ import { StartRefused } from "../guests/index.ts";
 import type { LrmWork, Outcome } from "./step/index.ts";
 
 /**
- * The operations of the LRM on guests of this host. Each one resolves when its result has been checked. After a move, the guest is gone from
- * here.
+ * The operations of the LRM on guests of this host. Each one resolves when its result has been checked. After a move,
+ * the guest is gone from here.
  */
 export interface GuestOperations {
   /** @param uid of the command that asks for it. @throws StartRefused when it may not be at present */
@@ -135,7 +135,10 @@ function shown(task: Parameters<WorkTable["begin"]>[2]): Pick<LrmWork, "action" 
   return task.action === "move" ? task : { action: task.action };
 }
 
-/** An apply changes a Guest several times, and an image takes its time. An image that failed has that failure as the cause. */
+/**
+ * An apply changes a Guest several times, and an image takes its time. An image that failed has that failure as the
+ * cause.
+ */
 function isRoutine({ reason, cause }: StartRefused): boolean {
   if (reason === "IntentNotWritten") return cause instanceof ConflictError;
   return reason === "GuestChanged" || (reason === "ImageNotReady" && cause === undefined);

@@ -1,8 +1,8 @@
 import { QuorateError } from "../../lib/errors.ts";
 
 /**
- * Identifies one boot of a host by the kernel's boot id and the start time of PID 1 (clock ticks since the kernel's boot). The second part is
- * for hosts that are containers: their boots share the kernel's boot id.
+ * Identifies one boot of a host by the kernel's boot id and the start time of PID 1 (clock ticks since the kernel's
+ * boot). The second part is for hosts that are containers: their boots share the kernel's boot id.
  * @param stat the content of /proc/1/stat
  */
 export function bootIdOf(bootId: string, stat: string): string {

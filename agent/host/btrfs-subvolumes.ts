@@ -1,4 +1,7 @@
-/** Reads subvolumes of btrfs without starting a process. The calls run in the thread pool, because they may wait for the disk. */
+/**
+ * Reads subvolumes of btrfs without starting a process. The calls run in the thread pool, because they may wait for the
+ * disk.
+ */
 import { constants, lstat, open, readdir } from "node:fs/promises";
 import { basename, dirname, join } from "node:path";
 import { promisify } from "node:util";

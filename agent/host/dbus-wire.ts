@@ -1,6 +1,6 @@
 /**
- * The part of the D-Bus wire format that systemd's own socket needs: method calls with strings, and replies of any type. Little-endian only,
- * because the other side answers in the byte order of the caller.
+ * The part of the D-Bus wire format that systemd's own socket needs: method calls with strings, and replies of any
+ * type. Little-endian only, because the other side answers in the byte order of the caller.
  */
 export type DbusValue = string | number | bigint | boolean | readonly DbusValue[];
 

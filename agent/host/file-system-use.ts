@@ -12,7 +12,8 @@ export interface FileSystemUse {
 }
 
 /**
- * The file system of a path, without starting a process. Not for a path that may be on a share: a call on one that hangs never returns.
+ * The file system of a path, without starting a process. Not for a path that may be on a share: a call on one that
+ * hangs never returns.
  * @returns undefined if there is no such path
  */
 export async function fileSystemUse(host: Host, hostPath: string): Promise<FileSystemUse | undefined> {

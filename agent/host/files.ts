@@ -74,7 +74,10 @@ export async function writeFileAtomic(path: string, data: string | Uint8Array, o
   await syncFolder(folder);
 }
 
-/** Synchronous on a file system in memory: each asynchronous step would wake two threads, and there is nothing to wait for. */
+/**
+ * Synchronous on a file system in memory: each asynchronous step would wake two threads, and there is nothing to wait
+ * for.
+ */
 function replaceInMemory(path: string, data: string | Uint8Array, mode: number): void {
   const temporary = temporaryName(path);
   try {

@@ -4,7 +4,10 @@ import type { Folders } from "./host.ts";
 
 /** The real folders of a host. @param path where this process reaches a path of the host, see `Host.path` */
 export function foldersBehind(path: (hostPath: string) => string): Folders {
-  /** The path of the entry itself. `path` would follow a link, and then its target would be removed or renamed instead of the link. */
+  /**
+   * The path of the entry itself. `path` would follow a link, and then its target would be removed or renamed instead
+   * of the link.
+   */
   const entry = (hostPath: string) => join(path(dirname(hostPath)), basename(hostPath));
   return {
     list: async (folder) =>

@@ -13,8 +13,8 @@ const flock = koffi.load("libc.so.6").func("int flock(int fd, int operation)");
 export type HostLock = AsyncDisposable;
 
 /**
- * Takes a lock that only one process of the host can hold, in a pod or not: `flock` on a file of the host. The lock ends with its process, so it
- * is never stale. `holder` is one line that describes the holder to others.
+ * Takes a lock that only one process of the host can hold, in a pod or not: `flock` on a file of the host. The lock
+ * ends with its process, so it is never stale. `holder` is one line that describes the holder to others.
  * @returns the lock, or the present holder's line
  * @throws QuorateError LockFailed
  */

@@ -6,8 +6,8 @@ import type { Echo, PortEnds, SharedPort } from "./shared-port.ts";
 import type { SystemdBus } from "./systemd-bus.ts";
 
 /**
- * The host that this agent serves. The agent runs as a systemd unit or in a privileged pod. Only this interface knows which. All paths are
- * absolute paths of the host.
+ * The host that this agent serves. The agent runs as a systemd unit or in a privileged pod. Only this interface knows
+ * which. All paths are absolute paths of the host.
  */
 export interface Host {
   /**
@@ -18,11 +18,15 @@ export interface Host {
    */
   run(command: string, args: readonly string[], options: RunOptions): Promise<RunResult>;
   /**
-   * Starts a command of the host for work on streams. Descriptors in `stdio` are handed to it as they are, so bytes need
-   * not pass through this process. The caller listens for `error` (the command does not exist) and ends the process.
+   * Starts a command of the host for work on streams. Descriptors in `stdio` are handed to it as they are, so bytes
+   * need not pass through this process. The caller listens for `error` (the command does not exist) and ends the
+   * process.
    */
   spawn(command: string, args: readonly string[], options: SpawnOptions): ChildProcess;
-  /** The path by which this process reaches a file or unix socket of the host. Symbolic links are followed inside the host. */
+  /**
+   * The path by which this process reaches a file or unix socket of the host. Symbolic links are followed inside the
+   * host.
+   */
   path(hostPath: string): string;
   /**
    * Replaces a file of the host so that after a crash it holds the old or the new content, never a mixture or nothing.
@@ -33,14 +37,20 @@ export interface Host {
   readFile(hostPath: string, options?: { maxBytes?: number }): Promise<Buffer | undefined>;
   /** Removes a file; one that is not there is no error. */
   removeFile(hostPath: string): Promise<void>;
-  /** The host's systemd, over its socket, without starting a program. Absent where systemd is simulated. `systemctl` answers what this cannot. */
+  /**
+   * The host's systemd, over its socket, without starting a program. Absent where systemd is simulated. `systemctl`
+   * answers what this cannot.
+   */
   readonly systemd?: SystemdBus | undefined;
   readonly folders: Folders;
   /** Its addresses and capacity, where they are not those of this machine. */
   readonly hardware?: Hardware | undefined;
   /** Uses a UDP port of the host beside its holder. @throws QuorateError PortNotOpened */
   openPort(ends: PortEnds): SharedPort;
-  /** Pings another host from an address of this one. Absent where the network is simulated. @throws QuorateError PortNotOpened */
+  /**
+   * Pings another host from an address of this one. Absent where the network is simulated.
+   * @throws QuorateError PortNotOpened
+   */
   readonly openEcho?: ((ends: Omit<PortEnds, "port">) => Echo) | undefined;
   /** The host's keeper, if it is not reached over a socket. */
   readonly keeper?: KeeperLine | undefined;
@@ -56,7 +66,9 @@ export interface Folders {
   list(folder: string): Promise<string[]>;
   /** Makes the folder and its parents with these permission bits. A folder that exists stays as it is. */
   make(folder: string, mode: number): Promise<void>;
-  /** Removes a file, a folder with its content, or a link, never the link's target. It is no error if nothing is there. */
+  /**
+   * Removes a file, a folder with its content, or a link, never the link's target. It is no error if nothing is there.
+   */
   remove(path: string): Promise<void>;
   /** @param own a folder as this process reaches it, which need not be on the host */
   copyIn(own: string, folder: string): Promise<void>;
@@ -70,7 +82,10 @@ export interface Folders {
   linkTarget(path: string): Promise<string | undefined>;
   /** Makes a symbolic link. @returns false if there is something already */
   addLink(path: string, target: string): Promise<boolean>;
-  /** Makes a symbolic link, or replaces it in one step. @param target relative to the folder of the link, or absolute */
+  /**
+   * Makes a symbolic link, or replaces it in one step.
+   * @param target relative to the folder of the link, or absolute
+   */
   replaceLink(path: string, target: string): Promise<void>;
 }
 

@@ -15,7 +15,10 @@ export interface Release {
   readonly script: string;
 }
 
-/** The program folder of this process's image, named after its content. @throws QuorateError NotInstalled in a checkout */
+/**
+ * The program folder of this process's image, named after its content.
+ * @throws QuorateError NotInstalled in a checkout
+ */
 export function ownRelease(): Release {
   const script = process.argv[1] ?? "";
   if (basename(script) !== "quorate.mjs") {

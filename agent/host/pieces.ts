@@ -72,7 +72,10 @@ export class PieceReader implements DiskReader {
   }
 }
 
-/** Moves the pieces into a disk that has only zeros elsewhere. @throws QuorateError StoreDamaged: one is missing or has another length */
+/**
+ * Moves the pieces into a disk that has only zeros elsewhere.
+ * @throws QuorateError StoreDamaged: one is missing or has another length
+ */
 export async function pourPieces(
   host: Host,
   { folder, disk, pieces }: { folder: string; disk: string; pieces: readonly Piece[] },

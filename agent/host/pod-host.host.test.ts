@@ -11,8 +11,8 @@ import { podHost } from "./pod-host.ts";
 const isRoot = process.getuid?.() === 0;
 
 /**
- * A stand-in for PID 1 of a host: its own mount, UTS, network and IPC namespaces, a tmpfs at /srv that nobody else sees,
- * and a unix socket on it. It ends with its standard input.
+ * A stand-in for PID 1 of a host: its own mount, UTS, network and IPC namespaces, a tmpfs at /srv that nobody else
+ * sees, and a unix socket on it. It ends with its standard input.
  */
 const HOLDER = `
 hostname fake-host

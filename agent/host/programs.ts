@@ -2,7 +2,8 @@ import type { Host } from "./host.ts";
 import { PATH } from "./run-command.ts";
 
 /**
- * Changes when one of these programs is installed, updated or removed, so that its answers can be cached until then. Empty if the host has none.
+ * Changes when one of these programs is installed, updated or removed, so that its answers can be cached until then.
+ * Empty if the host has none.
  * @param programs names, or absolute paths
  */
 export async function programsRevision({ folders }: Host, ...programs: readonly string[]): Promise<string> {

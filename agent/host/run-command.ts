@@ -84,7 +84,10 @@ interface Outcome {
   readonly saidTooMuch?: true;
 }
 
-/** Adds what the child prints to `output`. Execa would do this, but it doubles the processor time of a command and leaves the agent some 20 MB larger. */
+/**
+ * Adds what the child prints to `output`. Execa would do this, but it doubles the processor time of a command and
+ * leaves the agent some 20 MB larger.
+ */
 function outcomeOf(
   child: ChildProcess,
   output: Omit<RunResult, "exitCode">,
@@ -124,7 +127,10 @@ export function spawnCommand(
   });
 }
 
-/** The environment of commands. The agent's own environment is not passed on: it holds tokens, and the output must not depend on the locale. */
+/**
+ * The environment of commands. The agent's own environment is not passed on: it holds tokens, and the output must not
+ * depend on the locale.
+ */
 function environment(extra: Readonly<Record<string, string>> | undefined): Record<string, string> {
   return { PATH, LC_ALL: "C", HOME: "/root", ...extra };
 }

@@ -48,9 +48,14 @@ export interface Arrival {
 
 /** A UDP port of the host, used beside the program that holds it. */
 export interface SharedPort {
-  /** The most data that one packet to the other host can hold, as far as this host knows the way. @throws QuorateError PortNotOpened */
+  /**
+   * The most data that one packet to the other host can hold, as far as this host knows the way.
+   * @throws QuorateError PortNotOpened
+   */
   readonly mostBytes: number;
-  /** Sends from the port to the same port of the other host. What cannot be sent is lost, as it may be on the network. */
+  /**
+   * Sends from the port to the same port of the other host. What cannot be sent is lost, as it may be on the network.
+   */
   send(data: Uint8Array): void;
   /** All that came since the last call, from the other host only. Does not wait. */
   receive(): Arrival[];
@@ -58,11 +63,11 @@ export interface SharedPort {
 }
 
 /**
- * Opens a port that corosync may hold. Corosync allows no second socket on its ports, so this is a raw one: it gets a copy of each packet that the
- * firewall let in, and what it sends has to pass the firewall, too.
+ * Opens a port that corosync may hold. Corosync allows no second socket on its ports, so this is a raw one: it gets a
+ * copy of each packet that the firewall let in, and what it sends has to pass the firewall, too.
  *
- * Corosync gets the same packets, and must not be disturbed. So each holds an empty datagram, which corosync ignores without a word, and the data
- * come after its end (as the options of RFC 9868 do).
+ * Corosync gets the same packets, and must not be disturbed. So each holds an empty datagram, which corosync ignores
+ * without a word, and the data come after its end (as the options of RFC 9868 do).
  * @throws QuorateError PortNotOpened, also later when the way to the other host is gone
  */
 export function openSharedPort({ local, remote, port }: PortEnds): SharedPort {

@@ -17,8 +17,8 @@ export interface ListedUnit {
 }
 
 /**
- * Queries systemd over one connection, without starting a program. Undefined means that there is no such socket or that its answer was not
- * understood. Then ask `systemctl`, which gives the same answers.
+ * Queries systemd over one connection, without starting a program. Undefined means that there is no such socket or that
+ * its answer was not understood. Then ask `systemctl`, which gives the same answers.
  */
 export class SystemdBus {
   readonly #path: () => string;
@@ -32,15 +32,16 @@ export class SystemdBus {
   }
 
   /**
-   * Properties of each of the units as `systemctl show --timestamp=unix` writes them, all of one unit from one moment; lists are left out.
+   * Properties of each of the units as `systemctl show --timestamp=unix` writes them, all of one unit from one moment;
+   * lists are left out.
    */
   async show(units: readonly string[], properties: readonly string[]): Promise<Map<string, string>[] | undefined> {
     return this.#tried((connection) => Promise.all(units.map((unit) => propertiesOf(connection, unit, properties))));
   }
 
   /**
-   * As `show`, for units that are asked about every second, always with the same properties. A unit has hundreds of them, so only its state is read
-   * each time. The rest is read again when systemd signals a change.
+   * As `show`, for units that are asked about every second, always with the same properties. A unit has hundreds of
+   * them, so only its state is read each time. The rest is read again when systemd signals a change.
    */
   async watch(units: readonly string[], properties: readonly string[]): Promise<Map<string, string>[] | undefined> {
     return this.#tried(async (connection) => {
@@ -107,7 +108,10 @@ async function propertiesOf(
 }
 
 class Connection {
-  /** By object path: properties of units that systemd has signalled no change of. On its own socket it signals without being asked. */
+  /**
+   * By object path: properties of units that systemd has signalled no change of. On its own socket it signals without
+   * being asked.
+   */
   readonly unchanged = new Map<string, Promise<Map<string, string>>>();
   readonly #socket: Socket;
   readonly #timeoutMs: number;

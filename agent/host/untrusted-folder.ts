@@ -1,6 +1,6 @@
 /**
- * Files and sockets in a folder that another user may write. Root must not follow a link there, nor wait on a named pipe. So each is opened as a
- * path only, checked, and then used through that descriptor.
+ * Files and sockets in a folder that another user may write. Root must not follow a link there, nor wait on a named
+ * pipe. So each is opened as a path only, checked, and then used through that descriptor.
  */
 import { randomBytes } from "node:crypto";
 import { once } from "node:events";
@@ -12,7 +12,10 @@ import { withShortPath } from "./short-path.ts";
 /** Of Linux; Node has no constant for it. */
 const O_PATH = 0o10000000;
 
-/** @param folder as this process reaches it. @returns undefined if the name is missing, or is no socket on which somebody listens */
+/**
+ * @param folder as this process reaches it.
+ * @returns undefined if the name is missing, or is no socket on which somebody listens
+ */
 export function connectNoFollow(folder: string, name: string): Promise<Socket | undefined> {
   return withEntry(`${folder}/${name}`, "isSocket", async (path) => {
     const socket = connect(path);
@@ -46,7 +49,11 @@ export function acceptNoFollow(
   });
 }
 
-/** The last `maxBytes` of a file. @param folder as this process reaches it. @returns undefined if the name is missing, or is no regular file */
+/**
+ * The last `maxBytes` of a file.
+ * @param folder as this process reaches it.
+ * @returns undefined if the name is missing, or is no regular file
+ */
 export function readEndNoFollow(folder: string, name: string, maxBytes: number): Promise<Buffer | undefined> {
   return withEntry(`${folder}/${name}`, "isFile", async (path, size) => {
     await using file = await open(path, "r");

@@ -8,8 +8,9 @@ const O_PATH = 0o10000000;
 const MAX_FILE_BYTES = 16 * 1024 * 1024;
 
 /**
- * A file system that somebody else controls, such as a container's root. Root must follow no link there, and open no pipe or device. So each
- * folder of a path is opened through the descriptor of the one before. Paths are absolute within the tree, and have no `..`.
+ * A file system that somebody else controls, such as a container's root. Root must follow no link there, and open no
+ * pipe or device. So each folder of a path is opened through the descriptor of the one before. Paths are absolute
+ * within the tree, and have no `..`.
  */
 export class UntrustedTree {
   readonly #top: string;
@@ -27,7 +28,10 @@ export class UntrustedTree {
     return entry !== undefined;
   }
 
-  /** Each byte is one character. Undefined if there is no such file. @throws for a link, and whatever is no small regular file */
+  /**
+   * Each byte is one character. Undefined if there is no such file.
+   * @throws for a link, and whatever is no small regular file
+   */
   async read(path: string): Promise<string | undefined> {
     await using entry = await this.#entry(path).catch((error: NodeJS.ErrnoException) => {
       if (error.code !== "ENOENT") throw error;

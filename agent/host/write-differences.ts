@@ -7,8 +7,8 @@ const BLOCK_BYTES = 16 * 1024;
 const READ_BYTES = 1024 * 1024;
 
 /**
- * Gives a file or device of the host the content of another, and writes only the blocks that differ. It keeps its size: what lies beyond the end of
- * the source becomes zeros. Errors: `NoSpace`, `FileNotWritten`.
+ * Gives a file or device of the host the content of another, and writes only the blocks that differ. It keeps its size:
+ * what lies beyond the end of the source becomes zeros. Errors: `NoSpace`, `FileNotWritten`.
  */
 export async function writeDifferences(
   host: Host,

@@ -55,8 +55,8 @@ export class Identity {
   }
 
   /**
-   * Returns the identity to use now. Requests a new one when there is none, when a third of its time is left, or when the cluster has a new
-   * authority.
+   * Returns the identity to use now. Requests a new one when there is none, when a third of its time is left, or when
+   * the cluster has a new authority.
    * @param addresses the node's own addresses, for the certificate. May be empty when there is a valid certificate.
    * @throws QuorateError NoAuthority, NotSigned (transient)
    */
@@ -66,7 +66,10 @@ export class Identity {
     return turn;
   }
 
-  /** The identity that was used last. It asks no API server, so its authority may have been replaced. @throws QuorateError NotSigned */
+  /**
+   * The identity that was used last. It asks no API server, so its authority may have been replaced.
+   * @throws QuorateError NotSigned
+   */
   async last(): Promise<TlsIdentity> {
     const held = this.#held ?? (await this.#load());
     if (held !== undefined) return held.identity;

@@ -1,6 +1,6 @@
 /**
- * Makes a key and a certificate request for it. This module is loaded only when needed: its library takes some megabytes, and most agents never
- * use it.
+ * Makes a key and a certificate request for it. This module is loaded only when needed: its library takes some
+ * megabytes, and most agents never use it.
  */
 import { webcrypto } from "node:crypto";
 import "reflect-metadata";

@@ -12,8 +12,8 @@ export interface SignIn {
 }
 
 /**
- * Watches the client certificate of an agent on a host outside of Kubernetes. Such a certificate is not renewed automatically. "Ends soon" means
- * the last third of its time, at most 30 days.
+ * Watches the client certificate of an agent on a host outside of Kubernetes. Such a certificate is not renewed
+ * automatically. "Ends soon" means the last third of its time, at most 30 days.
  */
 export function signInBy({ file, beginsAtMs, endsAtMs }: ClientCertificate, wallMs: number): SignIn {
   const ends = rfc3339(endsAtMs);
@@ -29,7 +29,10 @@ export function signInBy({ file, beginsAtMs, endsAtMs }: ClientCertificate, wall
   return { reason: "Valid", message: `${which} is good until ${ends}` };
 }
 
-/** Logs at the start and once a day that the certificate ends soon or has ended. An agent with an expired certificate can only log. */
+/**
+ * Logs at the start and once a day that the certificate ends soon or has ended. An agent with an expired certificate
+ * can only log.
+ */
 export class SignInWatch {
   readonly #clock: Clock;
   readonly #log: Logger;

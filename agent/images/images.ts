@@ -47,7 +47,10 @@ export class Images {
   readonly #store: ImageStore;
   readonly #imports: Imports;
   readonly #jobs: Jobs;
-  /** By name of the image: when a start asked for it, when its entry was written, and the present key of a file in the image folder. */
+  /**
+   * By name of the image: when a start asked for it, when its entry was written, and the present key of a file in the
+   * image folder.
+   */
   readonly #askedAt = new Map<string, number>();
   readonly #writtenAt = new Map<string, number>();
   readonly #fileKeys = new Map<string, string>();
@@ -65,8 +68,10 @@ export class Images {
   }
 
   /**
-   * The host's path of the raw file for the GuestImage of this name, or else for the file in the image folder. Begins what is missing for it.
-   * @throws StartRefused ImageNotReady; QuorateError ImageMissing, a failed start, so that HA tries a node that may have the file; ImageRefused
+   * The host's path of the raw file for the GuestImage of this name, or else for the file in the image folder. Begins
+   * what is missing for it.
+   * @throws StartRefused ImageNotReady; QuorateError ImageMissing, a failed start, so that HA tries a node that may
+   * have the file; ImageRefused
    */
   async resolve(name: string, signal: AbortSignal, kind: "Disk" | "Archive" = "Disk"): Promise<string> {
     const path = await this.#resolve(name, signal);
@@ -108,7 +113,8 @@ export class Images {
 
   /**
    * Stores and verifies the upload for the GuestImage of this name. Resolves when the image can be used.
-   * @throws QuorateError NotFound, InvalidDefinition, Locked, DigestMismatch, ImageRefused, ImageTooLarge, NoSpace, StreamBroken
+   * @throws QuorateError NotFound, InvalidDefinition, Locked, DigestMismatch, ImageRefused, ImageTooLarge, NoSpace,
+   * StreamBroken
    */
   async receive(name: string, data: Readable, signal: AbortSignal): Promise<void> {
     const { client, namespace, node } = this.#options;

@@ -1,7 +1,10 @@
 /** Which images a node fetches and keeps. Pure. */
 import { type Guest, type GuestImage, hadDisks } from "../../crds/index.ts";
 
-/** The names of the images that this node fetches before a start asks for them. A CD is needed wherever its guest may fail over to. */
+/**
+ * The names of the images that this node fetches before a start asks for them. A CD is needed wherever its guest may
+ * fail over to.
+ */
 export function neededOn(node: string, guests: readonly Guest[]): Set<string> {
   const fresh = guests.filter((guest) => guest.status?.nodeName === node && !hadDisks(guest));
   return new Set([...fresh.flatMap(diskImagesOf), ...guests.flatMap(cdsOf)]);

@@ -8,8 +8,8 @@ const TIMEOUT_MS = 30_000;
 const NOT_INSTALLED = 127;
 
 /**
- * Runs the programs that parse an image: as a user who owns nothing but the work folder, and without a network. Where systemd can confine a unit, they
- * get the same view of the host's files as a machine's QEMU.
+ * Runs the programs that parse an image: as a user who owns nothing but the work folder, and without a network. Where
+ * systemd can confine a unit, they get the same view of the host's files as a machine's QEMU.
  */
 export class Sandbox {
   readonly #host: Host;

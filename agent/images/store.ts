@@ -23,8 +23,8 @@ export interface Stored {
 }
 
 /**
- * The folder of raw images. Each has a key that names its content: `KEY.FORMAT.SIZE.raw` is complete, `KEY.work` is the folder in which it is
- * made.
+ * The folder of raw images. Each has a key that names its content: `KEY.FORMAT.SIZE.raw` is complete, `KEY.work` is the
+ * folder in which it is made.
  */
 export class ImageStore {
   readonly #host: Host;
@@ -62,7 +62,10 @@ export class ImageStore {
     await this.#run("chown", "-h", "--", `${IMAGE_USER}:${IMAGE_USER}`, path);
   }
 
-  /** Takes a raw file out of its work folder. It gets its name when it is on stable storage, so an image that is listed is whole. */
+  /**
+   * Takes a raw file out of its work folder. It gets its name when it is on stable storage, so an image that is listed
+   * is whole.
+   */
   async finish(key: string, file: string, format: string): Promise<void> {
     const taken = `${PATHS.imageStore}/${key}.new`;
     await this.#host.folders.rename(file, taken);
@@ -96,8 +99,8 @@ export class ImageStore {
   }
 
   /**
-   * The store is usually on the host's root file system, where the agent and corosync must be able to write. So images leave 2 GiB free, or a tenth of
-   * a smaller file system.
+   * The store is usually on the host's root file system, where the agent and corosync must be able to write. So images
+   * leave 2 GiB free, or a tenth of a smaller file system.
    * @throws QuorateError NoSpace
    */
   async requireFreeSpace(bytes: number): Promise<void> {

@@ -16,7 +16,8 @@ interface RemovalParts {
 
 /**
  * Nothing is removed of a vmid that a Guest has or a process uses, and only what records the named uid.
- * @param fulfilled the wishes that were carried out. They cost nothing more, until a disk of theirs shows up or their object is read anew.
+ * @param fulfilled the wishes that were carried out. They cost nothing more, until a disk of theirs shows up or their
+ * object is read anew.
  */
 export async function removeDisks(
   requests: readonly DiskRemoval[],

@@ -29,7 +29,10 @@ export class StorageObserver {
   #isListed = true;
   #found: StorageState | undefined;
   #unwellSince: number | undefined;
-  /** Since when the storage itself has answered with this state. A check that fails or hangs does not show that guests cannot write. */
+  /**
+   * Since when the storage itself has answered with this state. A check that fails or hangs does not show that guests
+   * cannot write.
+   */
   #answer: { readonly state: StorageState; readonly time: string } | undefined;
   #checkedAt = -Infinity;
   #listedAt = -Infinity;
@@ -111,7 +114,8 @@ export class StorageObserver {
         if (stale === "All" || stale.size > 0) await this.#list(driver, stale);
         this.#isListed = true;
       } catch (error) {
-        // A listing may fail on a busy pool. Starts wait for the next one, but only the pool's health ends running guests.
+        // A listing may fail on a busy pool. Starts wait for the next one, but only the pool's health ends running
+        // guests.
         if (driver.health === undefined || classify(error).reason === "StorageMissing") throw error;
         this.#isListed = false;
       }
@@ -148,7 +152,10 @@ export class StorageObserver {
   }
 }
 
-/** One damaged volume is no failure of its pool, which would end all guests on it. It is reported without a lineage, so no start is chosen for it. */
+/**
+ * One damaged volume is no failure of its pool, which would end all guests on it. It is reported without a lineage, so
+ * no start is chosen for it.
+ */
 async function inspectAll(driver: StorageDriver, found: readonly FoundVolume[]): Promise<VolumeState[]> {
   try {
     return await driver.inspect(found.map(({ id }) => id));

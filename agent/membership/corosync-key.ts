@@ -14,8 +14,8 @@ export interface CorosyncKeyOptions {
 const ASK_AGAIN_MS = 10_000;
 
 /**
- * Reads the cluster's corosync key. Its Secret holds the keys of all clusters. So it is not watched, but read only when a configuration is
- * applied.
+ * Reads the cluster's corosync key. Its Secret holds the keys of all clusters. So it is not watched, but read only when
+ * a configuration is applied.
  */
 export class CorosyncKey {
   readonly #options: CorosyncKeyOptions;

@@ -75,9 +75,10 @@ export interface FollowInput {
 }
 
 /**
- * Applies the published configuration to the host's corosync: writes it, loads it and starts corosync. A host that is not admitted yet is left
- * as it is. A host that has left the cluster is reset to one that was never in a cluster.
- * @returns the result for the newest version, for ClusterNode.status.corosync.lastLoad; undefined when there was nothing to do.
+ * Applies the published configuration to the host's corosync: writes it, loads it and starts corosync. A host that is
+ * not admitted yet is left as it is. A host that has left the cluster is reset to one that was never in a cluster.
+ * @returns the result for the newest version, for ClusterNode.status.corosync.lastLoad; undefined when there was
+ * nothing to do.
  */
 export async function followConfig(
   host: Host,

@@ -24,10 +24,16 @@ export interface MembershipOptions {
   readonly key: CorosyncKey;
 }
 
-/** After corosync's files were found to be right, they are checked only this often. Only somebody else could change them. */
+/**
+ * After corosync's files were found to be right, they are checked only this often. Only somebody else could change
+ * them.
+ */
 const FILES_MS = 10_000;
 
-/** Keeps this host's corosync in step with the published configuration, and takes the host out of the cluster when its node is removed. */
+/**
+ * Keeps this host's corosync in step with the published configuration, and takes the host out of the cluster when its
+ * node is removed.
+ */
 export class Membership {
   readonly #options: MembershipOptions;
   #lastLoad: ConfigLoad | undefined;
@@ -50,7 +56,9 @@ export class Membership {
     return this.#keyRevision;
   }
 
-  /** This host has left its cluster: no guest runs here, the watchdog is closed, and corosync is off and has no files. */
+  /**
+   * This host has left its cluster: no guest runs here, the watchdog is closed, and corosync is off and has no files.
+   */
   get hasLeft(): boolean {
     return this.#left;
   }
@@ -93,8 +101,8 @@ export class Membership {
   }
 
   /**
-   * Corosync is removed only when no guest runs on the host and the watchdog is certainly closed. Without corosync, an armed watchdog resets the
-   * host, and the cluster no longer sees guests that run there.
+   * Corosync is removed only when no guest runs on the host and the watchdog is certainly closed. Without corosync, an
+   * armed watchdog resets the host, and the cluster no longer sees guests that run there.
    */
   async #prepareToLeave(): Promise<void> {
     const { guests, keeper, node } = this.#options;

@@ -55,7 +55,10 @@ describe("the key of three real corosyncs is rotated", { skip: ringUnavailable()
     assert.equal(load?.outcome, "Loaded", load?.message);
   }
 
-  /** Asks the nodes every 50 ms, for as long as the work takes and a second more. @returns all answers that were not as the first */
+  /**
+   * Asks the nodes every 50 ms, for as long as the work takes and a second more.
+   * @returns all answers that were not as the first
+   */
   async function watched(nodes: readonly RingNode[], work: () => Promise<void>): Promise<string[]> {
     const poll = async (node: RingNode) => {
       const quorum = await ask(node);

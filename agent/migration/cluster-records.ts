@@ -77,7 +77,10 @@ function hindrance({ source }: Move, { caches, goesDown, members }: ClusterRecor
   return caches.continues() ? undefined : "its Cluster has not adopted the host";
 }
 
-/** The CRM's command is the permit. Nothing runs here without the source's verdict, so other nodes' Leases need not be read. */
+/**
+ * The CRM's command is the permit. Nothing runs here without the source's verdict, so other nodes' Leases need not be
+ * read.
+ */
 async function admit(move: Move, options: ClusterRecordsOptions): Promise<Guest> {
   const { node, namespace, client, clock, isArmed } = options;
   const key = { namespace, name: move.guest };

@@ -46,7 +46,9 @@ export class LiveMoves {
     });
   }
 
-  /** Call this before anything is reported or started. It needs no API server. A second call only replaces the signal. */
+  /**
+   * Call this before anything is reported or started. It needs no API server. A second call only replaces the signal.
+   */
   async begin(signal: AbortSignal): Promise<void> {
     this.#signal = signal;
     this.#loaded ??= this.#parts.marks.load();
@@ -109,7 +111,10 @@ export class LiveMoves {
     return this.#parts.marks.isUnsettled(guest);
   }
 
-  /** @throws StartRefused while the guest has a mark here; QuorateError WrongData if its storage keeps that from being settled */
+  /**
+   * @throws StartRefused while the guest has a mark here; QuorateError WrongData if its storage keeps that from being
+   * settled
+   */
   requireStartable(guest: string): void {
     const { node, marks } = this.#parts;
     const mark = marks.get(guest);

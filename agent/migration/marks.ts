@@ -1,4 +1,6 @@
-/** The durable state of this host's live migrations: one file for each guest, which outlives the agent and a power cut. */
+/**
+ * The durable state of this host's live migrations: one file for each guest, which outlives the agent and a power cut.
+ */
 
 import type { Host } from "../host/index.ts";
 import { number, PATHS, record, StateFile, text } from "../runtime/index.ts";
@@ -44,7 +46,10 @@ export class Marks {
   readonly #marks = new Map<string, Mark>();
   /** Guests whose last write failed. It may have reached the disk all the same. */
   readonly #doubtful = new Set<string>();
-  /** Their guest has no process here, and only its disks could not be settled. That must not keep it from starting elsewhere. */
+  /**
+   * Their guest has no process here, and only its disks could not be settled. That must not keep it from starting
+   * elsewhere.
+   */
   readonly stuck = new WeakSet<Mark>();
 
   constructor(host: MarkHost, namespace: string) {

@@ -1,4 +1,7 @@
-/** The source of a live migration. It alone decides: before its mark `HandedOver` the guest goes on here, and after it never again. */
+/**
+ * The source of a live migration. It alone decides: before its mark `HandedOver` the guest goes on here, and after it
+ * never again.
+ */
 import { type Guest, isSameMove, type MoveFigures, type MoveReport, type SourcePhase } from "../../crds/index.ts";
 import { classify, QuorateError } from "../../lib/errors.ts";
 import { KeyedMutex } from "../runtime/index.ts";
@@ -44,7 +47,8 @@ export class Source {
   }
 
   /**
-   * Resolves when the guest was handed over. Rejects with the guest unharmed on this host. The guest must have no mark here.
+   * Resolves when the guest was handed over. Rejects with the guest unharmed on this host. The guest must have no mark
+   * here.
    * @throws QuorateError LiveUnavailable if it cannot move live
    */
   async send(

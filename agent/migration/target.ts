@@ -1,4 +1,7 @@
-/** The target of a live migration. It may give up by itself until it has confirmed `Complete`. From then on it needs the source's verdict, or its fence. */
+/**
+ * The target of a live migration. It may give up by itself until it has confirmed `Complete`. From then on it needs the
+ * source's verdict, or its fence.
+ */
 import { isSameMove } from "../../crds/index.ts";
 import { rfc3339 } from "../../kube/index.ts";
 import { QuorateError } from "../../lib/errors.ts";
@@ -83,7 +86,10 @@ export class Target {
     if (result.status === "rejected") throw result.reason;
   }
 
-  /** A turn may wait for an image, or for memory that a dead source never sends. It must not keep the guest from starting elsewhere. */
+  /**
+   * A turn may wait for an image, or for memory that a dead source never sends. It must not keep the guest from
+   * starting elsewhere.
+   */
   #interrupt(mark: Mark | undefined): void {
     if (mark === undefined || !this.#waiting.delete(mark)) return;
     this.#receiving.delete(mark);
@@ -142,7 +148,10 @@ export class Target {
     });
   }
 
-  /** The source removes its report only when it has given up, or after the handover is on record. So the Lease is read first. */
+  /**
+   * The source removes its report only when it has given up, or after the handover is on record. So the Lease is read
+   * first.
+   */
   async #verdict({ move, guestUid }: Mark): Promise<Verdict | undefined> {
     const { node, records } = this.#parts;
     const { isHeld, moves } = await records.readLease(move.source);

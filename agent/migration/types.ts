@@ -1,6 +1,7 @@
 /**
- * What the protocol of a live move (source.ts, target.ts) needs from a host. The protocol decides, and keeps the durable marks. The mechanics
- * move bytes and processes, and decide nothing: in particular, they never resume a guest by themselves.
+ * What the protocol of a live move (source.ts, target.ts) needs from a host. The protocol decides, and keeps the
+ * durable marks. The mechanics move bytes and processes, and decide nothing: in particular, they never resume a guest
+ * by themselves.
  */
 import type { Guest } from "../../crds/index.ts";
 
@@ -86,14 +87,20 @@ export interface SendOptions {
   readonly signal: AbortSignal;
   /** Call it at each change of phase, and about once a second. */
   readonly onProgress: (progress: Progress) => void;
-  /** Call it once, after the replication run. The target passes its start gate, and calls `Mechanics.receive` with `setup`. */
+  /**
+   * Call it once, after the replication run. The target passes its start gate, and calls `Mechanics.receive` with
+   * `setup`.
+   */
   readonly prepare: (setup: unknown) => Promise<void>;
 }
 
 /** Takes the request of a source. @param from the node, by its certificate */
 export type Answer = (from: string, request: unknown) => Promise<void>;
 
-/** All methods but `send` and `receive` are idempotent, and work after a restart of the agent or the host, without the API server. */
+/**
+ * All methods but `send` and `receive` are idempotent, and work after a restart of the agent or the host, without the
+ * API server.
+ */
 export interface Sent {
   readonly snapshotAt: number;
   readonly pausedAt: number;
@@ -106,34 +113,56 @@ export interface Mechanics {
   needs(guest: Guest): Promise<Needs>;
   offer(guest: Guest): Promise<Offer>;
 
-  /** Carries a request to `LiveMoves.answer` of the target, with this node's authenticated name. Rejects with what that throws. */
+  /**
+   * Carries a request to `LiveMoves.answer` of the target, with this node's authenticated name. Rejects with what that
+   * throws.
+   */
   ask(request: Request, route: Route, signal: AbortSignal): Promise<void>;
   /** Where a node takes requests, as the objects say. */
   addressesOf(node: string): readonly string[];
-  /** Target: takes the source's requests at these addresses until the move ends here, whatever is known of the objects. */
+  /**
+   * Target: takes the source's requests at these addresses until the move ends here, whatever is known of the objects.
+   */
   listen(move: Move, addresses: readonly string[]): Promise<void>;
 
   /**
-   * Source: sends disks and memory. Holds the claim on the guest's volumes until `takeBack` or `leave`, and no snapshot resumes the guest meanwhile.
-   * @returns when all is sent and the guest stands still; with the `Clock.elapsedMs` at which it was paused, and its last snapshot was begun
+   * Source: sends disks and memory. Holds the claim on the guest's volumes until `takeBack` or `leave`, and no snapshot
+   * resumes the guest meanwhile.
+   * @returns when all is sent and the guest stands still; with the `Clock.elapsedMs` at which it was paused, and its
+   * last snapshot was begun
    */
   send(move: Move, guest: Guest, options: SendOptions): Promise<Sent>;
   /** Source, before the mark: ends the transfer, and resumes the guest if it has a process. Nothing else resumes it. */
   takeBack(move: Move): Promise<void>;
-  /** Source, after the mark: ends the process. The disks keep all that the source's run wrote, until a newer copy replaces them. */
+  /**
+   * Source, after the mark: ends the process. The disks keep all that the source's run wrote, until a newer copy
+   * replaces them.
+   */
   leave(move: Move): Promise<void>;
 
-  /** Target: starts a process that waits for the memory and does not run. Until `resume` or `salvage`, a copy still counts as its snapshot. */
+  /**
+   * Target: starts a process that waits for the memory and does not run. Until `resume` or `salvage`, a copy still
+   * counts as its snapshot.
+   */
   receive(move: Move, guest: Guest, setup: unknown): Promise<void>;
-  /** Target, within the pause: returns when the memory has arrived and the disks are durable. Nothing writes to them any more. */
+  /**
+   * Target, within the pause: returns when the memory has arrived and the disks are durable. Nothing writes to them any
+   * more.
+   */
   complete(move: Move): Promise<void>;
-  /** Target, after the mark: resumes the process first, if there is one. Then the disks are this node's own, of `move.run`. */
+  /**
+   * Target, after the mark: resumes the process first, if there is one. Then the disks are this node's own, of
+   * `move.run`.
+   */
   resume(move: Move, onRunning?: () => void): Promise<void>;
-  /** Target, when the guest was not handed over: ends the process and a running `receive` or `complete`. The disks are the copy that they were. */
+  /**
+   * Target, when the guest was not handed over: ends the process and a running `receive` or `complete`. The disks are
+   * the copy that they were.
+   */
   discard(move: Move): Promise<void>;
   /**
-   * Target, after `complete`, when the source is lost without a verdict: ends the process. The disks become this node's own, as data of the source's
-   * run that are not final, and have all that was written until `dataTime`.
+   * Target, after `complete`, when the source is lost without a verdict: ends the process. The disks become this node's
+   * own, as data of the source's run that are not final, and have all that was written until `dataTime`.
    */
   salvage(move: Move, dataTime: string, seconds?: number): Promise<void>;
 }

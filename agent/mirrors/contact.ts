@@ -14,7 +14,10 @@ const LEAST_PAUSE_MS = 100;
 const AFTER_FAILURE_MS = 2_000;
 const CONTACT_SHOWN_EVERY_MS = 60_000;
 
-/** This agent's contact with one peer: when to ask it, when to tell it of changes, and the node's entry in the ClusterPeer. */
+/**
+ * This agent's contact with one peer: when to ask it, when to tell it of changes, and the node's entry in the
+ * ClusterPeer.
+ */
 export class Contact {
   readonly exchange: Exchange;
   readonly #parts: MirrorParts;

@@ -11,8 +11,8 @@ import { driverOf } from "./volumes.ts";
 const GRACE_MS = 30_000;
 
 /**
- * Removes the snapshots of a mirror that has ended from the disks of a guest here. They would hold old data for ever. It must have seen the end: objects
- * that are only missing may be lost.
+ * Removes the snapshots of a mirror that has ended from the disks of a guest here. They would hold old data for ever.
+ * It must have seen the end: objects that are only missing may be lost.
  */
 export class Endings {
   readonly #parts: MirrorParts;

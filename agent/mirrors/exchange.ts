@@ -75,7 +75,10 @@ const told = record({
   /** Absent if the asker knows it, or if the answer is full. */
   statement: optional(statement),
 });
-/** `ended`: ids of the asker's records that the last answer lacked. `running`: those of them whose guests run without a record. */
+/**
+ * `ended`: ids of the asker's records that the last answer lacked. `running`: those of them whose guests run without a
+ * record.
+ */
 const question = record({ known: list(text), ended: optional(list(text)) });
 const answer = record({ guests: list(told), running: optional(list(text)) });
 
@@ -118,8 +121,8 @@ export class Exchange {
   }
 
   /**
-   * Asks the peer, and records its answer. Each write holds only for the revision that was read before the question. So what is on record never
-   * goes back in time, however many agents ask.
+   * Asks the peer, and records its answer. Each write holds only for the revision that was read before the question. So
+   * what is on record never goes back in time, however many agents ask.
    * @returns whether it must be asked again
    */
   async hear(link: Pick<Link, "ask">): Promise<boolean> {

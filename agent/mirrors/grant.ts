@@ -20,7 +20,10 @@ export interface Grant {
   readonly quotaBytes: number | undefined;
 }
 
-/** @throws QuorateError NotAccepted, NotStandby, StaleEpoch; TargetNotReady, while the controllers here have yet to answer */
+/**
+ * @throws QuorateError NotAccepted, NotStandby, StaleEpoch; TargetNotReady, while the controllers here have yet to
+ * answer
+ */
 export function grantOf(
   sender: Sender,
   node: string,

@@ -22,7 +22,10 @@ import { isReleased, mirroredVolumes } from "./volumes.ts";
 const POLL_MS = 600_000;
 const AT_ONCE = 4;
 
-/** Gives the volumes on this node the role and the epoch of their GuestMirror, forwards standby copies, and reports them in `status.nodes`. */
+/**
+ * Gives the volumes on this node the role and the epoch of their GuestMirror, forwards standby copies, and reports them
+ * in `status.nodes`.
+ */
 export class Holder {
   readonly #parts: MirrorParts;
   readonly #reconciles: TaskRunner;
@@ -167,7 +170,10 @@ export class Holder {
     return true;
   }
 
-  /** Volumes that may begin empty are not mirrored. What an earlier stay has left of them does not fit the data that the peer has sent. */
+  /**
+   * Volumes that may begin empty are not mirrored. What an earlier stay has left of them does not fit the data that the
+   * peer has sent.
+   */
   async #removeUnsent(mirror: GuestMirror): Promise<void> {
     const guest = this.#parts.guestOf(mirror);
     const sent = mirroredVolumes(mirror).map(({ volume }) => volume);

@@ -130,7 +130,10 @@ export class NodeMirrors {
     return gridSpanMs((mirror && this.#parts.peer(mirror.spec.peerName))?.spec.accept?.minimumRetention ?? "");
   }
 
-  /** The objects may be lost, or from a backup. @throws StartRefused if the guest's volumes here know that it may run at the peer */
+  /**
+   * The objects may be lost, or from a backup.
+   * @throws StartRefused if the guest's volumes here know that it may run at the peer
+   */
   async requireDisks(guest: Guest): Promise<void> {
     const { client, storages, namespace, node } = this.#parts;
     const { name, annotations = {} } = guest.metadata;

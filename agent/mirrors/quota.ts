@@ -9,7 +9,9 @@ const OVERHEAD = 1.25;
 const FILES_OVERHEAD = 16;
 const SLACK_BYTES = 4 * 1024 * 1024;
 
-/** Ends a peer's stream when it is longer than its volume, or than the room that the peer has left. Nothing of it stays. */
+/**
+ * Ends a peer's stream when it is longer than its volume, or than the room that the peer has left. Nothing of it stays.
+ */
 export class Quota {
   readonly #parts: MirrorParts;
   /** The streams that are under way on this node. */

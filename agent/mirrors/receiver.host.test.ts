@@ -17,7 +17,10 @@ import { FixedSite, siteIdentity } from "./testing/index.ts";
 
 const MIB = 2 ** 20;
 
-/** In a virtual machine, a kill only reaches ssh, and the receive outlives it. The end of its input does end it, and ssh with it. */
+/**
+ * In a virtual machine, a kill only reaches ssh, and the receive outlives it. The end of its input does end it, and ssh
+ * with it.
+ */
 function withSureEnds(host) {
   const spawn = (command, args, options) => {
     const child = host.spawn(command, args, options);

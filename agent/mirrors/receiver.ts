@@ -40,8 +40,8 @@ const OTHER_NODE = "standby";
 type Change = Exclude<Request, { op: "describe" }>;
 
 /**
- * Serves the transfer protocol to peers. Each request is checked against `Grant`, and put into the names of this site. Then it is carried out as that
- * of a node would be.
+ * Serves the transfer protocol to peers. Each request is checked against `Grant`, and put into the names of this site.
+ * Then it is carried out as that of a node would be.
  */
 export class Receiver {
   readonly #parts: MirrorParts;
@@ -200,8 +200,9 @@ export class Receiver {
   }
 
   /**
-   * Each site counts the runs itself. After a split, the peer's numbers may be lower than those of the history that ended here. So all that it sends is
-   * one run after this site's last, ordered by the time in the name, which all volumes share.
+   * Each site counts the runs itself. After a split, the peer's numbers may be lower than those of the history that
+   * ended here. So all that it sends is one run after this site's last, ordered by the time in the name, which all
+   * volumes share.
    */
   #stamp(name: string, told: Stamp | undefined, { sender, grant, states }: Context): Stamp {
     // A stream that is resumed may be of an earlier epoch.

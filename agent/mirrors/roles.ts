@@ -1,4 +1,7 @@
-/** Changes the role of a mirror's volumes on this node. Each change can be interrupted and repeated. The guest has no process. */
+/**
+ * Changes the role of a mirror's volumes on this node. Each change can be interrupted and repeated. The guest has no
+ * process.
+ */
 import { QuorateError } from "../../lib/errors.ts";
 import { turnIntoCopy } from "../owner/index.ts";
 import { epochOn } from "../replication/index.ts";
@@ -29,7 +32,10 @@ export function isOwn({ state }: Held): boolean {
   return state.replicaOf === undefined;
 }
 
-/** Makes the guest's disks copies. What it wrote after their last snapshot gets one, and becomes a branch when the peer sends. */
+/**
+ * Makes the guest's disks copies. What it wrote after their last snapshot gets one, and becomes a branch when the peer
+ * sends.
+ */
 export async function release(held: readonly Held[], parts: MirrorParts): Promise<void> {
   const vmid = held[0]?.volume.vmid;
   if (vmid !== undefined && (await readJournal(parts.host, vmid)) !== undefined)
@@ -83,7 +89,9 @@ export async function recordEpoch(copies: readonly Held[], epoch: number, parts:
   }
 }
 
-/** Makes the newest complete copy the guest's disks. Their epoch is in a snapshot, which jobs take along to other nodes. */
+/**
+ * Makes the newest complete copy the guest's disks. Their epoch is in a snapshot, which jobs take along to other nodes.
+ */
 export async function activate(volumes: readonly GuestVolume[], epoch: number, parts: MirrorParts): Promise<void> {
   const { clock, node, log, replication: ofNode } = parts;
   // An agent may have died while it rolled a volume back. Then the volume has lost its name.

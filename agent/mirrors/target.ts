@@ -3,7 +3,10 @@ import type { Clock } from "../../lib/clock.ts";
 import { type ReplicationTarget, TransferClient } from "../replication/index.ts";
 import type { Links } from "./link/index.ts";
 
-/** The standby copy of a guest on this node of its peer. Each connection begins with the introduction that `Receiver` reads. */
+/**
+ * The standby copy of a guest on this node of its peer. Each connection begins with the introduction that `Receiver`
+ * reads.
+ */
 export function targetAt(
   links: Links,
   { metadata, spec, status }: GuestMirror,

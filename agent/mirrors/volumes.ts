@@ -8,7 +8,9 @@ export interface SizedVolume extends GuestVolume {
   readonly sizeBytes: number;
 }
 
-/** The mirror's Guest. One that a Promotion created and did not prepare has no vmid of its own, and gets the mirror's. */
+/**
+ * The mirror's Guest. One that a Promotion created and did not prepare has no vmid of its own, and gets the mirror's.
+ */
 export function mirroredGuest(mirror: GuestMirror, guest: Guest | undefined): Guest | undefined {
   if (guest === undefined || !isGuestOf(mirror, guest)) return undefined;
   const vmid = mirror.status?.vmid;

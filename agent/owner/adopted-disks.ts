@@ -2,8 +2,9 @@ import { type Guest, volumesOf } from "../../crds/index.ts";
 import type { StorageDriver } from "../storage/index.ts";
 
 /**
- * Gives the guest its disks and copies on this host after an adoption. They still name the uid of an earlier Guest object
- * (`Guest.status.adoptedFrom`), and get the present uid. Disks with any other uid stay as they are, and are refused later.
+ * Gives the guest its disks and copies on this host after an adoption. They still name the uid of an earlier Guest
+ * object (`Guest.status.adoptedFrom`), and get the present uid. Disks with any other uid stay as they are, and are
+ * refused later.
  * @returns the names of the volumes that were given
  */
 export async function giveAdopted(

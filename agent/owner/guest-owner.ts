@@ -31,7 +31,10 @@ export interface GuestOwnerOptions extends StartDisksOptions, StoppedGuestsOptio
   readonly media?: (guest: Guest, signal: AbortSignal) => Promise<Media>;
   /** A start has ended, with its error if it failed, or the guest was stopped. */
   readonly onOutcome?: (name: string, error?: unknown) => void;
-  /** Whether the present Cluster object has taken over this host. A restored object has not, until a person consents [true]. */
+  /**
+   * Whether the present Cluster object has taken over this host. A restored object has not, until a person consents
+   * [true].
+   */
   readonly isAdopted?: () => boolean;
   /** Other Guests with the same vmid [none]. */
   readonly twinsOf?: (name: string) => VmidTwins | undefined;
@@ -44,21 +47,32 @@ export interface GuestOwnerOptions extends StartDisksOptions, StoppedGuestsOptio
   readonly permit: () => StartPermit;
 }
 
-/** The checks and announcements that each start needs. Each one throws StartRefused when the guest may not be started now. */
+/**
+ * The checks and announcements that each start needs. Each one throws StartRefused when the guest may not be started
+ * now.
+ */
 export interface StartPermit {
-  /** Reads the present state with quorum. @param before as returned earlier in this start. @returns the Guest as it is */
+  /**
+   * Reads the present state with quorum.
+   * @param before as returned earlier in this start.
+   * @returns the Guest as it is
+   */
   confirm(guest: string, command: string, before?: Guest): Promise<Guest>;
   /** This node's Lease names the guest from now on. */
   announce(guest: string, signal: AbortSignal): Promise<void>;
-  /** Writes into Guest.status that the guest runs here, since when and with which volumes. Fails if the Guest object has been replaced. @returns the number of the run */
+  /**
+   * Writes into Guest.status that the guest runs here, since when and with which volumes. Fails if the Guest object has
+   * been replaced.
+   * @returns the number of the run
+   */
   intend(guest: Guest): Promise<number | undefined>;
   /** The start is over, with any result. From now on the state on the host counts again. */
   ended(guest: string): void;
 }
 
 /**
- * The operations of a node on the guests that it owns: find or make the disks, start, stop, move. A node owns a guest that is bound to it
- * (`status.nodeName`). A guest that is bound elsewhere is never started.
+ * The operations of a node on the guests that it owns: find or make the disks, start, stop, move. A node owns a guest
+ * that is bound to it (`status.nodeName`). A guest that is bound elsewhere is never started.
  */
 export class GuestOwner {
   readonly #options: GuestOwnerOptions;
@@ -70,9 +84,9 @@ export class GuestOwner {
   }
 
   /**
-   * Starts the guest from the right disks. The start is announced first, in this node's Lease and in the Guest. So a node that takes the guest
-   * over later knows where the newest data are. Everything that the start depends on is read with quorum before the disks are touched, and again
-   * right before the guest starts. A running guest is left alone.
+   * Starts the guest from the right disks. The start is announced first, in this node's Lease and in the Guest. So a
+   * node that takes the guest over later knows where the newest data are. Everything that the start depends on is read
+   * with quorum before the disks are touched, and again right before the guest starts. A running guest is left alone.
    * @param command uid of the command that asks for it
    * @param chosen the data that the command names
    * @throws StartRefused when it may not start at present; QuorateError WrongData
@@ -113,8 +127,8 @@ export class GuestOwner {
     await data?.verify();
     if (await prepareDisks(known, this.#options, data)) await memory.hardware.endGeneration(guest);
     const definition = guestDefinition(await memory.complete(guest, false), namespace);
-    // The guest counts as having run here only once it has a process. If the process can't be started, the newest data are still on the previous
-    // node.
+    // The guest counts as having run here only once it has a process. If the process can't be started, the newest data
+    // are still on the previous node.
     const launch = async (hardware?: GuestHardware) => {
       const now = await permit.confirm(name, command, guest);
       // A volume that was added to the spec meanwhile has no disk yet.
@@ -138,7 +152,9 @@ export class GuestOwner {
     await removeTakeOver(host, namespace, name);
   }
 
-  /** @returns once the guest is gone from this host for certain, and the copies that are reached have all that it wrote. */
+  /**
+   * @returns once the guest is gone from this host for certain, and the copies that are reached have all that it wrote.
+   */
   async stop(name: string, options: { timeoutSeconds?: number }, signal: AbortSignal): Promise<void> {
     await this.#end(name, options, signal);
     const { node, guest: guestOf, sendLast } = this.#options;
@@ -161,9 +177,10 @@ export class GuestOwner {
   }
 
   /**
-   * Moves a guest: sends its data while it runs, stops it, sends the rest, and releases its disks here. Then the new owner starts it. Steps that
-   * may fail or take hours come before the stop.
-   * @param signal gives the move up. The guest still belongs to this node then, and is started here again if it was stopped already.
+   * Moves a guest: sends its data while it runs, stops it, sends the rest, and releases its disks here. Then the new
+   * owner starts it. Steps that may fail or take hours come before the stop.
+   * @param signal gives the move up. The guest still belongs to this node then, and is started here again if it was
+   * stopped already.
    * @param beforeStop awaited right before the guest is stopped
    */
   async move(
@@ -179,13 +196,15 @@ export class GuestOwner {
       (await locks.acquire(name, { operation: "MigrationTransfer", name: `to ${target}` }, signal)).release();
     await this.#settle(this.#owned(name));
     const guest = this.#owned(name);
-    // If the guest last ran on another node, this node's data may be older than the target's copy. Then nothing is sent from here.
+    // If the guest last ran on another node, this node's data may be older than the target's copy. Then nothing is sent
+    // from here.
     const lastOn = guest.status?.lastNodeName;
     if (lastOn !== undefined && lastOn !== node) {
       await beforeStop?.();
       return this.#end(name, {}, signal);
     }
-    // If the guest can't be paused, snapshots of several volumes may show different moments while it runs. So it is stopped first.
+    // If the guest can't be paused, snapshots of several volumes may show different moments while it runs. So it is
+    // stopped first.
     const sendsRunning = this.#newestHere(guest).length === 1 || drivers.canPause(guestDefinition(guest, namespace));
     const bulk = sendsRunning ? (stop: AbortSignal) => sendVolumes(this.#owned(name), target, stop) : undefined;
     using cutover = await departures.begin(name, target, signal, bulk);
@@ -201,14 +220,18 @@ export class GuestOwner {
   }
 
   /**
-   * Ends the guest at once, for it is about to start on another node, and this host can't be asked later. What the copies lack is sent to the nodes
-   * that are reached. @returns once the guest is gone for certain, and nothing is sent any more
+   * Ends the guest at once, for it is about to start on another node, and this host can't be asked later. What the
+   * copies lack is sent to the nodes that are reached. @returns once the guest is gone for certain, and nothing is sent
+   * any more
    */
   async handOver(name: string, signal: AbortSignal): Promise<void> {
     await this.stop(name, { timeoutSeconds: 0 }, signal);
   }
 
-  /** Keeps the lineage on the disks of this node's guests true. Called about once a second. @param isStopped HA has decided that it does not run */
+  /**
+   * Keeps the lineage on the disks of this node's guests true. Called about once a second.
+   * @param isStopped HA has decided that it does not run
+   */
   async keepLineage(guests: readonly Guest[], isStopped: (name: string) => boolean): Promise<void> {
     const { node, inventory, locks, guest: latest } = this.#options;
     for (const { metadata, status } of guests) {
@@ -222,7 +245,10 @@ export class GuestOwner {
     }
   }
 
-  /** Stamps the guest's disks where that is missing. If it ended elsewhere and all its data are here, they become its own, as in a start. */
+  /**
+   * Stamps the guest's disks where that is missing. If it ended elsewhere and all its data are here, they become its
+   * own, as in a start.
+   */
   async #settle(guest: Guest): Promise<void> {
     const { node, host, namespace, inventory, holds, locks, storages } = this.#options;
     const { name } = guest.metadata;
@@ -256,23 +282,25 @@ export class GuestOwner {
     for (const { storage, volume } of volumes) await this.#options.storages.of(storage)?.deactivate({ vmid, volume });
   }
 
-  /** Removes the take-over marks of guests that have run on another node since, or may have. Called about once a second. */
+  /**
+   * Removes the take-over marks of guests that have run on another node since, or may have. Called about once a second.
+   */
   async forgetTakeOvers(): Promise<void> {
     const { host, namespace, node } = this.#options;
     for (const name of await takenOver(host, namespace)) {
       const guest = this.#options.guest(name);
       const mark = await readTakeOver(host, namespace, name);
       const counts = guest !== undefined && mark !== undefined && isAfterLastRun(mark, guest);
-      // A guest that is bound to another node need not have run there, so these disks may still be needed. Without a start time in the status,
-      // assume that it has run there.
+      // A guest that is bound to another node need not have run there, so these disks may still be needed. Without a
+      // start time in the status, assume that it has run there.
       if (!counts || (guest.status?.nodeName !== node && mark.startedAt === undefined))
         await removeTakeOver(host, namespace, name);
     }
   }
 
   /**
-   * Stores on the host what is needed to recognise its guests if all objects are lost, and updates the uids on their disks. Called about once a
-   * second, and only while the present Cluster object has this host.
+   * Stores on the host what is needed to recognise its guests if all objects are lost, and updates the uids on their
+   * disks. Called about once a second, and only while the present Cluster object has this host.
    * @param here guests that have a process on this host
    */
   async recognise(guests: readonly Guest[], here: readonly string[]): Promise<void> {
@@ -303,7 +331,10 @@ export class GuestOwner {
     );
   }
 
-  /** If several Guests have the same vmid, only the oldest one starts. Disks are named after the vmid, so the others would use its disks. */
+  /**
+   * If several Guests have the same vmid, only the oldest one starts. Disks are named after the vmid, so the others
+   * would use its disks.
+   */
   #requireOwnVmid(name: string): void {
     const twins = this.#options.twinsOf?.(name);
     if (twins === undefined || twins.oldest === name) return;

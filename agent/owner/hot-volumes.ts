@@ -1,8 +1,10 @@
 /**
- * Adds volumes to running guests, and removes them. Each call takes the steps that are possible, and all state is in the Guest's status and the host's record.
+ * Adds volumes to running guests, and removes them. Each call takes the steps that are possible, and all state is in
+ * the Guest's status and the host's record.
  *
- * A new volume is first recorded as `unused`. Jobs replicate it then, and a failover creates it where it is missing. The guest gets it only when all copies
- * have it and the status says so. The same holds for a `detached` volume that is added again, but a failover leaves that one behind.
+ * A new volume is first recorded as `unused`. Jobs replicate it then, and a failover creates it where it is missing.
+ * The guest gets it only when all copies have it and the status says so. The same holds for a `detached` volume that is
+ * added again, but a failover leaves that one behind.
  */
 import {
   type Cluster,
@@ -115,7 +117,10 @@ export class HotVolumes {
     }
   }
 
-  /** The disk stays on this node. The status says so first, because the guest may migrate as soon as it has lost the volume. */
+  /**
+   * The disk stays on this node. The status says so first, because the guest may migrate as soon as it has lost the
+   * volume.
+   */
   async #remove(shown: Guest, volume: string): Promise<GuestFault | undefined> {
     const { drivers, namespace } = this.#options;
     if (entryOf(shown, volume)?.lastNodeName === undefined) return preparing();
@@ -228,7 +233,10 @@ export class HotVolumes {
   }
 }
 
-/** A volume that has left the spec stays on this node, and one that the guest has follows it. @returns the same object if nothing changes */
+/**
+ * A volume that has left the spec stays on this node, and one that the guest has follows it.
+ * @returns the same object if nothing changes
+ */
 function withLastNode(
   volume: GuestVolumeStatus,
   { node, inSpec, isLocal }: { node: string; inSpec: readonly string[]; isLocal: boolean },

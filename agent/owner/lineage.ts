@@ -29,7 +29,10 @@ export async function stampRun(
   for (const volume of volumes) await storages.of(volume.storage)?.replication?.stamp(volume, stamp);
 }
 
-/** The newest disks of a guest that lack the stamp of its run: nobody had counted its start, or an agent died in between. */
+/**
+ * The newest disks of a guest that lack the stamp of its run: nobody had counted its start, or an agent died in
+ * between.
+ */
 export function unstamped(guest: Guest, disks: readonly DiskReport[], { node, storages }: Parts): GuestVolume[] {
   const run = currentRun(guest);
   const behind = disks.filter((disk) => disk.role === "Own" && run !== undefined && (disk.run ?? 0) < run);
@@ -42,8 +45,8 @@ export function unstamped(guest: Guest, disks: readonly DiskReport[], { node, st
 }
 
 /**
- * Turns disks that the guest left here in an earlier run into a copy of their last state. So the guest goes on from them as from any copy, and what
- * other nodes have of later runs becomes a branch. It can be interrupted and repeated.
+ * Turns disks that the guest left here in an earlier run into a copy of their last state. So the guest goes on from
+ * them as from any copy, and what other nodes have of later runs becomes a branch. It can be interrupted and repeated.
  * @param copyOf whose copy they become [that of a move without a job]
  */
 export async function turnIntoCopy(

@@ -1,4 +1,7 @@
-/** The disks with which a guest starts on this node: its own, copies that it goes on from, and empty ones for new volumes. */
+/**
+ * The disks with which a guest starts on this node: its own, copies that it goes on from, and empty ones for new
+ * volumes.
+ */
 
 import {
   type Guest,
@@ -34,9 +37,11 @@ export interface StartDisksOptions {
 }
 
 /**
- * Makes an empty disk for each volume that never had one. For any other volume, a missing disk is a loss, and is reported.
+ * Makes an empty disk for each volume that never had one. For any other volume, a missing disk is a loss, and is
+ * reported.
  * @param told with all volumes in its status that the guest is known to have run with
- * @param chosen given if the disks here are the data that the start was chosen for, even if they are from an earlier run
+ * @param chosen given if the disks here are the data that the start was chosen for, even if they are from an earlier
+ * run
  * @returns whether the guest goes on from copies
  * @throws QuorateError DataMissing, StaleData, StorageMissing, OtherGuest, and those of `StorageDriver.ensureVolume`
  */
@@ -64,8 +69,8 @@ export async function prepareDisks(
 }
 
 /**
- * The Guest with all volumes in its status that have a copy here. A copy proves that there were data, also if the status came from a backup and
- * does not know the volume.
+ * The Guest with all volumes in its status that have a copy here. A copy proves that there were data, also if the
+ * status came from a backup and does not know the volume.
  */
 async function withCopies(guest: Guest, { storages }: StartDisksOptions): Promise<Guest> {
   if (!hadDisks(guest)) return guest;
@@ -80,7 +85,10 @@ async function withCopies(guest: Guest, { storages }: StartDisksOptions): Promis
   return copied.length === 0 ? guest : { ...guest, status: { ...guest.status, volumes: [...volumes, ...copied] } };
 }
 
-/** The volumes that may begin empty. What is here of them from an earlier stay of the guest does not fit its other data, and is removed. */
+/**
+ * The volumes that may begin empty. What is here of them from an earlier stay of the guest does not fit its other data,
+ * and is removed.
+ */
 async function emptied(guest: Guest, { node, storages }: StartDisksOptions): Promise<string[]> {
   const volumes = volumesOf(guest).filter(({ ifMissing }) => ifMissing === "CreateEmpty");
   for (const { name, storageName } of volumes) {
@@ -99,8 +107,9 @@ async function requireOwn(guest: Guest, { storages }: StartDisksOptions): Promis
 }
 
 /**
- * Volumes with which the guest last ran on another node start only from replicated copies, all from the same run. An old disk that it left here
- * lacks everything that it wrote since. And volumes of two runs would be a mixture that never existed.
+ * Volumes with which the guest last ran on another node start only from replicated copies, all from the same run. An
+ * old disk that it left here lacks everything that it wrote since. And volumes of two runs would be a mixture that
+ * never existed.
  * @returns whether there are such volumes
  */
 export async function takeOver(guest: Guest, options: StartDisksOptions, isChosen: boolean): Promise<boolean> {
@@ -171,8 +180,8 @@ async function fromElsewhere(guest: Guest, options: StartDisksOptions): Promise<
 }
 
 /**
- * The guest's local volumes that had a disk before. All of them must be on this node. If one is missing, this fails before anything is done to
- * the others.
+ * The guest's local volumes that had a disk before. All of them must be on this node. If one is missing, this fails
+ * before anything is done to the others.
  * @throws QuorateError StorageMissing, DataMissing
  */
 async function volumesHere(guest: Guest, { node, storages }: StartDisksOptions): Promise<VolumeState[]> {

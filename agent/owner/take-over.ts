@@ -4,8 +4,9 @@ import { list, PATHS, record, StateFile, text } from "../runtime/index.ts";
 import type { VolumeState } from "../storage/index.ts";
 
 /**
- * The mark of a take-over. A node writes it when it takes over a lost node's guest, and keeps it until the guest has started. It distinguishes
- * disks that were taken over from an old disk of the node's own. So it holds only for these disks and this loss.
+ * The mark of a take-over. A node writes it when it takes over a lost node's guest, and keeps it until the guest has
+ * started. It distinguishes disks that were taken over from an old disk of the node's own. So it holds only for these
+ * disks and this loss.
  */
 export interface TakeOver {
   readonly guest: string;
@@ -32,7 +33,9 @@ const TAKEOVER = new StateFile<TakeOver>(
   { use: undefined },
 );
 
-/** The part of the volumes' state that the mark keeps. Volumes without a known identity are left out, and never match. */
+/**
+ * The part of the volumes' state that the mark keeps. Volumes without a known identity are left out, and never match.
+ */
 export function takeOverOf(guest: Guest, set: string, volumes: readonly VolumeState[]): TakeOver {
   const { metadata, status } = guest;
   return {
@@ -50,8 +53,8 @@ export function takeOverOf(guest: Guest, set: string, volumes: readonly VolumeSt
 }
 
 /**
- * Whether all these volumes are the ones that were taken over after the guest's last run. Each is already this node's own, or still an unchanged
- * replica.
+ * Whether all these volumes are the ones that were taken over after the guest's last run. Each is already this node's
+ * own, or still an unchanged replica.
  */
 export function isTakenOver(mark: TakeOver | undefined, guest: Guest, volumes: readonly VolumeState[]): boolean {
   if (mark === undefined || !isAfterLastRun(mark, guest)) return false;

@@ -7,7 +7,10 @@ import type { Storages } from "../storage/index.ts";
 
 export type Holdings = Pick<Inventory, "dataOf" | "disksOf" | "flush">;
 
-/** What the guest would start from on this node. @throws StartRefused while a storage does not work, and may still come back */
+/**
+ * What the guest would start from on this node.
+ * @throws StartRefused while a storage does not work, and may still come back
+ */
 export async function dataHere(guest: Guest, inventory: Holdings): Promise<NodeData> {
   const names = volumesOf(guest).map(({ storageName }) => storageName);
   const data = await inventory.dataOf(guest, names);

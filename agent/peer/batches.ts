@@ -5,8 +5,8 @@ import type { Readable, Writable } from "node:stream";
 const FULL_BYTES = 512 * 1024;
 
 /**
- * Reads a stream through two buffers that take turns. Node makes a new buffer for every 64 KiB or less. Left to the garbage collector, these cause a
- * full collection every 50 MB, which costs more than the transfer itself.
+ * Reads a stream through two buffers that take turns. Node makes a new buffer for every 64 KiB or less. Left to the
+ * garbage collector, these cause a full collection every 50 MB, which costs more than the transfer itself.
  */
 export class Batches {
   readonly #stream: Readable;
@@ -23,7 +23,8 @@ export class Batches {
   }
 
   /**
-   * All that came since the last call, or undefined at the end. **The next call overwrites these bytes.** One call at a time.
+   * All that came since the last call, or undefined at the end. **The next call overwrites these bytes.** One call at a
+   * time.
    * @throws the error of the stream, or one of its own if nothing comes for `silenceMs`
    */
   async next(silenceMs: number): Promise<Buffer | undefined> {

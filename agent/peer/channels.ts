@@ -1,6 +1,7 @@
 /**
- * Channels of a live migration. Each is a connection of its own, which begins with one request. Then it carries either questions and answers, or
- * the bytes of a socket in both directions. Only the bytes of an `Insecure` migration leave TLS.
+ * Channels of a live migration. Each is a connection of its own, which begins with one request. Then it carries either
+ * questions and answers, or the bytes of a socket in both directions. Only the bytes of an `Insecure` migration leave
+ * TLS.
  */
 import type { Socket } from "node:net";
 import { QuorateError } from "../../lib/errors.ts";
@@ -57,7 +58,10 @@ export class Channel {
     }
   }
 
-  /** Carries the socket's bytes until both sides have ended, or one fails. Never throws: the socket's user sees it close. */
+  /**
+   * Carries the socket's bytes until both sides have ended, or one fails. Never throws: the socket's user sees it
+   * close.
+   */
   async carry(socket: Socket, beforeSending: (bytes: number) => Promise<void> | void = () => {}): Promise<void> {
     const [connection, plain] = [this.#connection, this.#plain];
     const own = new Batches(socket.on("error", () => {}));

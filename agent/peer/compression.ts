@@ -1,8 +1,9 @@
 /**
- * Compresses a stream block by block, in Node's thread pool. Each block stands alone, so the sender may decide anew for each.
+ * Compresses a stream block by block, in Node's thread pool. Each block stands alone, so the sender may decide anew for
+ * each.
  *
- * The sender offers it in its request. A receiver that can decompress then reports whether it waits for data. An older one says nothing, and gets
- * the stream as it is.
+ * The sender offers it in its request. A receiver that can decompress then reports whether it waits for data. An older
+ * one says nothing, and gets the stream as it is.
  */
 import { promisify } from "node:util";
 import { constants, zstdCompress, zstdDecompress } from "node:zlib";
@@ -69,7 +70,10 @@ export class Compressor {
   }
 }
 
-/** The receiver's side. Reports at once, and then whenever the answer changes. @returns a function through which all reads must go */
+/**
+ * The receiver's side. Reports at once, and then whenever the answer changes.
+ * @returns a function through which all reads must go
+ */
 export function reportWaiting(clock: Stopwatch, report: (waits: boolean) => void): <T>(read: Promise<T>) => Promise<T> {
   let [sinceMs, waitedMs, reported] = [clock.elapsedMs(), 0, false];
   report(reported);

@@ -52,8 +52,8 @@ export class Connection {
   }
 
   /**
-   * Closes the connection after all written data have been sent. Meanwhile, incoming data are discarded: closing with unread data would reset
-   * the connection, and our last message would be lost.
+   * Closes the connection after all written data have been sent. Meanwhile, incoming data are discarded: closing with
+   * unread data would reset the connection, and our last message would be lost.
    */
   async finish(graceMs: number): Promise<void> {
     if (this.#socket.destroyed) return;

@@ -19,8 +19,8 @@ const HEADER_BYTES = 5;
 /** The limit for an answer. It may list thousands of snapshots for each of a guest's volumes. */
 export const MAX_ANSWER_BYTES = 64 * 1024 * 1024;
 /**
- * The limit for a request. 10,000 snapshots with name and GUID are 1.5 MiB. Any node with a certificate can make this host hold that much for
- * each connection.
+ * The limit for a request. 10,000 snapshots with name and GUID are 1.5 MiB. Any node with a certificate can make this
+ * host hold that much for each connection.
  */
 export const MAX_REQUEST_BYTES = 4 * 1024 * 1024;
 
@@ -54,8 +54,8 @@ export class FrameReader {
   }
 
   /**
-   * The next frame. `Alive` frames are swallowed, but count as a sign of life. Throws `ConnectionLost` when the connection ended or nothing at
-   * all came for `silenceMs`. Concurrent calls get consecutive frames.
+   * The next frame. `Alive` frames are swallowed, but count as a sign of life. Throws `ConnectionLost` when the
+   * connection ended or nothing at all came for `silenceMs`. Concurrent calls get consecutive frames.
    */
   next(silenceMs: number): Promise<Frame> {
     const next = this.#last.then(() => this.#next(silenceMs));

@@ -8,7 +8,10 @@ export interface TlsIdentity {
   readonly key: string;
 }
 
-/** TLS settings of both sides: only TLS 1.3, and certificates of the cluster's own authority. The fastest cipher comes first. */
+/**
+ * TLS settings of both sides: only TLS 1.3, and certificates of the cluster's own authority. The fastest cipher comes
+ * first.
+ */
 export const TLS_SETTINGS = {
   minVersion: "TLSv1.3",
   maxVersion: "TLSv1.3",

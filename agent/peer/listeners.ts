@@ -17,7 +17,11 @@ export class Listeners {
     return this.#port;
   }
 
-  /** Listens on these addresses and no others. Open connections go on. One that the host lacks is left out until the next call. @throws other errors */
+  /**
+   * Listens on these addresses and no others. Open connections go on. One that the host lacks is left out until the
+   * next call.
+   * @throws other errors
+   */
   async listenOn(addresses: readonly string[]): Promise<void> {
     for (const [address, server] of this.#servers) {
       if (addresses.includes(address)) continue;

@@ -3,8 +3,8 @@ import { optional, record, text } from "../runtime/index.ts";
 import type { Frame } from "./frames.ts";
 
 /**
- * While a stream runs, both sides send a sign of life with the first interval. After a silence of the second length, the connection counts as
- * cut.
+ * While a stream runs, both sides send a sign of life with the first interval. After a silence of the second length,
+ * the connection counts as cut.
  */
 export const ALIVE_EVERY_MS = 5_000;
 export const SILENCE_MS = 30_000;

@@ -1,6 +1,7 @@
 /**
- * Streams in the clear (`Insecure`). The request and its admission go over TLS as always. Then the receiver names a port and a ticket. The sending
- * command writes to that port itself. Progress, the end of the stream and the result still go over TLS. The port is open only while a ticket is out.
+ * Streams in the clear (`Insecure`). The request and its admission go over TLS as always. Then the receiver names a
+ * port and a ticket. The sending command writes to that port itself. Progress, the end of the stream and the result
+ * still go over TLS. The port is open only while a ticket is out.
  */
 
 import { randomBytes } from "node:crypto";

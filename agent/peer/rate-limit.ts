@@ -7,8 +7,8 @@ const BURST_SECONDS = 0.25;
 export type Limit = Pick<RateLimit, "take">;
 
 /**
- * A token bucket. `take` resolves when this many bytes may pass. Over any ten seconds, the real rate is within 5 % of the limit. An amount
- * larger than the bucket passes, and the next call waits for it (the bucket goes below zero).
+ * A token bucket. `take` resolves when this many bytes may pass. Over any ten seconds, the real rate is within 5 % of
+ * the limit. An amount larger than the bucket passes, and the next call waits for it (the bucket goes below zero).
  */
 export class RateLimit {
   readonly #clock: Clock;

@@ -4,8 +4,9 @@ import type { Readable } from "node:stream";
 const BUFFER_BYTES = 1024 * 1024;
 
 /**
- * Lets the kernel write what comes over a socket straight into one buffer. That costs less than half of `Batches`, but does not work with TLS. Node
- * offers it (`onread`) only for a socket that is being made. So a new one takes the handle over.
+ * Lets the kernel write what comes over a socket straight into one buffer. That costs less than half of `Batches`, but
+ * does not work with TLS. Node offers it (`onread`) only for a socket that is being made. So a new one takes the handle
+ * over.
  */
 export class SocketReader implements Disposable {
   readonly #socket: Socket;
@@ -31,7 +32,10 @@ export class SocketReader implements Disposable {
     if (!handle) this.#socket.destroy();
   }
 
-  /** The next bytes, or undefined at the end. **The next call overwrites them.** One call at a time. @throws the error of the socket */
+  /**
+   * The next bytes, or undefined at the end. **The next call overwrites them.** One call at a time.
+   * @throws the error of the socket
+   */
   async next(): Promise<Buffer | undefined> {
     while (this.#piece === undefined && !this.#hasEnded) {
       if (this.#socket.destroyed) throw this.#socket.errored ?? new Error("closed before its end");

@@ -99,7 +99,10 @@ export function isFresh(at: number | undefined, now: number): boolean {
   return at !== undefined && now - at <= FRESH_MS;
 }
 
-/** The quickest round trip of the last seconds. It says most about the network, and is the best one to compare clocks by. */
+/**
+ * The quickest round trip of the last seconds. It says most about the network, and is the best one to compare clocks
+ * by.
+ */
 export function bestSample({ samples }: Contact): Sample | undefined {
   return samples.reduce<Sample | undefined>(
     (best, each) => (best !== undefined && best.roundTripMs <= each.roundTripMs ? best : each),

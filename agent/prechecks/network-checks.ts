@@ -14,7 +14,10 @@ const FEW_NODES = 3;
 const ENOUGH_SAMPLES = 8;
 /** A clock that is synchronised is never off by as much. */
 const CLOCK_OFF_MS = 1_000;
-/** Ages of copies and times in logs of two hosts cannot be compared any more, and schedules run at other times than they say. */
+/**
+ * Ages of copies and times in logs of two hosts cannot be compared any more, and schedules run at other times than they
+ * say.
+ */
 const CLOCK_WRONG_MS = 10_000;
 
 /**

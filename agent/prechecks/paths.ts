@@ -22,8 +22,8 @@ export interface Path {
 const FIRST_PORT = 5405;
 
 /**
- * A host that is to join tests its links with the members, and they with it. Before there are members, all hosts that are there test them with each
- * other.
+ * A host that is to join tests its links with the members, and they with it. Before there are members, all hosts that
+ * are there test them with each other.
  * @param members names of the nodes in the published configuration
  */
 export function pathsOf(self: ClusterNode, nodes: readonly ClusterNode[], members: ReadonlySet<string>): Path[] {

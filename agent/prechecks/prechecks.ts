@@ -30,8 +30,8 @@ const HOST_MS = 5_000;
 const TIMEOUT_MS = 3_000;
 
 /**
- * The checks that a host passes before it joins the corosync cluster. They change nothing on it. The agents of members take part: they answer on the
- * ports of corosync.
+ * The checks that a host passes before it joins the corosync cluster. They change nothing on it. The agents of members
+ * take part: they answer on the ports of corosync.
  */
 export class Prechecks {
   readonly #options: PrechecksOptions;

@@ -10,7 +10,8 @@ const DISCARD_PORT = 9;
 const ANSWER_MS = 300;
 
 /**
- * The guest that answers at this address or name. Guests choose their IP addresses themselves, so one is known by its hardware address.
+ * The guest that answers at this address or name. Guests choose their IP addresses themselves, so one is known by its
+ * hardware address.
  * @returns undefined also for a guest that does not run, or is behind a router
  */
 export async function guestAt(

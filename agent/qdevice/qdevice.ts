@@ -40,7 +40,10 @@ Restart=always
 RestartSec=1s
 `;
 
-/** Keeps the host's corosync-qdevice in step with the configuration that its corosync has: it fetches the vote from the qnetd server. */
+/**
+ * Keeps the host's corosync-qdevice in step with the configuration that its corosync has: it fetches the vote from the
+ * qnetd server.
+ */
 export class QDevice {
   readonly #options: QDeviceOptions;
   readonly #found: Recheck;

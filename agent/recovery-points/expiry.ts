@@ -7,7 +7,10 @@ const DAY_MS = 86_400_000;
 export const NOTICE_MS = DAY_MS;
 
 export interface Weighed extends Pick<KeptBranch, "name" | "keptAt" | "bytes"> {
-  /** Only a person discards it. It does not count for the share of the pool either: others would have to go in its place. */
+  /**
+   * Only a person discards it. It does not count for the share of the pool either: others would have to go in its
+   * place.
+   */
   readonly isExempt: boolean;
 }
 

@@ -84,7 +84,10 @@ export function newObject(
   };
 }
 
-/** Nobody has changed the spec of this object. So what it wishes comes from its agent, or from a backup, and is no reason to lose data. */
+/**
+ * Nobody has changed the spec of this object. So what it wishes comes from its agent, or from a backup, and is no
+ * reason to lose data.
+ */
 export function isAsMade({ metadata }: RecoveryPoint): boolean {
   return metadata.generation === 1;
 }

@@ -13,8 +13,8 @@ export interface PromoteParts extends Pick<NodeAgentOptions, "node" | "namespace
 }
 
 /**
- * Gives the guest's disk, on whichever storage it is, the content of the point. The present content is kept as a branch first. For replication this is one more write, so no copy
- * diverges.
+ * Gives the guest's disk, on whichever storage it is, the content of the point. The present content is kept as a branch
+ * first. For replication this is one more write, so no copy diverges.
  * @throws QuorateError NotPromoted, with what to do first
  */
 export async function promote(

@@ -61,13 +61,19 @@ const expiringPoints = gauge(
   ["namespace", "storage"],
 );
 
-/** Keeps one RecoveryPoint for each kept branch of this host, and does what these ask for. The disks say which there are, never the objects. */
+/**
+ * Keeps one RecoveryPoint for each kept branch of this host, and does what these ask for. The disks say which there
+ * are, never the objects.
+ */
 export class RecoveryPoints {
   readonly #options: RecoveryPointsOptions;
   /** Only tells when to look. What is decided on is read with quorum. */
   readonly #watched: WatchCache<RecoveryPoint>;
   readonly #again: Recheck;
-  /** When this agent warned of the end of a point, by its uid. The time of day may jump, so it never shortens the notice. */
+  /**
+   * When this agent warned of the end of a point, by its uid. The time of day may jump, so it never shortens the
+   * notice.
+   */
   readonly #warned = new Map<string | undefined, { readonly elapsedMs: number; readonly wallMs: number }>();
   #retryAt = Number.POSITIVE_INFINITY;
 
@@ -77,7 +83,10 @@ export class RecoveryPoints {
     this.#watched = watchOf(options, RECOVERY_POINTS);
   }
 
-  /** Called about once a second, while the host is quorate. Asks the storages only when something has changed, and every ten minutes. */
+  /**
+   * Called about once a second, while the host is quorate. Asks the storages only when something has changed, and every
+   * ten minutes.
+   */
   async reconcile(signal: AbortSignal): Promise<void> {
     const { caches, storages, clock, log, news, node } = this.#options;
     this.#watched.start().catch(() => undefined);
@@ -226,7 +235,10 @@ export class RecoveryPoints {
     return { ...open, difference, ready };
   }
 
-  /** A wish that lay there until the guest happens to be stopped would replace its disk by surprise. So the try is written down before it begins. */
+  /**
+   * A wish that lay there until the guest happens to be stopped would replace its disk by surprise. So the try is
+   * written down before it begins.
+   */
   async #promoteOnce(point: Point, end: End, signal: AbortSignal): Promise<Outcome> {
     const { metadata, status } = point.object;
     const said = findCondition(point.object, "Ready");

@@ -1,11 +1,15 @@
 /**
- * A guest may fail over to a copy that predates the last snapshots of a recently added volume. Another copy, or the disk on its former host, then shares a snapshot with the other
- * volumes, but none with this one. Its data belong to the ended history, so it becomes a recovery point, and the volume is sent in full.
+ * A guest may fail over to a copy that predates the last snapshots of a recently added volume. Another copy, or the
+ * disk on its former host, then shares a snapshot with the other volumes, but none with this one. Its data belong to
+ * the ended history, so it becomes a recovery point, and the volume is sent in full.
  */
 import type { VolumeState } from "../storage/index.ts";
 import { planVolume } from "./planner.ts";
 
-/** For a copy without a common snapshot: whether it was added after the base of another volume of the same guest, or the failover has recreated it. */
+/**
+ * For a copy without a common snapshot: whether it was added after the base of another volume of the same guest, or the
+ * failover has recreated it.
+ */
 export function isAddedAfterBase(
   copy: VolumeState,
   disks: readonly VolumeState[],

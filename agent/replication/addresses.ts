@@ -3,7 +3,8 @@ import type { Cluster, ClusterNode } from "../../crds/index.ts";
 import { isInNetwork } from "../../lib/networks.ts";
 
 /**
- * The addresses at which to reach a node, the best first. Without a network these are its links, with the one that carries corosync's traffic last:
+ * The addresses at which to reach a node, the best first. Without a network these are its links, with the one that
+ * carries corosync's traffic last:
  * a full link can cost corosync its token. An optional link may be slow, so it is used only when no other works.
  * @param network a CIDR. Nothing outside of it is used then
  */

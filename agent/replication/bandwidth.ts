@@ -6,7 +6,9 @@ import { linkOf } from "./addresses.ts";
 
 type Known = Pick<NodeCaches, "cluster" | "nodes">;
 
-/** The limits that all streams of this host share. A stream keeps those with which it began. Undefined means no limit. */
+/**
+ * The limits that all streams of this host share. A stream keeps those with which it began. Undefined means no limit.
+ */
 export class Bandwidth {
   readonly #known: Known;
   readonly #clock: Clock;

@@ -91,7 +91,8 @@ export class FirstCopies {
     const { locks, slots, log } = this.#options;
     const { metadata, spec } = sender.job;
     const request = { operation: "Replication", name: metadata.name } as const;
-    // Another transfer to the target may include the volume. The lock names no target, which would exclude the job's runs.
+    // Another transfer to the target may include the volume. The lock names no target, which would exclude the job's
+    // runs.
     const isBusy = locks.whyBusy(spec.guestName, { ...request, target: targetOf(sender.job) }) !== undefined;
     const lock = isBusy || !slots.isFree("Full") ? undefined : locks.tryAcquire(spec.guestName, request, signal);
     if (lock === undefined) return;

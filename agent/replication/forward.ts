@@ -21,8 +21,9 @@ import { VolumeRun } from "./volume-run.ts";
 type Forwarding = Pick<ReplicationRequest, "job" | "source" | "target" | "volumes">;
 
 /**
- * Brings another node's copy to the state of the copy here: it gets the job's versions that are here, and keeps no others of that job. No snapshot is
- * made. What it has beyond their common version becomes a branch. A copy with newer data is left alone.
+ * Brings another node's copy to the state of the copy here: it gets the job's versions that are here, and keeps no
+ * others of that job. No snapshot is made. What it has beyond their common version becomes a branch. A copy with newer
+ * data is left alone.
  * @returns the bytes sent
  * @throws QuorateError the conflicts of `planVolume`, and the errors of the target
  */
@@ -96,7 +97,10 @@ export function forward(
   }, signal);
 }
 
-/** The target has received while this node was away. A clock may step and a mirror may begin again, so both orders must agree. */
+/**
+ * The target has received while this node was away. A clock may step and a mirror may begin again, so both orders must
+ * agree.
+ */
 function isAhead(copy: VolumeState, disk: VolumeState | undefined): boolean {
   const [theirs, ours] = [copy, disk].map((state) => state?.versions.findLast(({ stamp }) => stamp?.epoch)?.stamp);
   if (theirs === undefined || ours === undefined) return false;

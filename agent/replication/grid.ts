@@ -6,8 +6,8 @@ const SECONDS: Readonly<Record<string, number>> = { m: 60, h: 3_600, d: 86_400, 
 const ORIGIN = 4 * 86_400;
 
 /**
- * The versions that a grid keeps: for `7x1d` the first one of each of the last 7 days that have one. The present time has no part in it. So a job
- * that rests loses nothing, and a run under a wrong clock costs one interval.
+ * The versions that a grid keeps: for `7x1d` the first one of each of the last 7 days that have one. The present time
+ * has no part in it. So a job that rests loses nothing, and a run under a wrong clock costs one interval.
  * @param versions in the order of their creation
  * @param grid as the API server has checked it
  */

@@ -16,13 +16,17 @@ interface Node {
   versions: Version[];
   /** The job that brought the copy; none: the node's own disk. */
   replicaOf?: string | undefined;
-  /** Who began the first copy there, until a whole run has arrived: if that node dies, it has to be begun anew by hand. */
+  /**
+   * Who began the first copy there, until a whole run has arrived: if that node dies, it has to be begun anew by hand.
+   */
   begunBy?: string | undefined;
   /** Who brought the first copy there whole, until it heard so: if that node dies before, nobody knows of the copy. */
   unheardBy?: string | undefined;
   /** Written to after its newest snapshot. */
   modified: boolean;
-  /** By job: versions that came with runs which were broken off before their cleanup. The next cleanup removes as many. */
+  /**
+   * By job: versions that came with runs which were broken off before their cleanup. The next cleanup removes as many.
+   */
   readonly untidy: Map<string, number>;
   tookOverAt?: number;
   down: boolean;
@@ -234,9 +238,11 @@ test("wherever the guest has been, every copy can be updated incrementally, and 
           world.targets.set(one.job, one.to);
       }
       everyCopyContinues(world);
-      // One a job and a move (its newest), two for each other node (what it has, and what it may have), one to go on from.
+      // One a job and a move (its newest), two for each other node (what it has, and what it may have), one to go on
+      // from.
       const needed = JOBS.length + 1 + 2 * (NAMES.length - 1) + 1;
-      // And each time that the guest changed its node, what its jobs and the move had sent last: until all were sent to.
+      // And each time that the guest changed its node, what its jobs and the move had sent last: until all were sent
+      // to.
       const atChange = JOBS.length + 1;
       for (const { name, versions, untidy } of world.nodes.values())
         assert.ok(
@@ -314,7 +320,9 @@ function everyCopyContinues(world: World): void {
   }
 }
 
-/** What another node began there, or brought there without anybody hearing of it: it is refused, and set aside by hand. */
+/**
+ * What another node began there, or brought there without anybody hearing of it: it is refused, and set aside by hand.
+ */
 function isForlorn({ begunBy, unheardBy }: Node, source: Node): boolean {
   return [begunBy, unheardBy].some((by) => by !== undefined && by !== source.name);
 }

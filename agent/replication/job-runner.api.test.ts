@@ -23,7 +23,10 @@ const skip = whyNoControlPlane() ?? false;
 const namespace = "lab";
 const name = "web1.n2";
 
-/** Two agents write the status of one job, one after the other, as when its guest moves: server-side apply keeps what each wrote. */
+/**
+ * Two agents write the status of one job, one after the other, as when its guest moves: server-side apply keeps what
+ * each wrote.
+ */
 describe("the status of a job on a real API server", { skip }, () => {
   let controlPlane: ControlPlane;
   let client: KubeClient;

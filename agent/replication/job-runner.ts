@@ -168,7 +168,8 @@ export class JobRunner {
   }
 
   /**
-   * Sends the last difference of a guest that has just ended here, in place of a run that is under way, and without the job's limit of bandwidth.
+   * Sends the last difference of a guest that has just ended here, in place of a run that is under way, and without the
+   * job's limit of bandwidth.
    * @param onRecorded the target has everything, and the job's status says so
    * @returns when the run has ended and is on record
    */
@@ -232,8 +233,8 @@ export class JobRunner {
   }
 
   /**
-   * One run outside of the schedule, which sends the last difference before a guest leaves this node. It follows the job's retention. Without a
-   * job, it removes nothing that jobs made.
+   * One run outside of the schedule, which sends the last difference before a guest leaves this node. It follows the
+   * job's retention. Without a job, it removes nothing that jobs made.
    */
   async runNow(
     request: Omit<ReplicationRequest, "source" | "nodes" | "mayHave" | "jobs" | "retention">,
@@ -285,7 +286,9 @@ export class JobRunner {
     );
   }
 
-  /** The job has an id that no other job of its guest has. So everything with this id in its name belongs to the job. */
+  /**
+   * The job has an id that no other job of its guest has. So everything with this id in its name belongs to the job.
+   */
   #isAlone({ status, spec, metadata }: ReplicationJob): boolean {
     if (status?.jobId === undefined) return false;
     return !this.#options

@@ -54,8 +54,8 @@ export function nodesOf(jobs: readonly ReplicationJob[]): string[] {
 }
 
 /**
- * The status of earlier runs stays until the next run ends. Fields about the target's copy (`lastSyncTime` and others) are kept only if they are
- * about the present target. The job may have copied to another node before.
+ * The status of earlier runs stays until the next run ends. Fields about the target's copy (`lastSyncTime` and others)
+ * are kept only if they are about the present target. The job may have copied to another node before.
  */
 export function ownedBefore(job: ReplicationJob): Owned {
   const { status } = job;
@@ -78,7 +78,10 @@ export function tellsOfAnother(job: ReplicationJob): boolean {
   return status.lastSyncTime !== lastSyncTime || status.snapshot?.name !== snapshot?.name;
 }
 
-/** The merge patch that corrects this. An apply would not do: fields of another node's agent stay when this agent leaves them out. */
+/**
+ * The merge patch that corrects this. An apply would not do: fields of another node's agent stay when this agent leaves
+ * them out.
+ */
 export function correction(job: ReplicationJob): Record<string, unknown> {
   const { lastSyncTime = null, snapshot } = aboutTarget(job);
   return {
@@ -114,7 +117,8 @@ export function running(job: ReplicationJob, startedMs: number): Owned {
 }
 
 /**
- * A run with these volumes began. A machine gets a removed volume back when the status lists it, so that must end before the copy advances without it.
+ * A run with these volumes began. A machine gets a removed volume back when the status lists it, so that must end
+ * before the copy advances without it.
  * @returns the same object if the target's copy lists no others
  */
 export function withVolumes(job: ReplicationJob, run: Owned, volumes: readonly { readonly volume: string }[]): Owned {

@@ -222,7 +222,10 @@ export class NodeReplication {
     this.#sparedUntil.set(guest, this.#options.clock.elapsedMs() + SPARED_MS);
   }
 
-  /** The guest has left live. @returns false, and leaves its disks to the caller, if no job is going to send to this node */
+  /**
+   * The guest has left live.
+   * @returns false, and leaves its disks to the caller, if no job is going to send to this node
+   */
   beforeRunBack(guest: Guest, behind: LeftBehind): boolean {
     const { node, guests, storages } = this.#options;
     // The job may have turned already.
@@ -296,8 +299,8 @@ export class NodeReplication {
   }
 
   /**
-   * Sends what the copies of a guest lack that has just ended here, to all targets side by side. Nobody waits for a target that does not answer at
-   * once, or that has no copy yet. Never throws.
+   * Sends what the copies of a guest lack that has just ended here, to all targets side by side. Nobody waits for a
+   * target that does not answer at once, or that has no copy yet. Never throws.
    */
   async sendLast(guest: Guest, signal: AbortSignal): Promise<void> {
     const { node, caches, clock } = this.#options;
@@ -341,7 +344,9 @@ export class NodeReplication {
     return this.#reception.endpoint;
   }
 
-  /** Receives on the node's links and in the networks for copies, once it has a certificate. Follows when these change. */
+  /**
+   * Receives on the node's links and in the networks for copies, once it has a certificate. Follows when these change.
+   */
   async serve(): Promise<void> {
     const { caches } = this.#options;
     this.#migrations.start().catch(() => undefined);

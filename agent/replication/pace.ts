@@ -54,7 +54,9 @@ export class Pace {
     return this.#clock.elapsedMs() - (last?.beganAt ?? -Infinity) >= pauseMs - EARLY_MS;
   }
 
-  /** Since when a job is due, in milliseconds since the epoch. The status of one with an interval is too old to tell. */
+  /**
+   * Since when a job is due, in milliseconds since the epoch. The status of one with an interval is too old to tell.
+   */
   dueSince({ metadata, spec, status }: ReplicationJob): number {
     const last = this.#last.get(metadata.uid);
     if (last === undefined || spec.intervalSeconds === undefined) return Date.parse(status?.nextSyncTime ?? "") || 0;
@@ -146,7 +148,10 @@ function disksOf({ spec, status }: Guest): string[] {
   return (spec.volumes ?? []).flatMap(({ name, replicate }) => (replicate && isHere(name) ? name : []));
 }
 
-/** When the guest last started or stopped, in milliseconds since the epoch. A start that is under way does not count yet. */
+/**
+ * When the guest last started or stopped, in milliseconds since the epoch. A start that is under way does not count
+ * yet.
+ */
 function lastChange(guest: Guest | undefined): number {
   const { state, startTime, conditions } = guest?.status ?? {};
   const ready = conditions?.find(({ type }) => type === "Ready");

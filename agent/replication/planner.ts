@@ -16,16 +16,18 @@ import {
 import { keptByGrid } from "./grid.ts";
 
 /**
- * Plans how to bring a volume from a source to a target. It only uses the lists of versions of both sides: no I/O, no clock.
+ * Plans how to bring a volume from a source to a target. It only uses the lists of versions of both sides: no I/O, no
+ * clock.
  *
- * Two versions are the same if their ids are equal. Versions are ordered by their creation on one side. Names and times decide nothing.
+ * Two versions are the same if their ids are equal. Versions are ordered by their creation on one side. Names and times
+ * decide nothing.
  */
 export type VolumePlan =
   | {
       readonly kind: "full";
       /**
-       * Bases of other nodes, oldest first. They are sent before the new version, so that the target could later send differences to those
-       * nodes.
+       * Bases of other nodes, oldest first. They are sent before the new version, so that the target could later send
+       * differences to those nodes.
        */
       readonly via: readonly Version[];
       /** The first of `via` is there only because the target has a part of it. Nobody needs it. */
@@ -38,9 +40,10 @@ export type VolumePlan =
       readonly via: readonly Version[];
       readonly resumes?: true;
       /**
-       * What to do with data that the target has after the base. `RollBack`: the source has them too, and they are removed. `Branch`: they
-       * belong to a history that ended when the guest was recovered from an older copy. They are kept beside the copy. `BranchIfWritten`: the same for
-       * what may hold no data at all. The stream is tried first, and the storage refuses it if there are any.
+       * What to do with data that the target has after the base. `RollBack`: the source has them too, and they are
+       * removed. `Branch`: they belong to a history that ended when the guest was recovered from an older copy. They
+       * are kept beside the copy. `BranchIfWritten`: the same for what may hold no data at all. The stream is tried
+       * first, and the storage refuses it if there are any.
        */
       readonly beyond: Beyond;
     }
@@ -149,7 +152,9 @@ function alwaysSent(source: VolumeState, others: Others): Version[] {
   return inOrder([...new Set([...neededBy(source, others), ...owned])]);
 }
 
-/** The newest version of the target from which the source can send a difference. A version is better than its cursor. */
+/**
+ * The newest version of the target from which the source can send a difference. A version is better than its cursor.
+ */
 function baseOf({ versions, cursors = [] }: VolumeState, target: VolumeState): Version | undefined {
   return newestCommon([...cursors, ...versions], target.versions);
 }
@@ -172,8 +177,8 @@ export function bothCan(ability: Ability, ...sides: readonly VolumeState[]): boo
 }
 
 /**
- * The streams that bring the target from its present version to `newest`, which the run has made after the plan. Each stream continues from the
- * previous one. So the target has a complete version after each.
+ * The streams that bring the target from its present version to `newest`, which the run has made after the plan. Each
+ * stream continues from the previous one. So the target has a complete version after each.
  */
 export function stepsOf(
   plan: Exclude<VolumePlan, { kind: "conflict" }>,
@@ -205,7 +210,8 @@ export function stepsOf(
 function beyondBase(source: VolumeState, target: VolumeState, base: Version): Beyond | "Unknown" {
   const newer = after(target.versions, base);
   const isOwn = target.replicaOf === undefined;
-  // The source continued from a copy that was taken over at or after the base. So what the target has beyond belongs to the ended history.
+  // The source continued from a copy that was taken over at or after the base. So what the target has beyond belongs to
+  // the ended history.
   const hasEnded = source.tookOverAt !== undefined && source.tookOverAt >= base.order;
   if (isOwn) {
     // Other software made it, and no guest of Quorate ever ran with it.
@@ -226,12 +232,16 @@ function beyondBase(source: VolumeState, target: VolumeState, base: Version): Be
   const { epoch } = base.stamp ?? {};
   if (epoch !== undefined && isOwnerId(target.replicaOf) && sent.every(({ stamp }) => stamp?.epoch === epoch))
     return "Branch";
-  // A complete run ends with a version of its own job. If there are only versions of other jobs, the run was interrupted.
+  // A complete run ends with a version of its own job. If there are only versions of other jobs, the run was
+  // interrupted.
   if (sent.some(({ job }) => job === target.replicaOf)) return "Unknown";
   return sent.length < newer.length || isWritten(target) ? "Branch" : "RollBack";
 }
 
-/** The versions were taken during a live migration, which has brought all their data to the source. A peer site never discards any. */
+/**
+ * The versions were taken during a live migration, which has brought all their data to the source. A peer site never
+ * discards any.
+ */
 function areSuperseded(newer: readonly Version[], base: Version, { stamp }: VolumeState, copy: VolumeState): boolean {
   if (stamp?.continues === undefined || isOwnerId(copy.replicaOf) || isWritten(copy)) return false;
   // After a restore of etcd, a run on another node may have had the same number.
@@ -239,12 +249,18 @@ function areSuperseded(newer: readonly Version[], base: Version, { stamp }: Volu
   return newer.every((one) => one.job !== undefined && !isUserId(one.job) && one.stamp?.run === stamp.continues);
 }
 
-/** Whether data that the plan did not foresee are kept as a branch, when the target refuses a stream for them. Otherwise the run fails. */
+/**
+ * Whether data that the plan did not foresee are kept as a branch, when the target refuses a stream for them. Otherwise
+ * the run fails.
+ */
 export function mayBranch({ beyond }: { readonly beyond: Beyond }, target: VolumeState): boolean {
   return beyond === "BranchIfWritten" || (beyond === "Nothing" && target.replicaOf !== undefined);
 }
 
-/** A rollback to a snapshot of a running guest leaves ZFS with one written block. Only the stream tells that from data: a modified target refuses it. */
+/**
+ * A rollback to a snapshot of a running guest leaves ZFS with one written block. Only the stream tells that from data:
+ * a modified target refuses it.
+ */
 export function mayBeRolledBack({ writtenBytes = 0 }: VolumeState): boolean {
   return writtenBytes <= 32 * 1024;
 }
@@ -254,10 +270,11 @@ function isWritten({ writtenBytes = 0 }: VolumeState): boolean {
 }
 
 /**
- * Versions that failed runs of this job left on the source. They are this job's versions that the target lacks, that were made here after the
- * guest was taken over, and that exceed the retention. Remove them before the next version is made, so that repeated failures do not fill the
- * pool. Do that only if the plan has no conflict. If the target has no copy (it is new, or its copy was set aside), all versions may have
- * arrived once. So the retention always keeps its number of versions.
+ * Versions that failed runs of this job left on the source. They are this job's versions that the target lacks, that
+ * were made here after the guest was taken over, and that exceed the retention. Remove them before the next version is
+ * made, so that repeated failures do not fill the pool. Do that only if the plan has no conflict. If the target has no
+ * copy (it is new, or its copy was set aside), all versions may have arrived once. So the retention always keeps its
+ * number of versions.
  */
 export function leftovers(
   job: JobId,
@@ -279,16 +296,20 @@ export function leftovers(
     .map(ref);
 }
 
-/** The version was here before the guest was taken over. So it is a recovery point, not the remains of a run of this node. */
+/**
+ * The version was here before the guest was taken over. So it is a recovery point, not the remains of a run of this
+ * node.
+ */
 function isTakenOver({ order }: Version, { tookOverAt }: VolumeState): boolean {
   return tookOverAt !== undefined && order <= tookOverAt;
 }
 
 /**
- * Lists what to remove after a successful and recorded run. These versions always stay: the newest common version, everything newer, versions of
- * users, bases of other nodes, and on the source all versions of other existing jobs. On the target, another job's version is removed when the
- * source no longer has it. After a take-over, the source still has the versions that it got as a target. They stay until the new target has as
- * many recovery points as the retention asks for.
+ * Lists what to remove after a successful and recorded run. These versions always stay: the newest common version,
+ * everything newer, versions of users, bases of other nodes, and on the source all versions of other existing jobs. On
+ * the target, another job's version is removed when the source no longer has it. After a take-over, the source still
+ * has the versions that it got as a target. They stay until the new target has as many recovery points as the retention
+ * asks for.
  * @param jobs the guest's jobs; absent: not known, so no version of another job is removed
  * @param deleted the names of deleted GuestSnapshots. The target may have been away when they were destroyed
  */
@@ -340,8 +361,8 @@ export function planCleanup(
 }
 
 /**
- * As `planCleanup`, for a mirror. The sites share only the mirror's versions. So one also stays, at both sites, while it is the newest that some
- * other node of either site has: after a failover to that node, the mirror goes on from it.
+ * As `planCleanup`, for a mirror. The sites share only the mirror's versions. So one also stays, at both sites, while
+ * it is the newest that some other node of either site has: after a failover to that node, the mirror goes on from it.
  * @param target its agent marks the versions with which other nodes end
  */
 export function planMirrorCleanup(
@@ -362,8 +383,8 @@ export function planMirrorCleanup(
 }
 
 /**
- * When a job changes its direction, the history that its grids have kept is on the other side, and cannot be sent any more. So it stays where it is,
- * for as long as its grid would have kept it.
+ * When a job changes its direction, the history that its grids have kept is on the other side, and cannot be sent any
+ * more. So it stays where it is, for as long as its grid would have kept it.
  */
 function keptByGrids(
   job: JobId,
@@ -387,9 +408,9 @@ function versionsOfJob({ versions }: VolumeState, job: JobId): Version[] {
 }
 
 /**
- * The newest version that all volumes of the guest have. A guest is recovered to this state. A run that was interrupted between two volumes
- * leaves one of them newer, and a guest must never start from such a mixture. All versions with the same name come from one run, which made them
- * at the same moment. It does not matter which job sent them here.
+ * The newest version that all volumes of the guest have. A guest is recovered to this state. A run that was interrupted
+ * between two volumes leaves one of them newer, and a guest must never start from such a mixture. All versions with the
+ * same name come from one run, which made them at the same moment. It does not matter which job sent them here.
  */
 export function newestCompleteSet(
   volumes: readonly VolumeState[],

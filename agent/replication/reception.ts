@@ -33,7 +33,9 @@ interface ReceptionOptions extends Pick<NodeAgentOptions, "node" | "host" | "clo
   readonly report: () => Promise<void>;
 }
 
-/** While the server runs, it is checked this often whether the certificate must be renewed or the authority has changed. */
+/**
+ * While the server runs, it is checked this often whether the certificate must be renewed or the authority has changed.
+ */
 const IDENTITY_EVERY_MS = 30_000;
 
 /** The node's transfer server, and whom it admits. */

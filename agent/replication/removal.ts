@@ -18,10 +18,16 @@ import { condition, nodesOf, type Owned, ownedBefore, targetOf } from "./job-sta
 import { type ConflictReason, mayBeRolledBack, planVolume } from "./planner.ts";
 import type { ReplicationTarget } from "./target.ts";
 
-/** The agent of the guest's node sets this condition on a deleted job. It is True when the copies are gone. The controller waits for that. */
+/**
+ * The agent of the guest's node sets this condition on a deleted job. It is True when the copies are gone. The
+ * controller waits for that.
+ */
 export const COPIES_REMOVED = "CopiesRemoved";
 
-/** The controllers' permission to remove the copies. They give it only if the job was deleted without its namespace, Cluster or Guest. */
+/**
+ * The controllers' permission to remove the copies. They give it only if the job was deleted without its namespace,
+ * Cluster or Guest.
+ */
 export const COPIES_UNWANTED = "CopiesUnwanted";
 
 const REMOVE_AGAIN_MS = 30_000;
@@ -51,8 +57,9 @@ type WriteStatus = (job: ReplicationJob, status: Owned) => Promise<void>;
 type Send = (job: ReplicationJob, guest: Guest, target: string, signal: AbortSignal) => Promise<void>;
 
 /**
- * Removes the copies of deleted jobs, when the controllers allow it and the job does not keep them. Only the node on which the guest lives and
- * last ran does this, because only it can compare them with the guest's disks. Other nodes do not answer, and the copies stay.
+ * Removes the copies of deleted jobs, when the controllers allow it and the job does not keep them. Only the node on
+ * which the guest lives and last ran does this, because only it can compare them with the guest's disks. Other nodes do
+ * not answer, and the copies stay.
  */
 export class Removals {
   readonly #options: RemovalOptions;
@@ -67,7 +74,10 @@ export class Removals {
     this.#send = send;
   }
 
-  /** @param job is deleted, has no run under way, and has an id of its own @returns its removal, if that is to begin now */
+  /**
+   * @param job is deleted, has no run under way, and has an id of its own
+   * @returns its removal, if that is to begin now
+   */
   due(job: ReplicationJob): (() => Promise<void>) | undefined {
     const { clock, node, jobs, cluster } = this.#options;
     for (const name of this.#removeAt.keys())
@@ -163,9 +173,9 @@ export interface RemovalParts {
 }
 
 /**
- * Removes the copies of a deleted job. Nothing is removed unless this node has all data of all copies. First come the copies on other nodes. Each
- * node refuses if the volume is no copy of this job, or if the guest runs or last ran there. Then this node removes the job's versions. This can be
- * interrupted and repeated.
+ * Removes the copies of a deleted job. Nothing is removed unless this node has all data of all copies. First come the
+ * copies on other nodes. Each node refuses if the volume is no copy of this job, or if the guest runs or last ran
+ * there. Then this node removes the job's versions. This can be interrupted and repeated.
  * @returns what was kept, and why
  * @throws QuorateError when a node that may have a copy could not be asked, or a copy has data that this node lacks
  */
@@ -207,7 +217,8 @@ export async function removeCopies(parts: RemovalParts): Promise<string[]> {
 }
 
 /**
- * The objects say only where the guest ran last. Its disk there may be lost, recreated or restored from a backup since, so the snapshots decide.
+ * The objects say only where the guest ran last. Its disk there may be lost, recreated or restored from a backup since,
+ * so the snapshots decide.
  * @returns false if the copy may only seem to be written to
  * @throws QuorateError when the job's copy on `node` has data that `disk` lacks
  */

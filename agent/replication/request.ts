@@ -16,7 +16,10 @@ export interface ReplicationRequest {
     Pick<ReplicationJobSpec, "existingSnapshots" | "emptySnapshotsOfOthers" | "setAsideOnNodeName">
   >;
   readonly job: JobId;
-  /** The target is a peer's standby copy. It gets only the job's own versions, and no marks: these name nodes of this cluster. */
+  /**
+   * The target is a peer's standby copy. It gets only the job's own versions, and no marks: these name nodes of this
+   * cluster.
+   */
   readonly mirror?: { readonly epoch: number };
   /** This node. */
   readonly source: string;
@@ -33,7 +36,9 @@ export interface ReplicationRequest {
   readonly nodes?: readonly string[];
   /** The nodes that may have a copy of this guest. Absent: not known, so any node may have one. */
   readonly mayHave?: readonly string[];
-  /** The jobs of the guest. Versions of other, deleted jobs are removed. Absent: not known, or not the task of this run. */
+  /**
+   * The jobs of the guest. Versions of other, deleted jobs are removed. Absent: not known, or not the task of this run.
+   */
   readonly jobs?: readonly JobId[];
 }
 
@@ -44,7 +49,10 @@ export interface ReplicationParts {
   readonly host: Host;
   readonly storage: (name: string) => StorageDriver | undefined;
   readonly target: Omit<ReplicationTarget, "remove">;
-  /** Quiesces a running guest and returns a function that resumes it. That function is always called, even if the snapshot fails. */
+  /**
+   * Quiesces a running guest and returns a function that resumes it. That function is always called, even if the
+   * snapshot fails.
+   */
   readonly quiesce: (level: QuiesceLevel) => Promise<ReleaseHold>;
   /** Whether the guest has no process here, and is not being started. Absent: it may run. */
   readonly isAtRest?: () => Promise<boolean>;

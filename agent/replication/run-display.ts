@@ -7,8 +7,8 @@ const SHOWN_AFTER_MS = 10_000;
 const SHOWN_EVERY_MS = 30_000;
 
 /**
- * Shows a run in the status of its job, if it takes long: that it runs, and how far it is. It writes seldom, because each write goes to everybody
- * who watches jobs, and that is every agent.
+ * Shows a run in the status of its job, if it takes long: that it runs, and how far it is. It writes seldom, because
+ * each write goes to everybody who watches jobs, and that is every agent.
  */
 export class RunDisplay {
   /** The status says that the run is under way. */

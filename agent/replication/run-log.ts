@@ -3,7 +3,10 @@ import type { Clock } from "../../lib/clock.ts";
 const KEPT = 100;
 const LONGEST = 2_000;
 
-/** What a run did, for people. The whole of it goes to the log of the agent, and the end of it into the status of the job. */
+/**
+ * What a run did, for people. The whole of it goes to the log of the agent, and the end of it into the status of the
+ * job.
+ */
 export class RunLog {
   readonly #clock: Clock;
   readonly #lines: string[] = [];

@@ -32,11 +32,12 @@ import { observedUnchanged, type Source, surveyedUnchanged, type Unchanged } fro
 import { VolumeRun } from "./volume-run.ts";
 
 /**
- * One run of a job, on the node that owns the guest. The caller makes sure of that, and that the job has no other run. Steps: quiesce the guest,
- * snapshot all volumes, resume the guest, send each volume, check, record, and only then remove the old base.
+ * One run of a job, on the node that owns the guest. The caller makes sure of that, and that the job has no other run.
+ * Steps: quiesce the guest, snapshot all volumes, resume the guest, send each volume, check, record, and only then
+ * remove the old base.
  *
- * A run may be killed at any point. Between runs, only the storages remember anything. The next run looks at both sides and continues from their
- * newest common snapshot.
+ * A run may be killed at any point. Between runs, only the storages remember anything. The next run looks at both sides
+ * and continues from their newest common snapshot.
  */
 export async function replicate(
   request: ReplicationRequest,

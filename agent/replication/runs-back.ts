@@ -48,8 +48,9 @@ interface RunsBackOptions {
 }
 
 /**
- * The disks that a live migration has left must go back to its snapshot before the first run comes back. Their last state stays as branches until
- * that run has arrived, and a failover gets it back from there. After a restart of the agent, they remain as recovery points.
+ * The disks that a live migration has left must go back to its snapshot before the first run comes back. Their last
+ * state stays as branches until that run has arrived, and a failover gets it back from there. After a restart of the
+ * agent, they remain as recovery points.
  */
 export class RunsBack {
   readonly #options: RunsBackOptions;
@@ -80,7 +81,8 @@ export class RunsBack {
   }
 
   /**
-   * The guest's owner asks what this node has. After a new start, it may have gone on from an older copy, so nothing is done then.
+   * The guest's owner asks what this node has. After a new start, it may have gone on from an older copy, so nothing is
+   * done then.
    * @param mayChange whether the owner may change the disks here
    */
   begins(vmid: number, from: string, mayChange: () => boolean): Promise<void> {
@@ -92,7 +94,10 @@ export class RunsBack {
     });
   }
 
-  /** A node has sent something. Removes the branches when all copies have data of the migration's run or its successors, which include theirs. Never throws. */
+  /**
+   * A node has sent something. Removes the branches when all copies have data of the migration's run or its successors,
+   * which include theirs. Never throws.
+   */
   received(vmid: number): Promise<void> {
     return this.#inTurn(vmid, async ({ areCopies, volumes, replicated, run, lastRun, branches }) => {
       if (!areCopies) return;
@@ -113,7 +118,10 @@ export class RunsBack {
     );
   }
 
-  /** All before the first stream: no guest starts from disks beside copies. After a failure, the next request goes on with the rest. */
+  /**
+   * All before the first stream: no guest starts from disks beside copies. After a failure, the next request goes on
+   * with the rest.
+   */
   async #branchOff(vmid: number, pending: Pending): Promise<void> {
     const { host, storages, clock } = this.#options;
     const disks = [];

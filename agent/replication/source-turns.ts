@@ -3,8 +3,9 @@ import { KeyedMutex } from "../runtime/index.ts";
 import type { VersionRef } from "../storage/index.ts";
 
 /**
- * What the runs of one guest share on their source. They send at the same time, but take turns to make, mark and remove versions. So each sees the
- * versions of the others in one order, and any two copies keep a common one. A turn never waits for a target.
+ * What the runs of one guest share on their source. They send at the same time, but take turns to make, mark and remove
+ * versions. So each sees the versions of the others in one order, and any two copies keep a common one. A turn never
+ * waits for a target.
  */
 export class SourceTurns {
   static readonly #all = new WeakMap<Host, Map<number, SourceTurns>>();

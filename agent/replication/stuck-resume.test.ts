@@ -7,7 +7,10 @@ import type { VolumeState } from "../storage/index.ts";
 import { replicate } from "./run.ts";
 import { root, ToyNodes } from "./testing/toy-nodes.ts";
 
-/** The toy cannot resume. So the target here only says that it has a part of the unreadable snapshot, as ZFS does after such a stream. */
+/**
+ * The toy cannot resume. So the target here only says that it has a part of the unreadable snapshot, as ZFS does after
+ * such a stream.
+ */
 for (const kind of ["full", "incremental"])
   test(`a ${kind} stream that is stuck at an unreadable snapshot gives way to a newer one`, async () => {
     await using nodes = await ToyNodes.start();

@@ -7,7 +7,10 @@ export interface Surveyed {
   readonly disks: readonly Observed[];
 }
 
-/** One observation of each storage, shared by the runs of many idle guests. The first run that needs a storage observes it for all. */
+/**
+ * One observation of each storage, shared by the runs of many idle guests. The first run that needs a storage observes
+ * it for all.
+ */
 export class Survey {
   readonly #clock: Clock;
   readonly #volumes: readonly VolumeRef[];

@@ -23,8 +23,8 @@ export interface VolumeStream {
 }
 
 /**
- * A place that keeps copies of a guest's volumes. At present this is the agent of another node (`TransferClient`). The target decides itself
- * what it accepts. Runs know nothing else of it.
+ * A place that keeps copies of a guest's volumes. At present this is the agent of another node (`TransferClient`). The
+ * target decides itself what it accepts. Runs know nothing else of it.
  */
 export interface ReplicationTarget {
   /** Does work that makes several calls. They may share a connection. @param signal aborts each of them */
@@ -41,7 +41,8 @@ export interface ReplicationTarget {
   rollBack(job: JobId, volume: GuestVolume, to: VersionRef): Promise<void>;
   /**
    * Rolls the copy back to this version, but keeps the newer versions beside it.
-   * @param unlessDuplicates newer versions with the content of `to` are only destroyed. What was written after them stays, and refuses a stream
+   * @param unlessDuplicates newer versions with the content of `to` are only destroyed. What was written after them
+   * stays, and refuses a stream
    * @returns the name under which they are kept; empty if they were duplicates
    */
   branchOff(job: JobId, volume: GuestVolume, to: VersionRef, unlessDuplicates?: boolean): Promise<string>;

@@ -39,7 +39,10 @@ export interface Source {
   readonly stamp: (disks: readonly VolumeState[], observedMs?: number) => Promise<Stamp | undefined>;
 }
 
-/** Observes the disks after the stamp is made. That is done even for a final copy: somebody may have started the guest by hand, which no run counts. */
+/**
+ * Observes the disks after the stamp is made. That is done even for a final copy: somebody may have started the guest
+ * by hand, which no run counts.
+ */
 export async function observedUnchanged(
   source: Source,
   disks: readonly VolumeState[],
@@ -85,7 +88,8 @@ async function areCurrent(
 }
 
 /**
- * The ends of the copies, if they are of one snapshot that may still be current. Only the storages can tell whether it is.
+ * The ends of the copies, if they are of one snapshot that may still be current. Only the storages can tell whether it
+ * is.
  * @param stamp for a snapshot that would be taken now
  */
 function confirmable(
@@ -112,12 +116,18 @@ function confirmable(
   return current;
 }
 
-/** Versions never change, so a comparison stays true. By host, then by job and volume: the last two ids that had the same content. */
+/**
+ * Versions never change, so a comparison stays true. By host, then by job and volume: the last two ids that had the
+ * same content.
+ */
 const compared = new WeakMap<Host, Map<string, string>>();
 /** Beyond this, the least recently used comparison is dropped, so those of deleted jobs do not accumulate. */
 export const MOST_COMPARED = 4096;
 
-/** Whether the disk had the content of this version when it was observed. Other jobs may have taken snapshots since that version. */
+/**
+ * Whether the disk had the content of this version when it was observed. Other jobs may have taken snapshots since that
+ * version.
+ */
 export async function hasContentOf(
   { host, job, storage }: { host: Host; job: string; storage: ReplicationStorage | undefined },
   { state, isUnchanged }: Observed,

@@ -104,7 +104,11 @@ export class VolumeRun {
     await this.#discard(source, left);
   }
 
-  /** Call this when the run has made a version with this name. @param now the source as it is @param whole see `Guarantee.begins` */
+  /**
+   * Call this when the run has made a version with this name.
+   * @param now the source as it is
+   * @param whole see `Guarantee.begins`
+   */
   async made(now: VolumeState | undefined, name: string, whole: string | undefined): Promise<void> {
     const newest = now?.versions.find((version) => version.name === name);
     if (now === undefined || newest === undefined)
@@ -187,7 +191,10 @@ export class VolumeRun {
     return now?.partial !== undefined && position(now.partial.token) === position(token);
   }
 
-  /** @returns whether the target only had to discard duplicates. Then the stream shows whether anything was written after them */
+  /**
+   * @returns whether the target only had to discard duplicates. Then the stream shows whether anything was written
+   * after them
+   */
   async #takeBack(): Promise<boolean> {
     const { request, parts } = this.#context;
     const { plan, target } = this.#planned;
@@ -290,7 +297,10 @@ export class VolumeRun {
     await this.#guarantee.moveCursor(source, newest, jobs);
   }
 
-  /** Our hold stays beside that of another job, which finds its own by their number. @returns the names of those that stay */
+  /**
+   * Our hold stays beside that of another job, which finds its own by their number.
+   * @returns the names of those that stay
+   */
   async #discard({ versions }: VolumeState, old: readonly VersionRef[]): Promise<string[]> {
     const { job } = this.#context.request;
     const isShared = ({ id }: VersionRef) => versions.some((one) => one.id === id && one.job === job && one.holds > 1);

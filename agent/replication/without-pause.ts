@@ -4,7 +4,10 @@ import type { ReplicationParts } from "./request.ts";
 /** A run tries three times. */
 const TRIES_WITHOUT_PAUSE = 2;
 
-/** For one run of a guest that must go on answering. One snapshot needs no hold. Several show one moment if the guest's writes wait. */
+/**
+ * For one run of a guest that must go on answering. One snapshot needs no hold. Several show one moment if the guest's
+ * writes wait.
+ */
 export function withoutPause(
   holdWrites: () => Promise<ReleaseHold>,
   pause: ReplicationParts["quiesce"],

@@ -6,8 +6,9 @@ import type { Logger } from "../../lib/log.ts";
 const LEAST_PAUSE_MS = 20;
 
 /**
- * Repeats the work until the signal aborts, with this pause at most and LEAST_PAUSE_MS at least. Loops with the same period run at the same
- * moments, so that an idle process wakes up once for all of them. A failure is logged and does not end the loop.
+ * Repeats the work until the signal aborts, with this pause at most and LEAST_PAUSE_MS at least. Loops with the same
+ * period run at the same moments, so that an idle process wakes up once for all of them. A failure is logged and does
+ * not end the loop.
  */
 export async function loop(
   what: string,

@@ -1,6 +1,9 @@
 import type { Clock } from "../../lib/clock.ts";
 
-/** Decides when to check the host again: at once when the wanted state has changed, and only seldom when the host was found to be right. */
+/**
+ * Decides when to check the host again: at once when the wanted state has changed, and only seldom when the host was
+ * found to be right.
+ */
 export class Recheck {
   readonly #clock: Clock;
   readonly #everyMs: number;

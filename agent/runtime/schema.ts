@@ -85,7 +85,8 @@ function schemaOf<T>(json: JsonSchema): Schema<T> {
 }
 
 function compile(json: JsonSchema): ValidateFunction {
-  // Without the meta-schema, which is larger than all of ours. Lengths count UTF-16 units, which needs no pass over the text.
+  // Without the meta-schema, which is larger than all of ours. Lengths count UTF-16 units, which needs no pass over the
+  // text.
   ajv ??= new Ajv({ meta: false, validateSchema: false, unicode: false, logger: false }).addKeyword({
     keyword: "satisfies",
     type: "string",

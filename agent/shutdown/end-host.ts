@@ -28,8 +28,9 @@ const POLL_MS = 250;
 const MACHINE_STOP_SECONDS = 60;
 
 /**
- * Delays the shutdown until this host's guests are taken care of. The agent does that, because it knows the cluster and its policy. Guests that
- * are left are stopped here, in order. The watchdog is closed here only if no agent has answered and certainly no guest is left.
+ * Delays the shutdown until this host's guests are taken care of. The agent does that, because it knows the cluster and
+ * its policy. Guests that are left are stopped here, in order. The watchdog is closed here only if no agent has
+ * answered and certainly no guest is left.
  */
 export async function endHost(parts: EndHostParts): Promise<void> {
   const { host, log, guests } = parts;

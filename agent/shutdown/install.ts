@@ -17,7 +17,8 @@ import { MACHINE_DROP_IN, MACHINE_UNITS, SHUTDOWN_UNIT, shutdownUnit } from "./u
 const DROP_IN = "shutdown";
 
 /**
- * Installs and starts the unit on the host. The unit only waits for the shutdown. From then on, a shutdown waits for the agent.
+ * Installs and starts the unit on the host. The unit only waits for the shutdown. From then on, a shutdown waits for
+ * the agent.
  * @param program the folder of the program on the host: /opt/quorate/current
  */
 export async function installShutdownUnit(host: Host, program: string): Promise<void> {

@@ -26,7 +26,8 @@ export function kindOfJobs(jobs: string): HostShutdownKind | undefined {
 }
 
 /**
- * Whether and how the host is going down. If systemd is stopping without a known reason, the guests do not wait for this host.
+ * Whether and how the host is going down. If systemd is stopping without a known reason, the guests do not wait for
+ * this host.
  * @throws QuorateError when systemd does not answer
  */
 export async function shutdownKind(host: Host): Promise<HostShutdownKind | undefined> {
@@ -57,8 +58,8 @@ async function systemState(host: Host): Promise<string> {
 }
 
 /**
- * A shutdown has been requested, and logind still waits for inhibitors. During this time, before systemd stops anything, a kubelet with graceful
- * shutdown ends its pods. False without logind or an answer of it.
+ * A shutdown has been requested, and logind still waits for inhibitors. During this time, before systemd stops
+ * anything, a kubelet with graceful shutdown ends its pods. False without logind or an answer of it.
  */
 export async function isPreparingForShutdown(host: Host): Promise<boolean> {
   const property = ["org.freedesktop.login1", "/org/freedesktop/login1", "org.freedesktop.login1.Manager"];

@@ -5,7 +5,10 @@ import { Guests } from "../guests/index.ts";
 import { localHost } from "../host/index.ts";
 import { endHost } from "./end-host.ts";
 
-/** The stop command of quorate-shutdown.service. Systemd runs it first when the host goes down. It does nothing if the host is not going down. */
+/**
+ * The stop command of quorate-shutdown.service. Systemd runs it first when the host goes down. It does nothing if the
+ * host is not going down.
+ */
 export async function main(): Promise<void> {
   const host = localHost();
   const guests = new Guests({ host, storage: () => undefined });

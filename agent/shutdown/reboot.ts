@@ -18,7 +18,9 @@ export interface RebootParts {
 /** An older request was restored from a backup or applied again, and nobody waits for it. */
 const VALID_MS = 60_000;
 
-/** Reboots the host when its ClusterNode asks for the end of this very boot, and no guest and no quorum depends on it. */
+/**
+ * Reboots the host when its ClusterNode asks for the end of this very boot, and no guest and no quorum depends on it.
+ */
 export class Reboots {
   readonly #parts: RebootParts;
   readonly #bootId: string;

@@ -20,7 +20,9 @@ const UNIT_CHECK_MS = 30_000;
 export class ShutdownWatch {
   readonly #options: ShutdownWatchOptions;
   #request: ShutdownRequest | undefined;
-  /** The shutdown was announced by a signal, not by the file. Such a shutdown needs no answer and cannot be cancelled. */
+  /**
+   * The shutdown was announced by a signal, not by the file. Such a shutdown needs no answer and cannot be cancelled.
+   */
   #signalled = false;
   #withdrawn = false;
   readonly #begun = new AbortController();
@@ -53,7 +55,10 @@ export class ShutdownWatch {
     };
   }
 
-  /** The host goes down, and this process is asked to end before the unit can say so. The kind of shutdown is unknown, so guests are not kept running for it. */
+  /**
+   * The host goes down, and this process is asked to end before the unit can say so. The kind of shutdown is unknown,
+   * so guests are not kept running for it.
+   */
   signal(): void {
     this.#signalled = true;
     this.#take({ kind: "power-off" });

@@ -33,9 +33,9 @@ const MISSING =
         : false;
 
 /**
- * A systemd of our own in a mount namespace: a user's manager, which is the same program as the system's, with the targets of a system
- * that goes down. `systemctl` and `systemd-run` in there speak to it. It sees no control group but one of its own: it moves and removes
- * whatever it finds in what it takes for its root.
+ * A systemd of our own in a mount namespace: a user's manager, which is the same program as the system's, with the
+ * targets of a system that goes down. `systemctl` and `systemd-run` in there speak to it. It sees no control group but
+ * one of its own: it moves and removes whatever it finds in what it takes for its root.
  */
 const HOLDER = `
 set -e

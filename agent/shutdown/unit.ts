@@ -5,8 +5,8 @@ export const MACHINE_UNITS = "quorate-guest-.service";
 export const STOP_LIMIT_SECONDS = 900;
 
 /**
- * Units that must run until the guests are stopped or moved. On most hosts, multi-user.target wants all of them, and so they are stopped after
- * this unit. They are listed for the other hosts.
+ * Units that must run until the guests are stopped or moved. On most hosts, multi-user.target wants all of them, and so
+ * they are stopped after this unit. They are listed for the other hosts.
  */
 const NEEDED = [
   "multi-user.target",
@@ -31,8 +31,8 @@ const NEEDED = [
 ];
 
 /**
- * The unit that delays the shutdown of the host. systemd stops units in the reverse order of their start. This unit starts after everything that
- * guests need, so it is stopped first.
+ * The unit that delays the shutdown of the host. systemd stops units in the reverse order of their start. This unit
+ * starts after everything that guests need, so it is stopped first.
  *
  * @param command absolute words that run the program's part host-shutdown
  */

@@ -33,7 +33,8 @@ export interface Taken {
 
 /**
  * Quiesces the guest, snapshots its volumes and resumes it. The caller has the guest's turn for making versions.
- * Errors: `Locked` during a restore, `SnapshotsTooSlow` (the next try gets more time), `CannotPause`, and those of the storages.
+ * Errors: `Locked` during a restore, `SnapshotsTooSlow` (the next try gets more time), `CannotPause`, and those of the
+ * storages.
  */
 export async function takeSet(order: SetOrder): Promise<Taken> {
   const { host, owner, name, volumes, signal } = order;

@@ -33,7 +33,10 @@ interface Pass {
   sets: ConsistentSet[];
 }
 
-/** Takes, restores and destroys the GuestSnapshots of this node's guests, and destroys the deleted ones on its copies. The disks say which there are. */
+/**
+ * Takes, restores and destroys the GuestSnapshots of this node's guests, and destroys the deleted ones on its copies.
+ * The disks say which there are.
+ */
 export class GuestSnapshots {
   readonly #parts: SnapshotParts;
   readonly #watched: WatchCache<GuestSnapshot>;

@@ -1,4 +1,7 @@
-/** One story on real btrfs: the snapshots, backups and RecoveryPoints of a volume that moves. The test does the steps of the move itself. */
+/**
+ * One story on real btrfs: the snapshots, backups and RecoveryPoints of a volume that moves. The test does the steps of
+ * the move itself.
+ */
 import assert from "node:assert/strict";
 import { after, before, describe, it } from "node:test";
 import { CLUSTERS, DATA_REMOVED, DATA_UNWANTED, GUEST_SNAPSHOTS, GUESTS, RECOVERY_POINTS } from "../../crds/index.ts";

@@ -20,7 +20,10 @@ export interface SnapshotParts
   readonly sets: ConsistentSets;
   readonly drivers: Pick<Guests, "quiesce">;
   readonly locks: GuestLocks;
-  /** Sends a stopped guest's disks to its copies. Nothing else would before the next scheduled run, not even a shutdown. Never throws. */
+  /**
+   * Sends a stopped guest's disks to its copies. Nothing else would before the next scheduled run, not even a shutdown.
+   * Never throws.
+   */
   readonly sendLast: (guest: Guest, signal: AbortSignal) => Promise<void>;
   /** See `StoppedGuests`. */
   readonly stopped: {

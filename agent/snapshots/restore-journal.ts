@@ -1,4 +1,7 @@
-/** A restore changes one volume after the other. While its journal is on the host, the disks may be a mixture, which nothing may start or copy. */
+/**
+ * A restore changes one volume after the other. While its journal is on the host, the disks may be a mixture, which
+ * nothing may start or copy.
+ */
 import { QuorateError } from "../../lib/errors.ts";
 import type { Host } from "../host/index.ts";
 import { count, list, number, optional, PATHS, record, StateFile, text } from "../runtime/index.ts";
@@ -13,7 +16,10 @@ export interface RestoreJournal {
   readonly keptAt: number;
   /** The `spec.restoreRequest` that asked for it. */
   readonly request?: number;
-  /** The guest has gone on elsewhere, so the restore is never completed. Disks with the stamp of this run are still the mixture. */
+  /**
+   * The guest has gone on elsewhere, so the restore is never completed. Disks with the stamp of this run are still the
+   * mixture.
+   */
   readonly abandonedInRun?: number;
 }
 

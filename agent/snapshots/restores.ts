@@ -1,4 +1,7 @@
-/** Restores of GuestSnapshots. A request is answered once. A restore that has begun is completed, also by the next agent. */
+/**
+ * Restores of GuestSnapshots. A request is answered once. A restore that has begun is completed, also by the next
+ * agent.
+ */
 import { GUESTS, type Guest, type GuestSnapshot, isNewestOn, type SnapshotRestore } from "../../crds/index.ts";
 import { classify, QuorateError } from "../../lib/errors.ts";
 import { vmidOf } from "../guests/index.ts";
@@ -8,7 +11,10 @@ import type { SnapshotRecords } from "./records.ts";
 import { type AnyJournal, journalFile, type RestoreJournal, readJournal, writeJournal } from "./restore-journal.ts";
 import { say } from "./snapshot-status.ts";
 
-/** @param objects the guest's, as the API server has them now @throws QuorateError a restore has begun, and is not complete yet */
+/**
+ * @param objects the guest's, as the API server has them now
+ * @throws QuorateError a restore has begun, and is not complete yet
+ */
 export async function restoreAsAsked(
   parts: SnapshotParts,
   guest: Guest,
@@ -91,7 +97,10 @@ async function confirm(
   return { ...restore, message: `restored: ${names}; their earlier content is kept as RecoveryPoints` };
 }
 
-/** A guest that has run elsewhere since went on from a copy. The journal stays until replication has replaced the mixture here. */
+/**
+ * A guest that has run elsewhere since went on from a copy. The journal stays until replication has replaced the
+ * mixture here.
+ */
 async function abandon(parts: SnapshotParts, guest: Guest, left: AnyJournal): Promise<boolean> {
   const { host, node, storages } = parts;
   if (left.abandonedInRun === undefined && (guest.status?.lastNodeName ?? node) === node) return false;

@@ -1,4 +1,7 @@
-/** The sets of users, backups and mirrors. Replication takes them to every copy. It removes them there once the guest's own disks lack them, those of users only if they were deleted. */
+/**
+ * The sets of users, backups and mirrors. Replication takes them to every copy. It removes them there once the guest's
+ * own disks lack them, those of users only if they were deleted.
+ */
 import type { Clock } from "../../lib/clock.ts";
 import { classify, QuorateError } from "../../lib/errors.ts";
 import type { Host } from "../host/index.ts";
@@ -99,7 +102,9 @@ export class ConsistentSets {
     }
   }
 
-  /** The sets of all owners and jobs that any of these volumes has on this node, be it a copy. The oldest comes first. */
+  /**
+   * The sets of all owners and jobs that any of these volumes has on this node, be it a copy. The oldest comes first.
+   */
   async list(volumes: readonly GuestVolume[]): Promise<ConsistentSet[]> {
     return setsOf(volumes, await this.#inspect(volumes));
   }
@@ -136,7 +141,8 @@ export class ConsistentSets {
   }
 
   /**
-   * Shows the disks of a set, also on a copy. They stay readable until `close`, whatever replication removes, and also after a restart of the agent.
+   * Shows the disks of a set, also on a copy. They stay readable until `close`, whatever replication removes, and also
+   * after a restart of the agent.
    * @param user a DNS label, unique to the caller. Each user has one set of a volume open at most
    * @returns by the name of each volume, the path of its disk on the host: a file or a block device, to be read only
    */
@@ -152,8 +158,8 @@ export class ConsistentSets {
   }
 
   /**
-   * Gives the guest's own disks the content of a set, and keeps their present content as branches. The guest is stopped. After a failure or a crash, the
-   * journal stays, and this must be called again with it.
+   * Gives the guest's own disks the content of a set, and keeps their present content as branches. The guest is
+   * stopped. After a failure or a crash, the journal stays, and this must be called again with it.
    * @param tell both are called while the journal is there
    */
   async restore(

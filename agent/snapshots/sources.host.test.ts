@@ -1,4 +1,7 @@
-/** Guests and volumes with a backup as their source, on btrfs and on a shared directory. The test makes the volumes in place of a download. */
+/**
+ * Guests and volumes with a backup as their source, on btrfs and on a shared directory. The test makes the volumes in
+ * place of a download.
+ */
 import assert from "node:assert/strict";
 import { after, before, describe, it } from "node:test";
 import { DRILL_LABEL, GUESTS, volumesOf } from "../../crds/index.ts";

@@ -1,4 +1,7 @@
-/** The first disks of a Guest with `spec.source`. They are made as soon as it has a node, and it starts only when all are there. */
+/**
+ * The first disks of a Guest with `spec.source`. They are made as soon as it has a node, and it starts only when all
+ * are there.
+ */
 import {
   DRILL_LABEL,
   GUEST_MIRRORS,
@@ -42,7 +45,10 @@ export interface GuestSourcesOptions extends Omit<SnapshotParts, "drivers" | "lo
   ) => Promise<Pick<Fill, "dataTime" | "filled">>;
 }
 
-/** On the host, for as long as the Guest object exists. It tells what a crash has left, and that finished disks must never be made again. */
+/**
+ * On the host, for as long as the Guest object exists. It tells what a crash has left, and that finished disks must
+ * never be made again.
+ */
 interface Fill {
   /** When the data were taken, RFC 3339. */
   readonly dataTime?: string;
@@ -137,7 +143,10 @@ export class GuestSources {
     }
   }
 
-  /** With its volumes in its status, it is a stopped guest like any other: its disks count as its newest data, and are replicated and moved. */
+  /**
+   * With its volumes in its status, it is a stopped guest like any other: its disks count as its newest data, and are
+   * replicated and moved.
+   */
   async #finish(known: Guest, { dataTime, filled }: Fill): Promise<void> {
     const guest = await this.#say(known, { state: "Filled", ...(dataTime !== undefined && { dataTime }) });
     // It may have been bound to another node meanwhile, which fills its own disks.

@@ -1,6 +1,6 @@
 /**
- * Fills the volumes that have a `source`, beside their guest. Until a volume is reported as Filled on the guest's node, `volumesOf` leaves it out.
- * From then on it is a new volume whose disk exists already.
+ * Fills the volumes that have a `source`, beside their guest. Until a volume is reported as Filled on the guest's node,
+ * `volumesOf` leaves it out. From then on it is a new volume whose disk exists already.
  */
 import { isDeepStrictEqual } from "node:util";
 import {
@@ -125,7 +125,10 @@ export class VolumeSources {
     }
   }
 
-  /** A disk that nothing explains may have been used, though a restored status does not know it. @throws QuorateError NameTaken */
+  /**
+   * A disk that nothing explains may have been used, though a restored status does not know it.
+   * @throws QuorateError NameTaken
+   */
   async #isFilled(guest: Guest, fill: VolumeFill): Promise<boolean> {
     const storage = storageHere(this.#options, fill.ref.storage);
     const known = this.#fills.get(this.#file(fill));
@@ -146,7 +149,10 @@ export class VolumeSources {
     );
   }
 
-  /** The guest has moved while a job copied the volume for a hot-plug. Nothing has written to it, so any copy is as good as the source. */
+  /**
+   * The guest has moved while a job copied the volume for a hot-plug. Nothing has written to it, so any copy is as good
+   * as the source.
+   */
   async #takeOver(guest: Guest, fill: VolumeFill, { versions }: VolumeState): Promise<void> {
     // A start from copies would replace it if it is of another run than those.
     if (!isNewestOn(this.#options.node, guest, fill.ref.volume))

@@ -43,8 +43,8 @@ const MOST_GUESTS = 1024;
 const MOST_DISKS = 4096;
 
 /**
- * Reports what this host has of an earlier cluster, and of Guests whose objects do not say where they are. A new Cluster or Guest object can
- * adopt it.
+ * Reports what this host has of an earlier cluster, and of Guests whose objects do not say where they are. A new
+ * Cluster or Guest object can adopt it.
  */
 export class FoundHere {
   readonly #options: FoundOptions;
@@ -75,7 +75,8 @@ export class FoundHere {
   }
 
   /**
-   * What this host has of these Guests: a process, a memory of their names, and disks of the vmids that they had or ask for.
+   * What this host has of these Guests: a process, a memory of their names, and disks of the vmids that they had or ask
+   * for.
    * @throws QuorateError when the host can't say it
    */
   async searchFor(sought: readonly Guest[]): Promise<SoughtOnHost> {

@@ -9,8 +9,9 @@ export interface NodeEventsOptions {
 }
 
 /**
- * Events about changes of this node's status: the host was reset, a storage has failed, or the agent's client certificate ends soon. Each compares the new status with
- * the one on the API server. So a restarted agent does not repeat an event.
+ * Events about changes of this node's status: the host was reset, a storage has failed, or the agent's client
+ * certificate ends soon. Each compares the new status with the one on the API server. So a restarted agent does not
+ * repeat an event.
  */
 export class NodeEvents {
   readonly #options: NodeEventsOptions;

@@ -83,8 +83,8 @@ interface MissedPeers {
 }
 
 /**
- * Lists the links that do not reach all peers, and which peers. A peer that is off is not counted as a link problem; its own ClusterNode shows
- * it. Without quorum, nobody can tell the difference, so all missing peers are listed.
+ * Lists the links that do not reach all peers, and which peers. A peer that is off is not counted as a link problem;
+ * its own ClusterNode shows it. Without quorum, nobody can tell the difference, so all missing peers are listed.
  */
 function missedPeers(links: readonly LinkStatus[], quorum: CorosyncStatus["quorum"] | undefined): MissedPeers[] {
   const members =

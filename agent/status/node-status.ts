@@ -43,7 +43,10 @@ export interface NodeFacts extends LinkFacts {
     | undefined;
   /** Why the keeper could not be installed. Only told while it does not answer. */
   readonly keeperProblem?: string | undefined;
-  /** See `ClusterNode.status.watchdog.longestTimeoutSeconds`; 0 when it is closed for certain, undefined when that is not known. */
+  /**
+   * See `ClusterNode.status.watchdog.longestTimeoutSeconds`; 0 when it is closed for certain, undefined when that is
+   * not known.
+   */
   readonly longestWatchdogTimeoutSeconds: number | undefined;
   readonly transfer: { readonly address: string; readonly port: number } | undefined;
   readonly capacity: { readonly cpu: number; readonly memoryBytes: number };
@@ -68,7 +71,10 @@ export interface NodeFacts extends LinkFacts {
   readonly sought?: ClusterNodeStatus["sought"];
 }
 
-/** The host's own addresses with their prefix length; the agent shares the host's network. Those that others cannot reach are left out. */
+/**
+ * The host's own addresses with their prefix length; the agent shares the host's network. Those that others cannot
+ * reach are left out.
+ */
 export function hostAddresses(): { interface: string; address: string }[] {
   return Object.entries(networkInterfaces())
     .flatMap(([name, list]) => (list ?? []).map((entry) => ({ name, entry })))

@@ -9,8 +9,8 @@ const SCHEMA = record({ armed: boolean, bootId: text, expiring: optional(boolean
 const KEEPER_STATE = new StateFile<Of<typeof SCHEMA>>(SCHEMA, { use: undefined });
 
 /**
- * Detects that this boot began with a reset: the previous boot ended with an armed watchdog. An ordered shutdown would have closed it. The first
- * agent of a boot reports this once, when the node's status changes to the new boot.
+ * Detects that this boot began with a reset: the previous boot ended with an armed watchdog. An ordered shutdown would
+ * have closed it. The first agent of a boot reports this once, when the node's status changes to the new boot.
  */
 export class ResetWatch {
   readonly #host: Host;

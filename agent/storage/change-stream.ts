@@ -1,13 +1,19 @@
 export type ByteRange = readonly [offset: number, length: number];
 
-/** Outside of these ranges, two versions of a disk have the same bytes, as far as both reach. A range may go beyond the end. */
+/**
+ * Outside of these ranges, two versions of a disk have the same bytes, as far as both reach. A range may go beyond the
+ * end.
+ */
 export interface Changes {
   readonly written: readonly ByteRange[];
   /** Zeros in the newer version. They may have been zeros before. */
   readonly freed: readonly ByteRange[];
 }
 
-/** Yields how many bytes it needs next, negative for those that it passes over. @returns undefined if it does not understand the stream for certain */
+/**
+ * Yields how many bytes it needs next, negative for those that it passes over.
+ * @returns undefined if it does not understand the stream for certain
+ */
 export type ChangeParser = Generator<number, Changes | undefined, Buffer>;
 
 export async function parseChanges(parser: ChangeParser, stream: AsyncIterable<Buffer>): Promise<Changes | undefined> {

@@ -16,7 +16,10 @@ export interface StorageChange {
 }
 
 type Change = Omit<StorageChange, "storage">;
-/** What a call with these arguments changes. Null: neither the role of a volume, nor the data that a guest would start from. */
+/**
+ * What a call with these arguments changes. Null: neither the role of a volume, nor the data that a guest would start
+ * from.
+ */
 type Effect<M> = M extends (...args: infer A) => Promise<unknown> ? ((...args: A) => Change) | null : null;
 /** A new member of a driver does not compile until it is listed. */
 type Effects<T> = { readonly [K in keyof T]-?: Effect<T[K]> };

@@ -76,7 +76,10 @@ export async function requireFit(
   }
 }
 
-/** Gives a disk the content of another file, at once or not at all. No guest may have the disk open: it would write into the old file. */
+/**
+ * Gives a disk the content of another file, at once or not at all. No guest may have the disk open: it would write into
+ * the old file.
+ */
 export async function replaceDiskFile(host: Host, disk: string, source: string): Promise<void> {
   const partial = `${dirname(disk)}/.${DISK_FILE}.partial`;
   const run = (command: string, ...args: string[]) => host.run(command, args, { timeoutMs: COPY_TIMEOUT_MS });
@@ -105,8 +108,8 @@ export function isZvol(path: string): boolean {
 }
 
 /**
- * Gives a file or zvol the content of another that is no larger, and stores no zeros. Unlike `writeDifferences`, it rewrites all blocks, and can be
- * aborted while a share does not answer.
+ * Gives a file or zvol the content of another that is no larger, and stores no zeros. Unlike `writeDifferences`, it
+ * rewrites all blocks, and can be aborted while a share does not answer.
  */
 export async function overwriteDisk(
   host: Host,
@@ -128,15 +131,18 @@ export async function overwriteDisk(
   });
 }
 
-/** Bytes of a regular file (its apparent size), or nothing when there is no such file. Follows links. Other failures are thrown. */
+/**
+ * Bytes of a regular file (its apparent size), or nothing when there is no such file. Follows links. Other failures are
+ * thrown.
+ */
 export async function fileSize(host: Host, path: string): Promise<number | undefined> {
   const [, bytes] = /^(\d+) regular/.exec((await askAboutFile(host, "stat", ["-L", "-c", "%s %F"], path)) ?? "") ?? [];
   return bytes === undefined ? undefined : Number(bytes);
 }
 
 /**
- * What a program prints about a file, or nothing when there is no such file. Unlike a system call, a program can be given up when a share or a
- * suspended pool does not answer. @throws QuorateError FileNotReadable, CommandTimeout
+ * What a program prints about a file, or nothing when there is no such file. Unlike a system call, a program can be
+ * given up when a share or a suspended pool does not answer. @throws QuorateError FileNotReadable, CommandTimeout
  */
 export async function askAboutFile(
   host: Host,

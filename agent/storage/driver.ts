@@ -58,7 +58,8 @@ export interface StorageDriver {
    * Existing data is never touched, so that calling it again is harmless. Only for a volume that never had
    * data: for any other, a missing disk is a loss to be shown, not to be papered over with an empty one. A disk that is
    * there and does not say that it is of `guest` (the uid of its object) is left over from another: `OtherGuest`.
-   * Errors: `StorageMissing`, `NoSpace`, `VolumeIsReplica`, `OtherGuest`, `ImageTooLarge`, `ImageMissing`, `ImageRefused`, `NotSupported`.
+   * Errors: `StorageMissing`, `NoSpace`, `VolumeIsReplica`, `OtherGuest`, `ImageTooLarge`, `ImageMissing`,
+   * `ImageRefused`, `NotSupported`.
    */
   ensureVolume(id: VolumeId, options: NewVolume): Promise<{ path: string }>;
 
@@ -66,16 +67,17 @@ export interface StorageDriver {
   requireGuest(id: VolumeId, guest: string | undefined): Promise<void>;
 
   /**
-   * Prepares the volume for its guest on this node: mounted, writable and no longer a replica. A replica first gets the marks of
-   * `marksOfTakeOver` and its `tookOverAt`. Only the node that owns the guest may call this. The volume gets the uid of the Guest object.
-   * Returns the path of the disk on the host. Errors: `DataMissing`, `StorageMissing`, `OtherGuest`, `NotWritable`, `KeyNotLoaded`.
+   * Prepares the volume for its guest on this node: mounted, writable and no longer a replica. A replica first gets the
+   * marks of `marksOfTakeOver` and its `tookOverAt`. Only the node that owns the guest may call this. The volume gets
+   * the uid of the Guest object. Returns the path of the disk on the host. Errors: `DataMissing`, `StorageMissing`,
+   * `OtherGuest`, `NotWritable`, `KeyNotLoaded`.
    * @param fileSystem the guest takes it for one. A dataset that other software made becomes one by this
    */
   activate(id: VolumeId, guest?: string, fileSystem?: FileSystem): Promise<ActiveVolume>;
 
   /**
-   * Enlarges an active volume to at least `sizeBytes`, also while a guest has it open. It never shrinks one. A file system has no quota after a
-   * take-over or a restore, until this is called.
+   * Enlarges an active volume to at least `sizeBytes`, also while a guest has it open. It never shrinks one. A file
+   * system has no quota after a take-over or a restore, until this is called.
    * Errors: `DataMissing`, `VolumeIsReplica`, `InvalidSize`.
    * @returns whether it grew
    */
@@ -84,13 +86,21 @@ export interface StorageDriver {
   /** Removes the quota of an active file system, until `grow`. Absent: the storage has no file systems. */
   liftQuota?(id: VolumeId): Promise<void>;
 
-  /** Unmounts the volume and makes it read-only; `Locked` while anything has it open. Nothing to do when it is missing. */
+  /**
+   * Unmounts the volume and makes it read-only; `Locked` while anything has it open. Nothing to do when it is missing.
+   */
   deactivate(id: VolumeId): Promise<void>;
 
-  /** Destroys the volume with all its versions, whether it is a copy or not. Succeeds if it is missing. Errors: `Locked`, while a branch needs it. */
+  /**
+   * Destroys the volume with all its versions, whether it is a copy or not. Succeeds if it is missing. Errors:
+   * `Locked`, while a branch needs it.
+   */
   destroy?(id: VolumeId): Promise<void>;
 
-  /** Whether guests can use the storage. It may fail or never return if the storage hangs. Absent: it is available if `list` succeeds. `noteFree` is told the room that is left. */
+  /**
+   * Whether guests can use the storage. It may fail or never return if the storage hangs. Absent: it is available if
+   * `list` succeeds. `noteFree` is told the room that is left.
+   */
   health?(noteFree?: (bytes: number) => void): Promise<StorageState>;
 
   /** What uses the storage. It starts commands, changes nothing and takes no lock. Absent: it cannot tell. */
@@ -100,7 +110,8 @@ export interface StorageDriver {
   list(): Promise<FoundVolume[]>;
 
   /**
-   * Looks at a volume that other software made, before `activate` adopts it. Changes nothing. Absent: the storage adopts none.
+   * Looks at a volume that other software made, before `activate` adopts it. Changes nothing. Absent: the storage
+   * adopts none.
    * Errors: `DataMissing`, `NameTaken`.
    */
   examine?(id: VolumeId, fileSystem?: FileSystem): Promise<ExistingDisk>;

@@ -1,13 +1,16 @@
 /**
- * When a guest ends, each of its jobs snapshots the same data. The guest goes on from one of these snapshots. The later ones hold nothing that it
- * lacks, so they are not worth a recovery point.
+ * When a guest ends, each of its jobs snapshots the same data. The guest goes on from one of these snapshots. The later
+ * ones hold nothing that it lacks, so they are not worth a recovery point.
  */
 import type { VolumeState } from "./driver.ts";
 import { isUserId, type JobId } from "./names.ts";
 import type { ReplicationStorage } from "./replication-storage.ts";
 import type { Version, VersionRef } from "./version.ts";
 
-/** Whether the stamps say that the volume has only duplicates after `base`. They do not know of a guest that was started by hand. */
+/**
+ * Whether the stamps say that the volume has only duplicates after `base`. They do not know of a guest that was started
+ * by hand.
+ */
 export function seemsDuplicated(state: VolumeState, base: Version): boolean {
   const later = after(state, base);
   // Each site counts runs itself, so the other side's stamp of the base may name another run.
@@ -21,7 +24,10 @@ export function seemsDuplicated(state: VolumeState, base: Version): boolean {
   );
 }
 
-/** Destroys the versions after `base`, if the storage confirms that each has its content. @returns whether there were some, and all are gone */
+/**
+ * Destroys the versions after `base`, if the storage confirms that each has its content.
+ * @returns whether there were some, and all are gone
+ */
 export async function discardDuplicates(
   storage: ReplicationStorage,
   state: VolumeState,

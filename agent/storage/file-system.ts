@@ -1,6 +1,7 @@
 /**
- * Volumes that are file systems with a quota. A container decides all that is in one, so the host follows none of its links, and keeps nothing of its
- * own there. Owners are stored as the host sees them, and so are the same on every host.
+ * Volumes that are file systems with a quota. A container decides all that is in one, so the host follows none of its
+ * links, and keeps nothing of its own there. Owners are stored as the host sees them, and so are the same on every
+ * host.
  */
 import { QuorateError } from "../../lib/errors.ts";
 import { type Host, type RunOptions, UntrustedTree } from "../host/index.ts";
@@ -61,7 +62,10 @@ export async function fillFileSystem(
   await run("sync", "--file-system", "--", folder);
 }
 
-/** Files of another id map would belong to nobody in the container. Only the top folder is looked at. @throws QuorateError ImageRefused */
+/**
+ * Files of another id map would belong to nobody in the container. Only the top folder is looked at.
+ * @throws QuorateError ImageRefused
+ */
 export async function requireOwners(host: Host, folder: string, { idMap }: FileSystem): Promise<void> {
   const owner = Number(await askAboutFile(host, "stat", ["-c", "%u"], folder));
   const isIn = ({ hostId, count }: typeof USUAL_RANGE) => owner >= hostId && owner < hostId + count;
@@ -72,7 +76,10 @@ export async function requireOwners(host: Host, folder: string, { idMap }: FileS
   );
 }
 
-/** Makes a file system equal to another, and writes only the files that differ. No container may use it. It can be interrupted and repeated. */
+/**
+ * Makes a file system equal to another, and writes only the files that differ. No container may use it. It can be
+ * interrupted and repeated.
+ */
 export function copyDifferences(host: Host, source: string, folder: string, signal?: AbortSignal): Promise<void> {
   return rsync(host, source, folder, [], signal ? { signal } : {});
 }
@@ -88,7 +95,8 @@ export function copyAcross(
   const onOutput = (text: string) => {
     for (const [, bytes] of text.matchAll(/\r +(\d+) +\d+%/g)) onProgress(Number(bytes));
   };
-  // Nested subvolumes become folders. Only btrfs accepts its own attributes, and a filter replaces rsync's default one for `system`.
+  // Nested subvolumes become folders. Only btrfs accepts its own attributes, and a filter replaces rsync's default one
+  // for `system`.
   const flags = ["--no-one-file-system", "--filter=-x btrfs.*", "--filter=-x system.*"];
   return rsync(host, source, folder, [...flags, "--info=progress2", "--no-human-readable"], { signal, onOutput });
 }

@@ -4,13 +4,14 @@ import type { ReplicationStorage, Step } from "./replication-storage.ts";
 import { ANY_NODE, type CopyMark, type Version } from "./version.ts";
 
 /**
- * Decides which versions of a volume are kept, where, and for which node. Runs report their steps here, and drivers store the result.
+ * Decides which versions of a volume are kept, where, and for which node. Runs report their steps here, and drivers
+ * store the result.
  *
- * The guarantee: any two copies of a volume have a common version. So from whichever copy the guest continues, the others can be updated with a
- * difference. There are three means:
+ * The guarantee: any two copies of a volume have a common version. So from whichever copy the guest continues, the
+ * others can be updated with a difference. There are three means:
  *
- * - a **mark** on a version names the nodes whose newest copy it is. Every node stores marks, and the source tells them with each run. A marked
- *   version is removed nowhere, and is sent to those that lack it.
+ * - a **mark** on a version names the nodes whose newest copy it is. Every node stores marks, and the source tells them
+ *   with each run. A marked version is removed nowhere, and is sent to those that lack it.
  * - a **hold** of a job protects a version while the job needs it.
  * - a **cursor** of a job on the source is the base when somebody has destroyed the version all the same.
  */
@@ -24,9 +25,9 @@ export interface Others {
 }
 
 /**
- * The bases of other nodes, oldest first. Every copy gets them and keeps them. So any node can become the source and still has a common base
- * with each of the others. There is at most one for each node. In addition, each time the guest changes its node, the last version of each job
- * is kept until all other nodes have been sent to.
+ * The bases of other nodes, oldest first. Every copy gets them and keeps them. So any node can become the source and
+ * still has a common base with each of the others. There is at most one for each node. In addition, each time the guest
+ * changes its node, the last version of each job is kept until all other nodes have been sent to.
  */
 export function neededBy(volume: VolumeState, others: Others): Version[] {
   return volume.versions
@@ -52,8 +53,8 @@ export function isNeeded(
 }
 
 /**
- * The marks for a volume when its guest continues here. Each version may now be any node's newest copy, because this node's knowledge of the
- * others is from before the take-over.
+ * The marks for a volume when its guest continues here. Each version may now be any node's newest copy, because this
+ * node's knowledge of the others is from before the take-over.
  */
 export function marksOfTakeOver(versions: readonly Version[]): CopyMark[] {
   return versions.map(({ id }) => ({ node: ANY_NODE, id }));
@@ -66,8 +67,8 @@ export interface Marking {
 }
 
 /**
- * The changes of marks on the versions of a volume. Store them in this order: a node's new mark is set before its old one is removed, so that
- * its base is always marked. Marks for versions that are not here change nothing.
+ * The changes of marks on the versions of a volume. Store them in this order: a node's new mark is set before its old
+ * one is removed, so that its base is always marked. Marks for versions that are not here change nothing.
  */
 export function marked(versions: readonly Version[], marks: readonly CopyMark[]): Marking[] {
   const here = new Set(versions.map(({ id }) => id));
@@ -102,7 +103,10 @@ export interface RunOfVolume {
   readonly others: Others;
 }
 
-/** Keeps the versions that the target of a run needs. The run reports each of its steps. So the next run finds a base, wherever this one ends. */
+/**
+ * Keeps the versions that the target of a run needs. The run reports each of its steps. So the next run finds a base,
+ * wherever this one ends.
+ */
 export class Guarantee {
   readonly #run: RunOfVolume;
 
@@ -117,9 +121,11 @@ export class Guarantee {
   }
 
   /**
-   * The run has made its version. From now on the target may get it at any time, and the answer may get lost. So it is marked at once: a run of
-   * another job that begins meanwhile then takes it along. Marks of failed runs on versions after the base end here, as those never arrived.
-   * @param whole the name of the newest version that the target has of all volumes. Runs that fail at a later volume bring this one further
+   * The run has made its version. From now on the target may get it at any time, and the answer may get lost. So it is
+   * marked at once: a run of another job that begins meanwhile then takes it along. Marks of failed runs on versions
+   * after the base end here, as those never arrived.
+   * @param whole the name of the newest version that the target has of all volumes. Runs that fail at a later volume
+   * bring this one further
    */
   async begins(
     { versions }: VolumeState,
@@ -165,7 +171,8 @@ export class Guarantee {
   }
 
   /**
-   * The target's own list contains the version, so its other marks end. Call this after old versions are removed: most of those marks go with them.
+   * The target's own list contains the version, so its other marks end. Call this after old versions are removed: most
+   * of those marks go with them.
    * @param versions those that are left
    */
   async arrived(versions: readonly Version[], { id }: Version): Promise<void> {
@@ -174,8 +181,8 @@ export class Guarantee {
   }
 
   /**
-   * The run is complete and recorded. Our hold on versions of other jobs is released. It was only there because the version was the base of this
-   * run, or of a failed one.
+   * The run is complete and recorded. Our hold on versions of other jobs is released. It was only there because the
+   * version was the base of this run, or of a failed one.
    */
   async release({ versions }: VolumeState, base: Version | undefined): Promise<void> {
     const { storage, volume, job } = this.#run;
@@ -190,7 +197,10 @@ export class Guarantee {
       );
   }
 
-  /** Releases the holds of jobs that are gone on these versions, and ours on those of others. @param jobs those of the guest; absent: not known */
+  /**
+   * Releases the holds of jobs that are gone on these versions, and ours on those of others.
+   * @param jobs those of the guest; absent: not known
+   */
   async releaseStale(names: readonly string[], jobs: readonly JobId[] | undefined): Promise<void> {
     const { storage, volume, job: own } = this.#run;
     if (names.length === 0) return;

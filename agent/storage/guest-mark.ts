@@ -1,8 +1,8 @@
 import { QuorateError } from "../../lib/errors.ts";
 
 /**
- * Checks the owner of a volume. A vmid or a name may be used again, for example after a guest was deleted. So each volume stores the uid of its
- * Guest object, and is not used for any other.
+ * Checks the owner of a volume. A vmid or a name may be used again, for example after a guest was deleted. So each
+ * volume stores the uid of its Guest object, and is not used for any other.
  *
  * @param has the uid in the volume; undefined if an earlier version made the volume
  * @param adopt the command that gives the volume to the guest

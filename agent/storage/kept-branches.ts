@@ -2,7 +2,10 @@ import type { RecoveryPointCause } from "../../crds/index.ts";
 import { QuorateError } from "../../lib/errors.ts";
 import { compactTime, timeInName, type VolumeId, volumeName, volumeOf } from "./names.ts";
 
-/** Data of a volume that its guest did not go on with. It shares its blocks with the volume, as far as they are the same. */
+/**
+ * Data of a volume that its guest did not go on with. It shares its blocks with the volume, as far as they are the
+ * same.
+ */
 export interface KeptBranch extends BranchName {
   /** The uid of the Guest object. */
   readonly guest?: string | undefined;
@@ -28,15 +31,24 @@ export interface OpenBranch {
   readonly basePath?: string;
 }
 
-/** The branches that `ReplicationStorage.branchOff` keeps. Each operation can be interrupted and repeated. Any other name is refused (`NotOurs`). */
+/**
+ * The branches that `ReplicationStorage.branchOff` keeps. Each operation can be interrupted and repeated. Any other
+ * name is refused (`NotOurs`).
+ */
 export interface KeptBranches {
   /** Errors: `StorageMissing`. */
   list(): Promise<KeptBranch[]>;
   /** The size of the pool, used and free. */
   poolBytes(): Promise<number>;
-  /** Gives a guest's own, active disk the content at the path `source`, at once or not at all. Its present content becomes a branch. */
+  /**
+   * Gives a guest's own, active disk the content at the path `source`, at once or not at all. Its present content
+   * becomes a branch.
+   */
   replace(id: VolumeId, source: string, wallMs: number): Promise<void>;
-  /** Turns a volume that has moved to another storage into a branch with the cause `Moved`, be it a disk or a copy. Succeeds if it is missing. */
+  /**
+   * Turns a volume that has moved to another storage into a branch with the cause `Moved`, be it a disk or a copy.
+   * Succeeds if it is missing.
+   */
   retire(id: VolumeId, wallMs: number): Promise<void>;
   /** Makes a branch of a copy's version with this name, for a person to look at. The copy stays as it is. */
   show(id: VolumeId, version: string, wallMs: number): Promise<void>;

@@ -13,15 +13,18 @@ export interface VolumeRef extends VolumeId {
 }
 
 /**
- * A volume by the guest's uid and its name. It is the same on all nodes. The name on a disk contains the vmid, which each node looks up by the
- * uid.
+ * A volume by the guest's uid and its name. It is the same on all nodes. The name on a disk contains the vmid, which
+ * each node looks up by the uid.
  */
 export interface GuestVolume extends VolumeRef {
   /** The uid of the Guest object. */
   readonly guest?: string;
 }
 
-/** A replication job's identity, `<vmid>-<id of its target node>`, unique in its cluster. 0: a move without a job. See also `ownerId`. */
+/**
+ * A replication job's identity, `<vmid>-<id of its target node>`, unique in its cluster. 0: a move without a job. See
+ * also `ownerId`.
+ */
 export type JobId = string;
 
 const LABEL = /^[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?$/;
@@ -95,7 +98,10 @@ export function snapshotJob(name: string): JobId | undefined {
   return SNAPSHOT.exec(name)?.[1];
 }
 
-/** The job of the volume's guest that made the snapshot; undefined for one of a user, of another tool or of another guest. */
+/**
+ * The job of the volume's guest that made the snapshot; undefined for one of a user, of another tool or of another
+ * guest.
+ */
 export function makerOf({ vmid }: VolumeId, name: string): JobId | undefined {
   const job = snapshotJob(name);
   return job !== undefined && jobVmid(job) === vmid ? job : undefined;

@@ -10,7 +10,9 @@ export interface Command {
   readonly args: readonly string[];
 }
 
-/** One stream of a run. It brings a copy from the version `from` to `to`. Without `from`, it contains the whole volume. */
+/**
+ * One stream of a run. It brings a copy from the version `from` to `to`. Without `from`, it contains the whole volume.
+ */
 export interface Step {
   readonly from?: VersionRef;
   readonly to: VersionRef;
@@ -56,15 +58,19 @@ export interface Receiving {
   /** How many first bytes of the stream `check` needs. */
   readonly headBytes: number;
   /**
-   * Told the first bytes (`headBytes`, or all when there are fewer) before any of it reaches the command. Throws `StreamRefused` if `send` would
-   * not write such a stream, or if it is not the requested one. The source may be compromised.
+   * Told the first bytes (`headBytes`, or all when there are fewer) before any of it reaches the command. Throws
+   * `StreamRefused` if `send` would not write such a stream, or if it is not the requested one. The source may be
+   * compromised.
    */
   check(head: Buffer): void;
-  /** Likewise for each later piece, where the first bytes do not tell enough. A piece is overwritten later: copy what you keep. */
+  /**
+   * Likewise for each later piece, where the first bytes do not tell enough. A piece is overwritten later: copy what
+   * you keep.
+   */
   checkMore?(piece: Buffer): void;
   /**
-   * Call this after the command has succeeded. Checks that the version exists (`StreamBroken`), holds it for the job that made it, and stores
-   * the `Arrival`. A whole volume gets its final name only after that.
+   * Call this after the command has succeeded. Checks that the version exists (`StreamBroken`), holds it for the job
+   * that made it, and stores the `Arrival`. A whole volume gets its final name only after that.
    */
   commit(arrival: Arrival): Promise<void>;
   /** Removes what has arrived, unless it can be resumed. */
@@ -84,19 +90,26 @@ export interface ReplicationStorage {
 
   /**
    * Makes a version of each volume, all with the same name. With `atomicSnapshots`, they show the same moment.
-   * @param newestOn a node for which `mark` will be called next. The storage may set that mark at once, if it saves a command
+   * @param newestOn a node for which `mark` will be called next. The storage may set that mark at once, if it saves a
+   * command
    */
   snapshot(ids: readonly VolumeId[], name: string, job: JobId, stamp?: Stamp, newestOn?: string): Promise<void>;
 
-  /** Replaces or removes the stamp of a version, or without one that of the disk. On a copy, the latter takes effect with `activate`. */
+  /**
+   * Replaces or removes the stamp of a version, or without one that of the disk. On a copy, the latter takes effect
+   * with `activate`.
+   */
   stamp(id: VolumeId, stamp: Stamp | undefined, version?: VersionRef): Promise<void>;
 
-  /** Turns a guest's own disk into this job's copy. No guest may use it. Errors: `TargetModified`, if it is known to have more than `newest`. */
+  /**
+   * Turns a guest's own disk into this job's copy. No guest may use it. Errors: `TargetModified`, if it is known to
+   * have more than `newest`.
+   */
   becomeCopy(id: VolumeId, job: JobId, newest: VersionRef): Promise<void>;
 
   /**
-   * One answer for each of the guests' own disks, with all that was written until this call. The number of commands does not grow with the
-   * number of disks. Absent: no disk is ever known to be unchanged.
+   * One answer for each of the guests' own disks, with all that was written until this call. The number of commands
+   * does not grow with the number of disks. Absent: no disk is ever known to be unchanged.
    */
   observe?(ids: readonly VolumeId[]): Promise<Observed[]>;
 
@@ -119,8 +132,8 @@ export interface ReplicationStorage {
   mark(id: VolumeId, marks: readonly CopyMark[], versions?: readonly Version[]): Promise<void>;
 
   /**
-   * Makes a cursor at `to`, and only then removes the `old` ones. A cursor takes no space, and is a base for differences even after somebody has
-   * destroyed its version. Only with the ability `Cursors`. Errors: `NameTaken`.
+   * Makes a cursor at `to`, and only then removes the `old` ones. A cursor takes no space, and is a base for
+   * differences even after somebody has destroyed its version. Only with the ability `Cursors`. Errors: `NameTaken`.
    */
   moveCursor?(id: VolumeId, to: VersionRef | undefined, old: readonly VersionRef[]): Promise<void>;
 
@@ -134,9 +147,9 @@ export interface ReplicationStorage {
   release(id: VolumeId, job: JobId, names: readonly string[]): Promise<void>;
 
   /**
-   * Releases this job's and its maker's hold on each version and destroys it. One that no job of the guest made, or whose name now
-   * has another id, is refused (`NotOurs`) before anything is destroyed; one that is gone already is a success; one that somebody
-   * else holds, or that a kept branch depends on, is kept and returned.
+   * Releases this job's and its maker's hold on each version and destroys it. One that no job of the guest made, or
+   * whose name now has another id, is refused (`NotOurs`) before anything is destroyed; one that is gone already is a
+   * success; one that somebody else holds, or that a kept branch depends on, is kept and returned.
    * @param versions as for `mark`
    */
   discard(
@@ -147,14 +160,14 @@ export interface ReplicationStorage {
   ): Promise<{ kept: readonly string[] }>;
 
   /**
-   * Rolls a copy back to this version and removes the newer ones. Refused (`NotOurs`) when the volume is no copy, or when no job of the guest
-   * made a newer version.
+   * Rolls a copy back to this version and removes the newer ones. Refused (`NotOurs`) when the volume is no copy, or
+   * when no job of the guest made a newer version.
    */
   rollBack(id: VolumeId, job: JobId, to: VersionRef): Promise<void>;
 
   /**
-   * Rolls a copy back to this version, but destroys nothing: all that came later is kept beside it, at the returned path or dataset. Refused (`NotOurs`)
-   * when the volume is no copy.
+   * Rolls a copy back to this version, but destroys nothing: all that came later is kept beside it, at the returned
+   * path or dataset. Refused (`NotOurs`) when the volume is no copy.
    * @param ranElsewhere the guest has run on another node since it ran with this disk. So the disk becomes a copy, too
    */
   branchOff(id: VolumeId, job: JobId, to: VersionRef, wallMs: number, ranElsewhere?: boolean): Promise<string>;
@@ -166,15 +179,20 @@ export interface ReplicationStorage {
   setAside(id: VolumeId, wallMs: number): Promise<string>;
 
   /**
-   * Destroys the volume if it is this job's copy, else throws `NotOurs`. Succeeds if it is missing. Kept branches of it stay, but lose our
-   * holds.
+   * Destroys the volume if it is this job's copy, else throws `NotOurs`. Succeeds if it is missing. Kept branches of it
+   * stay, but lose our holds.
    */
   remove(id: VolumeId, job: JobId): Promise<void>;
 
-  /** The room that a volume takes with all its versions, and with a stream that was cut. Absent: it takes no mirrors. */
+  /**
+   * The room that a volume takes with all its versions, and with a stream that was cut. Absent: it takes no mirrors.
+   */
   usedBytes?(id: VolumeId): Promise<number>;
 
-  /** How far the stream of a resume token has come. Equal for two tokens if no progress lies between them. Absent: the token itself says so. */
+  /**
+   * How far the stream of a resume token has come. Equal for two tokens if no progress lies between them. Absent: the
+   * token itself says so.
+   */
   positionOf?(token: string): string;
 
   /** Translates the failure of a sending or receiving command into an error with one of our reasons. */

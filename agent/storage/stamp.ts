@@ -1,4 +1,7 @@
-/** The lineage of data: which run of the guest wrote them, and how far into that run they reach. Drivers store stamps, and never interpret them. */
+/**
+ * The lineage of data: which run of the guest wrote them, and how far into that run they reach. Drivers store stamps,
+ * and never interpret them.
+ */
 import { rfc3339 } from "../../kube/index.ts";
 
 export interface Stamp {

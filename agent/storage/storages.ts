@@ -51,8 +51,9 @@ export class Storages {
   }
 
   /**
-   * The guest's volumes on storages that are not shared. Without those that were added since its last start: they have no disk yet. And without those
-   * that begin empty on each node. Pending ones are sent first, so a copy that has a snapshot of the others has it of them too.
+   * The guest's volumes on storages that are not shared. Without those that were added since its last start: they have
+   * no disk yet. And without those that begin empty on each node. Pending ones are sent first, so a copy that has a
+   * snapshot of the others has it of them too.
    */
   localVolumes(guest: Guest): GuestVolume[] {
     const { metadata, status } = guest;
@@ -81,7 +82,10 @@ export class Storages {
   }
 }
 
-/** The states of the volumes, in their order, with one query for each storage. @param driverOf throws for a storage that is not here */
+/**
+ * The states of the volumes, in their order, with one query for each storage.
+ * @param driverOf throws for a storage that is not here
+ */
 export async function inspectVolumes(
   volumes: readonly VolumeRef[],
   driverOf: (volume: VolumeRef) => StorageDriver,

@@ -1,4 +1,7 @@
-/** Unpacks an archive that nobody vouches for. GNU tar runs as the container's root: the kernel shifts owners, ACLs and capabilities, and denies the rest. */
+/**
+ * Unpacks an archive that nobody vouches for. GNU tar runs as the container's root: the kernel shifts owners, ACLs and
+ * capabilities, and denies the rest.
+ */
 import { once } from "node:events";
 import type { GuestIdMapping } from "../../crds/index.ts";
 import { QuorateError } from "../../lib/errors.ts";
@@ -63,7 +66,10 @@ export async function unpack(host: Host, archive: string, folder: string, idMap 
   );
 }
 
-/** LXD and Incus have the root in a folder beside their metadata. @returns tar's arguments that select the content, and its paths */
+/**
+ * LXD and Incus have the root in a folder beside their metadata.
+ * @returns tar's arguments that select the content, and its paths
+ */
 function contentOf(listing: string, isRoot: boolean): { selection: string[]; names: string[] } {
   const members = [...listing.matchAll(/^(?:\S+ +){5}(.*?)(?: -> .*| link to .*)?$/gm)].map(([, name = ""]) => name);
   const names = members.map((name) => name.replace(/^\.?\//, ""));
@@ -75,7 +81,10 @@ function contentOf(listing: string, isRoot: boolean): { selection: string[]; nam
   };
 }
 
-/** A process keeps it until its input ends, so it does not outlive the agent. Root writes the maps itself, and so needs no entry in /etc/subuid. */
+/**
+ * A process keeps it until its input ends, so it does not outlive the agent. Root writes the maps itself, and so needs
+ * no entry in /etc/subuid.
+ */
 async function userNamespace(host: Host, idMap: IdMap): Promise<Disposable & { path: string }> {
   const holder = host.spawn("unshare", ["--user", "--", "cat", "/proc/self/stat", "-"], {
     stdio: ["pipe", "pipe", "ignore"],

@@ -9,8 +9,8 @@ interface WholeSet {
 }
 
 /**
- * The newest snapshot from which the guest can start, with its volumes. All volumes of its run must have it. So one that was added later counts only when
- * a run has completed with it.
+ * The newest snapshot from which the guest can start, with its volumes. All volumes of its run must have it. So one
+ * that was added later counts only when a run has completed with it.
  * @param wanted how many volumes the guest has. One of an earlier run may have been taken from it
  */
 export function usableSet(states: readonly VolumeState[], wanted: number): WholeSet | undefined {

@@ -4,14 +4,16 @@ import type { Stamp } from "./stamp.ts";
 /** A version of a volume: a snapshot, however the storage makes it. All copies of the volume share their versions. */
 export interface Version {
   /**
-   * The same on every copy, and unique for ever. The driver chooses it (the GUID of ZFS, the received UUID of btrfs). Other code only compares
-   * it. `isVersionId` holds for it.
+   * The same on every copy, and unique for ever. The driver chooses it (the GUID of ZFS, the received UUID of btrfs).
+   * Other code only compares it. `isVersionId` holds for it.
    */
   readonly id: string;
   /** Orders the versions of one side. Means nothing on the other. */
   readonly order: number;
   readonly name: string;
-  /** The job of the guest that made the version. Absent: a user or another tool made it, and Quorate never removes it. */
+  /**
+   * The job of the guest that made the version. Absent: a user or another tool made it, and Quorate never removes it.
+   */
   readonly job?: JobId;
   /** Seconds since the epoch as the source's clock said. For people only. */
   readonly createdAt: number;

@@ -3,8 +3,9 @@ import type { Stamp } from "./stamp.ts";
 import type { Version } from "./version.ts";
 
 /**
- * What not every storage can do. `Resume`: resume an interrupted stream. `Cursors`: see `ReplicationStorage.moveCursor`. `Compressed`: send and
- * receive blocks as they are stored. `Raw`: the same for encrypted ones. `LargeBlocks`: at least in their size.
+ * What not every storage can do. `Resume`: resume an interrupted stream. `Cursors`: see
+ * `ReplicationStorage.moveCursor`. `Compressed`: send and receive blocks as they are stored. `Raw`: the same for
+ * encrypted ones. `LargeBlocks`: at least in their size.
  */
 export type Ability = "Resume" | "Cursors" | "Compressed" | "Raw" | "LargeBlocks";
 
@@ -14,20 +15,24 @@ export interface VolumeState {
   readonly exists: boolean;
   readonly versions: readonly Version[];
   /**
-   * Identifies this volume among all that had the same name on this node. A recreated copy has another value. Absent if the storage has
-   * no such value.
+   * Identifies this volume among all that had the same name on this node. A recreated copy has another value. Absent if
+   * the storage has no such value.
    */
   readonly incarnation?: string;
   /** The uid of the Guest object whose volume this is; absent: an earlier version made it, so it is not known. */
   readonly guest?: string;
-  /** The job whose copy this is. A copy is read-only and not mounted. A guest may start from it only after `activate`. */
+  /**
+   * The job whose copy this is. A copy is read-only and not mounted. A guest may start from it only after `activate`.
+   */
   readonly replicaOf?: JobId;
   /**
-   * The `order` of the version from which the guest continued here after the last take-over. Later versions that only other copies have belong
-   * to an ended history.
+   * The `order` of the version from which the guest continued here after the last take-over. Later versions that only
+   * other copies have belong to an ended history.
    */
   readonly tookOverAt?: number;
-  /** Of a disk that is no copy: the run that writes or wrote it, or the stamp of the copy that it was taken over from. */
+  /**
+   * Of a disk that is no copy: the run that writes or wrote it, or the stamp of the copy that it was taken over from.
+   */
   readonly stamp?: Stamp | undefined;
   /** The volume is a file system, and no disk. */
   readonly isFileSystem?: true;

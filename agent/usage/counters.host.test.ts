@@ -9,7 +9,10 @@ import { guestPorts, hostCards, interfaceCounters, processCounters } from "./cou
 const skip = process.getuid?.() !== 0 || !existsSync("/usr/bin/socat") ? "needs root and socat" : false;
 const MIB = 1024 * 1024;
 
-/** PID 1 of a host. Its child writes a file and ends. Then it holds a tap, as QEMU does, and the host sends a packet to that. */
+/**
+ * PID 1 of a host. Its child writes a file and ends. Then it holds a tap, as QEMU does, and the host sends a packet to
+ * that.
+ */
 const HOST = `
 mount -t sysfs sysfs /sys; ip link add br0 type bridge; ip link add eth0 type veth peer name q100n0
 dd if=/dev/zero of="$1/disk" bs=1M count=3 conv=fsync status=none

@@ -45,7 +45,10 @@ export async function interfaceCounters(host: Files): Promise<Counters> {
   return new Map([...lines].map(([, name = "", received, sent]) => [name, [Number(received), Number(sent)]]));
 }
 
-/** The host's ends of a guest's cards. Quorate names them after the vmid. libvirt numbers them, so they are found among QEMU's open files. */
+/**
+ * The host's ends of a guest's cards. Quorate names them after the vmid. libvirt numbers them, so they are found among
+ * QEMU's open files.
+ */
 export async function guestPorts(
   host: Files,
   { spec, status }: Guest,
@@ -62,7 +65,10 @@ export async function guestPorts(
   return [...ports];
 }
 
-/** The physical cards: bridges, bonds and VLANs would count the same bytes again. A host that is a container has veths instead. */
+/**
+ * The physical cards: bridges, bonds and VLANs would count the same bytes again. A host that is a container has veths
+ * instead.
+ */
 export async function hostCards({ folders }: Files, names: readonly string[]): Promise<string[]> {
   const physical: string[] = [];
   const virtual: string[] = [];
@@ -74,8 +80,9 @@ export async function hostCards({ folders }: Files, names: readonly string[]): P
 }
 
 /**
- * What the processes have read from and written to storage, with their ended children. A control group's io.stat would miss all files on ZFS,
- * and needs a controller that systemd leaves off. Undefined if no process can be read, or there are too many.
+ * What the processes have read from and written to storage, with their ended children. A control group's io.stat would
+ * miss all files on ZFS, and needs a controller that systemd leaves off. Undefined if no process can be read, or there
+ * are too many.
  */
 export async function processCounters(host: Files, { pids, folder }: UnitProcesses): Promise<Pair | undefined> {
   let sum: Pair | undefined;

@@ -21,7 +21,10 @@ import { History } from "./history.ts";
 /** A guest that has left keeps its history here, so that its graphs span a migration. */
 const KEPT_MS = 24 * 3_600_000;
 const MAX_DEPARTED = 256;
-/** The processes of a guest are read again only when it has used this much CPU time. The counters are totals, so nothing is lost. */
+/**
+ * The processes of a guest are read again only when it has used this much CPU time. The counters are totals, so nothing
+ * is lost.
+ */
 const IDLE_CPU_MS = 10;
 
 const LABELS = ["namespace", "guest"] as const;

@@ -22,7 +22,10 @@ interface Measurement {
   running?: Promise<void>;
 }
 
-/** The space of this node's storages. Measuring starts commands, so it happens only when a user asks, and once for all users. */
+/**
+ * The space of this node's storages. Measuring starts commands, so it happens only when a user asks, and once for all
+ * users.
+ */
 export class Pools {
   readonly #options: PoolsOptions;
   readonly #measurements = new Map<string, Measurement>();

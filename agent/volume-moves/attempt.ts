@@ -1,6 +1,7 @@
 /**
- * One attempt to move volumes of a guest. The guest uses its old disks, and its jobs replicate them, until the new disks and their copies are
- * complete. The last run to each target has both, so a failover finds a copy whichever storage the status names.
+ * One attempt to move volumes of a guest. The guest uses its old disks, and its jobs replicate them, until the new
+ * disks and their copies are complete. The last run to each target has both, so a failover finds a copy whichever
+ * storage the status names.
  */
 import { isDeepStrictEqual } from "node:util";
 import { bytesOf, currentRun, type Guest, nodeOfDisk, type VolumeMove, volumeMoves } from "../../crds/index.ts";
@@ -116,7 +117,8 @@ export class Attempt {
     await requireNoRestore(parts.host, this.#definition.vmid);
     this.#sources = await Promise.all(pairs.map((pair) => sourceOf(parts, view, pair)));
     await requireSpace(parts, this.#sources);
-    // It is from an earlier move. If that was complete on a node that then failed, it has the guest's last writes there.
+    // It is from an earlier move. If that was complete on a node that then failed, it has the guest's last writes
+    // there.
     for (const { to } of pairs) if ((await driverOf(parts, to).inspect([to]))[0]?.exists) await retire(parts, to);
     await (isRunning ? parts.memory.keepRunning(guest) : parts.memory.keep(await parts.memory.complete(guest, false)));
     const run = guest.status?.run?.number ?? 0;
@@ -178,7 +180,10 @@ export class Attempt {
     }
   }
 
-  /** Sends the new disks alone, while the jobs continue. @param isBehind the guest writes to the old disks, and no mirror follows */
+  /**
+   * Sends the new disks alone, while the jobs continue.
+   * @param isBehind the guest writes to the old disks, and no mirror follows
+   */
   async #seed(isBehind = false): Promise<void> {
     const { clock, replication, slots, moveReports } = this.#parts;
     const [view, { signal }] = [await this.#confirm(), this.#lock];
@@ -231,7 +236,9 @@ export class Attempt {
     }
   }
 
-  /** Afterwards nothing else uses the disks, and each target has a snapshot of the old and the new ones at one moment. */
+  /**
+   * Afterwards nothing else uses the disks, and each target has a snapshot of the old and the new ones at one moment.
+   */
   async #lastRuns(): Promise<void> {
     const { node, replication, storages } = this.#parts;
     await this.#untilOnlyRuns();

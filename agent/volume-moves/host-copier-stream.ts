@@ -41,7 +41,9 @@ export async function pipeStream(
   }
 }
 
-/** Btrfs learns the snapshot's name from these checks. A stream that ends within its head is a failure of its sender. */
+/**
+ * Btrfs learns the snapshot's name from these checks. A stream that ends within its head is a failure of its sender.
+ */
 async function* checked(pieces: AsyncIterable<Buffer> | Buffer[], receiving: Receiving): AsyncGenerator<Buffer> {
   let head: Buffer | undefined = Buffer.alloc(0);
   for await (let piece of pieces) {

@@ -1,4 +1,7 @@
-/** What a storage move may have left on this host. It is written before each step, and removed when nothing is left to do. */
+/**
+ * What a storage move may have left on this host. It is written before each step, and removed when nothing is left to
+ * do.
+ */
 import type { GuestVolumeStatus } from "../../crds/index.ts";
 import { classify, type QuorateError } from "../../lib/errors.ts";
 import type { Disk, GuestProcess } from "../guests/index.ts";
@@ -7,8 +10,8 @@ import { count, list, PATHS, record, StateFile, text, textThat } from "../runtim
 import type { DiskPair } from "./disk-copier.ts";
 
 /**
- * `Copying`: the old disks count. `Switching`: a machine may be paused, and then only QEMU knows which disks it has. `Switched`: the new disks
- * count. `Recorded`: the host's record of the guest says so.
+ * `Copying`: the old disks count. `Switching`: a machine may be paused, and then only QEMU knows which disks it has.
+ * `Switched`: the new disks count. `Recorded`: the host's record of the guest says so.
  */
 const PHASES = ["Copying", "Switching", "Switched", "Recorded"] as const;
 

@@ -1,4 +1,7 @@
-/** Ends a move by its journal: after its attempt, whatever the outcome, and after a restart of the agent. Each step can be repeated. */
+/**
+ * Ends a move by its journal: after its attempt, whatever the outcome, and after a restart of the agent. Each step can
+ * be repeated.
+ */
 import { GUESTS, type Guest } from "../../crds/index.ts";
 import { classify } from "../../lib/errors.ts";
 import type { Journal, Journals } from "./journal.ts";
@@ -22,7 +25,10 @@ export async function decide(parts: MoveParts, journals: Journals, found: Journa
   return journal.phase === "Switched" ? journals.set({ ...journal, phase: "Recorded" }) : journal;
 }
 
-/** Removes the disks that do not count, and then the journal. It stays while the status lacks a move. @param journal as `decide` returned it */
+/**
+ * Removes the disks that do not count, and then the journal. It stays while the status lacks a move.
+ * @param journal as `decide` returned it
+ */
 export async function finish(parts: MoveParts, journals: Journals, journal: Journal): Promise<void> {
   const { client, namespace, caches, guests, log } = parts;
   const { name } = journal.process;

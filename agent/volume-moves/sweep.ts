@@ -47,7 +47,9 @@ export async function sweep(parts: MoveParts, { metadata: { name, uid } }: Guest
   }
 }
 
-/** An edit that is reverted during the switch cannot stop it, so a move counts until the guest's node has withdrawn it. */
+/**
+ * An edit that is reverted during the switch cannot stop it, so a move counts until the guest's node has withdrawn it.
+ */
 function possibleMoves(guest: Guest): { name: string; targetStorageName: string }[] {
   const moves = [...volumeMoves(guest), ...(guest.status?.volumeMoves ?? [])];
   return moves.map(({ name, targetStorageName }) => ({ name, targetStorageName }));
@@ -63,7 +65,10 @@ function lineageOf({ replicaOf, stamp, versions }: VolumeState): Pick<Stamp, "ru
   return replicaOf === undefined ? stamp && { run: stamp.run, final: true } : versions.at(-1)?.stamp;
 }
 
-/** The valid disk has the copy's history, and its last state or a later one of that run. Another run may have begun with older data. */
+/**
+ * The valid disk has the copy's history, and its last state or a later one of that run. Another run may have begun with
+ * older data.
+ */
 export function addsNothing(stray: VolumeState, valid: VolumeState): boolean {
   const run = lineageOf(stray)?.run;
   const isContinued = run !== undefined && run === lineageOf(valid)?.run && !isNewer(stray, valid);

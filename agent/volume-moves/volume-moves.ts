@@ -56,7 +56,9 @@ export class VolumeMoves {
     });
   }
 
-  /** Before any other operation, and without the API server: resumes the machines that an earlier agent has left paused. */
+  /**
+   * Before any other operation, and without the API server: resumes the machines that an earlier agent has left paused.
+   */
   begin(): Promise<void> {
     this.#begun ??= this.#journals.load().then(async () => {
       // `tick` repeats what fails.
@@ -142,7 +144,8 @@ export class VolumeMoves {
       throw hasEnded ? new QuorateError("Aborted", "the machine has stopped") : error;
     } finally {
       this.#attempts.delete(name);
-      // What fails here is left to `#settleLater`. Removing the new disks needs no lock, so a start does not wait for it.
+      // What fails here is left to `#settleLater`. Removing the new disks needs no lock, so a start does not wait for
+      // it.
       const journal = await this.#decide(name).catch(() => undefined);
       if (journal?.phase === "Recorded") await finish(this.#parts, this.#journals, journal).catch(() => undefined);
       moveReports.ended(name);
@@ -154,7 +157,8 @@ export class VolumeMoves {
     const journal = this.#journals.get(name);
     const isWaiting = this.#settles.get(name)?.error !== undefined && !this.#settles.isDue(name, "");
     if (journal === undefined || isWaiting || this.#moves.isRunning(name) || this.#settles.isRunning(name)) return;
-    // The mirrors of a migration have the same names. A switch holds the guest by its state. A node that the guest has left never gets the lock.
+    // The mirrors of a migration have the same names. A switch holds the guest by its state. A node that the guest has
+    // left never gets the lock.
     const needsLock = journal.phase === "Copying" && journal.mirrorId !== undefined && guests.running(name) !== false;
     const lock = needsLock ? locks.tryAcquire(name, MOVE) : undefined;
     if (needsLock && lock === undefined) return;

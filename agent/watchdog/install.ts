@@ -31,7 +31,10 @@ export interface InstallKeeperOptions {
   config: Partial<KeeperConfig> &
     Pick<KeeperConfig, "device" | "timeoutSeconds" | "proofMaxAgeMilliseconds" | "corosyncTimeoutMilliseconds">;
   clock?: Clock;
-  /** The running keeper still uses an older configuration than the one on the disk. It was not restarted after the last change. */
+  /**
+   * The running keeper still uses an older configuration than the one on the disk. It was not restarted after the last
+   * change.
+   */
   isBehind?: boolean;
 }
 
@@ -46,8 +49,8 @@ export function programOnHost(release: Release): string {
 
 const UNIT_PATH = `/etc/systemd/system/${UNIT_NAME}`;
 /**
- * The keeper does little and makes little garbage. So it gets no extra threads for garbage collection, and a small heap. The memory stays in use
- * as long as the host runs.
+ * The keeper does little and makes little garbage. So it gets no extra threads for garbage collection, and a small
+ * heap. The memory stays in use as long as the host runs.
  */
 const NODE_FLAGS = ["--single-threaded-gc", "--max-semi-space-size=1", "--optimize-for-size"];
 const COPY_LIMIT_MS = 120_000;
@@ -55,11 +58,13 @@ const CHECK_LIMIT_MS = 30_000;
 const START_LIMIT_MS = 30_000;
 
 /**
- * Installs this release and configuration of the keeper on the host, and starts it. Does nothing if that is already the case.
+ * Installs this release and configuration of the keeper on the host, and starts it. Does nothing if that is already the
+ * case.
  *
- * An armed keeper is replaced by a restart, and the watchdog goes on counting meanwhile. So there must be a fresh proof of quorum, and the new
- * release must have been loaded successfully on this host before. If the new keeper does not pet the watchdog within half of its time-out, the
- * old release is restored. An exception is a new keeper that reports that it does not believe corosync yet.
+ * An armed keeper is replaced by a restart, and the watchdog goes on counting meanwhile. So there must be a fresh proof
+ * of quorum, and the new release must have been loaded successfully on this host before. If the new keeper does not pet
+ * the watchdog within half of its time-out, the old release is restored. An exception is a new keeper that reports that
+ * it does not believe corosync yet.
  *
  * @returns true when something was changed
  * @throws QuorateError KeeperExpiring, KeeperNotPetting (transient, nothing was changed), KeeperNotStarted (taken back)
@@ -106,8 +111,9 @@ export async function installKeeper(
 }
 
 /**
- * Orders the host's keeper to close the watchdog. When this returns, the watchdog is certainly not armed. Undefined if no keeper is installed,
- * or if it was stopped in order. @throws QuorateError KeeperUnreachable, KeeperArmed, or the keeper's reason: it may be armed
+ * Orders the host's keeper to close the watchdog. When this returns, the watchdog is certainly not armed. Undefined if
+ * no keeper is installed, or if it was stopped in order. @throws QuorateError KeeperUnreachable, KeeperArmed, or the
+ * keeper's reason: it may be armed
  */
 export async function disarmKeeper(host: Host): Promise<KeeperStatus | undefined> {
   const state = await unitState(host, UNIT_NAME);
@@ -128,8 +134,8 @@ async function isAnyOnDisk(host: Host, paths: readonly string[]): Promise<boolea
 }
 
 /**
- * Removes the keeper from the host, if it is disarmed. @throws QuorateError KeeperArmed, KeeperUnreachable: if its state is unknown, the keeper
- * stays.
+ * Removes the keeper from the host, if it is disarmed. @throws QuorateError KeeperArmed, KeeperUnreachable: if its
+ * state is unknown, the keeper stays.
  */
 export async function removeKeeper(host: Host): Promise<void> {
   const state = await unitState(host, UNIT_NAME);
@@ -190,8 +196,9 @@ function checkReplaceable(running: KeeperStatus): void {
 }
 
 /**
- * Waits for the new keeper. If the watchdog is armed, it also waits for its first pet. If the keeper does not believe corosync yet, the wait
- * lasts until the watchdog would have fired: going back to the old keeper would only start that time again.
+ * Waits for the new keeper. If the watchdog is armed, it also waits for its first pet. If the keeper does not believe
+ * corosync yet, the wait lasts until the watchdog would have fired: going back to the old keeper would only start that
+ * time again.
  */
 async function answers(
   host: Host,

@@ -22,8 +22,8 @@ export interface KeeperSupervisorOptions {
   /** The host is going down. Then nothing is installed. */
   readonly goesDown: () => boolean;
   /**
-   * Writes the longest time-out of this host's watchdog (`longestTimeoutSeconds`) to the API server. @returns the time-out that hosts must use,
-   * in seconds, as read after that write. @throws QuorateError
+   * Writes the longest time-out of this host's watchdog (`longestTimeoutSeconds`) to the API server. @returns the
+   * time-out that hosts must use, in seconds, as read after that write. @throws QuorateError
    */
   readonly announce: () => Promise<number | undefined>;
   /** Called when the watchdog becomes armed or ordered to expire, or is no longer so. */
@@ -38,7 +38,9 @@ const INSTALLED_MS = 10_000;
 /** Beyond corosync's consensus time-out, until a corosync that was silent is believed again. */
 const SETTLE_MARGIN_MS = 500;
 
-/** Problems that do not go away by waiting: the device is missing, in use or unsuitable, or its state cannot be stored. */
+/**
+ * Problems that do not go away by waiting: the device is missing, in use or unsuitable, or its state cannot be stored.
+ */
 function isOfTheDevice(reason: string): boolean {
   return /^Watchdog|^(InvalidWatchdog|NoDescriptorStore|StateNotWritten)$/.test(reason);
 }
@@ -82,7 +84,10 @@ export class KeeperSupervisor {
     return this.#status;
   }
 
-  /** The longest time-out in seconds that the watchdog has or is about to get. 0 when it is certainly closed. Undefined while it is not known. */
+  /**
+   * The longest time-out in seconds that the watchdog has or is about to get. 0 when it is certainly closed. Undefined
+   * while it is not known.
+   */
   get longestTimeoutSeconds(): number | undefined {
     if (this.#intended === undefined && this.#status?.armed === false) return 0;
     const { timeoutSeconds, askedSeconds } = this.#status ?? {};
@@ -163,7 +168,10 @@ export class KeeperSupervisor {
     }
   }
 
-  /** The keeper ends a quorum override on a host that is cut off. It may forget the override once corosync runs a later configuration. */
+  /**
+   * The keeper ends a quorum override on a host that is cut off. It may forget the override once corosync runs a later
+   * configuration.
+   */
   async #tellOfOverride(): Promise<void> {
     const { caches, clock, corosync } = this.#options;
     const cluster = caches.cluster();
@@ -213,15 +221,19 @@ export class KeeperSupervisor {
     return mine;
   }
 
-  /** Reads the file even if another agent wrote it. An earlier agent may have ended after the write, before it restarted the keeper. */
+  /**
+   * Reads the file even if another agent wrote it. An earlier agent may have ended after the write, before it restarted
+   * the keeper.
+   */
   async #readConfigured(): Promise<void> {
     const text = await this.#options.host.readFile(CONFIG_PATH);
     this.#configured = text === undefined ? undefined : timeoutIn(text.toString());
   }
 
   /**
-   * Announces a longer time-out first. It is set only if the API server still allows it after that. So the controllers never lower their wait
-   * without knowing of it. @throws QuorateError WatchdogTooLong, or the error of the announcement
+   * Announces a longer time-out first. It is set only if the API server still allows it after that. So the controllers
+   * never lower their wait without knowing of it. @throws QuorateError WatchdogTooLong, or the error of the
+   * announcement
    */
   async #announce(seconds: number): Promise<void> {
     this.#intended = seconds;
@@ -234,8 +246,8 @@ export class KeeperSupervisor {
   }
 
   /**
-   * Renews the node's Lease, and tells the keeper when that was sent. While it hears this, the host lives without quorum, too. A keeper that does
-   * not answer does not keep the Lease from being renewed.
+   * Renews the node's Lease, and tells the keeper when that was sent. While it hears this, the host lives without
+   * quorum, too. A keeper that does not answer does not keep the Lease from being renewed.
    * @param renew @returns whether this host holds the Lease, and the API server has accepted a renewal of it
    */
   async renewing(renew: () => Promise<boolean>): Promise<void> {
@@ -294,7 +306,10 @@ export class KeeperSupervisor {
     }
   }
 
-  /** Adds the program that has the device open, if that is the reason. Done seldom, because it looks at every process of the host. */
+  /**
+   * Adds the program that has the device open, if that is the reason. Done seldom, because it looks at every process of
+   * the host.
+   */
   async #withHolder(error: QuorateError): Promise<QuorateError> {
     if (error.reason !== "WatchdogUnavailable" || !error.message.includes("EBUSY")) return error;
     const { host, clock, caches } = this.#options;
@@ -317,8 +332,8 @@ export class KeeperSupervisor {
   }
 
   /**
-   * The node leaves the cluster. Its corosync stops soon, and an armed watchdog would reset the host. When this returns, the watchdog is
-   * certainly closed and stays closed. @throws QuorateError the reason if that is not possible
+   * The node leaves the cluster. Its corosync stops soon, and an armed watchdog would reset the host. When this
+   * returns, the watchdog is certainly closed and stays closed. @throws QuorateError the reason if that is not possible
    */
   async disarmToLeave(): Promise<void> {
     this.#leaves = true;
@@ -333,7 +348,10 @@ export class KeeperSupervisor {
     this.#status = await this.#client.expire();
   }
 
-  /** Removes the keeper and all its files from a host that has left its cluster. @throws QuorateError while it is armed, or that is not known. */
+  /**
+   * Removes the keeper and all its files from a host that has left its cluster.
+   * @throws QuorateError while it is armed, or that is not known.
+   */
   async remove(): Promise<void> {
     this.#retired = true;
     await this.#installing;

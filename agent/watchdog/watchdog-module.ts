@@ -49,8 +49,8 @@ export async function ensureWatchdogDevice(
 }
 
 /**
- * Checks for a softdog that only logs when it expires. The kernel does not show how the module was loaded, so the configuration files are
- * checked.
+ * Checks for a softdog that only logs when it expires. The kernel does not show how the module was loaded, so the
+ * configuration files are checked.
  */
 async function refuseToothless(host: Host, device: string): Promise<void> {
   const identity = (await text(host, `/sys/class/watchdog/${basename(device)}/identity`)).trim();

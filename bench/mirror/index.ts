@@ -1,4 +1,6 @@
-/** A mirror's run beside syncoid and an ssh pipe, by turns, between two pools of zfs-fuse with a slow link between them. */
+/**
+ * A mirror's run beside syncoid and an ssh pipe, by turns, between two pools of zfs-fuse with a slow link between them.
+ */
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
 import { existsSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";

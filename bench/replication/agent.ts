@@ -1,4 +1,7 @@
-/** The part of an agent that replicates, as a process that lives through the whole bench. Every peer is admitted, and nothing is recorded. */
+/**
+ * The part of an agent that replicates, as a process that lives through the whole bench. Every peer is admitted, and
+ * nothing is recorded.
+ */
 import { localHost } from "../../agent/host/index.ts";
 import { DEFAULT_PORT, type TlsIdentity } from "../../agent/peer/index.ts";
 import { replicate } from "../../agent/replication/index.ts";

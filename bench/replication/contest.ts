@@ -1,6 +1,6 @@
 /**
- * Copies volumes from one pool to another in five ways, by turns. Runs as the first process of namespaces of its own: mounts, sshd and agents end
- * with it.
+ * Copies volumes from one pool to another in five ways, by turns. Runs as the first process of namespaces of its own:
+ * mounts, sshd and agents end with it.
  */
 import { execFileSync } from "node:child_process";
 import { randomBytes } from "node:crypto";

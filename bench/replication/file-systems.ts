@@ -1,4 +1,7 @@
-/** What the bench does by hand on each file system, as scripts. A volume has the name that Quorate gives it, whoever copies it. */
+/**
+ * What the bench does by hand on each file system, as scripts. A volume has the name that Quorate gives it, whoever
+ * copies it.
+ */
 import type { openStorage } from "../../agent/storage/testing/open-storage.ts";
 
 export type Side = "source" | "target";
@@ -8,7 +11,10 @@ export interface FileSystem {
   make(side: Side, file: string): string;
   /** Ends when nothing is left to write or to free, so that nobody pays for the one before. */
   readonly settle: string;
-  /** Makes snapshot number `n`, copies it durably, and removes the one before on both sides. @param via runs a script on the target */
+  /**
+   * Makes snapshot number `n`, copies it durably, and removes the one before on both sides.
+   * @param via runs a script on the target
+   */
   pipe(volume: string, n: number, via: string): string;
   /** The tool that one would use. It does the same. */
   readonly tool: { readonly name: string; copy(volume: string): string };

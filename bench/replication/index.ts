@@ -1,4 +1,7 @@
-/** Replication beside what one would use instead. Btrfs is measured on this machine, the kernel's ZFS in an emulated one. */
+/**
+ * Replication beside what one would use instead. Btrfs is measured on this machine, the kernel's ZFS in an emulated
+ * one.
+ */
 import { copyFileSync, existsSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";

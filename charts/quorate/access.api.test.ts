@@ -9,9 +9,10 @@ import { whyNotAvailable } from "../../tools/index.ts";
 import { applyAccess, RELEASE_NAMESPACE } from "./testing.ts";
 
 /**
- * Which users may do what with the objects that decide what runs on hosts. The roles view, edit, admin, quorate-view, quorate-operator and
- * quorate-admin are bound in the cluster's namespace; `pod` is the default service account there; `root` is cluster-admin. "write" is an update
- * or a patch, whichever is let through. "operate" changes the one field for the daily work. "-" is a refusal.
+ * Which users may do what with the objects that decide what runs on hosts. The roles view, edit, admin, quorate-view,
+ * quorate-operator and quorate-admin are bound in the cluster's namespace; `pod` is the default service account there;
+ * `root` is cluster-admin. "write" is an update or a patch, whichever is let through. "operate" changes the one field
+ * for the daily work. "-" is a refusal.
  */
 const TABLE = `
                                         | view edit admin q-view q-operator q-admin | agent:n1 agent:n2 unit:n1 | controllers | pod root
@@ -358,7 +359,10 @@ function binding(user: string, role: string, namespace?: string): object {
   };
 }
 
-/** The API server, asked as somebody. Nothing is changed by an attempt: they are dry runs, which are admitted like others. */
+/**
+ * The API server, asked as somebody. Nothing is changed by an attempt: they are dry runs, which are admitted like
+ * others.
+ */
 class Api {
   readonly #server: string;
   readonly #agent: https.Agent;

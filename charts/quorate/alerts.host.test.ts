@@ -46,7 +46,9 @@ const CASES = {
   QuorateRecoveryPointExpires: [0, 1],
 };
 
-/** The metric is fine for five minutes, and then not. It has the labels that the program and the ServiceMonitor give it. */
+/**
+ * The metric is fine for five minutes, and then not. It has the labels that the program and the ServiceMonitor give it.
+ */
 function testOf({ alert, expr, for: wait = "0m", annotations }) {
   const [fine, bad, selected] = CASES[alert] ?? assert.fail(`add a case for ${alert}`);
   const [metric] = /\b(quorate_\w+|up)\b/.exec(expr);

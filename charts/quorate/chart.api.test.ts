@@ -516,7 +516,8 @@ describe("the chart with helm", { skip }, () => {
       "--user=ada",
       "--namespace=default",
     );
-    // The aggregation into "view" is the controller-manager's work, which does not run here: its label is what we check.
+    // The aggregation into "view" is the controller-manager's work, which does not run here: its label is what we
+    // check.
     assert.match(
       await kubectl("get", "clusterrole", "quorate-view", "-o", "jsonpath={.metadata.labels}"),
       /"rbac\.authorization\.k8s\.io\/aggregate-to-view":"true"/,

@@ -56,7 +56,9 @@ interface Schema {
 
 type Values = { [name: string]: unknown };
 
-/** Paths of settings without a default or without a description. Resources are the container's own and may be left out. */
+/**
+ * Paths of settings without a default or without a description. Resources are the container's own and may be left out.
+ */
 function missing(schema: Schema, values: Values, path: string): string[] {
   return Object.entries(schema.properties ?? {}).flatMap(([name, setting]) => {
     const here = `${path}.${name}`;

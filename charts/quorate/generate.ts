@@ -1,6 +1,6 @@
 /**
- * Copies what is made from crds/ into the chart, because helm packages only files inside of it, and adds the former names.
- * Run it after each change there:
+ * Copies what is made from crds/ into the chart, because helm packages only files inside of it, and adds the former
+ * names. Run it after each change there:
  *
  *     node charts/quorate/generate.ts
  */

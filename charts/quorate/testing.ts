@@ -1,6 +1,6 @@
 /**
- * For tests against a real API server: clients that may do what the chart's roles say and nothing else, so that a right that
- * is used and not given is found before there is a cluster.
+ * For tests against a real API server: clients that may do what the chart's roles say and nothing else, so that a right
+ * that is used and not given is found before there is a cluster.
  */
 import { execFile } from "node:child_process";
 import { promisify } from "node:util";
@@ -44,7 +44,9 @@ export async function applyAccess(controlPlane: ControlPlane): Promise<void> {
   await untilPoliciesAreEnforced(controlPlane);
 }
 
-/** The API server loads policies in order, a moment after their creation. So a later one shows when all are enforced. */
+/**
+ * The API server loads policies in order, a moment after their creation. So a later one shows when all are enforced.
+ */
 async function untilPoliciesAreEnforced(controlPlane: ControlPlane): Promise<void> {
   const name = "policy-probe";
   const common = { apiVersion: "admissionregistration.k8s.io/v1", metadata: { name } };

@@ -33,7 +33,8 @@ export function planBackups(world: World): Work[] {
       if (spare.includes(backup) || storeIsGone(world, backup)) return [remove(BACKUPS, backup)];
       if (backup.spec.id !== undefined) return [];
       const label = backup.metadata.labels?.[BACKUP_IN_USE_LABEL];
-      // It has come back from a backup of the objects, without its status. It asks for no new backup, and its store recreates it.
+      // It has come back from a backup of the objects, without its status. It asks for no new backup, and its store
+      // recreates it.
       if (label === "false" && !hasEnded(backup)) return [remove(BACKUPS, backup)];
       const wanted = String(!hasEnded(backup) || isBase(world, backup, all, guest));
       if (label === wanted) return hasEnded(backup) ? [] : advance(world, backup, guest);
@@ -96,7 +97,10 @@ export function hasData(guest: Guest): boolean {
   return guest.status?.vmid !== undefined && backedUpVolumes(guest).length > 0;
 }
 
-/** A scheduled backup waits for the next replication run, so that a copy is read and the guest's host stays quiet. A person does not wait. */
+/**
+ * A scheduled backup waits for the next replication run, so that a copy is read and the guest's host stays quiet. A
+ * person does not wait.
+ */
 function chooseReader(world: World, backup: Backup, guest: Guest, store: BackupStore): Work[] {
   const { nodeName: home = "", snapshotName } = backup.status ?? {};
   const to = (phase: string, reason: string, message: string, nodeName?: string) =>

@@ -95,7 +95,10 @@ function backupIfDue(world: World, policy: BackupPolicy, guest: Guest, own: read
   return [create(BACKUPS, { metadata, spec }, MANAGERS.backups)];
 }
 
-/** Chooses the node that looks after the store, and tells it when there is something to do: after changes, and once an hour. */
+/**
+ * Chooses the node that looks after the store, and tells it when there is something to do: after changes, and once an
+ * hour.
+ */
 export function planStore(world: World, store: BackupStore): Work[] {
   const { metadata, spec, status = {} } = store;
   const candidates = nodesOf(world, store);

@@ -26,7 +26,9 @@ import { nodesOf, storeNamed, toPhase, type World } from "./world.ts";
 
 type To = (phase: string, reason: string, message: string, nodeName?: string) => Work[];
 
-/** A Restore that is applied together with its store waits for the first listing. It must not lie in wait for longer. */
+/**
+ * A Restore that is applied together with its store waits for the first listing. It must not lie in wait for longer.
+ */
 const WAIT_MS = 600_000;
 
 export function planRestore(world: World, restore: Restore): Work[] {
@@ -146,7 +148,10 @@ function definitionOf({ status }: Restore): Guest {
   return JSON.parse(status?.definition ?? "") as Guest;
 }
 
-/** Under its own name, it is the same machine. Under another, it is a clone. Neither starts by itself: the first one may still run somewhere. */
+/**
+ * Under its own name, it is the same machine. Under another, it is a clone. Neither starts by itself: the first one may
+ * still run somewhere.
+ */
 function newGuest(world: World, restore: Restore, backup: Backup, node: string | undefined) {
   const was = definitionOf(restore);
   const name = restore.status?.guestName ?? "";

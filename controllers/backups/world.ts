@@ -29,7 +29,10 @@ export interface World
   readonly backupsOf: ReadonlyMap<string, readonly Backup[]>;
   /** Nodes whose agent answers, sorted. */
   readonly alive: readonly string[];
-  /** Nodes that are fenced, gone, or silent for a minute. A restart of an agent is shorter, and its work goes on after it. */
+  /**
+   * Nodes that are fenced, gone, or silent for a minute. A restart of an agent is shorter, and its work goes on after
+   * it.
+   */
   readonly isLost: (node: string) => boolean;
   readonly wallMs: number;
 }

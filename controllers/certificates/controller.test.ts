@@ -1,4 +1,7 @@
-/** By an API server in memory, which lets the test say who asked; the real one fills that in itself (`controller.api.test.ts`). */
+/**
+ * By an API server in memory, which lets the test say who asked; the real one fills that in itself
+ * (`controller.api.test.ts`).
+ */
 import assert from "node:assert/strict";
 import { webcrypto, X509Certificate } from "node:crypto";
 import { after, before, describe, it } from "node:test";

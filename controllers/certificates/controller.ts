@@ -66,8 +66,8 @@ export interface RequestFacts extends AuthorityFacts {
 }
 
 /**
- * The signer of agents' certificates. A request is signed when the credentials it was made with belong to the very node it names, and that
- * node is of the cluster; any other is denied with the reason.
+ * The signer of agents' certificates. A request is signed when the credentials it was made with belong to the very node
+ * it names, and that node is of the cluster; any other is denied with the reason.
  */
 export function certificateController(options: CertificatesOptions): Controller<never, RequestFacts> {
   const { client, releaseNamespace } = options;

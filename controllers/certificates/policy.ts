@@ -9,8 +9,8 @@ export interface Requester {
 }
 
 /**
- * Checks that the request was made by the agent of the node that it names. Returns the reason when it was not, else undefined. So a stolen token
- * gives the identity of its own node and of no other.
+ * Checks that the request was made by the agent of the node that it names. Returns the reason when it was not, else
+ * undefined. So a stolen token gives the identity of its own node and of no other.
  * @param releaseNamespace where the agents' service account is
  */
 export function refusalOf(

@@ -12,7 +12,10 @@ interface Facts {
 /** When each session was first seen, by uid, on the clock that never steps. */
 type Seen = ReadonlyMap<string, number>;
 
-/** Deletes the ConsoleSessions that no agent deletes: those that nobody answers, those of lost nodes, and those past the time limit. */
+/**
+ * Deletes the ConsoleSessions that no agent deletes: those that nobody answers, those of lost nodes, and those past the
+ * time limit.
+ */
 export function consoleController(client: Pick<KubeApi, "list">): Controller<Seen, Facts> {
   return {
     name: "console",

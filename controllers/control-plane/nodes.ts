@@ -20,8 +20,8 @@ export async function readControlPlane(client: Pick<KubeApi, "list" | "readText"
 }
 
 /**
- * An API server stays in the endpoints only while it can write to its etcd member, so that shows the health of both. Where servers advertise
- * addresses that are not their Nodes', the Node's own condition must do.
+ * An API server stays in the endpoints only while it can write to its etcd member, so that shows the health of both.
+ * Where servers advertise addresses that are not their Nodes', the Node's own condition must do.
  */
 export function controlPlaneOf(nodes: readonly Node[], endpoints: readonly string[]): ControlPlaneNode[] {
   const addressesOf = ({ status }: Node) => status?.addresses?.map(({ address }) => address) ?? [];

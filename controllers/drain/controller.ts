@@ -11,8 +11,8 @@ export type DrainParts = ControllerParts & DrainSettings & { readonly caches: Cl
 const SOON = { baseMs: 500, maxMs: 30_000 };
 
 /**
- * Runs `planDrain` for each host. Its unit of work is a host, not a namespace, so it has a runner of its own. It returns before Nodes and pods are
- * listed: HA must not wait for them.
+ * Runs `planDrain` for each host. Its unit of work is a host, not a namespace, so it has a runner of its own. It
+ * returns before Nodes and pods are listed: HA must not wait for them.
  */
 export function runDrain(parts: DrainParts): RunningController {
   const { client, clock, caches, releaseNamespace } = parts;

@@ -34,7 +34,10 @@ export interface DrainView {
   readonly nodes: readonly ClusterNode[];
   readonly pod: Pod | undefined;
   readonly objectsOf: (namespace: string) => Surroundings;
-  /** The hosts whose last plan ended their drain. Caches show that later, and two drains at once must not both count on the other host. */
+  /**
+   * The hosts whose last plan ended their drain. Caches show that later, and two drains at once must not both count on
+   * the other host.
+   */
   readonly drained: ReadonlySet<string>;
   readonly wallMs: number;
 }
@@ -128,7 +131,10 @@ function waitOf(node: ClusterNode, view: DrainView): Pick<Finding, "reason" | "m
   return undefined;
 }
 
-/** A reboot usually follows a drain. A cluster that needs this host even when all are up would wait for ever, so it does not wait. */
+/**
+ * A reboot usually follows a drain. A cluster that needs this host even when all are up would wait for ever, so it does
+ * not wait.
+ */
 function quorumRisk(
   node: ClusterNode,
   { cluster, nodes }: Surroundings,

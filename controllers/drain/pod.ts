@@ -1,7 +1,8 @@
 /**
- * The pod that stands for a host's guests in a drain. Kubernetes has no other sign of a drain than the eviction of pods, and every tool that drains
- * waits until the evicted pods are gone. So the eviction of this pod begins the maintenance, and its finalizer makes the drain wait. The pod exits
- * at once: a finished pod uses no resources, and is evicted like any other.
+ * The pod that stands for a host's guests in a drain. Kubernetes has no other sign of a drain than the eviction of
+ * pods, and every tool that drains waits until the evicted pods are gone. So the eviction of this pod begins the
+ * maintenance, and its finalizer makes the drain wait. The pod exits at once: a finished pod uses no resources, and is
+ * evicted like any other.
  */
 import type { Node, Pod, Written } from "../../kube/index.ts";
 

@@ -49,7 +49,10 @@ export function drillsController(): Controller<never, Record<never, never>> {
   };
 }
 
-/** All that a drill needs is in its status, so any leader can go on with it. A clone that no running drill names is removed. */
+/**
+ * All that a drill needs is in its status, so any leader can go on with it. A clone that no running drill names is
+ * removed.
+ */
 export function planDrills(snapshot: Snapshot, wallMs: number): { work: Work; requeueAfterMs: number | undefined } {
   const tests = snapshot.failoverTests;
   const running = tests.flatMap(({ status }) => status?.current?.cloneName ?? []);
@@ -95,7 +98,8 @@ function step(test: FailoverTest, snapshot: Snapshot, begins: boolean, wallMs: n
   if (verdict !== undefined) return end(test, status, drill, verdict, clone, wallMs);
   if (guest === undefined) return show(test, status, wallMs);
   if (clone !== undefined) return apart(copyHardware(guest, clone), show(test, status, wallMs));
-  // A vmid is never given out twice, so drills would use up the range. But the disks of the last clone may still be there.
+  // A vmid is never given out twice, so drills would use up the range. But the disks of the last clone may still be
+  // there.
   const isUsed =
     status.lastRun?.reason === "NameTaken" ||
     snapshot.guests.some((each) => each.status?.vmid === status.cloneVmid) ||

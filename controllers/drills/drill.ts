@@ -43,7 +43,10 @@ export function unfit({ spec }: FailoverTest, guest: Guest | undefined): Verdict
   return undefined;
 }
 
-/** The node with the newest copy. For a backup, the placement of new guests chooses, unless only some nodes reach the store. */
+/**
+ * The node with the newest copy. For a backup, the placement of new guests chooses, unless only some nodes reach the
+ * store.
+ */
 export function nodeFor(
   { spec }: FailoverTest,
   guest: Guest,

@@ -1,4 +1,6 @@
-/** What hosts have of a guest whose object does not say where it is: where it runs or has its disks, and its vmid. Pure. */
+/**
+ * What hosts have of a guest whose object does not say where it is: where it runs or has its disks, and its vmid. Pure.
+ */
 import {
   chosenNodeOf,
   exportedUidOf,
@@ -56,7 +58,8 @@ export function adoptGuest(
   const rememberedUids = new Set(
     records.filter(({ what }) => what.vmid === vmid).flatMap(({ what }) => what.uids ?? []),
   );
-  // The disks belong to the guest when a host remembers their uids. Without such a memory, they do if all of them name one object.
+  // The disks belong to the guest when a host remembers their uids. Without such a memory, they do if all of them name
+  // one object.
   const strangers = uids.filter((one) => one !== uid && one !== exportedUidOf(guest) && !rememberedUids.has(one));
   if (strangers.length > 0 && (rememberedUids.size > 0 || strangers.length > 1))
     return `Guest "${name}" would have vmid ${vmid}, and disks of that number on ${[...new Set(own.map(({ node }) => node))].join(", ")} are of another Guest (uid ${strangers.join(", ")}); apply it with its own spec.vmid, or delete it`;

@@ -13,7 +13,9 @@ export interface Home {
   readonly run?: number;
 }
 
-/** A host that is away may have counted runs that no copy records. The chosen data must outrank them when it returns. */
+/**
+ * A host that is away may have counted runs that no copy records. The chosen data must outrank them when it returns.
+ */
 const UNSEEN_RUNS = 1000;
 
 /** The local volumes of the guest on one node. */
@@ -97,7 +99,8 @@ function holdingsOf(guest: Guest, disks: readonly On<FoundDisk>[]): Holding[] {
 function newestOf(holdings: readonly Holding[], lastRun: number, bound: string | undefined): Holding | undefined {
   const owners = holdings.filter(({ isOwn }) => isOwn);
   const isOfLastRun = ({ newest }: Holding) => (newest?.run ?? 0) === lastRun;
-  // The mirror decides whether and from which data a standby starts. Its HAResource may record the node that it is bound to.
+  // The mirror decides whether and from which data a standby starts. Its HAResource may record the node that it is
+  // bound to.
   const standbys = holdings.filter(({ isStandby }) => isStandby);
   const standby = standbys.some(isOfLastRun)
     ? (standbys.find(({ node }) => node === bound) ?? standbys.find(isOfLastRun))

@@ -38,7 +38,10 @@ function snapshot(guests: readonly Guest[], more: object = {}): Snapshot {
   } as unknown as Snapshot;
 }
 
-/** All writes of the plan, in order, as `kind name: what`. @param present as the API server has it, if the caches are older */
+/**
+ * All writes of the plan, in order, as `kind name: what`.
+ * @param present as the API server has it, if the caches are older
+ */
 function plan(cached: Snapshot, present: Partial<Snapshot> = {}): string[] {
   const { guests, resources, leases } = { ...cached, ...present };
   const first = planGuests(cached, undefined, now, {});

@@ -34,7 +34,10 @@ import { decidePlaces, type Verdict, withGiven } from "./places.ts";
 import { noteUsed, reservedBefore, usedBefore } from "./used-vmids.ts";
 
 export interface GuestsFacts {
-  /** Read from the API server before anything is given: caches may be older than a failover, or than the number of another guest. */
+  /**
+   * Read from the API server before anything is given: caches may be older than a failover, or than the number of
+   * another guest.
+   */
   readonly present: Pick<Snapshot, "guests" | "resources" | "leases">;
 }
 
@@ -103,7 +106,8 @@ interface Now extends Snapshot {
 }
 
 /**
- * Binds guests and numbers them. A vmid is noted as used before a guest gets it, and stays reserved for that guest if its own write is refused.
+ * Binds guests and numbers them. A vmid is noted as used before a guest gets it, and stays reserved for that guest if
+ * its own write is refused.
  * @throws QuorateError UsedVmidsUnreadable
  */
 function give(now: Now, verdicts: ReadonlyMap<string, Verdict>, wall: string): Work {

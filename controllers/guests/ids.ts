@@ -3,12 +3,13 @@ import { byAge, type Guest, USED_VMIDS_ANNOTATION } from "../../crds/index.ts";
 import { QuorateError } from "../../lib/errors.ts";
 
 /**
- * A vmid for each guest that has a node and no vmid: the one that it asks for, if no other guest has it, or the lowest that no guest of the
- * cluster ever had. Volumes and copies are named after it, and stay when their guest is deleted. Guests for which none is left are not in the
- * answer.
+ * A vmid for each guest that has a node and no vmid: the one that it asks for, if no other guest has it, or the lowest
+ * that no guest of the cluster ever had. Volumes and copies are named after it, and stay when their guest is deleted.
+ * Guests for which none is left are not in the answer.
  * @param range lower belongs to it, upper does not
  * @param used all vmids that were ever in use, as the last answer returned them: `100-104,200`
- * @param reserved by the uid of a Guest: a vmid that was noted as used for it. It gets that one, unless another guest has it or asks for it.
+ * @param reserved by the uid of a Guest: a vmid that was noted as used for it. It gets that one, unless another guest
+ * has it or asks for it.
  * @throws QuorateError UsedVmidsUnreadable
  */
 export function allocateVmids(

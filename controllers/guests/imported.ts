@@ -1,4 +1,7 @@
-/** A machine that other software has run gets a node only when a person says that it is off there, and its newest disks are on that node. Pure. */
+/**
+ * A machine that other software has run gets a node only when a person says that it is off there, and its newest disks
+ * are on that node. Pure.
+ */
 import { type ClusterNode, decidedOf, type FoundDisk, type Guest, type GuestVolume } from "../../crds/index.ts";
 
 export interface ImportObstacle {

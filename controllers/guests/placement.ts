@@ -93,7 +93,10 @@ export class Places {
     };
   }
 
-  /** The larger part of the node's CPUs or memory that its guests are defined with, together with this one. A node of unknown size is full. */
+  /**
+   * The larger part of the node's CPUs or memory that its guests are defined with, together with this one. A node of
+   * unknown size is full.
+   */
   #loadWith({ spec: { resources } }: Guest, node: string): number {
     const capacity = named(this.#world.view.nodes, node)?.capacity;
     if (!capacity?.cpu || !capacity.memory) return Number.POSITIVE_INFINITY;

@@ -11,7 +11,9 @@ export function templateFields(spec: object): Fields {
   return Object.fromEntries(Object.entries(spec).filter(([name]) => TEMPLATE_FIELDS.some((field) => field === name)));
 }
 
-/** Objects are merged by field, and volumes, networks and CD drives by name. Other lists, and references, are replaced. */
+/**
+ * Objects are merged by field, and volumes, networks and CD drives by name. Other lists, and references, are replaced.
+ */
 export function overridden(base: Fields, overrides: object = {}): Fields {
   const merged = Object.entries(overrides).map(([name, value]) => {
     const before = base[name];
@@ -36,8 +38,8 @@ export function difference(before: Fields, after: Fields): Fields {
 }
 
 /**
- * The spec in a host's `templateRecord`, if that is of this template. Agents may read what a Guest names for cloud-init, so a host's word is
- * not enough for that: only references that the template still has are kept.
+ * The spec in a host's `templateRecord`, if that is of this template. Agents may read what a Guest names for
+ * cloud-init, so a host's word is not enough for that: only references that the template still has are kept.
  */
 export function rememberedSpec(record: string | undefined, name: string, present: object = {}): Fields | undefined {
   try {

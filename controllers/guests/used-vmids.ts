@@ -1,6 +1,6 @@
 /**
- * The note of all vmids that were ever in use. Volumes and copies are named after a vmid, and stay when their guest is deleted. One note is in the
- * Cluster, and one in the ConfigMap that outlives it. Pure.
+ * The note of all vmids that were ever in use. Volumes and copies are named after a vmid, and stay when their guest is
+ * deleted. One note is in the Cluster, and one in the ConfigMap that outlives it. Pure.
  */
 import { CLUSTERS, type Cluster, RESERVED_VMIDS_ANNOTATION, USED_VMIDS_ANNOTATION } from "../../crds/index.ts";
 import {
@@ -32,8 +32,9 @@ export function reservedBefore({ cluster }: Notes): Map<string | undefined, numb
 }
 
 /**
- * The writes of the notes that say something else. Each one names the revision that it was decided on. Any later write may be refused, so the
- * first one also says whom the new vmids are for. Otherwise the next try would find them used, and skip them.
+ * The writes of the notes that say something else. Each one names the revision that it was decided on. Any later write
+ * may be refused, so the first one also says whom the new vmids are for. Otherwise the next try would find them used,
+ * and skip them.
  */
 export function noteUsed(
   used: string,
@@ -49,7 +50,8 @@ export function noteUsed(
   const entries = [...reserved].slice(0, MOST_RESERVED).map(([uid, vmid]) => `${uid}=${vmid}`);
   const owners = entries.sort().join();
   const isNoted = noteIn(cluster) === used && reservedIn(cluster) === owners;
-  // A Cluster changes often, so its write is the one that may be refused. It comes first: a number that was noted anywhere is not given again.
+  // A Cluster changes often, so its write is the one that may be refused. It comes first: a number that was noted
+  // anywhere is not given again.
   return [
     ...(isNoted ? [] : [note(CLUSTERS, cluster, { [RESERVED_VMIDS_ANNOTATION]: owners })]),
     ...(config === undefined || noteIn(config) === used ? [] : [note(CONFIG_MAPS, config)]),

@@ -1,6 +1,6 @@
 /**
- * Whether a guest without a node is new, or was somewhere before. Only a new guest may be placed. One that has lost its status, or whose object
- * was made anew, may still run on its host, and its disks are there. Pure.
+ * Whether a guest without a node is new, or was somewhere before. Only a new guest may be placed. One that has lost its
+ * status, or whose object was made anew, may still run on its host, and its disks are there. Pure.
  */
 import {
   type ClusterNode,

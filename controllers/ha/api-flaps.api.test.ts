@@ -1,4 +1,7 @@
-/** The CRM in real time, while the real API server stands still again and again. Agents are played: they renew as long as it lets them. */
+/**
+ * The CRM in real time, while the real API server stands still again and again. Agents are played: they renew as long
+ * as it lets them.
+ */
 import assert from "node:assert/strict";
 import { after, before, describe, it } from "node:test";
 import {

@@ -42,8 +42,8 @@ export interface ApplyContext extends Known {
 }
 
 /**
- * Carries out the effects of one CRM step, in order. Stops at the first that fails: the caller then begins again from the objects, never
- * from a state that was not written.
+ * Carries out the effects of one CRM step, in order. Stops at the first that fails: the caller then begins again from
+ * the objects, never from a state that was not written.
  * @param onFailure gets the effects that were carried out before
  * @returns whether a Lease was taken or released, so that the caller steps again at once.
  */
@@ -132,7 +132,8 @@ function guestsWithoutHa({ metadata }: Lease, { resources }: ClusterObjects): st
 }
 
 /**
- * The stream of Leases may be late, and a host that was confirmed off be back. It may have started its guests without HA then.
+ * The stream of Leases may be late, and a host that was confirmed off be back. It may have started its guests without
+ * HA then.
  * @throws QuorateError ProofOutdated
  */
 async function requireSameLease(node: string, { leases }: ClusterObjects, context: ApplyContext): Promise<void> {
@@ -148,8 +149,8 @@ function requireMayAct({ mayAct }: ApplyContext): void {
 }
 
 /**
- * One write, so that no moment shows the guest on the target with its newest data on the source. The Guest is read anew: without HA, its record
- * has just changed it. @throws QuorateError BindingChanged
+ * One write, so that no moment shows the guest on the target with its newest data on the source. The Guest is read
+ * anew: without HA, its record has just changed it. @throws QuorateError BindingChanged
  */
 async function recordArrival(
   { guest: name, node, run: number }: Extract<CrmEffect, { type: "recordArrival" }>,
@@ -171,8 +172,8 @@ async function recordArrival(
 }
 
 /**
- * The lock is a field of another writer, so a patch removes it. The patch holds only for the revision that was seen: if the object has changed
- * since, a live host may have locked it.
+ * The lock is a field of another writer, so a patch removes it. The patch holds only for the revision that was seen: if
+ * the object has changed since, a live host may have locked it.
  */
 async function removeLock(name: string, lock: string, context: ApplyContext): Promise<void> {
   const { client, namespace, signal } = context;
@@ -185,8 +186,8 @@ async function removeLock(name: string, lock: string, context: ApplyContext): Pr
 }
 
 /**
- * The proof rests on a stream of Leases, and a stream may be late while it flows. So all Leases are read once more from the store, and the proof
- * must still hold with them.
+ * The proof rests on a stream of Leases, and a stream may be late while it flows. So all Leases are read once more from
+ * the store, and the proof must still hold with them.
  */
 async function confirm(
   node: string,

@@ -3,7 +3,10 @@ import { classify } from "../../lib/errors.ts";
 import type { Logger } from "../../lib/log.ts";
 import { execute } from "../runtime/index.ts";
 
-/** Carries out writes in the background, one at a time. No round waits for them. A later round plans the failed ones anew. */
+/**
+ * Carries out writes in the background, one at a time. No round waits for them. A later round plans the failed ones
+ * anew.
+ */
 export class BackgroundWriter {
   readonly #client: KubeApi;
   readonly #log: Logger;

@@ -47,8 +47,8 @@ export function begunWith(resources: readonly HAResource[]): Begun {
 }
 
 /**
- * A write of an earlier leader may be on its way for so long that it arrives after this one has read the objects. Then the record is not what this
- * leader goes on from, and the agent obeys a command that nobody waits for.
+ * A write of an earlier leader may be on its way for so long that it arrives after this one has read the objects. Then
+ * the record is not what this leader goes on from, and the agent obeys a command that nobody waits for.
  * @param own the prefix of the commands that this leader gives
  */
 export function isOverwritten(begun: Begun, resources: readonly HAResource[], own: string): boolean {

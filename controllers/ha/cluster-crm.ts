@@ -44,7 +44,10 @@ export interface ClusterCrmOptions {
   readonly clock: Clock;
   readonly log: Logger;
   readonly events: EventRecorder;
-  /** What the caches hold now; undefined when the namespace has no Cluster, or the caches do not hear from the API server. */
+  /**
+   * What the caches hold now; undefined when the namespace has no Cluster, or the caches do not hear from the API
+   * server.
+   */
   readonly objects: () => ClusterObjects | undefined;
   /** Resolves when the caches hold lists that began after this call. */
   readonly relist: () => Promise<void>;
@@ -60,8 +63,8 @@ const QUIET_ROUND_MS = 5_000;
 const SETTLE_MS = 10_000;
 const STEPS_A_ROUND = 8;
 /**
- * After this many failed rounds in a row, the next ones wait. Before that, each failed round is repeated at once: a conflict or two is normal in
- * a failover.
+ * After this many failed rounds in a row, the next ones wait. Before that, each failed round is repeated at once: a
+ * conflict or two is normal in a failover.
  */
 const FAILURES_AT_ONCE = 3;
 const roundSteps = histogram(
@@ -72,8 +75,9 @@ const roundSteps = histogram(
 );
 
 /**
- * The HA part of one cluster in one replica of the controllers. `observe` runs in every replica and only watches; `round` runs in
- * the one that leads: it gathers what is known, has the pure step decide, and has what was decided written.
+ * The HA part of one cluster in one replica of the controllers. `observe` runs in every replica and only watches;
+ * `round` runs in the one that leads: it gathers what is known, has the pure step decide, and has what was decided
+ * written.
  */
 export class ClusterCrm {
   readonly #options: ClusterCrmOptions;
@@ -117,8 +121,8 @@ export class ClusterCrm {
   }
 
   /**
-   * Whether a round could decide anything now: something is under way or has failed, an object or the membership changed, or it is
-   * time. To be asked after every look.
+   * Whether a round could decide anything now: something is under way or has failed, an object or the membership
+   * changed, or it is time. To be asked after every look.
    */
   needsRound(): boolean {
     const quiet = this.#quiet;
@@ -332,8 +336,8 @@ export class ClusterCrm {
   }
 
   /**
-   * Makes the writes that are no effects of the step. If one fails, the next round repeats it, and the decided state stays. @returns whether all
-   * were made
+   * Makes the writes that are no effects of the step. If one fails, the next round repeats it, and the decided state
+   * stays. @returns whether all were made
    */
   async #tryAll(writes: readonly Write[], signal: AbortSignal): Promise<boolean> {
     let isWritten = true;
@@ -375,8 +379,8 @@ export class ClusterCrm {
     if (this.#state !== undefined && !this.#mustBegin(incarnation)) return this.#state;
     if (this.#incarnation !== incarnation) this.#listensSince = now;
     this.#incarnation = incarnation;
-    // Each beginning counts its commands from 1. Results outlive the Cluster, the process and the election Lease, so a number alone is not
-    // unique.
+    // Each beginning counts its commands from 1. Results outlive the Cluster, the process and the election Lease, so a
+    // number alone is not unique.
     const { randomBytes = systemRandomBytes } = this.#options;
     this.#beginning = `${incarnation}-${randomBytes(6).toString("hex")}`;
     this.#spentResults = spentResults(resourcesOf(objects));

@@ -14,8 +14,8 @@ import { applyStatus, identityOf, type Write } from "../../kube/index.ts";
 import type { DisarmMode, DisarmRecord } from "./step/index.ts";
 
 /**
- * The disarm record as the status keeps it over a restart. Agents let go only on the reasons of the Armed condition that say that the
- * CRM has agreed: `DisarmAgreed` and `Disarmed`.
+ * The disarm record as the status keeps it over a restart. Agents let go only on the reasons of the Armed condition
+ * that say that the CRM has agreed: `DisarmAgreed` and `Disarmed`.
  */
 export function disarmOf(cluster: Cluster): DisarmRecord | undefined {
   if (cluster.status?.disarm !== undefined) return cluster.status.disarm;
@@ -46,7 +46,10 @@ export function unrecoverableNodes(nodes: readonly ClusterNode[]): string[] {
 export interface CrmStatus {
   readonly leader: string;
   readonly disarm: DisarmRecord | undefined;
-  /** The longest watchdog time-out that the fence delay covers, in seconds. Undefined: there are no valid timings, so nothing is fenced. */
+  /**
+   * The longest watchdog time-out that the fence delay covers, in seconds. Undefined: there are no valid timings, so
+   * nothing is fenced.
+   */
   readonly awaited: number | undefined;
   /** Nodes whose guests are not recovered when they are lost. */
   readonly unrecoverable: readonly string[];

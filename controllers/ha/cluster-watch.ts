@@ -36,7 +36,10 @@ export class ClusterWatch {
     this.#leaseRenewalMilliseconds = leaseRenewalMilliseconds;
   }
 
-  /** The longest watchdog time-out that the timings of the last look cover, in seconds. Hosts get a longer one only after that. */
+  /**
+   * The longest watchdog time-out that the timings of the last look cover, in seconds. Hosts get a longer one only
+   * after that.
+   */
   get awaitedWatchdog(): number | undefined {
     return this.#awaitedWatchdog;
   }
@@ -87,7 +90,9 @@ export function observerInput({ cluster, nodes, resources, leases }: ClusterObje
   };
 }
 
-/** After two changes of the spec that the status does not show yet, an override may have come and gone without a record. */
+/**
+ * After two changes of the spec that the status does not show yet, an override may have come and gone without a record.
+ */
 function mayRunOverride(
   { metadata, status }: ClusterObjects["cluster"],
   nodes: ClusterObjects["nodes"],

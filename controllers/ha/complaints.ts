@@ -12,7 +12,10 @@ export interface Complaint {
 /** A round asks twice about the same objects: before it decides, and for what it shows. */
 const found = new WeakMap<ClusterObjects, readonly Complaint[]>();
 
-/** What an HAResource still lacks to be taken under HA. The order of `kubectl apply` must not matter, so this is no refusal. */
+/**
+ * What an HAResource still lacks to be taken under HA. The order of `kubectl apply` must not matter, so this is no
+ * refusal.
+ */
 export function complaints(objects: ClusterObjects): readonly Complaint[] {
   const known = found.get(objects) ?? complaintsAbout(objects);
   found.set(objects, known);

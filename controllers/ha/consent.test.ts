@@ -1,4 +1,6 @@
-/** A guest with a local disk whose only copy is older than its user allows: the shipped CRM on an API server in memory. */
+/**
+ * A guest with a local disk whose only copy is older than its user allows: the shipped CRM on an API server in memory.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { findCondition, HA_RESOURCES } from "../../crds/index.ts";

@@ -112,8 +112,8 @@ export function updatedNodes(jobs: readonly ReplicationJob[]): string[] {
 }
 
 /**
- * When a failed storage ended the guest's work. The wait for the report of that failure loses no writes. Undefined if the guest may still write, as
- * to another storage, or to a file that is open on one that was unmounted.
+ * When a failed storage ended the guest's work. The wait for the report of that failure loses no writes. Undefined if
+ * the guest may still write, as to another storage, or to a file that is open on one that was unmounted.
  */
 function haltedAt(guest: Guest, inventories: DataSources["inventories"]): number | undefined {
   const { storages = [] } =

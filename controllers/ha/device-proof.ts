@@ -19,14 +19,17 @@ export interface ConfirmedOff {
 }
 
 /**
- * Whether that still holds. A Lease that has changed since then was written after the host had been judged lost: perhaps by its next boot.
+ * Whether that still holds. A Lease that has changed since then was written after the host had been judged lost:
+ * perhaps by its next boot.
  * @param isMember a fresh report has the node as a member. Then its host has power again.
  */
 export function isStillOff({ boot, renewTime }: ConfirmedOff, lease: Lease | undefined, isMember: boolean): boolean {
   return !isMember && lease !== undefined && leaseTerm(lease) === boot && lease.spec?.renewTime === renewTime;
 }
 
-/** By what the node can be proven off now. With `afterFailure: None`, only a device counts once all of them have failed. */
+/**
+ * By what the node can be proven off now. With `afterFailure: None`, only a device counts once all of them have failed.
+ */
 export function fencingInForce({ spec: { fencing }, status }: ClusterNode, lease: Lease | undefined): FencingMode {
   const order = status?.fence?.order;
   const haveFailed = lease !== undefined && order?.boot === leaseTerm(lease) && order.failures > 0;
@@ -54,9 +57,10 @@ export function fenceRequest(
 }
 
 /**
- * Whether HA may switch the host off. A host whose agent renews its Lease is alive, and the loss of one network is no reason to end it. Under a
- * quorum override, two parts of the cluster could switch each other off, so only a person may decide that. An agent that has given its Lease back has ended its guests, and one whose
- * Lease was taken cannot renew it.
+ * Whether HA may switch the host off. A host whose agent renews its Lease is alive, and the loss of one network is no
+ * reason to end it. Under a quorum override, two parts of the cluster could switch each other off, so only a person may
+ * decide that. An agent that has given its Lease back has ended its guests, and one whose Lease was taken cannot renew
+ * it.
  */
 export function maySwitchOff({ spec }: ClusterNode, lease: Lease | undefined, host: HostObservation): boolean {
   const { mode, devices = [] } = spec.fencing;

@@ -26,7 +26,10 @@ export type ProvenFence = Omit<FenceRecord, "fenceTime">;
 export interface Known {
   readonly observed: (guest: string, node: string) => GuestObservation;
   readonly notes: (guest: string, record: GuestRecord, now: Now) => FailoverNotes | undefined;
-  /** What proved each fence of this leadership, by node. Kept from the moment the Lease is taken until the fence is on record. */
+  /**
+   * What proved each fence of this leadership, by node. Kept from the moment the Lease is taken until the fence is on
+   * record.
+   */
   readonly fences: ReadonlyMap<string, ProvenFence>;
   /** What the CRM says of itself in Cluster.status, with this disarm record. */
   readonly word: (disarm: DisarmRecord | undefined) => CrmStatus;

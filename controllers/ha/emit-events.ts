@@ -28,8 +28,8 @@ export function emitEvent(
 }
 
 /**
- * The events of a step that was written only in part. The next step starts from the objects, so it repeats the decisions
- * that are not on record, with their events, and never the others.
+ * The events of a step that was written only in part. The next step starts from the objects, so it repeats the
+ * decisions that are not on record, with their events, and never the others.
  */
 export function recordedEvents(
   before: CrmState,

@@ -1,4 +1,7 @@
-/** What the CRM does with fence devices and their answers: on an API server in memory, with an agent that answers as a test says. */
+/**
+ * What the CRM does with fence devices and their answers: on an API server in memory, with an agent that answers as a
+ * test says.
+ */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import {

@@ -25,12 +25,14 @@ import {
   nextFenceOrder,
 } from "./step/index.ts";
 
-/** A new leader sees only after some seconds which agents are silent. Until then it leaves the orders of the one before. */
+/**
+ * A new leader sees only after some seconds which agents are silent. Until then it leaves the orders of the one before.
+ */
 const SETTLE_MS = 10_000;
 
 /**
- * The orders of one leader to switch lost hosts off. Only the answers to its own orders prove something. An order that an earlier leader gave, or
- * that came out of a backup of the store, is given anew.
+ * The orders of one leader to switch lost hosts off. Only the answers to its own orders prove something. An order that
+ * an earlier leader gave, or that came out of a backup of the store, is given anew.
  */
 export class FenceOrders {
   readonly #given = new Map<string, GivenOrder>();
@@ -80,7 +82,8 @@ export class FenceOrders {
       const request = requests.get(name);
       const isAsked = lost.has(name) || request !== undefined;
       if (before === undefined && !isAsked && !isSettled) return [];
-      // A Lease that was just taken may look as before for a moment. Until that is seen, what proved the fence must hold.
+      // A Lease that was just taken may look as before for a moment. Until that is seen, what proved the fence must
+      // hold.
       const kept = taken.has(name) ? before?.order : undefined;
       const order = isAsked ? this.#orderFor(node, objects, view, now, !lost.has(name)) : kept;
       if (order === undefined) this.#given.delete(name);
@@ -90,7 +93,10 @@ export class FenceOrders {
     return { writes, events };
   }
 
-  /** @param isThere it may be alive, and a person wants it off. The answer proves nothing: that follows when the others miss the host. */
+  /**
+   * @param isThere it may be alive, and a person wants it off. The answer proves nothing: that follows when the others
+   * miss the host.
+   */
   #orderFor(
     node: ClusterNode,
     objects: ClusterObjects,
@@ -106,7 +112,8 @@ export class FenceOrders {
     const written = node.status?.fence?.order;
     const isWritten = written?.boot === boot && written.renewTime === renewTime;
     const before = this.#given.get(name);
-    // An earlier leader has ordered it, and nothing has to be proven. The administrator may be switching the host on again.
+    // An earlier leader has ordered it, and nothing has to be proven. The administrator may be switching the host on
+    // again.
     const isDone = isWritten && answerTo(written, objects.nodes)?.outcome === "Off";
     const isEnough = isThere
       ? isDone || (isWritten && written.failures > 0)
@@ -192,7 +199,10 @@ function levelsOf(node: ClusterNode, nodes: readonly ClusterNode[], agents: read
   return [...levels].filter((level) => !useless.has(level)).sort((a, b) => a - b);
 }
 
-/** The agent whose periodic check has reached the node's devices. It also has the fence agent's metadata, which saves a call. */
+/**
+ * The agent whose periodic check has reached the node's devices. It also has the fence agent's metadata, which saves a
+ * call.
+ */
 function checkerOf(name: string, nodes: readonly ClusterNode[], agents: readonly string[]): string | undefined {
   return nodes.find(
     ({ metadata, status }) =>

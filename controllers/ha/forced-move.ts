@@ -1,6 +1,7 @@
 /**
- * Migrations with `spec.force`: a guest of a dead node goes on from the copy on the target. Consent to old data is no proof that the node is off.
- * A guest under HA is recovered as ever, and the Migration only says where. Any other guest needs the word of a person or of a fence device. Pure.
+ * Migrations with `spec.force`: a guest of a dead node goes on from the copy on the target. Consent to old data is no
+ * proof that the node is off. A guest under HA is recovered as ever, and the Migration only says where. Any other guest
+ * needs the word of a person or of a fence device. Pure.
  */
 import { dataByNode, type Guest, type Migration, type NodeData, UNKNOWN_TIME } from "../../crds/index.ts";
 import { leaseEpoch } from "../../kube/index.ts";
@@ -32,13 +33,19 @@ export interface ForceFacts {
 }
 
 export interface ForcedVerdict extends MigrationVerdict {
-  /** The guest may go on on the target, and nowhere else. One under HA still waits for its fence. For any other, this is the proof. */
+  /**
+   * The guest may go on on the target, and nowhere else. One under HA still waits for its fence. For any other, this is
+   * the proof.
+   */
   readonly recovers?: true;
 }
 
 /** The highest `acceptDataAgeSeconds`. It accepts a copy of unknown age, too. */
 const ANY_AGE_SECONDS = 315_360_000;
-/** The start of a guest without HA has failed when it does not run after this time: its agent may be gone, or too old to answer. */
+/**
+ * The start of a guest without HA has failed when it does not run after this time: its agent may be gone, or too old to
+ * answer.
+ */
 const START_MS = 300_000;
 
 /** How far a forced Migration is, and what it allows now. Only for the first open Migration of a guest. */
@@ -128,7 +135,8 @@ function withConsent({ metadata, status }: Migration, guest: Guest, source: stri
     `"${name}" may still run on ${source}. Make sure that the host is off, then: kubectl quorate confirm-off ${source} -n ${metadata.namespace}`,
   );
   if (resource !== undefined) return { ...unproven, recovers: true };
-  // In Recovery, its agent has refused the start. That counts only while the agent is heard: somebody may start the guest by hand.
+  // In Recovery, its agent has refused the start. That counts only while the agent is heard: somebody may start the
+  // guest by hand.
   const { member, agentAlive, guests } = named(facts.view.nodes, source) ?? {};
   const isRefused = named(state.guests, name)?.state === "Recovery" && member && agentAlive && !guests?.has(name);
   const isOff = isRefused || isConfirmedOff(source, name, facts);
@@ -136,8 +144,9 @@ function withConsent({ metadata, status }: Migration, guest: Guest, source: stri
 }
 
 /**
- * A person or a device has said that the host is off, and it has not held its Lease since, so it has started nothing. A fence by time does not
- * count: the watchdog may have been closed. Nor does a Lease that was given back: guests that are not under HA run on.
+ * A person or a device has said that the host is off, and it has not held its Lease since, so it has started nothing. A
+ * fence by time does not count: the watchdog may have been closed. Nor does a Lease that was given back: guests that
+ * are not under HA run on.
  */
 function isConfirmedOff(node: string, guest: string, { objects, view }: ForceFacts): boolean {
   const seen = named(view.nodes, node);

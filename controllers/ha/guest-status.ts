@@ -54,7 +54,8 @@ export function bindingProblem(
 }
 
 /**
- * What is said of a guest in place of its agent, which may never come; undefined: its agent speaks for it, or will in a moment.
+ * What is said of a guest in place of its agent, which may never come; undefined: its agent speaks for it, or will in a
+ * moment.
  * @param isHeard whether the agent of a node is there
  */
 export function readyWithoutAgent(
@@ -94,8 +95,9 @@ export function firstWord(guest: Guest, ready: Finding, now: string): Write | un
 }
 
 /**
- * For a guest whose host is lost: what its agent said last is known no more. The condition keeps what that was, and since when nobody confirms
- * it. The agent writes both fields anew when it is back, and so does the agent of the node that gets the guest.
+ * For a guest whose host is lost: what its agent said last is known no more. The condition keeps what that was, and
+ * since when nobody confirms it. The agent writes both fields anew when it is back, and so does the agent of the node
+ * that gets the guest.
  * @returns undefined where it says so already
  */
 export function withdrawal(guest: Guest, now: string): Write | undefined {

@@ -1,4 +1,7 @@
-/** What a person can do for the guests of a host that is gone for good, where time proves nothing: on an API server in memory. */
+/**
+ * What a person can do for the guests of a host that is gone for good, where time proves nothing: on an API server in
+ * memory.
+ */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import {

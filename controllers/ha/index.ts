@@ -42,7 +42,9 @@ export interface CrmOptions {
   readonly caches?: ClusterCaches;
   /** The pod, in events. */
   readonly instance: string;
-  /** How often agents renew their Leases. Only measurements change it, when one machine plays very many agents [2000]. */
+  /**
+   * How often agents renew their Leases. Only measurements change it, when one machine plays very many agents [2000].
+   */
   readonly leaseRenewalMilliseconds?: number;
   /** [the system's] */
   readonly randomBytes?: (size: number) => Buffer;
@@ -67,8 +69,8 @@ interface Entry {
 }
 
 /**
- * The HA part (CRM) of all clusters. `start` watches; `lead` acts, from the moment this replica leads until the leadership's
- * signal aborts. A cluster whose round fails does not hold up the others.
+ * The HA part (CRM) of all clusters. `start` watches; `lead` acts, from the moment this replica leads until the
+ * leadership's signal aborts. A cluster whose round fails does not hold up the others.
  */
 export class Crm {
   readonly #options: CrmOptions;
@@ -161,8 +163,8 @@ export class Crm {
   }
 
   /**
-   * Every node renews every two seconds. A renewal that says nothing new waits for the next look, a quarter of a second later, unless a proof
-   * waits for it.
+   * Every node renews every two seconds. A renewal that says nothing new waits for the next look, a quarter of a second
+   * later, unless a proof waits for it.
    */
   #leaseChanged(key: string): void {
     const lease = this.#caches.leases.get(key);

@@ -12,7 +12,10 @@ export function lifecycleWrite(guest: Guest, record: GuestRecord, wall: string):
   return applyStatus(GUESTS, { metadata: identityOf(guest), status: { lifecycle } }, MANAGERS.haLifecycle);
 }
 
-/** Removes requests that are on record, and records that an HAResource has replaced: they must not count again when that is deleted. */
+/**
+ * Removes requests that are on record, and records that an HAResource has replaced: they must not count again when that
+ * is deleted.
+ */
 export function spentLifecycles({ guests, resources }: ClusterObjects): Write[] {
   const underHa = new Map(resources.map((resource) => [resource.metadata.name, resource]));
   return guests.flatMap((guest) => {

@@ -13,8 +13,8 @@ import {
 } from "./step/index.ts";
 
 /**
- * The decisions of the CRM as metrics. All of them are read here, from the results of the pure step. Only the leading replica has them. A step
- * counts once its effects are written, so that a repeated decision is not counted twice.
+ * The decisions of the CRM as metrics. All of them are read here, from the results of the pure step. Only the leading
+ * replica has them. A step counts once its effects are written, so that a repeated decision is not counted twice.
  */
 export class CrmMetrics {
   readonly #namespace: string;

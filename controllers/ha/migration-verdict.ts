@@ -196,7 +196,10 @@ export function atTarget(migration: Migration, record: GuestRecord): MigrationVe
   }
 }
 
-/** The same for a guest without HA. An agent of an earlier release starts it without an answer, and a failed start leaves it stopped. */
+/**
+ * The same for a guest without HA. An agent of an earlier release starts it without an answer, and a failed start
+ * leaves it stopped.
+ */
 export function arrivedWithoutHa(
   migration: Migration,
   record: GuestRecord,

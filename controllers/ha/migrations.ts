@@ -50,8 +50,9 @@ export function spentStarts({ guests, migrations }: ClusterObjects): Write[] {
 }
 
 /**
- * The Migrations of a cluster, for the replica that leads. All is found anew from the objects and the CRM's records, except the end of a
- * Migration: it is remembered until the caches show it. So a lagging cache, or a failed write, never begins a move again.
+ * The Migrations of a cluster, for the replica that leads. All is found anew from the objects and the CRM's records,
+ * except the end of a Migration: it is remembered until the caches show it. So a lagging cache, or a failed write,
+ * never begins a move again.
  */
 export class Migrations {
   readonly #ended = new Map<string, MigrationStatus>();
@@ -111,7 +112,10 @@ export class Migrations {
     });
   }
 
-  /** The open Migrations of each guest: the one that has begun, then those with force, then the others, each by age. The others would wait for a dead node for ever. */
+  /**
+   * The open Migrations of each guest: the one that has begun, then those with force, then the others, each by age. The
+   * others would wait for a dead node for ever.
+   */
   #queues(objects: ClusterObjects, state: CrmState): Migration[][] {
     const open = objects.migrations.filter((migration) => !isEnded(migration) && !this.#ended.has(uidOf(migration)));
     const rank = (migration: Migration) => (hasBegun(migration, state) ? 0 : 2) + (migration.spec.force ? 0 : 1);
@@ -157,7 +161,9 @@ function withMode(status: MigrationStatus, migration: Migration, facts: ForceFac
   return { ...status, mode: "Live", ...figures, ...shown };
 }
 
-/** The target may report the guest before the source reports the downtime. Undefined: the end waits briefly for that. */
+/**
+ * The target may report the guest before the source reports the downtime. Undefined: the end waits briefly for that.
+ */
 function withDowntime(status: MigrationStatus, migration: Migration, facts: ForceFacts): MigrationStatus | undefined {
   if (status.state !== "Succeeded" || status.mode !== "Live" || status.downtimeMilliseconds !== undefined)
     return status;
@@ -168,7 +174,10 @@ function withDowntime(status: MigrationStatus, migration: Migration, facts: Forc
   return report !== undefined && isRecent ? undefined : status;
 }
 
-/** The condition that says why a running machine is stopped for its move. It is found when the restart begins, and then kept. */
+/**
+ * The condition that says why a running machine is stopped for its move. It is found when the restart begins, and then
+ * kept.
+ */
 function notLive({ metadata, spec, status }: Migration, isMoving: boolean, { view, wallMs }: ForceFacts): Condition[] {
   if (!isMoving || status?.mode === "Relocate") return status?.conditions?.filter(({ type }) => type === "Live") ?? [];
   const { canMoveLive, migrationPolicy, running, owner = "", result } = named(view.guests, spec.guestName) ?? {};

@@ -15,8 +15,8 @@ import type { ClusterObjects } from "./objects.ts";
 type Misfit = Pick<Finding, "reason" | "message">;
 
 /**
- * Tells why a guest cannot run beside the other objects of its cluster. What one object says alone is refused by its schema. It is asked for
- * every guest in every step, so what is common to all is found once.
+ * Tells why a guest cannot run beside the other objects of its cluster. What one object says alone is refused by its
+ * schema. It is asked for every guest in every step, so what is common to all is found once.
  */
 export function misfits(objects: ClusterObjects): (guest: Guest) => Misfit | undefined {
   const claimed = new Set<string>();
@@ -96,8 +96,8 @@ function hardwareAddresses({ spec }: Guest): string[] {
 }
 
 /**
- * Of a machine, which has what it wants; for a service it is only a limit. Nothing is said while the size of a node is not known: it may be
- * the one that is large enough.
+ * Of a machine, which has what it wants; for a service it is only a limit. Nothing is said while the size of a node is
+ * not known: it may be the one that is large enough.
  */
 function tooLarge({ metadata: { name }, spec }: Guest, { nodes }: ClusterObjects): Misfit | undefined {
   if (spec.machine === undefined) return undefined;

@@ -47,7 +47,10 @@ export interface ObserverInput {
   readonly resources: readonly HAResource[];
   readonly leases: readonly Lease[];
   readonly quorumOverride: boolean;
-  /** Nodes whose hosts may still run a quorum override. They may be quorate alone for ever, and then no watchdog resets them. */
+  /**
+   * Nodes whose hosts may still run a quorum override. They may be quorate alone for ever, and then no watchdog resets
+   * them.
+   */
   readonly mayRunOverride?: readonly string[];
   readonly votes: VotesInForce;
   /** What fence devices have confirmed to this leader, by node. */
@@ -65,8 +68,8 @@ const SAYS_MS = 6_000;
 const ABANDONED_MS = 180_000;
 
 /**
- * Watches the Leases of one cluster on this process's own clock. Every replica watches, not only the leader. So a new leader has been counting
- * all along. A replica counts only what it saw itself.
+ * Watches the Leases of one cluster on this process's own clock. Every replica watches, not only the leader. So a new
+ * leader has been counting all along. A replica counts only what it saw itself.
  */
 export class LeaseObserver {
   readonly runTimes = new RunTimes();
@@ -94,8 +97,8 @@ export class LeaseObserver {
   /**
    * New timings begin the observation anew: what was judged by shorter ones is forgotten.
    * @param parameters undefined: there are no valid timings, and nothing can be proven
-   * @param own timings of single nodes whose hosts may live on for longer. Undefined for a node that must not be fenced, because nobody knows
-   * for how long. These do not affect the observation of other nodes.
+   * @param own timings of single nodes whose hosts may live on for longer. Undefined for a node that must not be
+   * fenced, because nobody knows for how long. These do not affect the observation of other nodes.
    */
   setTimings(parameters: GateParameters | undefined, own: OwnTimings = new Map()): void {
     this.#own = own;
@@ -152,7 +155,10 @@ export class LeaseObserver {
     this.#wentDown.clear();
   }
 
-  /** Within one boot the beat only grows, so a lower beat is a sign. An agent also says so when it finds its own Lease older than what it wrote. */
+  /**
+   * Within one boot the beat only grows, so a lower beat is a sign. An agent also says so when it finds its own Lease
+   * older than what it wrote.
+   */
   #detectRestore(leases: readonly Lease[], spokeAt: ReadonlyMap<string, Milliseconds>, now: Milliseconds): void {
     const told: string[] = [];
     for (const lease of leases) {
@@ -170,7 +176,8 @@ export class LeaseObserver {
       if (before !== undefined && beat !== undefined && formatBeat(beat) !== formatBeat(before))
         this.#beatAt.set(node, now);
       const since = annotations[STORE_WENT_BACK_ANNOTATION];
-      // The last report of a host that died while it waited is no sign. A later write of the controllers to that Lease does not make it one.
+      // The last report of a host that died while it waited is no sign. A later write of the controllers to that Lease
+      // does not make it one.
       const says = beat === undefined || now - (this.#beatAt.get(node) ?? Number.NEGATIVE_INFINITY) <= SAYS_MS;
       if (since !== undefined && says && spokeAt.has(node))
         told.push(`the agent of ${node} reports this since ${since.slice(0, 40)}`);
@@ -212,8 +219,8 @@ export class LeaseObserver {
   }
 
   /**
-   * Asks the gate about one node, with Leases that were just read from the store, because streams may be late. Nothing of this is kept: the next
-   * look uses the streams again.
+   * Asks the gate about one node, with Leases that were just read from the store, because streams may be late. Nothing
+   * of this is kept: the next look uses the streams again.
    */
   confirm(node: string, input: ObserverInput, now: Milliseconds): Judgement {
     const found = input.nodes.find(({ metadata }) => metadata.name === node);
@@ -268,7 +275,9 @@ export class LeaseObserver {
     return seen !== undefined && now - seen.changedAt >= reportFreshness;
   }
 
-  /** A person confirmed that this boot of the host is off, and its agent has been silent since then, or for long enough. */
+  /**
+   * A person confirmed that this boot of the host is off, and its agent has been silent since then, or for long enough.
+   */
   #isSaidOff({ metadata: { name, annotations } }: ClusterNode, leases: readonly Lease[], now: Milliseconds): boolean {
     const said = annotations?.[HOST_OFF_ANNOTATION];
     const lease = leaseOf(name, leases);
@@ -329,8 +338,9 @@ const UNSAFE: FenceVerdict = {
 };
 
 /**
- * Reports may show a QDevice before the Cluster's status does. Then its votes count in the total, which is the safe side. They are limited to
- * what the settings ask for. Otherwise a single agent could raise the total so high that nobody reaches a majority.
+ * Reports may show a QDevice before the Cluster's status does. Then its votes count in the total, which is the safe
+ * side. They are limited to what the settings ask for. Otherwise a single agent could raise the total so high that
+ * nobody reaches a majority.
  */
 function leastTotal({ byNode, leastTotal: known, qdeviceAtMost }: VotesInForce, seen: FenceObservations): number {
   const reported = Math.max(0, ...Object.values(seen).map(({ report }) => report?.qdeviceVotes ?? 0));
@@ -402,9 +412,9 @@ function sample(
 const UNKNOWN_AGE_MS = 3_000;
 
 /**
- * The membership that an agent reported, as names. The names are those of its own corosync, or else the names that the ids have here. An id
- * alone does not identify a node: a ClusterNode that was made anew has another id than its host. So a member without a known name may be any
- * node.
+ * The membership that an agent reported, as names. The names are those of its own corosync, or else the names that the
+ * ids have here. An id alone does not identify a node: a ClusterNode that was made anew has another id than its host.
+ * So a member without a known name may be any node.
  */
 function named(report: NodeMembership, names: ReadonlyMap<number, string>): MembershipReport {
   const { ageMilliseconds = UNKNOWN_AGE_MS, ringId, quorate, qdeviceVotes, contactMilliseconds, silences } = report;

@@ -1,4 +1,7 @@
-/** The input of a step from the objects alone, for those who watch no Leases: the first placement, and the plugin's explanations. Pure. */
+/**
+ * The input of a step from the objects alone, for those who watch no Leases: the first placement, and the plugin's
+ * explanations. Pure.
+ */
 import {
   type ClusterNode,
   findCondition,

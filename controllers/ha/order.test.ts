@@ -1,4 +1,6 @@
-/** The order in which a leader reads and writes. Another order could start a guest twice. On an API server in memory. */
+/**
+ * The order in which a leader reads and writes. Another order could start a guest twice. On an API server in memory.
+ */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { CRM_HOLDER, GUESTS, HA_RESOURCES, type HAResource, nodeLeaseName } from "../../crds/index.ts";

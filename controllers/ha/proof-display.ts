@@ -4,7 +4,10 @@ import { applyStatus, identityOf, type Write } from "../../kube/index.ts";
 import { named } from "../../lib/named.ts";
 import type { CrmState, CrmView, Milliseconds, NodeState } from "./step/index.ts";
 
-/** The reasons contain milliseconds and change at every look. They are written no more often than a person can read them. */
+/**
+ * The reasons contain milliseconds and change at every look. They are written no more often than a person can read
+ * them.
+ */
 const SHOWN_EVERY_MS = 2_000;
 const REASONS_LIMIT = 16;
 const REASON_LIMIT = 512;
@@ -13,8 +16,8 @@ const GUESTS_WAIT =
 const WAITS_FOR_PROOF: ReadonlySet<NodeState> = new Set<NodeState>(["Unknown", "Fence", "Maintenance"]);
 
 /**
- * Writes ClusterNode.status.fence.proofReasons of one node: of all nodes whose reasons have changed, the one that was written longest ago. It is
- * only shown, so nothing waits for this write.
+ * Writes ClusterNode.status.fence.proofReasons of one node: of all nodes whose reasons have changed, the one that was
+ * written longest ago. It is only shown, so nothing waits for this write.
  * @param nodes as the cache holds them, with the reasons that are shown now
  * @param triedAt when each node's was last written, or tried to be
  */

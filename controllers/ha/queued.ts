@@ -41,7 +41,8 @@ function waiting(quorate: boolean): Pick<Finding, "reason" | "message"> {
 }
 
 /**
- * Of the very revision that was looked at: a leader may have taken the guest under HA since, and what it wrote is its memory.
+ * Of the very revision that was looked at: a leader may have taken the guest under HA since, and what it wrote is its
+ * memory.
  * @returns undefined where it says so already
  */
 export function queuedWrite(resource: HAResource, ready: Finding, wall: string): Write | undefined {

@@ -18,7 +18,9 @@ import type { ClusterObjects } from "./objects.ts";
 
 const NODES = ["n1", "n2", "n3"];
 
-/** A cluster at rest, as one process sees it: each second every agent that is not silent renews, and says what it says. */
+/**
+ * A cluster at rest, as one process sees it: each second every agent that is not silent renews, and says what it says.
+ */
 class Quiet {
   readonly clock = new ManualClock();
   readonly leases = new Map<string, Lease>();

@@ -147,9 +147,9 @@ function stopped(
 type SetResource = Extract<CrmEffect, { type: "setResource" }>;
 
 /**
- * Guests start, end and fall silent without any decision. Then the Ready condition no longer holds. The same is true after an edit that leads to
- * no decision, such as another `maxRestarts`: whoever waits for it looks at `observedGeneration`. The records of such guests are written again,
- * unchanged, so that the conditions are renewed.
+ * Guests start, end and fall silent without any decision. Then the Ready condition no longer holds. The same is true
+ * after an edit that leads to no decision, such as another `maxRestarts`: whoever waits for it looks at
+ * `observedGeneration`. The records of such guests are written again, unchanged, so that the conditions are renewed.
  * @param findings of each type, what holds now; undefined: the condition goes
  */
 export function outdated(

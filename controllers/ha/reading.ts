@@ -7,9 +7,9 @@ import type { ClusterObjects } from "./objects.ts";
 export type OnRecord = Pick<ClusterObjects, "cluster" | "nodes" | "guests" | "resources">;
 
 /**
- * Reads the objects from the API server itself. Each cache has its own stream, and each stream may be late. Together they can show a state that
- * never existed, such as the binding of a recovery without its record. And after the store went back, a stream may still show the state from
- * before.
+ * Reads the objects from the API server itself. Each cache has its own stream, and each stream may be late. Together
+ * they can show a state that never existed, such as the binding of a recovery without its record. And after the store
+ * went back, a stream may still show the state from before.
  * @throws QuorateError ClusterGone
  */
 export async function readOnRecord(

@@ -15,8 +15,9 @@ import { type GuestObservation, readiness } from "./readiness.ts";
 import { answerOf, type GuestRecord, type Milliseconds, type NodeRecord, type NodeState } from "./step/index.ts";
 
 /**
- * The record of a guest, read from HAResource.status by a CRM that begins. Undefined when nothing was decided yet, or when the guest was
- * ignored: then it is adopted anew, unguarded. Times that other hosts wrote are not used: `since` begins now.
+ * The record of a guest, read from HAResource.status by a CRM that begins. Undefined when nothing was decided yet, or
+ * when the guest was ignored: then it is adopted anew, unguarded. Times that other hosts wrote are not used: `since`
+ * begins now.
  */
 export function guestRecordOf(
   resource: AnyResource,
@@ -64,7 +65,10 @@ export function spentResults(resources: readonly HAResource[]): ReadonlyMap<stri
   );
 }
 
-/** Everything that the answer changes is on record already. Without this check, each new leader would write every guest once for nothing. */
+/**
+ * Everything that the answer changes is on record already. Without this check, each new leader would write every guest
+ * once for nothing.
+ */
 function isTakenIn(status: HAResourceStatus): boolean {
   const { state, guarded, attempts, lastFailover, message } = status;
   return (
@@ -90,8 +94,8 @@ export function nodeStateOf(node: ClusterNode): NodeState | undefined {
 }
 
 /**
- * All that the CRM owns of ClusterNode.status. `fence` is left out while it is empty: if an earlier apply had filled it, the API server would
- * store null for the empty map and refuse the write.
+ * All that the CRM owns of ClusterNode.status. `fence` is left out while it is empty: if an earlier apply had filled
+ * it, the API server would store null for the empty map and refuse the write.
  * @param fence the fence of this leadership; without it the one on record is kept.
  */
 export function nodeStatus(

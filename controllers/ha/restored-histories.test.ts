@@ -1,4 +1,6 @@
-/** Histories after a restore of the API server's store. They run the observer, the view and the pure steps of the CRM. */
+/**
+ * Histories after a restore of the API server's store. They run the observer, the view and the pure steps of the CRM.
+ */
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import {
@@ -165,8 +167,8 @@ function leaseOf(name: string, { holder, beat, guests, members, wentBack }: Held
 }
 
 describe("after a restore", () => {
-  // n3 runs web, and its device can not be set below a minute. In the backup n3 was off in order and web was on n1. n3 is cut off as
-  // the store goes back; its host resets 70 s later.
+  // n3 runs web, and its device can not be set below a minute. In the backup n3 was off in order and web was on n1. n3
+  // is cut off as the store goes back; its host resets 70 s later.
   test("an unreachable node whose host survives longer than the others is waited for as long as it lives", () => {
     const world = new Restored({}, "n1");
     world.observer.setTimings(COMMON, new Map([["n3", { ...COMMON, fenceDelay: 72_000 }]]));
@@ -194,7 +196,8 @@ describe("after a restore", () => {
     assert.ok(world.state.storeWentBack);
   });
 
-  // web runs on n2. The first backup is compared, and n3's agent is waited for; then an older one is put back, in which web ran on n1.
+  // web runs on n2. The first backup is compared, and n3's agent is waited for; then an older one is put back, in which
+  // web ran on n1.
   test("a second restore during the comparison restarts it: Leases from a backup count as no report", () => {
     const world = new Restored({}, "n2");
     world.renew("n2", { guests: ["web"] });
@@ -219,8 +222,9 @@ describe("after a restore", () => {
     assert.deepEqual([world.state.guests.web?.node, world.owner], ["n2", "n2"]);
   });
 
-  // n2's stream of the Cluster began again only when all was settled, and its host's clock is some seconds ahead: it has not seen the
-  // condition True, and takes the time of its end for an earlier one. It waits, begins nothing, and nobody tells it anything more.
+  // n2's stream of the Cluster began again only when all was settled, and its host's clock is some seconds ahead: it
+  // has not seen the condition True, and takes the time of its end for an earlier one. It waits, begins nothing, and
+  // nobody tells it anything more.
   test("an agent that keeps reporting an etcd restore is notified again that all is settled", () => {
     const world = new Restored({}, "n1");
     world.pass(5, ["n1", "n2", "n3"]);
@@ -238,8 +242,9 @@ describe("after a restore", () => {
     assert.ok(again < 20, "and the cluster acts in between");
   });
 
-  // In the backup n3 had just given its Lease back in order and web was on record there still. Now n3 runs web, and its agent, which
-  // waits for the controllers, renews the free Lease and says so. It is cut off before it has the Lease again.
+  // In the backup n3 had just given its Lease back in order and web was on record there still. Now n3 runs web, and its
+  // agent, which waits for the controllers, renews the free Lease and says so. It is cut off before it has the Lease
+  // again.
   test("a free Lease in which its agent says that guests run proves nothing", () => {
     const world = new Restored({}, "n3");
     world.pass(5, ["n1", "n2", "n3"]);
@@ -255,7 +260,8 @@ describe("after a restore", () => {
     assert.deepEqual(taken, [], "its watchdog has not run out yet");
   });
 
-  // The cluster was disarmed after the backup: no watchdog is armed anywhere, and the guests run. The restored store knows nothing of it.
+  // The cluster was disarmed after the backup: no watchdog is armed anywhere, and the guests run. The restored store
+  // knows nothing of it.
   // n3 runs web, and is cut off before its agent could arm: nothing ends web there, ever.
   test("a guard that only the backup speaks of proves nothing for a node that is unreachable", () => {
     const world = new Restored({}, "n3");

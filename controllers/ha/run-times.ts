@@ -64,7 +64,9 @@ export class RunTimes {
   }
 }
 
-/** Whether a live agent reports quorum, and whether those that report none leave too few votes for any other partition. */
+/**
+ * Whether a live agent reports quorum, and whether those that report none leave too few votes for any other partition.
+ */
 function reported({ membership, observations, votes, totalVotes }: Seen) {
   let hasQuorum = false;
   let without = 0;

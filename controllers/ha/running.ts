@@ -3,7 +3,10 @@ import { CRM_HOLDER, GUESTS_ANNOTATION, nodeOfLease, parseRunningGuests, parseVa
 import { type Lease, leaseHolder } from "../../kube/index.ts";
 import { onceForEach } from "./once-for-each.ts";
 
-/** The guests that the agent named in its last renewal. Undefined: it names none, or the CRM has taken the Lease and the names in it are old. */
+/**
+ * The guests that the agent named in its last renewal. Undefined: it names none, or the CRM has taken the Lease and the
+ * names in it are old.
+ */
 export function guestsIn(lease: Lease | undefined): ReadonlySet<string> | undefined {
   return lease === undefined || leaseHolder(lease) === CRM_HOLDER ? undefined : namesIn(lease);
 }
@@ -13,7 +16,10 @@ const namesIn = onceForEach(({ metadata }: Lease) => {
   return running && new Set(running.keys());
 });
 
-/** See `VACATED_ANNOTATION`. An empty list of guests would not do: a fence writes one too, and unguarded guests may run on. */
+/**
+ * See `VACATED_ANNOTATION`. An empty list of guests would not do: a fence writes one too, and unguarded guests may run
+ * on.
+ */
 export function vacatedIn(lease: Lease | undefined): readonly string[] | undefined {
   const isFree = lease !== undefined && ["", CRM_HOLDER].includes(leaseHolder(lease));
   return isFree ? parseVacated(lease.metadata.annotations) : undefined;

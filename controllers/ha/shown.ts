@@ -18,8 +18,8 @@ import { groupStatus, ruleStatus } from "./rule-status.ts";
 import type { DroppedRule } from "./step/index.ts";
 
 /**
- * Writes that only show something: the status of HARules and HAGroups, and conditions of Guests that no agent reports. Their field managers
- * own nothing else, so a late write cannot undo a decision.
+ * Writes that only show something: the status of HARules and HAGroups, and conditions of Guests that no agent reports.
+ * Their field managers own nothing else, so a late write cannot undo a decision.
  */
 export function shownWrites(
   objects: ClusterObjects,

@@ -1,4 +1,7 @@
-/** The condition StoreWentBack of the Cluster. Leaders keep their record in it, and agents read there when they may go on. */
+/**
+ * The condition StoreWentBack of the Cluster. Leaders keep their record in it, and agents read there when they may go
+ * on.
+ */
 import {
   CLUSTERS,
   type Cluster,

@@ -70,7 +70,10 @@ export interface ViewInput {
   /** See DataPlaces. */
   readonly ranUntil: DataPlaces["ranUntil"];
   readonly wallMs: number;
-  /** HAResource -> uid of a result that did not answer the current command when this CRM began. It never counts as an answer. */
+  /**
+   * HAResource -> uid of a result that did not answer the current command when this CRM began. It never counts as an
+   * answer.
+   */
   readonly spentResults?: ReadonlyMap<string, string>;
   /** Also resources that HA does not take yet, as for a group that is missing. */
   readonly withIncomplete?: true;
@@ -165,8 +168,8 @@ function watchdogProblem(node: ClusterNode | undefined): Pick<NodeView, "watchdo
 }
 
 /**
- * The resources to decide about. Their Guest exists and is bound. They are complete, or were taken under HA before: deleting a group later must
- * not end the guard of its guests.
+ * The resources to decide about. Their Guest exists and is bound. They are complete, or were taken under HA before:
+ * deleting a group later must not end the guard of its guests.
  */
 function guestViews(
   { objects, spentResults, ranUntil, wallMs, withIncomplete }: ViewInput,
@@ -242,7 +245,9 @@ function unfitNodes(guest: Guest, nodes: readonly ClusterNode[]): Pick<GuestView
 
 type Load = NonNullable<GuestView["measured"]>;
 
-/** Guest -> its load. The node that owns it knows best. Until that has measured it, the word of an earlier node counts. */
+/**
+ * Guest -> its load. The node that owns it knows best. Until that has measured it, the word of an earlier node counts.
+ */
 function measuredLoads({ nodes, guests }: ClusterObjects): Map<string, Load> {
   const owners = new Map(guests.map(({ metadata, status }) => [metadata.name, status?.nodeName]));
   const loads = new Map<string, Load>();
@@ -356,7 +361,10 @@ function rules(objects: ClusterObjects): Rule[] {
   });
 }
 
-/** Each node with the value of the label. Nodes without it are in one place. Without a label to look at, each is a place of its own. */
+/**
+ * Each node with the value of the label. Nodes without it are in one place. Without a label to look at, each is a place
+ * of its own.
+ */
 function placesOf(nodes: readonly ClusterNode[], topologyKey: string | undefined): Record<string, string> {
   return Object.fromEntries(
     nodes.map(({ metadata: { name, labels } }) => [

@@ -16,8 +16,8 @@ export async function readKeys(client: Pick<KubeApi, "get">, secret: ObjectKey):
 }
 
 /**
- * Writes entries of the Secret that was read, and keeps the others. The write is refused when the Secret has changed since, so that a key that
- * somebody else just made is not replaced.
+ * Writes entries of the Secret that was read, and keeps the others. The write is refused when the Secret has changed
+ * since, so that a key that somebody else just made is not replaced.
  * @param data base64, by entry; null removes one that the Secret has
  */
 export function writeKeys(
@@ -33,8 +33,8 @@ export function writeKeys(
 }
 
 /**
- * Whether the old Secret in a cluster's namespace can be deleted. Older versions kept the keys there. It can go when all its entries are kept in
- * the new place. A Secret with other entries is left to its owner.
+ * Whether the old Secret in a cluster's namespace can be deleted. Older versions kept the keys there. It can go when
+ * all its entries are kept in the new place. A Secret with other entries is left to its owner.
  * @param kept base64, by the entry's name in the old Secret
  */
 export function isMoved(old: Secret, kept: Readonly<Record<string, string | undefined>>): boolean {

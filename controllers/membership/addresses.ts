@@ -55,7 +55,10 @@ export function chooseAddress(question: LinkQuestion): LinkAnswer {
   return { address: only };
 }
 
-/** What is in force stays: the network of a link moves first, then the addresses in it. Other IP versions are judged for the whole link. */
+/**
+ * What is in force stays: the network of a link moves first, then the addresses in it. Other IP versions are judged for
+ * the whole link.
+ */
 function chooseGiven({ link, network, current }: LinkQuestion, address: string, place: string): LinkAnswer {
   const isApart =
     network !== undefined &&

@@ -1,6 +1,6 @@
 /**
- * Matches Guest objects with the guests that hosts report: where each one runs or has its disks, its vmid, and the uids that its disks name.
- * Pure.
+ * Matches Guest objects with the guests that hosts report: where each one runs or has its disks, its vmid, and the uids
+ * that its disks name. Pure.
  */
 import {
   awaitsTemplate,

@@ -25,7 +25,9 @@ import { applyAll, condition, eventually, FakeAgent, FakeRing, must, startMember
 const skip = whyNoControlPlane({ cluster: true }) ?? false;
 const namespace = "lab";
 
-/** One story: a namespace that is deleted with all that is in it, while its hosts and guests run on, and applied again. */
+/**
+ * One story: a namespace that is deleted with all that is in it, while its hosts and guests run on, and applied again.
+ */
 describe("a cluster whose objects are deleted and applied again", { skip }, () => {
   let controlPlane: ControlPlane;
   let client: KubeClient;

@@ -105,7 +105,10 @@ function exceptions({ unclear, mirrored }: GuestsAdoption): string {
   return sentences.map(([guests, what]) => (guests.length === 0 ? "" : `${what}: ${listed(guests)}. `)).join("");
 }
 
-/** Whether the Cluster object can begin a new cluster: nothing is published, or every host says that it has no configuration. */
+/**
+ * Whether the Cluster object can begin a new cluster: nothing is published, or every host says that it has no
+ * configuration.
+ */
 function isFree({ nodes, alive, published }: AdoptionInput): boolean {
   if (published === undefined) return true;
   const isEmpty = (name: string) => {
@@ -135,7 +138,10 @@ interface HostConfig extends RunningConfig {
   readonly text: string;
 }
 
-/** The configurations of this cluster that hosts have. Those of clusters with other names are not adopted; their hosts refuse ours. */
+/**
+ * The configurations of this cluster that hosts have. Those of clusters with other names are not adopted; their hosts
+ * refuse ours.
+ */
 function configsOf(input: AdoptionInput, clusterName: string): HostConfig[] {
   return reported(input).flatMap(({ node, text }): HostConfig[] => {
     const own = parseCorosync(text);

@@ -56,7 +56,10 @@ export const CLUSTER_CONDITIONS = [
 
 /** The timings of a cluster, or why there are none. */
 export interface TimingsVerdict {
-  /** Undefined: there are no valid timings. Not an empty object: the API server refuses one where the status had timings before. */
+  /**
+   * Undefined: there are no valid timings. Not an empty object: the API server refuses one where the status had timings
+   * before.
+   */
   readonly timings?: NonNullable<ClusterStatus["timings"]>;
   /** Why they are not safe. */
   readonly problem?: string;
@@ -210,7 +213,10 @@ function quorate(input: ClusterStatusInput): Finding {
   return { type, status: "True", reason: "Quorate", message: votes };
 }
 
-/** A host that has booted reports by its Lease only when it has quorum. Before that, only its status tells whom it hears. */
+/**
+ * A host that has booted reports by its Lease only when it has quorum. Before that, only its status tells whom it
+ * hears.
+ */
 function lastReport(config: CorosyncConfig, nodes: readonly ClusterNode[]): string {
   const spokeAt = ({ status }: ClusterNode) => Date.parse(status?.agent?.lastSeenTime ?? "") || 0;
   const [last] = nodes.toSorted((a, b) => spokeAt(b) - spokeAt(a));
@@ -312,7 +318,10 @@ function quorumStatus(
 /** As many as the schema allows. The highest ids are those of the nodes that joined last. */
 const FORMER_NODES_LIMIT = 1024;
 
-/** The note of what hosts may still run, and of nodes that left, is kept even while the published configuration cannot be read. */
+/**
+ * The note of what hosts may still run, and of nodes that left, is kept even while the published configuration cannot
+ * be read.
+ */
 function configStatus(
   published: Published | undefined,
   slowest: number | undefined,

@@ -78,8 +78,9 @@ export function membershipController(options: MembershipOptions): Controller<Mem
 }
 
 /**
- * Whether the whole namespace is being deleted. Asked only while a ClusterNode is being deleted, and from the API server itself. Kubernetes
- * marks a namespace before it deletes anything in it. So a node that goes with its namespace is never mistaken for one that leaves the cluster.
+ * Whether the whole namespace is being deleted. Asked only while a ClusterNode is being deleted, and from the API
+ * server itself. Kubernetes marks a namespace before it deletes anything in it. So a node that goes with its namespace
+ * is never mistaken for one that leaves the cluster.
  */
 async function isEnding(client: MembershipOptions["client"], namespace: string): Promise<boolean> {
   const [found, clusters] = await Promise.all([

@@ -2,8 +2,8 @@ import type { Tuning } from "../../corosync/conf/index.ts";
 import type { ClusterStatus } from "../../crds/index.ts";
 
 /**
- * The content of a corosync configuration without its version. Changes are planned, compared and reverted as such contents. It is kept as JSON
- * beside the rendered text, so everything in it is plain data.
+ * The content of a corosync configuration without its version. Changes are planned, compared and reverted as such
+ * contents. It is kept as JSON beside the rendered text, so everything in it is plain data.
  */
 export interface CorosyncConfig {
   readonly clusterName: string;
@@ -23,7 +23,10 @@ export interface CorosyncConfig {
   readonly qdevice?: ConfigQDevice;
   /** The quorum override: the votes to expect instead of the sum of all. */
   readonly expectedVotes?: number;
-  /** In order of their id. Corosync does not read this: it is kept on the hosts, so that it is not lost with the objects. */
+  /**
+   * In order of their id. Corosync does not read this: it is kept on the hosts, so that it is not lost with the
+   * objects.
+   */
   readonly formerNodes?: readonly FormerNode[];
 }
 
@@ -76,8 +79,8 @@ export function successor(now: CorosyncConfig, next: CorosyncConfig): CorosyncCo
 }
 
 /**
- * All nodes that left, as the published configuration and the status of the Cluster name them. Each of the two may have been lost, or may come from
- * a backup.
+ * All nodes that left, as the published configuration and the status of the Cluster name them. Each of the two may have
+ * been lost, or may come from a backup.
  */
 export function formerNodesOf(status: ClusterStatus | undefined, config: CorosyncConfig | undefined): FormerNode[] {
   const known = [...(status?.config?.formerNodes ?? []), ...(config?.formerNodes ?? [])];

@@ -1,4 +1,6 @@
-/** The corosync key that all hosts of a cluster share: made, moved, rotated, and taken from the members when it is lost. */
+/**
+ * The corosync key that all hosts of a cluster share: made, moved, rotated, and taken from the members when it is lost.
+ */
 import { fingerprintOf, makeRecipient, type Recipient } from "../../corosync/key/index.ts";
 import { COROSYNC_KEYS, KEYS_NAMESPACE, MANAGERS, nextKeyOf } from "../../crds/index.ts";
 import { type KubeApi, remove, SECRETS, type Secret } from "../../kube/index.ts";
@@ -8,7 +10,10 @@ import type { Controller, Snapshot, Work } from "../runtime/index.ts";
 import { type KeyOfMembers, type OpenedKeys, openedKey, openKeys } from "./key-of-members.ts";
 import type { PublishedKey } from "./rollout-types.ts";
 
-/** The old place of the key: this Secret in the cluster's own namespace, under `authkey`. Now the key is kept with the controllers. */
+/**
+ * The old place of the key: this Secret in the cluster's own namespace, under `authkey`. Now the key is kept with the
+ * controllers.
+ */
 const FORMER_KEY_NAME = "quorate-corosync-key";
 /** As many bytes as corosync-keygen makes. */
 const KEY_BYTES = 256;
@@ -77,8 +82,9 @@ export function gatherKeys(
 }
 
 /**
- * Makes a key for a new cluster, or moves a key from its old place. After the first configuration was published, a lost key is not replaced by
- * another: nodes with the old key would not hear those with a new one. It is taken from the members.
+ * Makes a key for a new cluster, or moves a key from its old place. After the first configuration was published, a lost
+ * key is not replaced by another: nodes with the old key would not hear those with a new one. It is taken from the
+ * members.
  */
 export function decideKey(question: KeyQuestion, facts: Partial<KeyFacts>): KeyDecision {
   const { namespace, mayCreate, isFirst } = question;

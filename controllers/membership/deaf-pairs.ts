@@ -8,7 +8,10 @@ export interface DeafPair {
   readonly heardBy: readonly string[];
 }
 
-/** A host that goes off is noticed by the others within this time, one after the other. Before that, nothing is said of a pair. */
+/**
+ * A host that goes off is noticed by the others within this time, one after the other. Before that, nothing is said of
+ * a pair.
+ */
 const SETTLED_MS = 10_000;
 
 /**
@@ -28,7 +31,8 @@ export function deafPairs(
   type Host = (typeof hosts)[number];
   const misses = (one: Host, other: Host) => one.unreached?.has(other.nodeId) ?? false;
   const hears = (one: Host, other: Host) => one.unreached !== undefined && !misses(one, other);
-  // The one that is left out may say nothing: its corosync goes on to seek a membership, and answers nobody. Then the word of the other is enough.
+  // The one that is left out may say nothing: its corosync goes on to seek a membership, and answers nobody. Then the
+  // word of the other is enough.
   const isDeaf = (one: Host, other: Host) =>
     (misses(one, other) || misses(other, one)) && !hears(one, other) && !hears(other, one);
   return hosts.flatMap((one, index) =>
@@ -40,7 +44,10 @@ export function deafPairs(
   );
 }
 
-/** Ids of the nodes that are reached on no link. Undefined while the agent says nothing of links: its corosync does not run. */
+/**
+ * Ids of the nodes that are reached on no link. Undefined while the agent says nothing of links: its corosync does not
+ * run.
+ */
 function unreachedOf(status: ClusterNodeStatus | undefined): ReadonlySet<number> | undefined {
   const [first, ...others] = status?.linkStatus ?? [];
   if (first?.unreachedNodeIds === undefined || status?.corosync?.running !== true) return undefined;

@@ -6,7 +6,10 @@ import type { Clock } from "../../lib/clock.ts";
 
 export type Resolve = (name: string) => Promise<string | undefined>;
 
-/** How long an answer is cached. This only delays the warning that an address has changed. Addresses in use stay as they are. */
+/**
+ * How long an answer is cached. This only delays the warning that an address has changed. Addresses in use stay as they
+ * are.
+ */
 const TTL_MS = 60_000;
 
 export class HostNames {

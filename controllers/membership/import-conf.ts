@@ -58,7 +58,10 @@ function obstaclesOf(description: ConfDescription): string[] {
   ];
 }
 
-/** The name that Kubernetes accepts for a cluster or a node. A node can be renamed while corosync runs, which then finds it by its address. */
+/**
+ * The name that Kubernetes accepts for a cluster or a node. A node can be renamed while corosync runs, which then finds
+ * it by its address.
+ */
 export function objectName(name: string): string {
   return name.toLowerCase().replaceAll("_", "-");
 }

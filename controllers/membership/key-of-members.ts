@@ -24,8 +24,9 @@ export interface MembersInput {
 }
 
 /**
- * Returns what more than half of the members have. So one host can neither bring in another key, nor hold this one back. Members are those of the
- * quorate ring. If nothing is published, they are all nodes, and only hosts that run the cluster of this name are counted.
+ * Returns what more than half of the members have. So one host can neither bring in another key, nor hold this one
+ * back. Members are those of the quorate ring. If nothing is published, they are all nodes, and only hosts that run the
+ * cluster of this name are counted.
  */
 export function keyOfMembers(input: MembersInput): KeyOfMembers | undefined {
   const { nodes, alive, published, clusterName } = input;

@@ -1,4 +1,7 @@
-/** The life of a cluster in virtual time, on an API server in memory. `controller.api.test.ts` tests the same on a real one. */
+/**
+ * The life of a cluster in virtual time, on an API server in memory. `controller.api.test.ts` tests the same on a real
+ * one.
+ */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import {

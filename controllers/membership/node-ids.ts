@@ -9,7 +9,9 @@ export interface NodeIdsInput {
   /** By node name, as published or as the members' corosync reports them. */
   readonly running: ReadonlyMap<string, number>;
   readonly former: readonly FormerNode[];
-  /** A host that has not been heard yet may run this cluster, with ids for itself and others. Until then, none is given. */
+  /**
+   * A host that has not been heard yet may run this cluster, with ids for itself and others. Until then, none is given.
+   */
   readonly awaitsHosts: boolean;
 }
 
@@ -20,8 +22,9 @@ export interface NodeIds {
 }
 
 /**
- * A node that runs keeps its id. Others keep the one in their status, or get the one that they ask for, or the smallest that no node ever had. No
- * node gets the id of another one, nor of one that left: that host may come back with its old configuration.
+ * A node that runs keeps its id. Others keep the one in their status, or get the one that they ask for, or the smallest
+ * that no node ever had. No node gets the id of another one, nor of one that left: that host may come back with its old
+ * configuration.
  */
 export function nodeIdsOf({ nodes, running, former, awaitsHosts }: NodeIdsInput): NodeIds {
   const owners = new Map([

@@ -70,8 +70,8 @@ export function nodeStatus(input: NodeStatusInput): ClusterNodeStatus {
 }
 
 /**
- * Of a node in a namespace without a Cluster. All else stays as it was said last: it is what fences are judged by when the Cluster comes
- * back.
+ * Of a node in a namespace without a Cluster. All else stays as it was said last: it is what fences are judged by when
+ * the Cluster comes back.
  */
 export function nodeStatusWithoutCluster(node: ClusterNode, agent: AgentLiveness, now: string): ClusterNodeStatus {
   const { metadata, status } = node;

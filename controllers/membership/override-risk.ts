@@ -1,10 +1,14 @@
-/** Which hosts may still run a quorum override. A host that is cut off does not learn of its end, and stays quorate alone. Pure. */
+/**
+ * Which hosts may still run a quorum override. A host that is cut off does not learn of its end, and stays quorate
+ * alone. Pure.
+ */
 import type { ClusterNode, ConfigStatus, OverrideRisk } from "../../crds/index.ts";
 import type { Published } from "./rollout-types.ts";
 
 /**
- * Lists every node from the moment when an override is published: a host may load it and be cut off before it reports anything. A node leaves the
- * list when it reports a later version. It stays off the list when its corosync stops and it reports no version.
+ * Lists every node from the moment when an override is published: a host may load it and be cut off before it reports
+ * anything. A node leaves the list when it reports a later version. It stays off the list when its corosync stops and
+ * it reports no version.
  * @param before the Cluster's `status.config`
  */
 export function overrideRisk(
@@ -23,8 +27,8 @@ export function overrideRisk(
 }
 
 /**
- * Any version that this status has not seen may have been an override: the store was restored, the Cluster was recreated, a write of the status
- * was lost, or an earlier release wrote the status without this record.
+ * Any version that this status has not seen may have been an override: the store was restored, the Cluster was
+ * recreated, a write of the status was lost, or an earlier release wrote the status without this record.
  */
 function newestAtRisk(before: ConfigStatus | undefined, { version, config }: Published): number {
   if (config.expectedVotes !== undefined) return version;

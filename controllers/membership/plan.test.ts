@@ -323,7 +323,8 @@ describe("problems are named", () => {
     assert.match(found(plan, "Ready") ?? "", /^False Unsafe/);
     assert.deepEqual([plan.decision.step, plan.decision.publish], ["ChangeSettings", undefined]);
     const status = plan.clusterStatuses.get("lab");
-    // An empty object in place of those of before is not taken by the API server, and then nothing of all this is shown.
+    // An empty object in place of those of before is not taken by the API server, and then nothing of all this is
+    // shown.
     assert.deepEqual([status && "timings" in status, status?.observedGeneration], [false, 3]);
   });
   test("a change of the cipher under watchdogs that are armed, or of which that is not known", () => {

@@ -71,7 +71,10 @@ export interface Plan {
   readonly cluster: Cluster | undefined;
   readonly decision: Decision;
   readonly clusterStatuses: ReadonlyMap<string, ClusterStatus>;
-  /** The plan lowers the note of the longest watchdog time-out. Such a plan needs nodes that were read after the Cluster of the view. */
+  /**
+   * The plan lowers the note of the longest watchdog time-out. Such a plan needs nodes that were read after the Cluster
+   * of the view.
+   */
   readonly shortensWatchdog: boolean;
   readonly nodeStatuses: ReadonlyMap<string, ClusterNodeStatus>;
   /** Replication jobs that go with a node that leaves. */
@@ -88,7 +91,8 @@ const LONGEST_OVERRIDE_MS = 86_400_000;
 export function planMembership(view: View): Plan {
   const now = rfc3339(view.wallMs);
   const declared = view.clusters.filter(({ metadata }) => metadata.deletionTimestamp === undefined);
-  // The Cluster object of the published configuration is gone. The oldest other one may take its place, when a person consents.
+  // The Cluster object of the published configuration is gone. The oldest other one may take its place, when a person
+  // consents.
   const cluster = theCluster(declared, view.published?.cluster) ?? theCluster(declared, undefined);
   if (cluster === undefined || view.ends) return withoutCluster(view);
 
@@ -199,7 +203,8 @@ function leaving(
 }
 
 /**
- * Adds the Cluster's uid and the key, also to a configuration that an earlier version published without them, and all nodes that left.
+ * Adds the Cluster's uid and the key, also to a configuration that an earlier version published without them, and all
+ * nodes that left.
  */
 function ofCluster(decision: Decision, cluster: Cluster, view: View): Decision {
   const { published, obstacle } = view;
@@ -232,7 +237,10 @@ function idsOf(view: View, { status }: Cluster, agreement: Agreement | undefined
   });
 }
 
-/** Some host has not been heard yet, and the time to wait for it is not over. A host counts as heard only while its Lease is renewed. */
+/**
+ * Some host has not been heard yet, and the time to wait for it is not over. A host counts as heard only while its
+ * Lease is renewed.
+ */
 export function awaitsHosts(view: Pick<View, "nodes" | "agents" | "agentsForMs">): boolean {
   const isHeard = ({ metadata, status }: ClusterNode) => isAlive(view, metadata.name) && status?.corosync !== undefined;
   return view.agentsForMs < FORMING_PATIENCE_MS && !view.nodes.every(isHeard);

@@ -13,9 +13,9 @@ import { renderCorosync } from "./render.ts";
 import type { Published } from "./rollout-types.ts";
 
 /**
- * The ConfigMap `quorate-corosync`. For agents: `corosync.conf`, `version`, `admitted` (JSON: names of the nodes whose corosync
- * may run), `members` (JSON: name and nodeId of each), `clusterUid` (of the Cluster object), `keysNamespace` (where the key is) and `key`
- * (JSON of `WantedKey`). For the controller itself: `state`.
+ * The ConfigMap `quorate-corosync`. For agents: `corosync.conf`, `version`, `admitted` (JSON: names of the nodes whose
+ * corosync may run), `members` (JSON: name and nodeId of each), `clusterUid` (of the Cluster object), `keysNamespace`
+ * (where the key is) and `key` (JSON of `WantedKey`). For the controller itself: `state`.
  */
 const LABELS = { "app.kubernetes.io/managed-by": "quorate" };
 

@@ -1,8 +1,8 @@
 /** Decides when the last plan for a namespace still holds, so that it need not be made again. Pure. */
 
 /**
- * Some facts change without a change of an object: what a name resolves to, and guests that decide whether a node is removable. So a plan holds
- * only this long.
+ * Some facts change without a change of an object: what a name resolves to, and guests that decide whether a node is
+ * removable. So a plan holds only this long.
  */
 export const QUIET_PLAN_MS = 5_000;
 

@@ -11,8 +11,8 @@ export interface QuorumEvent {
 }
 
 /**
- * The state of the quorum, from the condition `Quorate`. With `isolation: Reset`, agents without quorum do not renew their Leases. So
- * without any report, the last corosync status in the ClusterNodes decides.
+ * The state of the quorum, from the condition `Quorate`. With `isolation: Reset`, agents without quorum do not renew
+ * their Leases. So without any report, the last corosync status in the ClusterNodes decides.
  * @returns undefined where nothing can be said: before the cluster is formed, or while a minority reports
  */
 export function quorumStanding(

@@ -8,11 +8,15 @@ import type { ConfigNode, ConfigQDevice, CorosyncConfig } from "./corosync-confi
 export const FIRST_LINK_PORT = 5405;
 
 /**
- * A link is up after two answers to pings. corosync's own interval is a quarter of the token's time-out or more, and a corosync that starts
- * again (an update of its packages) has to be among the others before the watchdog of its host ends.
+ * A link is up after two answers to pings. corosync's own interval is a quarter of the token's time-out or more, and a
+ * corosync that starts again (an update of its packages) has to be among the others before the watchdog of its host
+ * ends.
  */
 const PING_INTERVAL_MS = 300;
-/** Later answers show nothing: the keeper counts the answers that come in time, to know whether the others hear this host. */
+/**
+ * Later answers show nothing: the keeper counts the answers that come in time, to know whether the others hear this
+ * host.
+ */
 const PING_TIMEOUT_MS = 1000;
 /** Corosync counts answers up to this number. The keeper uses the count only if it does not end. */
 const UNLIMITED_ANSWERS = 1_000_000_000;
@@ -20,10 +24,11 @@ const UNLIMITED_ANSWERS = 1_000_000_000;
 /**
  * The text of corosync.conf. Of equal content and version it is equal to the byte, so that nodes can compare it.
  *
- * `two_node` is never written: with it both halves of a cut pair would be quorate for a moment at their start, and each would fence the other.
- * Two nodes without a QDevice stop when one is lost, and say so (condition TopologySound).
+ * `two_node` is never written: with it both halves of a cut pair would be quorate for a moment at their start, and each
+ * would fence the other. Two nodes without a QDevice stop when one is lost, and say so (condition TopologySound).
  *
- * Agents refuse settings that they do not know. So a new setting must be in `agent/corosync/conf-allowed.ts` one release earlier.
+ * Agents refuse settings that they do not know. So a new setting must be in `agent/corosync/conf-allowed.ts` one
+ * release earlier.
  * @throws QuorateError class bug for content that would not read back as what it says; it is checked before.
  */
 export function renderCorosync(config: CorosyncConfig, version: number): string {

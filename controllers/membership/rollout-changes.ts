@@ -32,8 +32,8 @@ export interface Change extends Step {
 const STABLE: Change = { step: "Stable", reason: "all members run what the objects ask for" };
 
 /**
- * Nodes leave first, then settings of the whole cluster change, then nodes join. One change at a time. A change that has to wait does not hold
- * up the next one.
+ * Nodes leave first, then settings of the whole cluster change, then nodes join. One change at a time. A change that
+ * has to wait does not hold up the next one.
  */
 export function nextChange(published: Published, desired: Desired, observed: Observed): Change {
   const { config } = published;
@@ -88,7 +88,10 @@ function isNew(config: CorosyncConfig, node: DesiredNode): boolean {
   return node.leaving === undefined && !config.nodes.some(({ name }) => name === node.name);
 }
 
-/** A node leaves in steps: its votes go down to 0, its corosync stops, it is proven off, and it leaves the configuration. */
+/**
+ * A node leaves in steps: its votes go down to 0, its corosync stops, it is proven off, and it leaves the
+ * configuration.
+ */
 function leave(published: Published, desired: Desired, observed: Observed, node: ConfigNode): Change {
   const { config, admitted } = published;
   const { name, nodeId } = node;
@@ -118,8 +121,8 @@ function leave(published: Published, desired: Desired, observed: Observed, node:
 }
 
 /**
- * Every remaining node needs an address on each link. If one is missing, the whole change of links and settings is refused, because nobody asked
- * for a part of it. Undefined: the change can be made.
+ * Every remaining node needs an address on each link. If one is missing, the whole change of links and settings is
+ * refused, because nobody asked for a part of it. Undefined: the change can be made.
  */
 function refusedLinks(config: CorosyncConfig, desired: Desired): Change[] | undefined {
   const staying = config.nodes.filter(({ name }) => !goes(desired, name));
@@ -152,8 +155,9 @@ function settings(config: CorosyncConfig, desired: Desired): Change | undefined 
 }
 
 /**
- * Corosync cannot change the address of a link. It can only drop and add links while another link works. So a link is dropped and added again
- * with its new address. If it is the only link that must be up, a spare one is added first. The membership is never interrupted.
+ * Corosync cannot change the address of a link. It can only drop and add links while another link works. So a link is
+ * dropped and added again with its new address. If it is the only link that must be up, a spare one is added first. The
+ * membership is never interrupted.
  */
 function links(config: CorosyncConfig, desired: Desired, observed: Observed): Change | undefined {
   const present = config.links.map(({ number }) => number);
@@ -278,7 +282,10 @@ function join(config: CorosyncConfig, desired: Desired, observed: Observed, node
   return { ...step, reason: `${node.name} is made known to the members`, config: { ...config, nodes } };
 }
 
-/** The votes of the QDevice depend on the nodes. So it is removed before nodes or votes change, and added again afterwards. */
+/**
+ * The votes of the QDevice depend on the nodes. So it is removed before nodes or votes change, and added again
+ * afterwards.
+ */
 function qdevice(
   config: CorosyncConfig,
   desired: Desired,

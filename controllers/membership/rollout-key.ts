@@ -1,12 +1,13 @@
 /**
  * Rotates the key of corosync. Pure.
  *
- * Corosync reads the key's file when it starts and at each reload, and a reload reaches all members at once. If one of them has another file than
- * the others, it is alone from then on. So first all hosts replace the file, and nothing is reloaded. Then a new version of the configuration is
- * published. With the first reload for it, all members change to the new key together, without a new ring.
+ * Corosync reads the key's file when it starts and at each reload, and a reload reaches all members at once. If one of
+ * them has another file than the others, it is alone from then on. So first all hosts replace the file, and nothing is
+ * reloaded. Then a new version of the configuration is published. With the first reload for it, all members change to
+ * the new key together, without a new ring.
  *
- * A corosync that starts between the two steps has the new key too early, and joins with the second step. So the first one is short: if a host
- * does not replace its file in time, all take the old one back.
+ * A corosync that starts between the two steps has the new key too early, and joins with the second step. So the first
+ * one is short: if a host does not replace its file in time, all take the old one back.
  */
 import type { ConfigNode } from "./corosync-config.ts";
 import {
@@ -53,7 +54,10 @@ export function beginRotation(published: Published, desired: Desired, observed: 
   return { step: STEP, reason: "all hosts get a new key", publish: { ...published, key: next } };
 }
 
-/** A host that is off gets the new key when it is back. Until then its corosync would be alone, which a QDevice could take for the majority. */
+/**
+ * A host that is off gets the new key when it is back. Until then its corosync would be alone, which a QDevice could
+ * take for the majority.
+ */
 function obstacleOf(
   { name, nodeId }: ConfigNode,
   { config }: Published,

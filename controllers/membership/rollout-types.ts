@@ -53,8 +53,8 @@ export interface Desired {
   /** Why the settings of the whole cluster cannot be rolled out. Nodes can still join and leave. */
   readonly settingsHeld?: string;
   /**
-   * Why cipher and hash must stay as they are. While one member has changed them and another has not, the two do not hear
-   * each other: that costs quorum for a moment, which an armed watchdog does not forgive.
+   * Why cipher and hash must stay as they are. While one member has changed them and another has not, the two do not
+   * hear each other: that costs quorum for a moment, which an armed watchdog does not forgive.
    */
   readonly cryptoHeld?: string;
   /** `next` is the fingerprint of the new key, when one has been made for this generation. */
@@ -92,7 +92,10 @@ export interface Observed {
   readonly membership: ReadonlySet<number> | undefined;
   /** How long this controller has seen the published configuration unchanged. */
   readonly publishedForMs: number;
-  /** How long this controller has waited for members to load it. A host that returns after a change may be behind for seconds. */
+  /**
+   * How long this controller has waited for members to load it. A host that returns after a change may be behind for
+   * seconds.
+   */
   readonly behindForMs: number;
   /** How long the first agent has been there, as this controller saw it; for forming a cluster. */
   readonly agentsForMs: number;
@@ -111,7 +114,10 @@ export interface NodeObserved {
   readonly keyRevision?: number;
   /** The error of its last attempt to load a configuration. */
   readonly loadProblem?: { readonly version: number; readonly message: string };
-  /** Links over which it reaches all other members, whatever of the nodes that are off, with the address they are bound to. */
+  /**
+   * Links over which it reaches all other members, whatever of the nodes that are off, with the address they are bound
+   * to.
+   */
   readonly linksUp: ReadonlyMap<number, string>;
 }
 
@@ -126,7 +132,10 @@ export interface Step {
 export const LOAD_DEADLINE_MS = 30_000;
 /** A reverted change is tried once more after this long. */
 export const REFUSED_FOR_MS = 600_000;
-/** How long the ClusterNodes must have been the same when a cluster forms: those of one `kubectl apply` come one after the other. */
+/**
+ * How long the ClusterNodes must have been the same when a cluster forms: those of one `kubectl apply` come one after
+ * the other.
+ */
 export const FORMING_SETTLE_MS = 1_000;
 /** How long the forming of a cluster waits for the agents of all its nodes. */
 export const FORMING_PATIENCE_MS = 20_000;

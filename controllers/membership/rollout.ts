@@ -1,11 +1,12 @@
 /**
- * Moves a running cluster from its present configuration to the desired one, in small changes. Every member must run one change before the next
- * is made. Pure.
+ * Moves a running cluster from its present configuration to the desired one, in small changes. Every member must run
+ * one change before the next is made. Pure.
  *
  * What keeps the vote count safe while nodes run different versions:
- * - A node joins and leaves without a vote; votes change by one at a time. So any majority by the old configuration and any majority by the new
- *   one have a node in common, and a join or a leave that fails costs nobody the quorum.
- * - Nothing changes without a quorate membership, except before the cluster was quorate for the first time, and by a quorum override.
+ * - A node joins and leaves without a vote; votes change by one at a time. So any majority by the old configuration and
+ *   any majority by the new one have a node in common, and a join or a leave that fails costs nobody the quorum.
+ * - Nothing changes without a quorate membership, except before the cluster was quorate for the first time, and by a
+ *   quorum override.
  * - A member that has not loaded the current version holds everything up, as long as it is a member.
  */
 import { counted } from "../counted.ts";
@@ -40,7 +41,8 @@ function decide(published: Published | undefined, desired: Desired, observed: Ob
   if (published === undefined) return form(desired, observed);
   const newest = newestVersion(observed, published.admitted);
   if (newest > published.version) {
-    // Somebody restored an older copy of the published configuration. Its version must still grow, or nodes would refuse it.
+    // Somebody restored an older copy of the published configuration. Its version must still grow, or nodes would
+    // refuse it.
     return say("Recover", `nodes run version ${newest}, newer than the published ${published.version}`, {
       ...published,
       version: newest + 1,
@@ -152,7 +154,9 @@ function form(desired: Desired, observed: Observed): Decision {
   );
 }
 
-/** The cluster has never been quorate. Changes of the objects are published at once, so that mistakes can be corrected. */
+/**
+ * The cluster has never been quorate. Changes of the objects are published at once, so that mistakes can be corrected.
+ */
 function reform(published: Published, desired: Desired, observed: Observed): Decision {
   const known = new Set(published.config.nodes.map(({ name }) => name));
   const wanted = desired.nodes.filter(

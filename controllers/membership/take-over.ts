@@ -1,4 +1,7 @@
-/** Writes everything that a Cluster object takes over, before its configuration is published. It can be interrupted and repeated. */
+/**
+ * Writes everything that a Cluster object takes over, before its configuration is published. It can be interrupted and
+ * repeated.
+ */
 import {
   CLUSTER_NODES,
   CLUSTERS,
@@ -41,8 +44,8 @@ export function takeOver(
 }
 
 /**
- * The status is written first, on the revision that was judged. The annotation needs no such care: nothing is started before the configuration
- * is published, which comes after all of this.
+ * The status is written first, on the revision that was judged. The annotation needs no such care: nothing is started
+ * before the configuration is published, which comes after all of this.
  */
 function takeGuest(guest: Guest, adoption: GuestAdoption): Work {
   const { node, vmid, uids } = adoption;

@@ -25,8 +25,8 @@ export function judgeTimings(
 }
 
 /**
- * A host may load a configuration and be cut off before it can report that. It then never sees later ones. So every published configuration
- * counts until every node reports that it runs the newest.
+ * A host may load a configuration and be cut off before it can report that. It then never sees later ones. So every
+ * published configuration counts until every node reports that it runs the newest.
  */
 function publishedDelay(
   cluster: Cluster,

@@ -14,7 +14,10 @@ export interface Shape {
   /** Whether members say that the QDevice votes. One that does not only makes more votes necessary. */
   readonly deviceVotes: boolean;
   readonly deafPairs: readonly DeafPair[];
-  /** How long corosync takes to agree on who is left, and after which silence a lost host is off. Undefined without valid timings. */
+  /**
+   * How long corosync takes to agree on who is left, and after which silence a lost host is off. Undefined without
+   * valid timings.
+   */
   readonly membershipMilliseconds?: number | undefined;
   readonly silenceMilliseconds?: number | undefined;
 }

@@ -16,11 +16,17 @@ import type { Published } from "./rollout-types.ts";
 
 const KEY_TTL_MS = 30_000;
 
-/** What the last reconcile of a namespace found. Durations are measured with it. It is lost with the leadership, and then they start again. */
+/**
+ * What the last reconcile of a namespace found. Durations are measured with it. It is lost with the leadership, and
+ * then they start again.
+ */
 export interface Memory {
   readonly published: string;
   readonly publishedSinceMs: number;
-  /** A member that could load it and has not, and since when each reconcile has found that. The time of a host that was away begins when it is back. */
+  /**
+   * A member that could load it and has not, and since when each reconcile has found that. The time of a host that was
+   * away begins when it is back.
+   */
   readonly behind?: { readonly node: string; readonly sinceMs: number };
   readonly agentsSinceMs: number | undefined;
   /** Names of the ClusterNodes. */

@@ -107,7 +107,9 @@ class HostModel {
     this.seen = this.#server.status.config?.watchdogTimeoutSeconds;
   }
 
-  /** As KeeperCare: what is longer under an armed device, and what is to be armed, is announced, allowed, and then done. */
+  /**
+   * As KeeperCare: what is longer under an armed device, and what is to be armed, is announced, allowed, and then done.
+   */
   work(arm: boolean): void {
     if (this.#step === "Announced") {
       const allowed = this.#server.status.config?.watchdogTimeoutSeconds ?? 0;

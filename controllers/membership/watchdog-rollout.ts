@@ -1,7 +1,8 @@
 /**
- * Rolls out a new watchdog time-out. No host may have a longer time-out than the leader's fence delay covers, in whatever order settings,
- * statuses and reports arrive. A longer time-out is noted first, then the leader confirms that it waits that long, then hosts get it. A shorter
- * one goes to the hosts first, and the note follows when every host has reported that it has nothing longer. Pure.
+ * Rolls out a new watchdog time-out. No host may have a longer time-out than the leader's fence delay covers, in
+ * whatever order settings, statuses and reports arrive. A longer time-out is noted first, then the leader confirms that
+ * it waits that long, then hosts get it. A shorter one goes to the hosts first, and the note follows when every host
+ * has reported that it has nothing longer. Pure.
  */
 import type { Cluster, ClusterNode } from "../../crds/index.ts";
 import { saidWatchdog } from "../timings-in-force.ts";
@@ -21,8 +22,8 @@ export const LONGEST_WATCHDOG_SECONDS = 300;
  * The next step of the rollout. Call this again when the step is written.
  *
  * @param accepted whether the settings give safe timings. If not, hosts keep what they have.
- * @param nodes if the answer lowers the note, these must be read from the API server after `cluster`: a host announces a longer time-out before
- * it checks the Cluster a last time
+ * @param nodes if the answer lowers the note, these must be read from the API server after `cluster`: a host announces
+ * a longer time-out before it checks the Cluster a last time
  */
 export function watchdogTimeouts(
   cluster: Cluster,

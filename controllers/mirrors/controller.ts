@@ -167,7 +167,10 @@ export function siteOf(
   };
 }
 
-/** Asks the API server about the Guests of new Promotions, and stores nothing. Its refusal must come before the peer stops them. */
+/**
+ * Asks the API server about the Guests of new Promotions, and stores nothing. Its refusal must come before the peer
+ * stops them.
+ */
 async function refusedDefinitions(
   client: Pick<KubeApi, "create">,
   snapshot: Snapshot,

@@ -125,7 +125,8 @@ export function acceptedVolumes(text: string, peer: ClusterPeer): MirroredVolume
 }
 
 /**
- * A definition from the peer, with the names of this site and nothing that the ClusterPeer does not allow. The API server has yet to check its spec.
+ * A definition from the peer, with the names of this site and nothing that the ClusterPeer does not allow. The API
+ * server has yet to check its spec.
  * @param local the guest's spec at this site, if it ran here before. What that has needs no privilege
  * @throws QuorateError NotAccepted
  */

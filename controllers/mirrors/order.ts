@@ -1,4 +1,7 @@
-/** The guests of a Promotion catch up while they run, stop at the peer in reverse start order, and start here in order. Pure. */
+/**
+ * The guests of a Promotion catch up while they run, stop at the peer in reverse start order, and start here in order.
+ * Pure.
+ */
 import type { GuestMirror, PromotedGuest, Promotion } from "../../crds/index.ts";
 import { PATIENCE_MS, type Turn } from "./progress.ts";
 import type { Site } from "./site.ts";

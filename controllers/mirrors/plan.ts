@@ -149,13 +149,17 @@ function planRecord(site: Site, record: GuestMirror, given: Given, first: readon
   const write = show(GUEST_MIRRORS, record, was, { ...next, conditions }, true);
   const stop = was.phase === "Demoting" && guest !== undefined ? forcedStop(site, guest) : [];
   if (before.length === 0) return inOrder(...write, news(record, whole), ...stop);
-  // A cache that lags must not prepare a guest that runs already. So a write that changes nothing checks the revision first.
+  // A cache that lags must not prepare a guest that runs already. So a write that changes nothing checks the revision
+  // first.
   const { uid, resourceVersion } = metadata;
   const check = patch(GUEST_MIRRORS, metadata, { metadata: { uid, resourceVersion } }, MANAGERS.mirrors, "status");
   return inOrder(check, ...before, ...write, news(record, whole));
 }
 
-/** Only the guest of an undisputed primary becomes an ordinary one. Any other keeps its annotation, and does not start. No data are removed. */
+/**
+ * Only the guest of an undisputed primary becomes an ordinary one. Any other keeps its annotation, and does not start.
+ * No data are removed.
+ */
 function finalize(site: Site, record: GuestMirror): Work {
   const { metadata, status } = record;
   if (metadata.finalizers?.includes(FINALIZER) !== true) return NOTHING;

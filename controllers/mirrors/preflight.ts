@@ -1,4 +1,7 @@
-/** Whether a guest would start at this site. A Promotion asks before the peer stops anything, and so does a dry run. Pure. */
+/**
+ * Whether a guest would start at this site. A Promotion asks before the peer stops anything, and so does a dry run.
+ * Pure.
+ */
 import {
   type Guest,
   type GuestMirror,

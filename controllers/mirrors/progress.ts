@@ -5,7 +5,10 @@ import type { Work } from "../runtime/index.ts";
 import type { PromotionRequest } from "./record.ts";
 import type { Site } from "./site.ts";
 
-/** A Promotion that was applied before its guests arrived must not lie in wait. Nor does one guest hold up the others for longer. */
+/**
+ * A Promotion that was applied before its guests arrived must not lie in wait. Nor does one guest hold up the others
+ * for longer.
+ */
 export const PATIENCE_MS = 600_000;
 
 export interface Turn {

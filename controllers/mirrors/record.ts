@@ -255,7 +255,8 @@ function placeOf(site: Site, record: GuestMirror, guest: Guest | undefined, stan
   if (phase === "Following" || phase === "Released") {
     const verdict = accept(site, record);
     const times = nodes.flatMap((node) => node.dataTime ?? []).sort();
-    // A guest that is given back has not run here. A later snapshot, as for a move, has no newer data for the peer to wait for.
+    // A guest that is given back has not run here. A later snapshot, as for a move, has no newer data for the peer to
+    // wait for.
     const isGivenBack = phase === "Released" && handover === undefined;
     const needed = "volumes" in verdict ? verdict.volumes : nodeNames && [];
     return {

@@ -63,7 +63,10 @@ export function beatsIn(leases: readonly Lease[]): LeaseBeat[] {
   );
 }
 
-/** Whether no node has a process of the guest, or is about to start one. @param leases read with quorum after starts were forbidden */
+/**
+ * Whether no node has a process of the guest, or is about to start one.
+ * @param leases read with quorum after starts were forbidden
+ */
 export function isAtRest(guest: string, leases: readonly Lease[]): boolean {
   return leases.every(({ metadata }) => {
     const said = metadata.annotations?.[GUESTS_ANNOTATION];

@@ -47,8 +47,9 @@ export function accept(site: Site, record: GuestMirror): Acceptance {
 }
 
 /**
- * The nodes for the copies, the receiving one first. A node keeps its place until it is lost, but one with a complete copy replaces one without,
- * and one that returns with newer data, or has the last snapshot of a handover, replaces the receiver.
+ * The nodes for the copies, the receiving one first. A node keeps its place until it is lost, but one with a complete
+ * copy replaces one without, and one that returns with newer data, or has the last snapshot of a handover, replaces the
+ * receiver.
  * @param isUrgent a promotion does not wait a minute for a silent node, and takes the newest copy
  * @param load how many guests each node holds. The chosen ones are counted
  */

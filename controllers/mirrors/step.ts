@@ -35,7 +35,10 @@ export interface Facts {
   readonly hasFailed: boolean;
   /** The guest has not run here since this site took over its copy. */
   readonly hasNotRun: boolean;
-  /** The peer asks for the guest, and has got a run since. So the link works, and little is left to send. Its turn to stop has come. */
+  /**
+   * The peer asks for the guest, and has got a run since. So the link works, and little is left to send. Its turn to
+   * stop has come.
+   */
   readonly handover: string | undefined;
   /** A Mirror here has a guest that was never mirrored. */
   readonly isFirst: boolean;
@@ -128,7 +131,8 @@ function isConfirmed(now: Standing, facts: Facts): boolean {
   const { peer, isFresh, isWithoutPeer, sent, volumes } = facts;
   if (roleOf(now.phase) !== "Primary" || isTie(now, peer)) return false;
   if (isWithoutPeer || isOnConfirmation(facts)) return true;
-  // A peer that does not know the guest, and never got it, cannot run it. Only the disks remember a run of a lost record.
+  // A peer that does not know the guest, and never got it, cannot run it. Only the disks remember a run of a lost
+  // record.
   const wasSent = now.epoch > 1 || sent !== undefined || volumes.some(({ epoch = 0 }) => epoch > 0);
   const hasNothing = peer?.role === undefined && peer?.running !== true && !wasSent;
   return isFresh && (hasNothing || peer?.phase === "Released" || peer?.phase === "Following");

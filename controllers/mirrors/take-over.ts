@@ -23,7 +23,8 @@ import { guestOf, heldOf, type Obstacle, peerOf, type Site } from "./site.ts";
 
 /**
  * How the guest is to be at this site.
- * @param isPlanned the peer will send all that its last definition names. Otherwise the definition must fit the copy that is here
+ * @param isPlanned the peer will send all that its last definition names. Otherwise the definition must fit the copy
+ * that is here
  * @throws QuorateError NameTaken, NotAccepted, DataMissing
  */
 function definitionHere(site: Site, record: GuestMirror, isPlanned: boolean): MirroredDefinition {
@@ -150,7 +151,9 @@ export function isUntouched({ spec, status }: HAResource): boolean {
   return spec.state === "Ignored" || status?.state === "Error";
 }
 
-/** A guest that runs on demand has forgotten that it ran. The CRM takes the request when the guest is no longer held. */
+/**
+ * A guest that runs on demand has forgotten that it ran. The CRM takes the request when the guest is no longer held.
+ */
 export function startRequest(site: Site, { metadata, spec }: Guest, id: string): Write[] {
   if (site.resources.has(metadata.name) || !isOnDemand(spec.runStrategy ?? "Unset")) return [];
   const asked = { uid: metadata.uid, annotations: { [REQUEST_ANNOTATION]: `Start/${id}` } };

@@ -61,7 +61,9 @@ export function seize(asked: Case): Progress {
   return { entry, promotionRequest: { ...promotionRequest, isSeized: true, volumes: definition.volumes } };
 }
 
-/** Without a statement, the peer counts as off only if it has not answered at all, and no connection with it is left. */
+/**
+ * Without a statement, the peer counts as off only if it has not answered at all, and no connection with it is left.
+ */
 function unconfirmed(
   { site, record, entry }: Case,
   promotionRequest: PromotionRequest,

@@ -14,7 +14,10 @@ export function lacksVmid(site: Site, record: GuestMirror): boolean {
   );
 }
 
-/** @returns the numbers by guest, and the writes that must come before any is used. @throws QuorateError UsedVmidsUnreadable */
+/**
+ * @returns the numbers by guest, and the writes that must come before any is used.
+ * @throws QuorateError UsedVmidsUnreadable
+ */
 export function giveVmids(
   site: Site,
   lacking: readonly GuestMirror[],

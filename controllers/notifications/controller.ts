@@ -83,7 +83,10 @@ export function notificationsController(parts: Parts): Controller<State, Facts> 
   };
 }
 
-/** RecoveryPoints are listed, not cached: a new leader waits for every cache before it recovers guests. After a failure, the last list holds. */
+/**
+ * RecoveryPoints are listed, not cached: a new leader waits for every cache before it recovers guests. After a failure,
+ * the last list holds.
+ */
 function pointReader({ client, log, signal }: Parts) {
   const known = new Map<string, { dueMs: number; points: readonly RecoveryPoint[] }>();
   return async (namespace: string, elapsedMs: number): Promise<readonly RecoveryPoint[]> => {

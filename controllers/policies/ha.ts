@@ -64,8 +64,8 @@ function bring(
 }
 
 /**
- * The HAResource of a deleted Guest is the record of where the guest may still run. Without it, a new Guest of the same name could be started
- * on another node while the old one runs.
+ * The HAResource of a deleted Guest is the record of where the guest may still run. Without it, a new Guest of the same
+ * name could be started on another node while the old one runs.
  */
 function isStopped({ status }: HAResource): boolean {
   return status?.state === undefined || status.state === "Queued" || status.state === "Stopped";

@@ -1,4 +1,7 @@
-/** The objects that policies make: how they are told from those that were made by hand, and how they follow their policy. Pure. */
+/**
+ * The objects that policies make: how they are told from those that were made by hand, and how they follow their
+ * policy. Pure.
+ */
 import { isDeepStrictEqual } from "node:util";
 import { MANAGERS, POLICY_LABEL, POLICY_SETTINGS_ANNOTATION } from "../../crds/index.ts";
 import { create, type KubeObject, patch, type ResourceType, type Write, type Written } from "../../kube/index.ts";
@@ -14,7 +17,10 @@ export function isMade({ metadata }: KubeObject): boolean {
   return metadata.labels?.[POLICY_LABEL] !== undefined;
 }
 
-/** The policy that owns the object. Undefined if it is gone: then Kubernetes deletes the object too, unless it was told to leave it. */
+/**
+ * The policy that owns the object. Undefined if it is gone: then Kubernetes deletes the object too, unless it was told
+ * to leave it.
+ */
 export function ownerOf<P extends Policy>({ metadata }: KubeObject, policies: readonly P[]): P | undefined {
   return policies.find((policy) => metadata.ownerReferences?.some(({ uid }) => uid === policy.metadata.uid));
 }
@@ -33,8 +39,8 @@ export function make<T extends Made>(
 }
 
 /**
- * Makes the object follow the policy, which may be another one than before. A setting that somebody has changed since a policy last wrote it
- * stays as it is, until it is set to the policy's value again.
+ * Makes the object follow the policy, which may be another one than before. A setting that somebody has changed since a
+ * policy last wrote it stays as it is, until it is set to the policy's value again.
  * @param annotations to be removed
  * @returns undefined if there is nothing to change
  */

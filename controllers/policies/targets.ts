@@ -22,8 +22,8 @@ export interface Choice {
 }
 
 /**
- * A guest keeps its targets, unless others would spread the copies over more places. New targets are those with the fewest copies from the
- * guest's node, so that its guests can start on many others when it is lost.
+ * A guest keeps its targets, unless others would spread the copies over more places. New targets are those with the
+ * fewest copies from the guest's node, so that its guests can start on many others when it is lost.
  */
 export function chooseTargets({ count, candidates, taken, present, load }: Choice): string[] {
   const places = [...taken];

@@ -30,8 +30,9 @@ export interface Unselected {
 const SOURCE_LACKS_DATA = new Set(["StorageMissing", "DataMissing", "NoCommonBase", "Diverged", "TargetNewer"]);
 
 /**
- * A mistake in a selector or in labels must not destroy copies. So the jobs run on for as long as their policy says. Then they are deleted with
- * their copies, but only while the guest's own node is there and has its disks: otherwise a copy may be all that is left of the guest.
+ * A mistake in a selector or in labels must not destroy copies. So the jobs run on for as long as their policy says.
+ * Then they are deleted with their copies, but only while the guest's own node is there and has its disks: otherwise a
+ * copy may be all that is left of the guest.
  */
 export function planUnselected(
   job: ReplicationJob,

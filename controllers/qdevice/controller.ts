@@ -1,6 +1,7 @@
 /**
- * The certificates of the outside vote, and the place of the corosync-qnetd in Kubernetes. One authority of its own signs for corosync-qnetd and for the hosts of every cluster with a QDevice: the
- * authorities of the clusters would make a host out of whoever has such a certificate.
+ * The certificates of the outside vote, and the place of the corosync-qnetd in Kubernetes. One authority of its own
+ * signs for corosync-qnetd and for the hosts of every cluster with a QDevice: the authorities of the clusters would
+ * make a host out of whoever has such a certificate.
  */
 import { webcrypto } from "node:crypto";
 import {
@@ -117,7 +118,9 @@ export function planCertificates(
   return "needs" in client ? client : { work: inOrder(server.work, client.work) };
 }
 
-/** A vote from a host of the cluster would be lost with it. So a qnetd that is there moves away before its vote counts. */
+/**
+ * A vote from a host of the cluster would be lost with it. So a qnetd that is there moves away before its vote counts.
+ */
 export function planPlacement(
   { clusters, nodes }: Pick<Snapshot, "clusters" | "nodes">,
   { place }: Partial<QDeviceFacts>,

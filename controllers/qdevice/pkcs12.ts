@@ -1,4 +1,7 @@
-/** Packs a certificate and its key into the one format in which NSS, the library of corosync's QDevice, takes a key: PKCS #12 (RFC 7292). */
+/**
+ * Packs a certificate and its key into the one format in which NSS, the library of corosync's QDevice, takes a key:
+ * PKCS #12 (RFC 7292).
+ */
 import { webcrypto } from "node:crypto";
 import * as asn1js from "asn1js";
 import * as pkijs from "pkijs";

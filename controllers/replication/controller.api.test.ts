@@ -28,7 +28,10 @@ describe("the replication controller", { skip }, () => {
   const namespace = "lab";
   const told: string[] = [];
   let origin: number | undefined;
-  /** Counted from the last time of the schedule before the first call. A try in the far future would count as one under a wrong clock. */
+  /**
+   * Counted from the last time of the schedule before the first call. A try in the far future would count as one under
+   * a wrong clock.
+   */
   const at = (minutes: number, seconds: number) => {
     origin ??= Math.floor(systemClock.wallMs() / 300_000) * 300_000;
     return rfc3339(origin + (minutes * 60 + seconds) * 1000);

@@ -128,7 +128,10 @@ function guestOf({ spec }: ReplicationJob, { guests }: Pick<JobsView, "guests">)
   return guests.find(({ metadata }) => metadata.name === spec.guestName);
 }
 
-/** According to the caches, only the job was deleted, and long enough ago. So the API server can be asked to confirm that. */
+/**
+ * According to the caches, only the job was deleted, and long enough ago. So the API server can be asked to confirm
+ * that.
+ */
 function mayBeAlone(job: ReplicationJob, view: Pick<JobsView, "cluster" | "guests" | "wallMs">): boolean {
   const { deletionTimestamp, finalizers } = job.metadata;
   if (deletionTimestamp === undefined || !finalizers?.includes(FINALIZER) || copiesUnwanted(job)) return false;
@@ -170,8 +173,9 @@ function change({ metadata }: ReplicationJob, changed: { finalizers: readonly st
 }
 
 /**
- * The state is shared with the agent, which may have begun a run since. So it is only set on the revision that was looked at, before all other
- * writes. A new job first gets its finalizer, which makes a new revision, and the rest in the next plan.
+ * The state is shared with the agent, which may have begun a run since. So it is only set on the revision that was
+ * looked at, before all other writes. A new job first gets its finalizer, which makes a new revision, and the rest in
+ * the next plan.
  */
 function statusWork(job: ReplicationJob, view: JobsView, isUnwanted = false): Work {
   if (awaitsSibling(job, view)) return NOTHING;

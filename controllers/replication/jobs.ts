@@ -119,8 +119,8 @@ function decideDuplicate(
 }
 
 /**
- * `<vmid>-<node id of spec.targetNodeName>`. Snapshots and copies are named after it. It follows from what hosts and disks say, so it is the same after all
- * objects were lost. While its node is away, the job keeps the one it has.
+ * `<vmid>-<node id of spec.targetNodeName>`. Snapshots and copies are named after it. It follows from what hosts and
+ * disks say, so it is the same after all objects were lost. While its node is away, the job keeps the one it has.
  */
 function jobIdOf({ spec, status }: ReplicationJob, guest: Guest | undefined, { nodes }: JobsView): string | undefined {
   const vmid = guest?.status?.vmid;
@@ -150,7 +150,10 @@ export function targetOf(
   return [...known, ...holders].find((node) => node !== undefined && !served.has(node));
 }
 
-/** The nodes with disks of an adopted guest, the newest first. Its jobs have lost the status that named their target after a move. */
+/**
+ * The nodes with disks of an adopted guest, the newest first. Its jobs have lost the status that named their target
+ * after a move.
+ */
 export function adoptedCopies(guest: Guest | undefined, inventories: readonly DiskInventory[] = []): string[] {
   if (guest?.status?.adoptedFrom === undefined) return [];
   const isOfGuest = ({ vmid, uid, role }: DiskReport) =>
@@ -162,8 +165,8 @@ export function adoptedCopies(guest: Guest | undefined, inventories: readonly Di
 }
 
 /**
- * A job that has turned round may be the only record of the node that it copies to. When the guest moves on, another job takes that node over, and
- * this one's status must stay until then.
+ * A job that has turned round may be the only record of the node that it copies to. When the guest moves on, another
+ * job takes that node over, and this one's status must stay until then.
  */
 export function awaitsSibling(job: ReplicationJob, { guests, jobs }: JobsView): boolean {
   if (isDuplicateJob(job)) return false;
@@ -238,7 +241,10 @@ interface Sound {
   readonly schedule: Schedule;
 }
 
-/** A job whose last try is in the future is planned anew so often. That try counts as this long ago, so that the agent sees each time that is due. */
+/**
+ * A job whose last try is in the future is planned anew so often. That try counts as this long ago, so that the agent
+ * sees each time that is due.
+ */
 export const AHEAD_REQUEUE_MS = 20_000;
 
 /** The planner's answer for a valid job. */

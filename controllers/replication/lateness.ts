@@ -7,9 +7,9 @@ const RUN_SECONDS = 3_600;
 const RUN_FACTOR = 3;
 
 /**
- * The moment from which a newer copy should be on the target, in seconds since the epoch: when the next run after the present copy has had its
- * time, and at the latest when the one after that begins. Undefined: the job promises nothing, because it is suspended, a duplicate, being
- * deleted, or its schedule cannot be used.
+ * The moment from which a newer copy should be on the target, in seconds since the epoch: when the next run after the
+ * present copy has had its time, and at the latest when the one after that begins. Undefined: the job promises nothing,
+ * because it is suspended, a duplicate, being deleted, or its schedule cannot be used.
  */
 export function lateFrom(job: ReplicationJob): number | undefined {
   const { metadata, spec, status } = job;

@@ -72,7 +72,10 @@ const QUICK_SECONDS = 5;
 /** An agent that is back may need so long until it receives. */
 const SETTLES_SECONDS = 30;
 
-/** The long pauses are for what somebody has to repair. A target that is back is tried at once, and what passes by itself within seconds. */
+/**
+ * The long pauses are for what somebody has to repair. A target that is back is tried at once, and what passes by
+ * itself within seconds.
+ */
 function retryAt({ lastAttemptTime, failCount, failure = "", targetSince = -Infinity }: Job): number {
   if (lastAttemptTime < targetSince) return Math.min(targetSince, lastAttemptTime + retryDelaySeconds(failCount));
   const isPassing = PASSING.has(failure);

@@ -11,8 +11,8 @@ export const FINALIZER = "quorate.dev/replication";
 export const COPIES_REMOVED = "CopiesRemoved";
 
 /**
- * The condition with which the controllers allow agents to remove the copies of a deleted job. Without it no agent removes any. So the copies
- * stay when a job is deleted with its namespace, its Cluster or its Guest.
+ * The condition with which the controllers allow agents to remove the copies of a deleted job. Without it no agent
+ * removes any. So the copies stay when a job is deleted with its namespace, its Cluster or its Guest.
  */
 export const COPIES_UNWANTED = "CopiesUnwanted";
 
@@ -35,7 +35,9 @@ export interface Surroundings {
   readonly namespace?: Namespace;
 }
 
-/** Why the copies of a deleted job must stay: another object was deleted with it. Undefined: only the job was deleted. */
+/**
+ * Why the copies of a deleted job must stay: another object was deleted with it. Undefined: only the job was deleted.
+ */
 export function keptBecause(
   { spec, metadata }: ReplicationJob,
   { cluster, guest, namespace }: Surroundings,
@@ -53,7 +55,10 @@ export function copiesUnwanted({ status }: ReplicationJob): boolean {
   return status?.conditions?.some((one) => one.type === COPIES_UNWANTED && one.status === "True") ?? false;
 }
 
-/** @param kept why the copies stay. @param wallMs used for the age of the deletion. It only affects unwanted copies, never a guest. */
+/**
+ * @param kept why the copies stay.
+ * @param wallMs used for the age of the deletion. It only affects unwanted copies, never a guest.
+ */
 export function decideRelease(
   job: ReplicationJob,
   nodes: readonly ClusterNode[],

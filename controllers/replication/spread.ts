@@ -1,6 +1,6 @@
 /**
- * Jobs of one schedule would all begin in the same second, on all hosts at once. So each begins somewhat later than its schedule says, always
- * by the same delay: the distance between two runs stays as long as the schedule has it. Pure.
+ * Jobs of one schedule would all begin in the same second, on all hosts at once. So each begins somewhat later than its
+ * schedule says, always by the same delay: the distance between two runs stays as long as the schedule has it. Pure.
  */
 import { createHash } from "node:crypto";
 import type { Schedule } from "../../lib/schedule/index.ts";
@@ -17,7 +17,8 @@ export interface SpreadJob {
 }
 
 /**
- * For how many seconds the job waits at this time of its schedule: less than half of the time until the next one, and less than five minutes.
+ * For how many seconds the job waits at this time of its schedule: less than half of the time until the next one, and
+ * less than five minutes.
  * @param runAt a time at which the schedule fires, in seconds since the epoch
  */
 export function delayOf({ name, schedule, timeZone }: SpreadJob, runAt: number): number {

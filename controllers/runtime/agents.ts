@@ -40,7 +40,10 @@ export class LeaseAges {
   readonly #cache: WatchCache<Lease>;
   readonly #clock: Clock;
   readonly #lostMs: number;
-  /** Leases that the CRM took: since when, and the revision with which it gave them back. Only a later revision comes from an agent. */
+  /**
+   * Leases that the CRM took: since when, and the revision with which it gave them back. Only a later revision comes
+   * from an agent.
+   */
   readonly #taken = new Map<string, { readonly sinceMs: number; readonly givenBack?: string }>();
   #listeningSinceMs: number;
 

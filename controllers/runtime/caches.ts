@@ -48,8 +48,8 @@ export interface ClusterCachesOptions {
 }
 
 /**
- * One cache for each kind of object, shared by all controllers. Every replica keeps them filled, so that a new leader has them at once. It lists
- * them anew before it acts.
+ * One cache for each kind of object, shared by all controllers. Every replica keeps them filled, so that a new leader
+ * has them at once. It lists them anew before it acts.
  */
 export class ClusterCaches {
   readonly clusters;

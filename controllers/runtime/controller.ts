@@ -6,8 +6,9 @@ import { type Snapshot, snapshotOf } from "./snapshot.ts";
 import { carryOut, type Work, type WorkParts } from "./work.ts";
 
 /**
- * A controller plans the writes for one namespace at a time, from what is known. It does no I/O itself. `Memory` is what it remembers of a
- * namespace from plan to plan; it is lost with the leadership. `Facts` are what it needs to know and no cache holds, by name.
+ * A controller plans the writes for one namespace at a time, from what is known. It does no I/O itself. `Memory` is
+ * what it remembers of a namespace from plan to plan; it is lost with the leadership. `Facts` are what it needs to know
+ * and no cache holds, by name.
  */
 export interface Controller<Memory, Facts extends object> {
   /** In metrics and logs. */
@@ -23,15 +24,19 @@ export interface Controller<Memory, Facts extends object> {
       memory: Memory | undefined,
     ) => Promise<Facts[Name]>;
   };
-  /** For a controller whose writes are refused for a while without any fault of an object: the longest wait before the next try. */
+  /**
+   * For a controller whose writes are refused for a while without any fault of an object: the longest wait before the
+   * next try.
+   */
   readonly retryWithinMs?: number;
   /** Pure. @param facts the facts that the last plan asked for, found out just now */
   plan(snapshot: Snapshot, memory: Memory | undefined, now: Moment, facts: Partial<Facts>): Plan<Memory, Facts>;
 }
 
 /**
- * An object without a namespace is planned as if its name were a namespace. `true`: every change leads to a new plan. A function returns the
- * relevant part of an object as a string: only a change of that string leads to a new plan. "": no change does.
+ * An object without a namespace is planned as if its name were a namespace. `true`: every change leads to a new plan. A
+ * function returns the relevant part of an object as a string: only a change of that string leads to a new plan. "": no
+ * change does.
  */
 export type Reads = {
   readonly [Name in Kind]?: true | ((object: ObjectOf<Name> | undefined, snapshot: () => Snapshot) => string);
@@ -76,8 +81,9 @@ export interface RunningController {
 }
 
 /**
- * Runs a controller for all namespaces. Only the leading replica may do that. A failure in one namespace is retried there and does not hold up
- * the others. Waits first until the caches are filled: an object that is not loaded yet must not count as missing.
+ * Runs a controller for all namespaces. Only the leading replica may do that. A failure in one namespace is retried
+ * there and does not hold up the others. Waits first until the caches are filled: an object that is not loaded yet must
+ * not count as missing.
  */
 export async function runController<Memory, Facts extends object>(
   controller: Controller<Memory, Facts>,

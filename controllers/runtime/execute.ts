@@ -3,8 +3,8 @@ import { execute as executeAny, type KubeApi, type Write } from "../../kube/inde
 import { QuorateError } from "../../lib/errors.ts";
 
 /**
- * Carries out a write of a controller. All writes of the controllers go through here. A write that is not in the table of writers is a bug and
- * is refused: it could take a field from its writer.
+ * Carries out a write of a controller. All writes of the controllers go through here. A write that is not in the table
+ * of writers is a bug and is refused: it could take a field from its writer.
  * @throws ApiError, QuorateError WriteNotDeclared
  */
 export async function execute(

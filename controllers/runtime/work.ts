@@ -12,7 +12,10 @@ import { classify, type QuorateError } from "../../lib/errors.ts";
 import type { Logger } from "../../lib/log.ts";
 import { execute } from "./execute.ts";
 
-/** How many independent writes wait for the API server at the same time. More would hold up the renewal of the leader's Lease. */
+/**
+ * How many independent writes wait for the API server at the same time. More would hold up the renewal of the leader's
+ * Lease.
+ */
 const AT_A_TIME = 4;
 
 export type Work = Write | News | Failure | Several | Refusable;
@@ -45,7 +48,10 @@ interface Refusable {
   readonly instead: (refusal: QuorateError) => Work;
 }
 
-/** For a write that holds what users wrote, which only the API server can judge. If it refuses that, the other work is done in its place. */
+/**
+ * For a write that holds what users wrote, which only the API server can judge. If it refuses that, the other work is
+ * done in its place.
+ */
 export function ifRefused(write: Write, instead: Refusable["instead"]): Work {
   return { verb: "ifRefused", write, instead };
 }
@@ -86,7 +92,10 @@ export interface WorkParts {
   readonly events?: Pick<EventRecorder, "event"> | undefined;
 }
 
-/** Does the work. When the signal aborts, nothing more is begun. @throws the first failure, after everything that does not depend on it is done */
+/**
+ * Does the work. When the signal aborts, nothing more is begun.
+ * @throws the first failure, after everything that does not depend on it is done
+ */
 export async function carryOut(work: Work, parts: WorkParts, signal: AbortSignal): Promise<void> {
   signal.throwIfAborted();
   switch (work.verb) {

@@ -36,7 +36,9 @@ import {
 import { planPolicy } from "./policy.ts";
 
 const FINALIZER = "quorate.dev/snapshot";
-/** How long to wait before asking whether only the snapshot was deleted: other objects may be deleted a moment later. */
+/**
+ * How long to wait before asking whether only the snapshot was deleted: other objects may be deleted a moment later.
+ */
 const ALONE_AFTER_MS = 5_000;
 
 interface Facts {

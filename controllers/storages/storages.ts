@@ -16,8 +16,8 @@ import { conditionsOf, type Finding } from "../conditions.ts";
 const NAMED_GUESTS = 3;
 
 /**
- * The part of Cluster.status about storages. A storage in use keeps the place that it had when the first volume came, whatever the spec says
- * meanwhile: the volumes are still there, and nowhere else.
+ * The part of Cluster.status about storages. A storage in use keeps the place that it had when the first volume came,
+ * whatever the spec says meanwhile: the volumes are still there, and nowhere else.
  * @param now RFC 3339
  */
 export function storagesStatus(
@@ -60,7 +60,8 @@ function usersOf(guests: readonly Guest[]): Map<string, string[]> {
 }
 
 /**
- * The schema refuses such a change of the spec. But it may be made in the moment before the first volume of a storage is noted here.
+ * The schema refuses such a change of the spec. But it may be made in the moment before the first volume of a storage
+ * is noted here.
  */
 function changed(used: readonly StorageInUse[], declared: readonly ClusterStorage[]): Finding | undefined {
   const lost = used.filter(

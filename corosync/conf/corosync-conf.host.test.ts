@@ -18,8 +18,8 @@ const folder = mkdtempSync(join(tmpdir(), "quorate-conf-"));
 after(() => rmSync(folder, { recursive: true }));
 
 /**
- * The line at which corosync's parser refuses a text, "crash" if it ends there, or "taken". What corosync checks later depends on its host: whether
- * that is one of the nodes, whether names resolve, whether there is a key.
+ * The line at which corosync's parser refuses a text, "crash" if it ends there, or "taken". What corosync checks later
+ * depends on its host: whether that is one of the nodes, whether names resolve, whether there is a key.
  */
 function corosyncSays(text: string): string {
   const file = join(folder, "corosync.conf");
@@ -43,8 +43,8 @@ function quorateSays(text: string): string {
 const lineOf = (said: string) => Number(/^line (\d+)/.exec(said)?.[1] ?? Number.POSITIVE_INFINITY);
 
 /**
- * Where corosync crashes, Quorate refuses the file at any line. After a section within a logger, corosync uses memory that it has freed. Most often
- * it crashes, but it may say anything about the later lines.
+ * Where corosync crashes, Quorate refuses the file at any line. After a section within a logger, corosync uses memory
+ * that it has freed. Most often it crashes, but it may say anything about the later lines.
  */
 function assertAgreement(text: string): boolean {
   const said = corosyncSays(text);

@@ -1,6 +1,9 @@
 import type { Conf } from "./read-conf.ts";
 
-/** What a corosync.conf says. Where it is silent, there is the value that corosync 3.1 takes; what it has none for is absent. */
+/**
+ * What a corosync.conf says. Where it is silent, there is the value that corosync 3.1 takes; what it has none for is
+ * absent.
+ */
 export interface ConfDescription {
   readonly clusterName?: string;
   readonly configVersion?: number;
@@ -106,7 +109,10 @@ export function describeConf({ settings }: Pick<Conf, "settings">): ConfDescript
   return { ...description, unknown: reading.rest() };
 }
 
-/** Packages install an example, and Debian starts corosync with it. It has a name that nobody chose, and no address of another host. */
+/**
+ * Packages install an example, and Debian starts corosync with it. It has a name that nobody chose, and no address of
+ * another host.
+ */
 export function isExample({ clusterName = "", configVersion, nodes, links }: ConfDescription): boolean {
   const addresses = [
     ...nodes.flatMap((node) => node.addresses.map(({ address }) => address)),

@@ -25,7 +25,8 @@ const LONGEST_LINE = 510;
 const LONGEST_PATH = 254;
 
 /**
- * Reads a corosync.conf. It takes the files that the parser of corosync 3.1 takes, and no others. Two things depend on the host and are not checked:
+ * Reads a corosync.conf. It takes the files that the parser of corosync 3.1 takes, and no others. Two things depend on
+ * the host and are not checked:
  * whether the users of `uidgid` exist, and which crypto and compression models corosync was built with.
  * @throws QuorateError InvalidConfig, with the number of the line
  */
@@ -92,8 +93,8 @@ function wholeLine(raw: string, isCutOff: boolean): string | undefined {
 }
 
 /**
- * Parts a line as corosync does: the second part begins after the blanks that follow the mark, and the first part ends one character before it. So
- * the mark may still be in the first part. It is taken off, unless nothing else is there.
+ * Parts a line as corosync does: the second part begins after the blanks that follow the mark, and the first part ends
+ * one character before it. So the mark may still be in the first part. It is taken off, unless nothing else is there.
  */
 function partAt(line: string, mark: string): [string, string] {
   const after = line.slice(line.indexOf(mark) + 1).replace(/^[ \t]+/, "");

@@ -7,8 +7,9 @@ const amount = matching(/^(0|[1-9]\d{0,5})$/);
 const onOrOff = matching(/^(on|off)$/);
 
 /**
- * The settings that Quorate has no opinion on, by section, each with the check of its value. A cluster that is taken over keeps them. None of them
- * names a file or a program, lets anybody in, or changes how votes are counted and when a host is taken for lost.
+ * The settings that Quorate has no opinion on, by section, each with the check of its value. A cluster that is taken
+ * over keeps them. None of them names a file or a program, lets anybody in, or changes how votes are counted and when a
+ * host is taken for lost.
  */
 export const TUNABLE = {
   totem: {

@@ -6,7 +6,10 @@ export const WRITTEN_BY_QUORATE = "# Written by Quorate; changes made here are l
 /** More than this, and corosync does not read a line. */
 const LONGEST_LINE = 510;
 
-/** Writes entries as the text of a corosync.conf. `readConf` reads the same entries from it, if it read them from any file. */
+/**
+ * Writes entries as the text of a corosync.conf. `readConf` reads the same entries from it, if it read them from any
+ * file.
+ */
 export function writeConf(entries: readonly Entry[]): string {
   return linesOf(entries, "")
     .map((line) => `${line}\n`)

@@ -1,6 +1,6 @@
 /**
- * Hybrid Public Key Encryption, RFC 9180: a text that only the holder of one private key can read. Base mode, one text for each ephemeral key,
- * with DHKEM(X25519, HKDF-SHA256), HKDF-SHA256 and ChaCha20-Poly1305.
+ * Hybrid Public Key Encryption, RFC 9180: a text that only the holder of one private key can read. Base mode, one text
+ * for each ephemeral key, with DHKEM(X25519, HKDF-SHA256), HKDF-SHA256 and ChaCha20-Poly1305.
  */
 import type { KeyObject } from "node:crypto";
 import { Chacha20Poly1305 } from "@hpke/chacha20poly1305";

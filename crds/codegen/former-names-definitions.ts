@@ -98,8 +98,8 @@ function shapeOf(schema: Schema): Schema {
 }
 
 /**
- * The conversion of a stored job writes its status first, while its spec lacks the fields that the rule reads. The name, guest and target of a
- * job never change, so a check at creation is as strict.
+ * The conversion of a stored job writes its status first, while its spec lacks the fields that the rule reads. The
+ * name, guest and target of a job never change, so a check at creation is as strict.
  */
 function checkNameOnCreateOnly(root: Schema): void {
   for (const validation of root["x-kubernetes-validations"] ?? []) {

@@ -1,6 +1,6 @@
 /**
- * The admission policies for former names: one translates them, one warns, and one keeps an object that is stored with them unchanged until
- * `kubectl quorate upgrade` has converted it.
+ * The admission policies for former names: one translates them, one warns, and one keeps an object that is stored with
+ * them unchanged until `kubectl quorate upgrade` has converted it.
  */
 import { dump } from "js-yaml";
 import { FORMER_NAMES, type FormerName, keepsName, placeOf, remedyOf, UPGRADE_MANAGER } from "../former-names.ts";
@@ -52,7 +52,10 @@ function warning({ spec: { names } }: CrdManifest, formers: readonly FormerName[
   });
 }
 
-/** Controllers and agents would take an unconverted guest for one that never ran. With their writes refused, they start nothing. */
+/**
+ * Controllers and agents would take an unconverted guest for one that never ran. With their writes refused, they start
+ * nothing.
+ */
 function guard({ spec: { names } }: CrdManifest, formers: readonly FormerName[]): object[] {
   const isHalfDone = `${managersOf(OLD)}.exists(m, m.?manager.orValue('') == '${UPGRADE_MANAGER}')`;
   const isUnconverted = [...formers.map((former) => isIn(OLD, former)), isHalfDone].join(" || ");
@@ -137,7 +140,10 @@ function owns(former: FormerName): string {
   return `dyn(${select("m", ["fieldsV1", ...owned(list)])}.orValue({})).exists(k, e, ${select("e", owned(field))}.hasValue())`;
 }
 
-/** Whoever applies the field on the server also owns its successor. So the successor goes when the field leaves the manifest. */
+/**
+ * Whoever applies the field on the server also owns its successor. So the successor goes when the field leaves the
+ * manifest.
+ */
 function ownership(former: FormerName): string[] {
   if (former.now === undefined || keepsName(former)) return [];
   const { list, field } = split(former);
@@ -184,7 +190,10 @@ function removal(former: FormerName): string {
   return `${leftManifest(former)} ? [JSONPatch{op: 'remove', path: '${pointer(successorOf(former))}'}] : []`;
 }
 
-/** A warning comes after the translation. By then only managedFields and the annotation of client-side apply show what was written. */
+/**
+ * A warning comes after the translation. By then only managedFields and the annotation of client-side apply show what
+ * was written.
+ */
 function wasWritten(former: FormerName): string {
   const { was } = placeOf(former);
   const isClientSide = `${REQUESTER} == 'kubectl-client-side-apply'`;

@@ -1,5 +1,6 @@
 /**
- * Turns the schemas into the reference of the users' guide: one page a kind, with every field, its rules and the columns.
+ * Turns the schemas into the reference of the users' guide: one page a kind, with every field, its rules and the
+ * columns.
  */
 import { FORMER_NAMES, FORMER_SHORT_NAMES, remedyOf } from "../former-names.ts";
 import { type CrdManifest, type Schema, schemaOf } from "../manifests.ts";

@@ -1,4 +1,7 @@
-/** The fields of a GuestTemplate, and of a Guest's overrides, are made of those of a Guest. Each stands in a marked block of its YAML file. */
+/**
+ * The fields of a GuestTemplate, and of a Guest's overrides, are made of those of a Guest. Each stands in a marked
+ * block of its YAML file.
+ */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { dump, load } from "js-yaml";

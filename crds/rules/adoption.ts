@@ -2,8 +2,8 @@
 import type { Cluster, ClusterNode, Guest } from "../types.ts";
 
 /**
- * Annotation of a Cluster, Guest or ClusterNode. With the object's own uid, a person consents to what its condition proposes: `Adopted` of a Cluster,
- * `Ready` of a Guest. A ClusterNode has it only to begin anew.
+ * Annotation of a Cluster, Guest or ClusterNode. With the object's own uid, a person consents to what its condition
+ * proposes: `Adopted` of a Cluster, `Ready` of a Guest. A ClusterNode has it only to begin anew.
  */
 export const ADOPT_ANNOTATION = "quorate.dev/adopt";
 
@@ -11,8 +11,8 @@ export const ADOPT_ANNOTATION = "quorate.dev/adopt";
 export const ADOPTED = "Adopted";
 
 /**
- * Whether anything may be begun for this Cluster object. One of which nothing is said yet, and which had no configuration before, may
- * turn out to be one that was restored: its guests may run where no object says.
+ * Whether anything may be begun for this Cluster object. One of which nothing is said yet, and which had no
+ * configuration before, may turn out to be one that was restored: its guests may run where no object says.
  */
 export function isAdopted({ status }: Cluster): boolean {
   const said = status?.conditions?.find(({ type }) => type === ADOPTED);
@@ -20,7 +20,8 @@ export function isAdopted({ status }: Cluster): boolean {
 }
 
 /**
- * What a person decided about an earlier guest of this name, of which hosts have disks, or about the cluster that a host was configured for by others.
+ * What a person decided about an earlier guest of this name, of which hosts have disks, or about the cluster that a
+ * host was configured for by others.
  * Undefined: nothing, or it was for another object.
  */
 export function decidedOf({
@@ -43,14 +44,19 @@ export function chosenNodeOf({ metadata: { uid, annotations } }: Pick<Guest, "me
   return named === uid ? node : undefined;
 }
 
-/** Annotation of an exported Guest: its uid at that time. It identifies the disks on hosts where the guest never ran. */
+/**
+ * Annotation of an exported Guest: its uid at that time. It identifies the disks on hosts where the guest never ran.
+ */
 export const EXPORTED_UID_ANNOTATION = "quorate.dev/exported-uid";
 
 export function exportedUidOf({ metadata }: Pick<Guest, "metadata">): string | undefined {
   return metadata.annotations?.[EXPORTED_UID_ANNOTATION];
 }
 
-/** The value of the annotation for a Guest that shall not have the disks of an earlier one, or a host that leaves the cluster of others. */
+/**
+ * The value of the annotation for a Guest that shall not have the disks of an earlier one, or a host that leaves the
+ * cluster of others.
+ */
 export function startAsNew(uid: string): string {
   return `new/${uid}`;
 }

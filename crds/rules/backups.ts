@@ -4,7 +4,10 @@ import type { Backup, BackupStore, Condition, Guest, GuestVolume, Restore } from
 import { decidedOf } from "./adoption.ts";
 import { newVolumes, volumesOf } from "./guest-disks.ts";
 
-/** "true" on a Backup that is under way, or whose snapshot is the base of the next one, and "false" afterwards. Agents watch only these, and keep only their snapshots. */
+/**
+ * "true" on a Backup that is under way, or whose snapshot is the base of the next one, and "false" afterwards. Agents
+ * watch only these, and keep only their snapshots.
+ */
 export const BACKUP_IN_USE_LABEL = "quorate.dev/in-use";
 /** On a Guest: the uid of the Restore that made it. On a Restore: it has begun, whatever its status says. */
 export const RESTORE_ANNOTATION = "quorate.dev/restore";
@@ -28,7 +31,9 @@ export function stableUid({ metadata }: Pick<Guest, "metadata">): string {
   return /^[-0-9A-Za-z]{1,64}$/.test(original) ? original : (metadata.uid ?? "");
 }
 
-/** False for a backup of an earlier guest with this name, or of another cluster's. One that is under way has no uid yet. */
+/**
+ * False for a backup of an earlier guest with this name, or of another cluster's. One that is under way has no uid yet.
+ */
 export function isBackupOf({ spec, status }: Backup, guest: Guest): boolean {
   if (spec.guestName !== guest.metadata.name || status?.origin !== undefined) return false;
   return status?.guestUid === undefined || status.guestUid === stableUid(guest);
@@ -71,7 +76,10 @@ export function backedUpVolumes(guest: Guest): GuestVolume[] {
   return volumesOf(guest).filter(({ name, ifMissing }) => !fresh.has(name) && ifMissing !== "CreateEmpty");
 }
 
-/** The only annotation that a backup keeps of every object. Others may be requests, or say what holds for the present disks. */
+/**
+ * The only annotation that a backup keeps of every object. Others may be requests, or say what holds for the present
+ * disks.
+ */
 export function notesOf({ annotations }: Guest["metadata"]): Record<string, string> {
   return Object.fromEntries(Object.entries(annotations ?? {}).filter(([key]) => key === "quorate.dev/notes"));
 }

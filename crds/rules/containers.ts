@@ -6,7 +6,10 @@ export function networksOf({ machine, container }: GuestSpec): readonly Omit<Gue
   return (machine ?? container)?.networks ?? [];
 }
 
-/** Without its image, and all that two guests must not share. `config` and a writable host folder could lead it to the original's data. */
+/**
+ * Without its image, and all that two guests must not share. `config` and a writable host folder could lead it to the
+ * original's data.
+ */
 export function cloneOfContainer({
   image: _image,
   hostname: _name,

@@ -36,8 +36,8 @@ type Rule<T> = (object: T) => { spec: object; annotations?: Record<string, strin
 const unchanged = ({ spec }: { spec: object }) => ({ spec });
 
 /**
- * Has an entry for each generated kind, so a new kind does not compile without one. Objects are exported in this order: what others refer to
- * comes first, and the Cluster last, so that nobody can adopt it before all its guests are there.
+ * Has an entry for each generated kind, so a new kind does not compile without one. Objects are exported in this order:
+ * what others refer to comes first, and the Cluster last, so that nobody can adopt it before all its guests are there.
  */
 const RULES: { readonly [Kind in keyof Kinds]: Rule<Kinds[Kind]> | "Recreated" | "OneShot" } = {
   // A detach confirms that a host is off, and wipes one that is not.

@@ -2,7 +2,10 @@
 import { PROVISIONED_ANNOTATION } from "../names.ts";
 import type { Guest, GuestMachine, GuestVolume } from "../types.ts";
 
-/** The names of the volumes that hold a machine's UEFI variables and the state of its TPM. As volumes, they are in each snapshot, copy and move. */
+/**
+ * The names of the volumes that hold a machine's UEFI variables and the state of its TPM. As volumes, they are in each
+ * snapshot, copy and move.
+ */
 export function stateVolumes(machine: Partial<GuestMachine> = {}): { uefi?: string; tpm?: string } {
   const { firmware, secureBoot, tpm, stateGeneration = 1 } = machine;
   const suffix = stateGeneration === 1 ? "" : `-${stateGeneration}`;
@@ -13,9 +16,10 @@ export function stateVolumes(machine: Partial<GuestMachine> = {}): { uefi?: stri
 }
 
 /**
- * All volumes of the guest: those of its spec, then its `stateVolumes`. These are made on the storage of the first. A volume that waits for
- * its source is left out, so it never gets an empty disk, and blocks no start or failover. So is one that `isDetachedElsewhere`.
- * Each has the storage that its disk is on, which during a move is not that of the spec.
+ * All volumes of the guest: those of its spec, then its `stateVolumes`. These are made on the storage of the first. A
+ * volume that waits for its source is left out, so it never gets an empty disk, and blocks no start or failover. So is
+ * one that `isDetachedElsewhere`. Each has the storage that its disk is on, which during a move is not that of the
+ * spec.
  */
 export function volumesOf(guest: Guest): readonly GuestVolume[] {
   const { spec, status } = guest;
@@ -59,10 +63,11 @@ export function awaitsImport(guest: Guest): boolean {
 }
 
 /**
- * The names of the volumes that never had a disk. The next start makes empty ones for them. For any other volume, a missing disk is a loss.
+ * The names of the volumes that never had a disk. The next start makes empty ones for them. For any other volume, a
+ * missing disk is a loss.
  *
- * An agent writes all volumes into the status before the guest runs with them. If that was lost, nobody knows which volumes are new, so none is.
- * A person who knows it can write the names of the others into the annotation.
+ * An agent writes all volumes into the status before the guest runs with them. If that was lost, nobody knows which
+ * volumes are new, so none is. A person who knows it can write the names of the others into the annotation.
  */
 export function newVolumes(guest: Guest): ReadonlySet<string> {
   return new Set(volumesOf(guest).flatMap(({ name }) => (isNewVolume(guest, name) ? name : [])));
@@ -81,7 +86,10 @@ export function wasNeverUsed(guest: Guest, volume: string): boolean {
   return isNewVolume(guest, volume) || unusedVolumes(guest).has(volume);
 }
 
-/** Whether the volume has yet to be filled from its `source` on the guest's node. One that the guest has had is never filled again. */
+/**
+ * Whether the volume has yet to be filled from its `source` on the guest's node. One that the guest has had is never
+ * filled again.
+ */
 export function awaitsSource(guest: Guest, { name, source }: GuestVolume): boolean {
   if (source === undefined || !wasNeverUsed(guest, name)) return false;
   const fill = guest.status?.volumeSources?.find((each) => each.name === name);
@@ -102,7 +110,10 @@ export function unusedVolumes({ status }: Guest): ReadonlySet<string> {
   return new Set(status?.volumes?.flatMap(({ name, unused }) => (unused === true ? name : [])));
 }
 
-/** The names of the volumes that a running machine gets only when its copies have them. Until then, no failover depends on them. */
+/**
+ * The names of the volumes that a running machine gets only when its copies have them. Until then, no failover depends
+ * on them.
+ */
 export function pendingVolumes(guest: Guest): ReadonlySet<string> {
   const names = guest.status?.volumes?.map(({ name }) => name) ?? [];
   return new Set([...unusedVolumes(guest), ...names.filter((name) => detachedOn(guest, name) !== undefined)]);

@@ -6,7 +6,10 @@ export function isLeaving({ metadata, spec }: Pick<ClusterNode, "metadata" | "sp
   return metadata.deletionTimestamp !== undefined || spec.detach !== undefined;
 }
 
-/** All ClusterNodes are being deleted. That would take the cluster apart host by host, its guests first. So none of them leaves. */
+/**
+ * All ClusterNodes are being deleted. That would take the cluster apart host by host, its guests first. So none of them
+ * leaves.
+ */
 export function nobodyStays(nodes: readonly ClusterNode[]): boolean {
   return nodes.length > 1 && nodes.every(({ metadata }) => metadata.deletionTimestamp !== undefined);
 }

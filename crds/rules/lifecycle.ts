@@ -1,6 +1,7 @@
 /**
- * One lifecycle for all guests. An HAResource decides while it exists. Any other guest has an implicit one, made of `spec.runStrategy` and
- * `status.lifecycle` of its Guest, so the CRM and the LRM give and follow the same commands for both.
+ * One lifecycle for all guests. An HAResource decides while it exists. Any other guest has an implicit one, made of
+ * `spec.runStrategy` and `status.lifecycle` of its Guest, so the CRM and the LRM give and follow the same commands for
+ * both.
  */
 import type { Guest, HAResource, RunStrategy } from "../types.ts";
 import { volumeMoves } from "./volume-moves.ts";
@@ -23,7 +24,10 @@ export function parseRequest({ metadata }: Guest): RunRequest | undefined {
   return action && { id, action };
 }
 
-/** The restart that lets a container switch to its new disks. There is one for each spec, so a failing switch causes no restart loop. */
+/**
+ * The restart that lets a container switch to its new disks. There is one for each spec, so a failing switch causes no
+ * restart loop.
+ */
 export function restartForMove(guest: Guest): RunRequest | undefined {
   const waiting = guest.status?.volumeMoves?.filter(({ phase }) => phase === "WaitingForRestart") ?? [];
   // The status may be from before a cancellation.

@@ -5,7 +5,10 @@ export const MOVES_ANNOTATION = "quorate.dev/moves";
 
 /** `HandedOver` is the point of no return. `Ended` only carries the figures of a migration that is over. */
 const OF_SOURCE = ["Preparing", "Disks", "Memory", "Switchover", "HandedOver", "Ended"] as const;
-/** `Incoming`: it receives. `Complete`: it has everything, and waits for the source's verdict. In both, the process does not run. */
+/**
+ * `Incoming`: it receives. `Complete`: it has everything, and waits for the source's verdict. In both, the process does
+ * not run.
+ */
 const OF_TARGET = ["Incoming", "Complete", "Resumed"] as const;
 
 export type SourcePhase = (typeof OF_SOURCE)[number];

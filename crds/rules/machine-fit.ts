@@ -4,7 +4,10 @@ import type { ClusterNode, Guest, GuestMachine, GuestNetwork, NodeMachines } fro
 /** The lists of `status.machines` have no more names, so a full one may be incomplete. */
 const MOST_NAMES = 256;
 
-/** Why the node cannot start the guest, by its own report, as the end of a sentence that begins with the node. Undefined: nothing is known against it. */
+/**
+ * Why the node cannot start the guest, by its own report, as the end of a sentence that begins with the node.
+ * Undefined: nothing is known against it.
+ */
 export function whyNotStartable(
   guest: Guest,
   { metadata, status }: Pick<ClusterNode, "metadata" | "status">,
@@ -76,7 +79,10 @@ function newerField({ spec: { volumes = [] }, status }: Guest, machine: GuestMac
   return Object.entries(uses).find(([, isUsed]) => isUsed)?.[0];
 }
 
-/** What the node's QEMU lacks of a machine type and a CPU model, with the remedy, as the end of a sentence that begins with the node. */
+/**
+ * What the node's QEMU lacks of a machine type and a CPU model, with the remedy, as the end of a sentence that begins
+ * with the node.
+ */
 export function lackingHardware(
   { machineTypes = [], cpuModels = [] }: NodeMachines,
   { machineType, cpuModel }: Pick<GuestMachine, "machineType" | "cpuModel">,

@@ -33,7 +33,8 @@ export function votesOf({ spec, status }: ClusterNode): number {
 const REBOOT_PENDING_MS = 600_000;
 
 /**
- * Why the other hosts would have no quorum without this one. Hosts that may go down at any moment count as gone. Undefined: they keep it.
+ * Why the other hosts would have no quorum without this one. Hosts that may go down at any moment count as gone.
+ * Undefined: they keep it.
  * @param drained hosts that are drained, although their objects may not show it yet
  */
 export function whyQuorumNeeds(
@@ -66,7 +67,8 @@ export function etcdMajority(members: number): number {
 }
 
 /**
- * Why etcd would have no majority without this host. Undefined also if it needs the host even when all are up: waiting would not help.
+ * Why etcd would have no majority without this host. Undefined also if it needs the host even when all are up: waiting
+ * would not help.
  * @param drained as for `whyQuorumNeeds`
  */
 export function whyEtcdNeeds(

@@ -20,7 +20,10 @@ export function isStandby(mirror: GuestMirror | undefined, guest: Guest | undefi
   return mirror?.status?.role === "Standby" && guest !== undefined && isGuestOf(mirror, guest);
 }
 
-/** How `status.contactRequest` begins. It changes when a restore of the store is noticed, and again when that is settled. */
+/**
+ * How `status.contactRequest` begins. It changes when a restore of the store is noticed, and again when that is
+ * settled.
+ */
 export function storeMark(cluster: Cluster | undefined): string {
   const { status = "None", lastTransitionTime = "" } = findCondition(cluster, STORE_WENT_BACK) ?? {};
   return `${status[0]}${(Date.parse(lastTransitionTime) / 1000 || 0).toString(36)}-`;

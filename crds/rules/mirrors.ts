@@ -16,16 +16,31 @@ import { uidsOf } from "./guest-disks.ts";
 /** Where agents listen for those of a peer. */
 export const MIRROR_PORT = 8474;
 
-/** Annotation of a mirrored Guest: `spec.id` of its GuestMirror. While it is there, the guest starts only as that record allows. */
+/**
+ * Annotation of a mirrored Guest: `spec.id` of its GuestMirror. While it is there, the guest starts only as that record
+ * allows.
+ */
 export const MIRROR_ANNOTATION = "quorate.dev/mirror";
-/** Annotation of a Guest whose mirror has ended while this site was its primary: `<spec.id>/<epoch>`. The disks forget the epoch with the mirror's snapshots. */
+/**
+ * Annotation of a Guest whose mirror has ended while this site was its primary: `<spec.id>/<epoch>`. The disks forget
+ * the epoch with the mirror's snapshots.
+ */
 export const MIRROR_ENDED_ANNOTATION = "quorate.dev/mirror-ended";
-/** Annotation of a Promotion that has begun: its uid. With another uid, the object is from a backup. The jobs that it creates have it too. */
+/**
+ * Annotation of a Promotion that has begun: its uid. With another uid, the object is from a backup. The jobs that it
+ * creates have it too.
+ */
 export const PROMOTION_ANNOTATION = "quorate.dev/promotion";
-/** Annotation of a GuestMirror: a person confirms that the peer does not run the guest. The value is `status.contactRequest`, so that it counts once. On a Guest without a GuestMirror, any value confirms the same. */
+/**
+ * Annotation of a GuestMirror: a person confirms that the peer does not run the guest. The value is
+ * `status.contactRequest`, so that it counts once. On a Guest without a GuestMirror, any value confirms the same.
+ */
 export const WITHOUT_PEER_ANNOTATION = "quorate.dev/without-peer";
 
-/** Annotation of a promoted Guest: the instance id that cloud-init knew it by at its first site. With another, it would replace its host keys. */
+/**
+ * Annotation of a promoted Guest: the instance id that cloud-init knew it by at its first site. With another, it would
+ * replace its host keys.
+ */
 export const INSTANCE_ID_ANNOTATION = "quorate.dev/instance-id";
 
 /** Not metadata.uid, which a restore changes. */
@@ -64,7 +79,8 @@ export interface MirroredDefinition {
 
 /**
  * @param guest the Guest of that name here, if any
- * @returns undefined while the volumes know of a later epoch: the record is from a backup, and the controllers have yet to correct it
+ * @returns undefined while the volumes know of a later epoch: the record is from a backup, and the controllers have yet
+ * to correct it
  */
 export function statementOf(mirror: GuestMirror, guest: Guest | undefined): Statement | undefined {
   const { role, phase, epoch = 0, request, sent, mirrorName, settings, definition, nodes = [] } = mirror.status ?? {};

@@ -1,4 +1,7 @@
-/** Where the newest data of a guest are. Placement, conditions, the plugin, removals and the agent's check before a start all ask here. Pure. */
+/**
+ * Where the newest data of a guest are. Placement, conditions, the plugin, removals and the agent's check before a
+ * start all ask here. Pure.
+ */
 
 import type { ChosenData, Cluster, DiskInventory, DiskReport, Guest, GuestVolume, ReplicationJob } from "../types.ts";
 import { awaitsImport, isNewestOn, newVolumes, pendingVolumes, uidsOf, volumesOf } from "./guest-disks.ts";
@@ -26,7 +29,10 @@ export interface UsableData {
   readonly isOutdated?: true;
 }
 
-/** `NoCopy`: the volume has to be sent there first. `NoStorage`: the Cluster does not give the node the volume's storage. */
+/**
+ * `NoCopy`: the volume has to be sent there first. `NoStorage`: the Cluster does not give the node the volume's
+ * storage.
+ */
 interface NoData {
   readonly is: "NoCopy" | "NoStorage" | "StorageFailed";
   readonly volume: GuestVolume;

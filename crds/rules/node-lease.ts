@@ -1,6 +1,6 @@
 /**
- * The parts of a node's Lease, for agents, controllers and the plugin. It is the agent's lock, heartbeat and membership report in one object
- * (docs/internals/design-notes.md).
+ * The parts of a node's Lease, for agents, controllers and the plugin. It is the agent's lock, heartbeat and membership
+ * report in one object (docs/internals/design-notes.md).
  */
 export function nodeLeaseName(node: string): string {
   return `${PREFIX}${node}`;
@@ -27,18 +27,20 @@ export const MEMBERSHIP_ANNOTATION = "quorate.dev/membership";
 /** The mode of the node's LRM. */
 export const MODE_ANNOTATION = "quorate.dev/mode";
 
-/** The guests of this cluster that have a process on the node: `RunningGuests` as JSON, refreshed with every renewal. */
+/**
+ * The guests of this cluster that have a process on the node: `RunningGuests` as JSON, refreshed with every renewal.
+ */
 export const GUESTS_ANNOTATION = "quorate.dev/guests";
 
 /**
- * `<boot id>:<milliseconds since that boot>` of the renewal. It only grows within one boot. So if the value in the Lease becomes smaller, the
- * store went back in time.
+ * `<boot id>:<milliseconds since that boot>` of the renewal. It only grows within one boot. So if the value in the
+ * Lease becomes smaller, the store went back in time.
  */
 export const BEAT_ANNOTATION = "quorate.dev/beat";
 
 /**
- * `<beat> <guest> <guest> …`: all guests of this host have ended for a shutdown, and the named ones cannot start there. A later write of any
- * agent has another beat, and so withdraws that unless it repeats it.
+ * `<beat> <guest> <guest> …`: all guests of this host have ended for a shutdown, and the named ones cannot start there.
+ * A later write of any agent has another beat, and so withdraws that unless it repeats it.
  */
 export const VACATED_ANNOTATION = "quorate.dev/vacated";
 
@@ -48,7 +50,10 @@ export function parseVacated(annotations: Readonly<Record<string, string>> = {})
   return beat !== undefined && beat === annotations[BEAT_ANNOTATION] ? guests : undefined;
 }
 
-/** When this agent noticed that the store went back (RFC 3339). Since then it begins nothing. Absent: it has noticed nothing. */
+/**
+ * When this agent noticed that the store went back (RFC 3339). Since then it begins nothing. Absent: it has noticed
+ * nothing.
+ */
 export const STORE_WENT_BACK_ANNOTATION = "quorate.dev/store-went-back";
 
 /** Name of the guest -> RFC 3339 time at which its process was started ("" when that is not known). */
@@ -86,8 +91,9 @@ export function formatBeat({ bootId, milliseconds }: LeaseBeat): string {
 }
 
 /**
- * The proof that a node is gone needs two more reports of each reporter at its end. To save time, agents then renew their Leases more often.
- * They begin when the fence delay since the last change of the membership is over. They do so for `CLOSING_MS`, every `CLOSING_RENEWAL_MS`.
+ * The proof that a node is gone needs two more reports of each reporter at its end. To save time, agents then renew
+ * their Leases more often. They begin when the fence delay since the last change of the membership is over. They do so
+ * for `CLOSING_MS`, every `CLOSING_RENEWAL_MS`.
  */
 export const CLOSING_MS = 2_000;
 export const CLOSING_RENEWAL_MS = 100;
@@ -100,18 +106,26 @@ export interface NodeMembership {
   /** Node ids. */
   readonly members: readonly number[];
   readonly nodeId: number;
-  /** Names of the members as corosync's own node list has them, in the order of `members`; absent from an earlier version's agent. */
+  /**
+   * Names of the members as corosync's own node list has them, in the order of `members`; absent from an earlier
+   * version's agent.
+   */
   readonly names?: readonly string[];
-  /** How old corosync's answer was when the report was made, in milliseconds; absent from an earlier version's agent. */
+  /**
+   * How old corosync's answer was when the report was made, in milliseconds; absent from an earlier version's agent.
+   */
   readonly ageMilliseconds?: number;
   /** Votes that a quorum device gives to this membership; absent without one. */
   readonly qdeviceVotes?: number;
   /**
-   * The host's watchdog is petted only while members with enough votes answer pings that are at most this old, in milliseconds. Absent: it is
-   * petted by corosync's word alone.
+   * The host's watchdog is petted only while members with enough votes answer pings that are at most this old, in
+   * milliseconds. Absent: it is petted by corosync's word alone.
    */
   readonly contactMilliseconds?: number;
-  /** Node -> for how long no ping of it came over any link, in milliseconds up to corosync's answer. Short ones are left out. */
+  /**
+   * Node -> for how long no ping of it came over any link, in milliseconds up to corosync's answer. Short ones are left
+   * out.
+   */
   readonly silences?: Readonly<Record<string, number>>;
   /** Members whose keeper announces that no agent has worked in their present boot. */
   readonly vacant?: readonly string[];
@@ -179,7 +193,10 @@ function isNames(names: unknown): names is readonly string[] {
   return Array.isArray(names) && names.every((name) => typeof name === "string");
 }
 
-/** The limit of one annotation in UTF-16 units; some thousand guests fit. A single node's report must not keep the CRM from reading the others. */
+/**
+ * The limit of one annotation in UTF-16 units; some thousand guests fit. A single node's report must not keep the CRM
+ * from reading the others.
+ */
 const LONGEST_ANNOTATION = 131_072;
 
 function parseObject(text: string): Record<string, unknown> | undefined {

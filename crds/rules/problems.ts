@@ -116,7 +116,10 @@ export function findIncidents(
   return [...fences, ...failovers];
 }
 
-/** In milliseconds: how long each cache of a process has been silent, and how long the oldest reconcile of each queue has run. */
+/**
+ * In milliseconds: how long each cache of a process has been silent, and how long the oldest reconcile of each queue
+ * has run.
+ */
 export interface ProcessAges {
   readonly caches: ReadonlyMap<string, number>;
   readonly queues: ReadonlyMap<string, number>;
@@ -146,7 +149,10 @@ export function isBad({ type, status }: Pick<Condition, "type" | "status">): boo
   return BAD_WHEN_TRUE.has(type) ? status !== "False" : status !== "True";
 }
 
-/** Conditions that are no problem. A guest may be stopped on purpose, as its HAResource shows. A job to the guest's own node has nothing to do. */
+/**
+ * Conditions that are no problem. A guest may be stopped on purpose, as its HAResource shows. A job to the guest's own
+ * node has nothing to do.
+ */
 function isNormal(kind: string, { type, status, reason }: Condition): boolean {
   // What has not run yet has not failed.
   if (SAFEGUARDS.has(kind)) return status !== "False" || reason === "Suspended" || reason === "NotRunYet";

@@ -20,7 +20,8 @@ const factors: Record<string, number> = {
 /**
  * The bytes that a quantity stands for, for example 2147483648 for "2Gi".
  *
- * @throws QuorateError (user, InvalidQuantity) for what is not a whole number of bytes that a JavaScript number holds exactly.
+ * @throws QuorateError (user, InvalidQuantity) for what is not a whole number of bytes that a JavaScript number holds
+ * exactly.
  */
 export function bytesOf(quantity: string): number {
   const match = /^([0-9]+)([kMGTP]|[KMGTP]i)?$/.exec(quantity);

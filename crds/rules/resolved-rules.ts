@@ -1,6 +1,6 @@
 /**
- * Rules and groups say by name, by label, or both which guests and nodes they are about. Here labels become names. Controllers and the plugin
- * share this, so that they always mean the same.
+ * Rules and groups say by name, by label, or both which guests and nodes they are about. Here labels become names.
+ * Controllers and the plugin share this, so that they always mean the same.
  */
 
 import type {

@@ -13,8 +13,8 @@ export interface KeepRules {
 const DAY_MS = 86_400_000;
 
 /**
- * The items that stay. `daily: 7` keeps the newest item of each of the last 7 days that have one. The present time has no part in it, so a schedule
- * that rests loses nothing. The newest item always stays.
+ * The items that stay. `daily: 7` keeps the newest item of each of the last 7 days that have one. The present time has
+ * no part in it, so a schedule that rests loses nothing. The newest item always stays.
  * @param timeOf milliseconds since the epoch
  * @param timeZone an IANA name, in which days begin. Weeks begin on Monday
  */

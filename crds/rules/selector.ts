@@ -15,8 +15,9 @@ interface Requirement {
 }
 
 /**
- * Whether the object has the labels that the selector asks for: all of `matchLabels` and all of `matchExpressions`. An empty selector selects
- * every object. `NotIn` also selects objects without the label, as in Kubernetes. Nothing selects the clone of a drill.
+ * Whether the object has the labels that the selector asks for: all of `matchLabels` and all of `matchExpressions`. An
+ * empty selector selects every object. `NotIn` also selects objects without the label, as in Kubernetes. Nothing
+ * selects the clone of a drill.
  */
 export function isSelected(
   { matchLabels = {}, matchExpressions = [] }: Selector,

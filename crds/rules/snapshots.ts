@@ -4,10 +4,16 @@ import type { GuestHardware, GuestMachine, GuestSnapshot, GuestSource, GuestSpec
 import { cloneOfContainer } from "./containers.ts";
 import { withoutSources } from "./guest-disks.ts";
 
-/** Annotation of a GuestSnapshot that an agent recreated: the name of the snapshot on the storages. No new snapshot is taken for such an object. */
+/**
+ * Annotation of a GuestSnapshot that an agent recreated: the name of the snapshot on the storages. No new snapshot is
+ * taken for such an object.
+ */
 export const FOUND_ANNOTATION = "quorate.dev/found";
 
-/** Condition of a deleted GuestSnapshot: it was deleted without its namespace, Cluster or Guest. Without it, no agent destroys the snapshot. */
+/**
+ * Condition of a deleted GuestSnapshot: it was deleted without its namespace, Cluster or Guest. Without it, no agent
+ * destroys the snapshot.
+ */
 export const DATA_UNWANTED = "DataUnwanted";
 /** The agent's answer to that. */
 export const DATA_REMOVED = "DataRemoved";
@@ -24,7 +30,10 @@ export function definitionOf({ status }: Pick<GuestSnapshot, "status">): GuestSp
   return status?.definition as GuestSpec | undefined;
 }
 
-/** The spec of a new machine or container like this one, without all that two guests must not share. Undefined for a service. */
+/**
+ * The spec of a new machine or container like this one, without all that two guests must not share. Undefined for a
+ * service.
+ */
 export function cloneSpec(spec: GuestSpec, source: GuestSource): GuestSpec | undefined {
   const {
     vmid: _vmid,
@@ -48,7 +57,10 @@ export function cloneSpec(spec: GuestSpec, source: GuestSource): GuestSpec | und
   };
 }
 
-/** For a guest that the controllers create from existing disks. They may not name Secrets and ConfigMaps, and what these gave is on the disks. */
+/**
+ * For a guest that the controllers create from existing disks. They may not name Secrets and ConfigMaps, and what these
+ * gave is on the disks.
+ */
 export function withoutReferences({ image: _image, cloudInit, ...machine }: GuestMachine): GuestMachine {
   if (cloudInit === undefined) return machine;
   const { password: _password, userData: _userData, networkData: _networkData, ...plain } = cloudInit;

@@ -21,16 +21,16 @@ export function byAge(a: Aged, b: Aged): number {
 
 /**
  * Whether the object is the one that the hosts' configuration was published for.
- * @param publishedFor the Cluster's uid in the published configuration. Undefined if nothing is published, or if an earlier version published
- * it.
+ * @param publishedFor the Cluster's uid in the published configuration. Undefined if nothing is published, or if an
+ * earlier version published it.
  */
 export function continuesCluster({ metadata }: Cluster, publishedFor: string | undefined): boolean {
   return publishedFor === undefined || metadata.uid === publishedFor;
 }
 
 /**
- * The Cluster object that the hosts follow: the one for which their configuration was published, or the oldest one before the first publication.
- * Undefined when that object is gone: another one never takes its place by itself.
+ * The Cluster object that the hosts follow: the one for which their configuration was published, or the oldest one
+ * before the first publication. Undefined when that object is gone: another one never takes its place by itself.
  */
 export function theCluster(clusters: readonly Cluster[], publishedFor: string | undefined): Cluster | undefined {
   return [...clusters].sort(byAge).find((each) => continuesCluster(each, publishedFor));

@@ -1,6 +1,6 @@
 /**
- * Guests with the same vmid. Volumes and copies are named after the vmid, so only the oldest guest may run. Controllers and agents share this
- * rule.
+ * Guests with the same vmid. Volumes and copies are named after the vmid, so only the oldest guest may run. Controllers
+ * and agents share this rule.
  */
 
 import type { Guest } from "../types.ts";

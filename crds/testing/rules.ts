@@ -1,6 +1,6 @@
 /**
- * Decides, without an API server, the rules of the schemas that look at one string only. The others (transitions, rules over
- * several fields) are left to the API server, which has the last word in any case.
+ * Decides, without an API server, the rules of the schemas that look at one string only. The others (transitions, rules
+ * over several fields) are left to the API server, which has the last word in any case.
  */
 import ipaddr from "ipaddr.js";
 import type { ValidationRule } from "../index.ts";

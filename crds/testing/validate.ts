@@ -1,6 +1,6 @@
 /**
- * Checks manifests without an API server: everything that the schemas say of types, names, values and single strings. What
- * needs the object before the change or several fields at once is left to the API server.
+ * Checks manifests without an API server: everything that the schemas say of types, names, values and single strings.
+ * What needs the object before the change or several fields at once is left to the API server.
  */
 import { Ajv, type ErrorObject, type ValidateFunction } from "ajv";
 import ajvFormats from "ajv-formats";
@@ -16,7 +16,8 @@ export interface Problem {
 }
 
 /**
- * What is wrong with an object; an empty list when nothing was found. Fields that the schema does not know are problems too.
+ * What is wrong with an object; an empty list when nothing was found. Fields that the schema does not know are problems
+ * too.
  *
  * @throws QuorateError (user, UnknownKind) when the API has no such kind.
  */

@@ -41,7 +41,11 @@ export interface Reader {
 /** For one block: some wait until guests have moved, or hosts are up again. */
 const LIMIT_MS = 600_000;
 
-/** Types the commands of a block, word by word. @returns what they print @throws when one fails, with all that was printed */
+/**
+ * Types the commands of a block, word by word.
+ * @returns what they print
+ * @throws when one fails, with all that was printed
+ */
 export async function type(block: Block, { kubeconfig, path, folder }: Reader): Promise<string> {
   const env = { KUBECONFIG: kubeconfig, PATH: [...path, process.env.PATH ?? ""].join(":"), TERM: "dumb" };
   const shell = ["bash", "-e", "-o", "pipefail", "-c", block.text];
@@ -86,8 +90,8 @@ export async function follow(
 }
 
 /**
- * The lines that a page shows and that did not come, in this order. Numbers, ages, random parts of names, and the width of columns do not
- * count. A page may leave lines out, and cut a line with `…`.
+ * The lines that a page shows and that did not come, in this order. Numbers, ages, random parts of names, and the width
+ * of columns do not count. A page may leave lines out, and cut a line with `…`.
  */
 export function missing(shown: string, printed: string): string[] {
   const came = printed.split("\n").map(plain);

@@ -33,7 +33,10 @@ export async function applyKinds(api: ControlPlane, objects: readonly StoredObje
   });
 }
 
-/** Definitions that store anything as it is given, status included. They put recorded objects into etcd as their release left them. */
+/**
+ * Definitions that store anything as it is given, status included. They put recorded objects into etcd as their release
+ * left them.
+ */
 export function openDefinitions(chart: readonly StoredObject[]): StoredObject[] {
   const schema = { openAPIV3Schema: { type: "object", "x-kubernetes-preserve-unknown-fields": true } };
   const versions = [{ name: "v1alpha1", served: true, storage: true, schema }];

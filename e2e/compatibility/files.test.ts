@@ -1,4 +1,7 @@
-/** The files that agents and keepers of earlier releases left on their hosts, and the annotations of their Leases, read by today's code. */
+/**
+ * The files that agents and keepers of earlier releases left on their hosts, and the annotations of their Leases, read
+ * by today's code.
+ */
 import assert from "node:assert/strict";
 import { basename } from "node:path";
 import { describe, it } from "node:test";

@@ -27,7 +27,10 @@ export async function checkOut(commit: string): Promise<string> {
   return folder;
 }
 
-/** Builds the image of a release and installs its chart, both by the release's own code. The result applies its examples and runs its plugin. */
+/**
+ * Builds the image of a release and installs its chart, both by the release's own code. The result applies its examples
+ * and runs its plugin.
+ */
 export async function installRelease(lab: Lab, commit: string): Promise<Installed> {
   const file = `${[FIRST, RELEASED].includes(commit) ? "e2e" : "lab"}/installed/installed.ts`;
   const module = (await import(join(await checkOut(commit), file))) as { Installed: typeof Installed };

@@ -31,7 +31,10 @@ export function chartEntries(root: string): string[] {
   ];
 }
 
-/** One entry for each fact, so that a further value of an enum adds an entry and changes none. @param isInput users write it */
+/**
+ * One entry for each fact, so that a further value of an enum adds an entry and changes none.
+ * @param isInput users write it
+ */
 function schemaEntries(what: string, path: string, schema: Schema, isInput: boolean): string[] {
   const children = Object.entries(schema.properties ?? {}).flatMap(([name, child]) => [
     ...(isInput && !schema.required?.includes(name) ? [`${what} ${path}.${name} optional`] : []),

@@ -5,7 +5,10 @@ import { dirname, join, normalize } from "node:path";
 import type { Command } from "commander";
 import { callsOf, type Node, nameOf, propertiesOf, resolved, type Source, textOf, textsIn } from "./syntax.ts";
 
-/** The type that each command prints with `-o json`, and the key above it. objects.api.test.ts compares printed reports, `timeline` too. */
+/**
+ * The type that each command prints with `-o json`, and the key above it. objects.api.test.ts compares printed reports,
+ * `timeline` too.
+ */
 const REPORTS = [
   ["status", "", "StatusReport"],
   ["nodes", ".nodes[]", "NodeReport"],
@@ -50,7 +53,9 @@ function commandEntries(command: Command, name: string): string[] {
   return [`command ${name}`, ...flags, ...below];
 }
 
-/** The parts of `quorate`, with the options that the file of each gives to `parseArgs`, and the exit codes that it sets. */
+/**
+ * The parts of `quorate`, with the options that the file of each gives to `parseArgs`, and the exit codes that it sets.
+ */
 export function programEntries(sources: readonly Source[]): string[] {
   const main = sources.find(({ file }) => /^(bin\/)?main\.ts$/.test(file));
   const declared = main?.nodes.find((node) => node.type === "VariableDeclarator" && nameOf(node.id) === "parts");

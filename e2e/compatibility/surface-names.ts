@@ -28,7 +28,10 @@ export function annotationEntries(sources: readonly Source[]): string[] {
   return texts.filter((text) => /^quorate\.dev\/[a-z-]+$/.test(text)).map((text) => `annotation ${text}`);
 }
 
-/** Every word in CamelCase that the writers of conditions and events spell. A listed reason is there for as long as it is among these. */
+/**
+ * Every word in CamelCase that the writers of conditions and events spell. A listed reason is there for as long as it
+ * is among these.
+ */
 export function spelledWords(sources: readonly Source[]): Set<string> {
   const texts = writers(sources).flatMap(({ nodes }) => nodes.flatMap((node) => textOf(node) ?? []));
   return new Set(texts.filter((text) => CAMEL_CASE.test(text)));
@@ -53,7 +56,10 @@ export function conditionEntries(sources: readonly Source[], definitions: readon
     .map((word) => `condition ${word}`);
 }
 
-/** The words that are given to a property, a variable or a parameter named `reason` or to an error, or that a type of reasons lists. */
+/**
+ * The words that are given to a property, a variable or a parameter named `reason` or to an error, or that a type of
+ * reasons lists.
+ */
 export function reasonEntries(sources: readonly Source[]): string[] {
   const all = writers(sources);
   const places = new Map<string, Set<number>>([["QuorateError", new Set([0])]]);

@@ -1,6 +1,6 @@
 /**
- * The released surface: what users may rely on, one fact a line in surface.txt. This adds the entries of a checkout to that list, and removes
- * none:
+ * The released surface: what users may rely on, one fact a line in surface.txt. This adds the entries of a checkout to
+ * that list, and removes none:
  *
  *     node e2e/compatibility/surface.ts [CHECKOUT]
  */
@@ -41,7 +41,9 @@ export async function surfaceOf(root: string): Promise<Surface> {
   return { entries, keeps: (entry) => entries.has(entry) || isSpelled(entry) };
 }
 
-/** Without the header, and without the markers of a merge conflict: the result of a merge has the lines of both sides. */
+/**
+ * Without the header, and without the markers of a merge conflict: the result of a merge has the lines of both sides.
+ */
 export function listed(): string[] {
   return readFileSync(LIST, "utf8")
     .split(/\r?\n/)

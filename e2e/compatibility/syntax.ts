@@ -1,4 +1,6 @@
-/** The shipped sources of a checkout as syntax trees. Reading them works for every release, and runs none of its code. */
+/**
+ * The shipped sources of a checkout as syntax trees. Reading them works for every release, and runs none of its code.
+ */
 import { globSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { type Node, parseSync } from "oxc-parser";

@@ -7,11 +7,17 @@ import { ProcessWatch } from "../scenarios/twice.ts";
 import { installRelease, RELEASED, upgradeToCheckout } from "./release.ts";
 
 const LAB = "upgrade";
-/** The release needs the mode that udev gives this device. A lab's host shares the node of this machine, so it gets one of its own. */
+/**
+ * The release needs the mode that udev gives this device. A lab's host shares the node of this machine, so it gets one
+ * of its own.
+ */
 const OWN_TUN = "umount /dev/net/tun && rm /dev/net/tun && mknod -m 666 /dev/net/tun c 10 200";
 const SLOW_MS = 240_000;
 
-/** What a guest's system names its disks and cards by: each PCI function with its model, the place of each disk, and each card's MAC address. */
+/**
+ * What a guest's system names its disks and cards by: each PCI function with its model, the place of each disk, and
+ * each card's MAC address.
+ */
 const HARDWARE = [
   "grep . /sys/bus/pci/devices/*/device",
   "for d in /sys/block/vd*; do echo $(readlink $d) $(cat $d/size); done",

@@ -1,4 +1,7 @@
-/** The controller, one agent's part and the plugin, with the chart's roles and policies, on real btrfs and restic. Placement and the guest are played. */
+/**
+ * The controller, one agent's part and the plugin, with the chart's roles and policies, on real btrfs and restic.
+ * Placement and the guest are played.
+ */
 
 import assert from "node:assert/strict";
 import { dirname, join } from "node:path";

@@ -1,4 +1,7 @@
-/** Backs a machine up to S3 and to a folder, destroys the lab, and restores it in a new one. The steps go on after a failure. */
+/**
+ * Backs a machine up to S3 and to a folder, destroys the lab, and restores it in a new one. The steps go on after a
+ * failure.
+ */
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
 import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";

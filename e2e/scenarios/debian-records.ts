@@ -6,7 +6,10 @@ const PAUSE_MS = 200;
 /** Long enough for an emulated machine on a busy host. A refused or reset connection fails at once. */
 const REQUEST_MS = 120_000;
 
-/** A POST appends a record of 4 KiB, and answers when it is on the disk. A GET counts the intact records on the disk, up to the first gap. */
+/**
+ * A POST appends a record of 4 KiB, and answers when it is on the disk. A GET counts the intact records on the disk, up
+ * to the first gap.
+ */
 const SERVER = `
 import os, socketserver
 from http.server import BaseHTTPRequestHandler

@@ -14,8 +14,8 @@ import type { ProcessWatch } from "./twice.ts";
 const AFTERMATH_MS = 45_000;
 
 /**
- * Somebody deletes a cluster's namespace by force, or all of its objects come back from a backup with new uids. Hosts and guests must not
- * notice, and one consent takes them up again as they are.
+ * Somebody deletes a cluster's namespace by force, or all of its objects come back from a backup with new uids. Hosts
+ * and guests must not notice, and one consent takes them up again as they are.
  */
 export function deletionScenarios(scene: () => Scene): void {
   let lab: Lab;

@@ -46,7 +46,10 @@ describe("hosts are drained, rebooted and balanced without downtime", { skip: wh
     await waitFor(isThere, MOVE_MS, `${guest} on ${host}`, SLOWLY);
   }
 
-  /** One request after the other, each on a new connection. None may fail. The server does not survive a restart of the guest. */
+  /**
+   * One request after the other, each on a new connection. None may fail. The server does not survive a restart of the
+   * guest.
+   */
   async function underRequests(what: string, work: () => Promise<void>): Promise<void> {
     const seen = { answers: 0, slowestMs: 0, failures: [] as string[], continues: true };
     const client = (async () => {

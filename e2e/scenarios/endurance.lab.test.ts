@@ -1,6 +1,6 @@
 /**
- * Replication under random faults. `QUORATE_MINUTES` says for how long [12]. `QUORATE_SEED` repeats the faults of an earlier run, but not their
- * timing. The guests stay on their nodes: there-and-back.lab.test.ts has the failovers.
+ * Replication under random faults. `QUORATE_MINUTES` says for how long [12]. `QUORATE_SEED` repeats the faults of an
+ * earlier run, but not their timing. The guests stay on their nodes: there-and-back.lab.test.ts has the failovers.
  */
 import assert from "node:assert/strict";
 import { randomInt } from "node:crypto";
@@ -17,7 +17,9 @@ const skip = whyNoLab() ?? false;
 const MINUTES = Number(process.env.QUORATE_MINUTES ?? 12);
 const SEED = Number(process.env.QUORATE_SEED ?? randomInt(2 ** 31));
 const PATIENCE_MS = 15 * 60_000;
-/** The guests write to so many blocks, evenly spread over their disks. Only the last check reads the holes between them. */
+/**
+ * The guests write to so many blocks, evenly spread over their disks. Only the last check reads the holes between them.
+ */
 const BLOCKS = 128;
 const STRIDE = (10 * 2 ** 30) / BLOCK_BYTES / BLOCKS;
 
@@ -105,7 +107,9 @@ describe("guests of 10 GiB that always write, copied to two nodes each minute", 
   const counts = { faults: 0, inTransfer: 0, compared: 0, healed: 0, longestHealingSeconds: 0 };
   const say = (line: string) => console.log(`${new Date().toISOString().slice(11, 19)} ${line}`);
 
-  /** A watchdog may reset a host some time after a cut, or when this machine is overloaded. Then the work is done again. */
+  /**
+   * A watchdog may reset a host some time after a cut, or when this machine is overloaded. Then the work is done again.
+   */
   async function withAllOn<T>(work: () => Promise<T>): Promise<T> {
     const { hosts } = scene().lab;
     for (;;) {

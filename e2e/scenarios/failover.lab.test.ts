@@ -11,13 +11,15 @@ import { Timeline, untilRecovered } from "./timeline.ts";
 import { ProcessWatch } from "./twice.ts";
 
 /**
- * Failover on real parts: real kubelets, corosync, ZFS, QEMU, the chart installed. Throughout, the machine's own process
- * table is watched from outside of the hosts: never are there two processes of the guest.
+ * Failover on real parts: real kubelets, corosync, ZFS, QEMU, the chart installed. Throughout, the machine's own
+ * process table is watched from outside of the hosts: never are there two processes of the guest.
  */
 const LAB = "failover";
 const DEADLINE_MS = 180_000;
 
-/** What the guest sees of its hardware: each PCI device with its address, its UUID, and the address of its network card. */
+/**
+ * What the guest sees of its hardware: each PCI device with its address, its UUID, and the address of its network card.
+ */
 const HARDWARE = "grep . /sys/bus/pci/devices/*/device /sys/class/dmi/id/product_uuid /sys/class/net/eth0/address";
 
 describe("failover of a guest under HA", { skip: whyNoLab() ?? false }, () => {

@@ -54,7 +54,10 @@ const UNFIT: Record<string, { check: string; spoil: (host: LabHost) => Promise<u
 
 type Mend = (host: LabHost) => Promise<unknown>;
 
-/** Hosts of a lab share one clock. So their agents are told another time of day while the host has the file `CLOCK_AHEAD`. */
+/**
+ * Hosts of a lab share one clock. So their agents are told another time of day while the host has the file
+ * `CLOCK_AHEAD`.
+ */
 async function installWithClocks(lab: Lab) {
   const installed = await installSharedGuest(lab, undefined, { hosts: FIRST });
   const script = `import { existsSync } from "node:fs";

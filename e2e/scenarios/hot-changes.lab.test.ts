@@ -16,7 +16,9 @@ const BOOT_ID = "cat /proc/sys/kernel/random/boot_id";
 const EXTRA = "/dev/disk/by-id/virtio-extra";
 const SECOND_MAC = "02:00:00:00:00:02";
 
-/** The new card gets a network namespace of its own, so its packets reach the first card only through the host's bridge. */
+/**
+ * The new card gets a network namespace of its own, so its packets reach the first card only through the host's bridge.
+ */
 const CONFIGURE_CARD = `card=$(ip -br link | grep ${SECOND_MAC} | cut -d' ' -f1)
 ip netns add second
 ip link set "$card" netns second up

@@ -5,7 +5,9 @@ import { Installed } from "../../lab/installed/index.ts";
 import { sceneOf } from "./scene.ts";
 
 const PATIENCE_MS = 180_000;
-/** Of a Lease, 2 s apart. That spans the agent's periodic checks, up to the listing of the storages every two minutes. */
+/**
+ * Of a Lease, 2 s apart. That spans the agent's periodic checks, up to the listing of the storages every two minutes.
+ */
 const RENEWALS = 65;
 
 /** n1 has services with volumes, n2 a service without, and n3 no guest. */
@@ -26,7 +28,10 @@ async function install(lab: Lab): Promise<Installed> {
   return installed;
 }
 
-/** For the agent and the keeper: the process id, and the page faults of its ended children (field 11 of its `stat`). Each child has some. */
+/**
+ * For the agent and the keeper: the process id, and the page faults of its ended children (field 11 of its `stat`).
+ * Each child has some.
+ */
 async function childFaults(host: LabHost): Promise<string> {
   const script = `for pid in $(pgrep -f '[q]uorate.mjs (agent|keeper)'); do echo $pid $(cut -d' ' -f11 /proc/$pid/stat); done`;
   const found = await host.output("sh", ["-c", script]);

@@ -11,7 +11,10 @@ import { witnessOf } from "./twice.ts";
 const WITHOUT_NETWORK_MS = 600_000;
 const CLUSTER_NETWORK = { traffic: "corosync" } as const;
 
-/** Hosts that lose the network of the cluster, or their corosync, and still reach the API server. None of them is ever reset for that. */
+/**
+ * Hosts that lose the network of the cluster, or their corosync, and still reach the API server. None of them is ever
+ * reset for that.
+ */
 export function isolationScenarios(scene: () => Scene): void {
   let lab: Lab;
   let installed: Installed;

@@ -5,8 +5,8 @@ import { type Lab, labProcesses } from "../../lab/index.ts";
 import { NAMESPACE } from "../../lab/installed/index.ts";
 
 /**
- * Kills all controllers each time they publish a step of a procedure, for as long as the work takes. So each step is made by other controllers than
- * the one before it.
+ * Kills all controllers each time they publish a step of a procedure, for as long as the work takes. So each step is
+ * made by other controllers than the one before it.
  * @returns how many steps there were
  */
 export async function withControllersKilled(lab: Lab, work: () => Promise<void>): Promise<number> {

@@ -66,7 +66,10 @@ export class LabVolume {
     }
   }
 
-  /** Each snapshot that the target shows equals the source's. Runs may remove some meanwhile. @returns those that were compared */
+  /**
+   * Each snapshot that the target shows equals the source's. Runs may remove some meanwhile.
+   * @returns those that were compared
+   */
   async requireWhole(source: LabHost, target: LabHost, stride = 1): Promise<string[]> {
     const compared: string[] = [];
     for (const name of await this.snapshots(target)) {

@@ -30,7 +30,10 @@ export interface Records {
   readonly last: readonly number[];
 }
 
-/** One TCP connection, over which the guest is told to write record after record. It never reconnects. See lab/witness/records.go. */
+/**
+ * One TCP connection, over which the guest is told to write record after record. It never reconnects. See
+ * lab/witness/records.go.
+ */
 export class RecordClient implements Disposable {
   /** The last record that the guest has on both volumes, by its own word. */
   acknowledged = 0;
@@ -106,7 +109,10 @@ export class RecordClient implements Disposable {
   }
 }
 
-/** Pings the guest every 10 ms. It goes by the numbers and times that ping prints, so delays of this process do not count. */
+/**
+ * Pings the guest every 10 ms. It goes by the numbers and times that ping prints, so delays of this process do not
+ * count.
+ */
 export class Pings implements Disposable {
   readonly #child: ChildProcessWithoutNullStreams;
   #last: number | undefined;

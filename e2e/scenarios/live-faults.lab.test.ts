@@ -1,4 +1,7 @@
-/** Each party of a live migration fails in each of its phases. The guest never runs twice, and loses no record that the rules promise. */
+/**
+ * Each party of a live migration fails in each of its phases. The guest never runs twice, and loses no record that the
+ * rules promise.
+ */
 import assert from "node:assert/strict";
 import { after, before, describe, it, type TestContext } from "node:test";
 import { findCondition } from "../../crds/index.ts";

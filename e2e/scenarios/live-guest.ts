@@ -1,4 +1,6 @@
-/** What the scenarios of live migration share: a tiny machine that writes numbered records to two volumes for a client. */
+/**
+ * What the scenarios of live migration share: a tiny machine that writes numbered records to two volumes for a client.
+ */
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
 import type { Migration, MigrationSpec } from "../../crds/index.ts";

@@ -1,6 +1,6 @@
 /**
- * Halts a live migration on a lab in one of its phases. The last three take milliseconds. So when one agent begins to write a mark, the other
- * is stopped, and the first cannot get further than that mark.
+ * Halts a live migration on a lab in one of its phases. The last three take milliseconds. So when one agent begins to
+ * write a mark, the other is stopped, and the first cannot get further than that mark.
  */
 import { mkdirSync, readdirSync, readFileSync, readlinkSync, watch } from "node:fs";
 import { join } from "node:path";

@@ -30,9 +30,9 @@ const COROSYNC_PACKAGES = [
 ];
 
 /**
- * Outages of parts on real hosts: those that must move nothing (API server, agent, keeper), and those after which a host
- * resets itself and its guest is recovered. The guest's second disk is on ground that all hosts share: the guest itself
- * claims it all the time and leaves a mark when it finds another one of itself.
+ * Outages of parts on real hosts: those that must move nothing (API server, agent, keeper), and those after which a
+ * host resets itself and its guest is recovered. The guest's second disk is on ground that all hosts share: the guest
+ * itself claims it all the time and leaves a mark when it finds another one of itself.
  */
 export function outageScenarios(scene: () => Scene): void {
   let lab: Lab;

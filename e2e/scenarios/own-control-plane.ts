@@ -20,7 +20,10 @@ export async function untilHealthy(installed: Installed, members = installed.lab
   await lab.kubectl(rollout, { timeoutMs: 300_000 });
 }
 
-/** The worst host to lose: it has the guest, the etcd leader, the leading controller, and the API server that all of Quorate uses. */
+/**
+ * The worst host to lose: it has the guest, the etcd leader, the leading controller, and the API server that all of
+ * Quorate uses.
+ */
 export async function concentrate(installed: Installed): Promise<LabHost> {
   const { lab } = installed;
   const host = await leadingController(lab);

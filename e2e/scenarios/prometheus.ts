@@ -1,4 +1,6 @@
-/** A real Prometheus in the lab's network. It scrapes as the chart's ServiceMonitor would, and has the chart's alerts. */
+/**
+ * A real Prometheus in the lab's network. It scrapes as the chart's ServiceMonitor would, and has the chart's alerts.
+ */
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { ensureHostPackages, type Lab } from "../../lab/index.ts";

@@ -1,4 +1,7 @@
-/** The objects are lost twice, under a running guest whose job is reversed, and a stopped guest that has disks on two hosts. */
+/**
+ * The objects are lost twice, under a running guest whose job is reversed, and a stopped guest that has disks on two
+ * hosts.
+ */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { Backup } from "../../crds/index.ts";

@@ -1,6 +1,6 @@
 /**
- * Follows docs/disaster-recovery.md on a lab with any guests. All hosts must be on, no operation may be under way, and the cluster must have a
- * BackupPolicy whose store is a folder.
+ * Follows docs/disaster-recovery.md on a lab with any guests. All hosts must be on, no operation may be under way, and
+ * the cluster must have a BackupPolicy whose store is a folder.
  */
 import assert from "node:assert/strict";
 import { mkdtempDisposableSync } from "node:fs";

@@ -11,8 +11,8 @@ import { Timeline } from "./timeline.ts";
 import type { ProcessWatch } from "./twice.ts";
 
 /**
- * A backup of etcd is restored while the cluster runs. Guests that have moved since then must neither start twice nor end. No host may reset. In
- * the end the objects must show the real state.
+ * A backup of etcd is restored while the cluster runs. Guests that have moved since then must neither start twice nor
+ * end. No host may reset. In the end the objects must show the real state.
  */
 export function restoredStoreScenarios(scene: () => Scene): void {
   let lab: Lab;
@@ -25,7 +25,9 @@ export function restoredStoreScenarios(scene: () => Scene): void {
 
   const backup = () => join(lab.shared, "etcd.snapshot");
 
-  /** Restores the backup while everything runs. Afterwards all guests must run as before, and the objects must show it. */
+  /**
+   * Restores the backup while everything runs. Afterwards all guests must run as before, and the objects must show it.
+   */
   async function restoreAndSettle(what: string): Promise<void> {
     const before = await processesOf(lab);
     const on = lab.hosts.filter((host) => host.isOn());
@@ -33,7 +35,8 @@ export function restoredStoreScenarios(scene: () => Scene): void {
     const beganMs = systemClock.wallMs();
     await lab.controlPlane.restoreStore(backup());
     timeline.mark("API server is back");
-    // As docs/disaster-recovery.md says. Their watches begin at a revision that does not exist yet, so they miss pods that came back with the store.
+    // As docs/disaster-recovery.md says. Their watches begin at a revision that does not exist yet, so they miss pods
+    // that came back with the store.
     await Promise.all(on.map((host) => host.run("systemctl", ["restart", "kubelet"])));
     for (const guest of THREE_GUESTS) await untilStartedOn(installed, guest, before[guest].node);
     timeline.mark("bindings corrected");
@@ -49,7 +52,8 @@ export function restoredStoreScenarios(scene: () => Scene): void {
       { intervalMs: 500 },
     );
     timeline.mark("settled");
-    // Until its agent has answered under an armed watchdog, a guest that was believed is left where it is if its host is lost.
+    // Until its agent has answered under an armed watchdog, a guest that was believed is left where it is if its host
+    // is lost.
     await waitFor(
       async () => {
         const resources = await Promise.all(THREE_GUESTS.map((guest) => installed.resource(guest)));

@@ -1,4 +1,7 @@
-/** Load in the guests' slice. It is native, because an emulated machine could saturate neither the disk nor the memory of its host. */
+/**
+ * Load in the guests' slice. It is native, because an emulated machine could saturate neither the disk nor the memory
+ * of its host.
+ */
 import assert from "node:assert/strict";
 import { availableParallelism } from "node:os";
 import { type Lab, type LabHost, limitMemory } from "../../lab/index.ts";

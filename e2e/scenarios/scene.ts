@@ -12,8 +12,8 @@ export interface Scene {
 }
 
 /**
- * Sets up one lab for all scenarios of the calling suite. They run one after the other. Each begins with all hosts online, whatever the previous
- * one did.
+ * Sets up one lab for all scenarios of the calling suite. They run one after the other. Each begins with all hosts
+ * online, whatever the previous one did.
  */
 export function sceneOf(
   name: string,

@@ -4,12 +4,15 @@ import { type Lab, type LabHost, waitFor } from "../../lab/index.ts";
 import { Installed, type Manifest } from "../../lab/installed/index.ts";
 import { profileTimings } from "./failover-profile.ts";
 
-/** Below /srv/shared of every host: the storage that all share, so that the guest can start anywhere, any number of times. */
+/**
+ * Below /srv/shared of every host: the storage that all share, so that the guest can start anywhere, any number of
+ * times.
+ */
 export const SHARED = "guests";
 
 /**
- * Installs the chart and applies the examples, but with one guest `web1` whose disks are on a storage that all hosts share.
- * Its second disk is the witness on which the guest itself claims, again and again, that it alone runs.
+ * Installs the chart and applies the examples, but with one guest `web1` whose disks are on a storage that all hosts
+ * share. Its second disk is the witness on which the guest itself claims, again and again, that it alone runs.
  */
 export async function installSharedGuest(
   lab: Lab,

@@ -1,4 +1,6 @@
-/** Volumes of running guests move between real storages, also while hosts fail. Each step builds on the previous one. */
+/**
+ * Volumes of running guests move between real storages, also while hosts fail. Each step builds on the previous one.
+ */
 import assert from "node:assert/strict";
 import { mkdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";

@@ -6,11 +6,17 @@ import { processOf, SHARED } from "./shared-guest.ts";
 import { TICK, tickRanTwice, writeTickService } from "./tick-service.ts";
 import { type ProcessWatch, witnessOf } from "./twice.ts";
 
-/** Three guests: one with disks on shared storage (with the witness), one with disks on the host's own ZFS, and one without a disk. */
+/**
+ * Three guests: one with disks on shared storage (with the witness), one with disks on the host's own ZFS, and one
+ * without a disk.
+ */
 export const THREE_GUESTS = ["web1", "db1", "tick"] as const;
 export type ThreeGuests = (typeof THREE_GUESTS)[number];
 
-/** Installs the chart and applies the examples with three guests under HA, `db1` with a copy on each other node. All run. */
+/**
+ * Installs the chart and applies the examples with three guests under HA, `db1` with a copy on each other node. All
+ * run.
+ */
 export async function installThreeGuests(lab: Lab): Promise<Installed> {
   mkdirSync(join(lab.shared, SHARED), { recursive: true });
   await writeTickService(lab);

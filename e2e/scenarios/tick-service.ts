@@ -7,8 +7,8 @@ const LOCK = "tick.lock";
 const TWICE = "tick.twice";
 
 /**
- * All hosts of a lab share one kernel, so they all see a lock on shared storage. A second instance leaves a mark. Whoever has the
- * lock writes the name of its host.
+ * All hosts of a lab share one kernel, so they all see a lock on shared storage. A second instance leaves a mark.
+ * Whoever has the lock writes the name of its host.
  */
 const UNIT = `[Unit]
 Description=holds a lock that no other host may hold

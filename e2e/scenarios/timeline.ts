@@ -40,7 +40,10 @@ export class Timeline {
     this.#write("json", `${JSON.stringify(measured, null, 2)}\n`);
   }
 
-  /** Keeps the objects of a failover beside its times, for `kubectl quorate timeline -f`. Its proof must hold when it is checked again. */
+  /**
+   * Keeps the objects of a failover beside its times, for `kubectl quorate timeline -f`. Its proof must hold when it is
+   * checked again.
+   */
   async keepFailover(installed: Installed, from: LabHost): Promise<void> {
     const kinds = "clusternodes,haresources,events.events.k8s.io";
     const file = this.#write("yaml", await installed.kubectl(["get", kinds, "-o", "yaml"]));

@@ -5,8 +5,8 @@ import { type Lab, readWitnessDisk } from "../../lab/index.ts";
 const EVERY_MS = 250;
 
 /**
- * Whether a guest of these labs ever ran twice, from outside of its hosts: counts its processes in this machine's process
- * table. A frozen or cut-off one counts: it could wake up. One that stands still in a live migration does not.
+ * Whether a guest of these labs ever ran twice, from outside of its hosts: counts its processes in this machine's
+ * process table. A frozen or cut-off one counts: it could wake up. One that stands still in a live migration does not.
  */
 export class ProcessWatch {
   /** The most processes of one guest that were seen at once. */

@@ -1,4 +1,7 @@
-/** Two clusters, each with its own Kubernetes, over a link of 100 Mbit/s with a round trip of 50 ms. Only the first can open connections. */
+/**
+ * Two clusters, each with its own Kubernetes, over a link of 100 Mbit/s with a round trip of 50 ms. Only the first can
+ * open connections.
+ */
 import assert from "node:assert/strict";
 import { after, afterEach, before, beforeEach, describe, it } from "node:test";
 import { type FailoverTest, findCondition, type RecoveryPoint } from "../../crds/index.ts";

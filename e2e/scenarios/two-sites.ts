@@ -1,4 +1,6 @@
-/** What the scenario of two sites and the demo share: two small clusters, and a machine that writes numbered records. */
+/**
+ * What the scenario of two sites and the demo share: two small clusters, and a machine that writes numbered records.
+ */
 import assert from "node:assert/strict";
 import type { GuestMirror } from "../../crds/index.ts";
 import type { Site, Sites } from "../../lab/index.ts";
@@ -50,7 +52,10 @@ export class Place {
     return this.installed.get("guestmirror", GUEST);
   }
 
-  /** Once the guest runs here, a client goes on after the records that it has. @returns also their number on each volume */
+  /**
+   * Once the guest runs here, a client goes on after the records that it has.
+   * @returns also their number on each volume
+   */
   async write(): Promise<{ client: RecordClient; found: readonly number[] }> {
     const host = this.site.lab.host(await this.installed.untilRunning(GUEST, PATIENCE_MS));
     const address = await this.installed.addressOf(host, GUEST, PATIENCE_MS);
@@ -92,7 +97,10 @@ export async function fill(installed: Installed): Promise<void> {
     await installed.lab.host("n1").run("dd", [...flags, `of=${disk}`]);
 }
 
-/** A planned promotion under a client that writes. Each record that was confirmed must arrive. @returns the client at `to` */
+/**
+ * A planned promotion under a client that writes. Each record that was confirmed must arrive.
+ * @returns the client at `to`
+ */
 export async function promote(to: Place, writing: RecordClient): Promise<{ client: RecordClient; records: number }> {
   using before = writing;
   await to.plugin(`promote ${GUEST}`);

@@ -1,4 +1,7 @@
-/** The page, the dashboard and `check`, on real hosts and through a failover. Screenshots go to build/ui. The steps go on after a failure. */
+/**
+ * The page, the dashboard and `check`, on real hosts and through a failover. Screenshots go to build/ui. The steps go
+ * on after a failure.
+ */
 import assert from "node:assert/strict";
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { createServer } from "node:http";
@@ -47,7 +50,9 @@ describe("the page and the dashboard on a lab", { skip: whyNoLab() ?? false }, (
     });
 
   const notified = [];
-  /** The controllers use their host's network. Its loopback port leads to the receiver's socket in the shared folder. */
+  /**
+   * The controllers use their host's network. Its loopback port leads to the receiver's socket in the shared folder.
+   */
   const forwardToReceiver = (host) =>
     host.run("systemd-run", [
       "socat",

@@ -117,8 +117,8 @@ function summaryOf(name: string, rows: readonly Row[], costs: readonly Cost[], s
 }
 
 /**
- * The kernel shares processors among sessions first, then within each. So a priority alone would do nothing here: the session gets one too. The
- * session does not end with this process by itself.
+ * The kernel shares processors among sessions first, then within each. So a priority alone would do nothing here: the
+ * session gets one too. The session does not end with this process by itself.
  */
 function yieldProcessors({ pid }: ChildProcess): void {
   if (pid === undefined) return;

@@ -1,9 +1,9 @@
 import type { TestEvent } from "node:test/reporters";
 
 /**
- * A node:test reporter that writes one JSON line for each finished test (and suite that was skipped, or whose set-up failed): its name, file and outcome.
- * The runner adds them up over all tiers, so that the closing line counts what was really run. Each has its time.
- * A test that was skipped or failed has the reason.
+ * A node:test reporter that writes one JSON line for each finished test (and suite that was skipped, or whose set-up
+ * failed): its name, file and outcome. The runner adds them up over all tiers, so that the closing line counts what was
+ * really run. Each has its time. A test that was skipped or failed has the reason.
  */
 export default async function* countsReporter(source: AsyncIterable<TestEvent>): AsyncGenerator<string> {
   for await (const event of source) {

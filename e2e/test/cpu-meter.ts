@@ -1,6 +1,6 @@
 /**
- * Loaded into the process of each test file. At its exit it appends what it and the children that it waited for have used to the file
- * `$QUORATE_COSTS`. Daemons, such as the hosts of a lab, are not its children.
+ * Loaded into the process of each test file. At its exit it appends what it and the children that it waited for have
+ * used to the file `$QUORATE_COSTS`. Daemons, such as the hosts of a lab, are not its children.
  */
 import { appendFileSync, existsSync, readFileSync } from "node:fs";
 

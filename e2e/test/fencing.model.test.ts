@@ -8,8 +8,8 @@ import { execa } from "execa";
 import { LONG } from "../../lib/testing/long.ts";
 
 /**
- * The fencing protocol (controllers/ha/step/fencing.pml) checked by spin: never two, always recovered, and each rule is needed,
- * shown by leaving it out.
+ * The fencing protocol (controllers/ha/step/fencing.pml) checked by spin: never two, always recovered, and each rule is
+ * needed, shown by leaving it out.
  */
 const model = resolve(dirname(fileURLToPath(import.meta.url)), "../../controllers/ha/step/fencing.pml");
 

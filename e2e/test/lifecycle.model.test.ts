@@ -1,4 +1,7 @@
-/** The lifecycle of a guest without HA (controllers/ha/step/lifecycle.pml), checked by spin: it never runs twice, and each rule is needed. */
+/**
+ * The lifecycle of a guest without HA (controllers/ha/step/lifecycle.pml), checked by spin: it never runs twice, and
+ * each rule is needed.
+ */
 import assert from "node:assert/strict";
 import { resolve } from "node:path";
 import { describe, it } from "node:test";

@@ -1,4 +1,7 @@
-/** The protocol of a live migration (controllers/ha/step/live-move.pml), checked by spin. Each rule is shown to be needed by breaking it. */
+/**
+ * The protocol of a live migration (controllers/ha/step/live-move.pml), checked by spin. Each rule is shown to be
+ * needed by breaking it.
+ */
 import assert from "node:assert/strict";
 import { resolve } from "node:path";
 import { describe, it } from "node:test";

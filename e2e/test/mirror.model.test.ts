@@ -1,4 +1,7 @@
-/** The protocol of two sites (controllers/mirrors/mirror.pml), checked by spin. Each rule is shown to be needed by breaking it. */
+/**
+ * The protocol of two sites (controllers/mirrors/mirror.pml), checked by spin. Each rule is shown to be needed by
+ * breaking it.
+ */
 import assert from "node:assert/strict";
 import { resolve } from "node:path";
 import { describe, it } from "node:test";

@@ -1,6 +1,6 @@
 /**
- * Runs the tests, and closes with `N passed, N failed, N skipped` over all of them. Exit status 1 when a test failed, a batch
- * crashed, or a long topic is incomplete.
+ * Runs the tests, and closes with `N passed, N failed, N skipped` over all of them. Exit status 1 when a test failed, a
+ * batch crashed, or a long topic is incomplete.
  *
  * usage: node e2e/test/run.ts [unit] [api] [model] [host] [lab]      the tiers of `make test` (default: all)
  *        node e2e/test/run.ts --long [--changed=REV] [TOPIC ...]     topics of `make test-long` (default: all)

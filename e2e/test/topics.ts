@@ -1,6 +1,6 @@
 /**
- * The tests that are too long for `make test`, by topic: `make test-long TOPIC=name`. A topic must end within 25 minutes on two cores; split one
- * that does not. Topics run with `QUORATE_LONG=1`.
+ * The tests that are too long for `make test`, by topic: `make test-long TOPIC=name`. A topic must end within 25
+ * minutes on two cores; split one that does not. Topics run with `QUORATE_LONG=1`.
  */
 import { testFilesWith } from "./files.ts";
 

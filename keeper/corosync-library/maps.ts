@@ -67,7 +67,8 @@ function bind(): Bindings {
 export type Entries = [key: string, value: string][];
 
 /**
- * A reading of corosync's maps over connections that are kept. It waits as long as corosync is frozen, and must not be called while it waits.
+ * A reading of corosync's maps over connections that are kept. It waits as long as corosync is frozen, and must not be
+ * called while it waits.
  * @throws CorosyncError, LibraryMissing. The next call then begins with new connections.
  */
 export function overMaps<T>(read: (maps: Maps) => Promise<T>): () => Promise<T> {

@@ -5,10 +5,16 @@ import { CorosyncError, LibraryMissing } from "./errors.ts";
 /** A complete answer of corosync. */
 export interface QuorumState {
   nodeId: number;
-  /** `<representative>.<sequence>` in hexadecimal, as corosync-quorumtool writes it: another one after every change of the membership. */
+  /**
+   * `<representative>.<sequence>` in hexadecimal, as corosync-quorumtool writes it: another one after every change of
+   * the membership.
+   */
   ringId: string;
   quorate: boolean;
-  /** In the order of node ids. `qdevice`: of its registration with the quorum device, e.g. `A,V,NMW`, or `NR`; absent without one. */
+  /**
+   * In the order of node ids. `qdevice`: of its registration with the quorum device, e.g. `A,V,NMW`, or `NR`; absent
+   * without one.
+   */
   members: { nodeId: number; votes: number; qdevice?: string }[];
   votes: { expected: number; highestExpected: number; total: number; needed: number };
   /** E.g. Quorate, 2Node, WaitForAll, Qdevice. */
@@ -17,7 +23,10 @@ export interface QuorumState {
   qdeviceVotes?: number;
 }
 
-/** Corosync's own libraries, over permanent connections. A question costs corosync one message, and no process is started. */
+/**
+ * Corosync's own libraries, over permanent connections. A question costs corosync one message, and no process is
+ * started.
+ */
 export interface QuorumLibrary {
   /**
    * One question. It waits as long as corosync is frozen, and there must be only one at a time.
@@ -133,8 +142,8 @@ function bind(): Bindings {
 }
 
 /**
- * The ring id and the state "quorate" come from libquorum, in a single message. votequorum would not do: it shows a new ring id together with
- * the old "quorate". Only the votes come from votequorum.
+ * The ring id and the state "quorate" come from libquorum, in a single message. votequorum would not do: it shows a new
+ * ring id together with the old "quorate". Only the votes come from votequorum.
  */
 export function quorumLibrary(): QuorumLibrary {
   return new Conversation();
@@ -167,8 +176,8 @@ class Conversation implements QuorumLibrary {
           : { qdeviceVotes: (flags & QDEVICE.votes) === 0 ? 0 : own.qdeviceVotes }),
       };
     } catch (error) {
-      // Leftover data in the connection must not become the answer to another question. And after a restart of corosync the connection is
-      // useless.
+      // Leftover data in the connection must not become the answer to another question. And after a restart of corosync
+      // the connection is useless.
       const broken = this.#connection;
       this.#connection = undefined;
       this.#members = undefined;

@@ -12,17 +12,23 @@ export interface PeerLink {
 
 export interface LinkTraffic {
   readonly links: readonly PeerLink[];
-  /** Later answers are not counted. Undefined: this corosync is not configured to count them all, so `answered` may stand still. */
+  /**
+   * Later answers are not counted. Undefined: this corosync is not configured to count them all, so `answered` may
+   * stand still.
+   */
   readonly answeredWithinMs?: number;
 }
 
 /**
- * Corosync takes the mean latency of a link over at most so many answers (`knet_ping_precision`), and counts no further. With this value it goes
- * on counting for years, and only then the keeper uses the count.
+ * Corosync takes the mean latency of a link over at most so many answers (`knet_ping_precision`), and counts no
+ * further. With this value it goes on counting for years, and only then the keeper uses the count.
  */
 const UNLIMITED_SAMPLES = 1_000_000_000;
 
-/** Reads the counters of all links. After an error corosync may have started anew, and earlier counts mean nothing. @throws CorosyncError, LibraryMissing */
+/**
+ * Reads the counters of all links. After an error corosync may have started anew, and earlier counts mean nothing.
+ * @throws CorosyncError, LibraryMissing
+ */
 export const trafficLibrary = (): (() => Promise<LinkTraffic>) => overMaps(readTraffic);
 
 async function readTraffic(maps: Maps): Promise<LinkTraffic> {

@@ -44,7 +44,9 @@ export class Vacancy {
     if (this.#parts.nowMs() - this.#syncedAtMs >= READ_EVERY_MS) void this.#sync();
   }
 
-  /** Withdraws the announcement before `handle` arms or hears of a renewed Lease, and adds the vacant nodes to `quorum`. */
+  /**
+   * Withdraws the announcement before `handle` arms or hears of a renewed Lease, and adds the vacant nodes to `quorum`.
+   */
   serve(handle: Handler): Handler {
     return async (request) => {
       if (request.op === "arm" || request.op === "renewed") {
@@ -81,7 +83,10 @@ export class Vacancy {
   }
 }
 
-/** @param marker a path on a tmpfs. If it cannot be written, an armed watchdog still keeps the next keeper from announcing. */
+/**
+ * @param marker a path on a tmpfs. If it cannot be written, an armed watchdog still keeps the next keeper from
+ * announcing.
+ */
 export function hostVacancy(marker: string, nowMs: () => number): Vacancy {
   const occupied = { load: () => existsSync(marker), save: () => attempt(() => writeFileSync(marker, "")) };
   return new Vacancy({ group: processGroup("quorate.vacant"), occupied, nowMs });

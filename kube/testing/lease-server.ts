@@ -22,8 +22,8 @@ export interface Link {
 }
 
 /**
- * An API server for Leases in virtual time. It shows faults that a real server does not show on command. It checks resourceVersions as the real
- * one does, and tests rely on nothing more.
+ * An API server for Leases in virtual time. It shows faults that a real server does not show on command. It checks
+ * resourceVersions as the real one does, and tests rely on nothing more.
  */
 export class LeaseServer {
   readonly #clock: ManualClock;
@@ -48,7 +48,10 @@ export class LeaseServer {
     this.#tell({ type: "DELETED", object: this.#stamped(lease) });
   }
 
-  /** @returns a function that restores the store to its present state, as if the server was stopped, restored and started */
+  /**
+   * @returns a function that restores the store to its present state, as if the server was stopped, restored and
+   * started
+   */
   backup(): () => void {
     const leases = structuredClone(this.#leases);
     const revision = this.#revision;

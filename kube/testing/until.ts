@@ -27,8 +27,8 @@ export async function until<T>(
 }
 
 /**
- * Lets time pass, to check that nothing happens or that something ends by itself. The only bare sleep of a test. @param why for the reader of
- * the test
+ * Lets time pass, to check that nothing happens or that something ends by itself. The only bare sleep of a test. @param
+ * why for the reader of the test
  */
 export async function timePasses(ms: number, why: string): Promise<void> {
   assert.ok(why.length > 0);

@@ -154,7 +154,10 @@ export class Installed {
     await this.lab.kubectl(["label", "node", ...hosts, "--overwrite", `quorate.dev/cluster-namespace=${NAMESPACE}`]);
   }
 
-  /** Gives all hosts to the examples, or those that are named, and applies them. @param options.folder of the examples ["examples"] */
+  /**
+   * Gives all hosts to the examples, or those that are named, and applies them.
+   * @param options.folder of the examples ["examples"]
+   */
   async applyExamples(
     change: (object: Manifest) => Manifest | undefined = (object) => object,
     options: { folder?: string; hosts?: readonly string[] } = {},
@@ -180,7 +183,10 @@ export class Installed {
     });
   }
 
-  /** `kubectl diff` of the examples finds nothing: what users have in Git stays true. @throws QuorateError with the difference */
+  /**
+   * `kubectl diff` of the examples finds nothing: what users have in Git stays true.
+   * @throws QuorateError with the difference
+   */
   async requireNoDiff(folder = "examples"): Promise<void> {
     await this.lab.kubectl(["diff", "-f", join(ROOT, folder)]);
   }
@@ -322,7 +328,10 @@ export class Installed {
   }
 }
 
-/** The policy `PLAIN_CLUSTERS` needs the schema of the kind. The API server reads that some seconds late, and refuses every Cluster until then. */
+/**
+ * The policy `PLAIN_CLUSTERS` needs the schema of the kind. The API server reads that some seconds late, and refuses
+ * every Cluster until then.
+ */
 export async function untilClustersAreTaken(api: {
   kubectl(args: string[], options: { input: string }): Promise<unknown>;
 }): Promise<void> {

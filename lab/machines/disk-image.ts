@@ -61,7 +61,8 @@ export interface MachineImages {
 }
 
 /**
- * The images of a host as a virtual machine, built once (six minutes) and kept in the cache. They do not depend on the sources of Quorate.
+ * The images of a host as a virtual machine, built once (six minutes) and kept in the cache. They do not depend on the
+ * sources of Quorate.
  * @throws QuorateError `environment` when they cannot be built
  */
 export async function ensureMachineImages(progress: Progress): Promise<MachineImages> {

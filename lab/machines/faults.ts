@@ -7,7 +7,10 @@ export interface Fault extends Mishap {
   readonly what: string;
   /** The last pet comes at most so long after the fault [0]. */
   readonly petsForMs?: number;
-  /** What else happens to softdog, a timer of the kernel that fails here: it never fires, or stands still for so many milliseconds. */
+  /**
+   * What else happens to softdog, a timer of the kernel that fails here: it never fires, or stands still for so many
+   * milliseconds.
+   */
   readonly softdog?: "never fires" | number;
 }
 
@@ -16,7 +19,8 @@ const find = (unit: string) => `process=$(systemctl show --property=MainPID --va
 const SLEEP_SECONDS = 20;
 
 export const FAULTS: readonly Fault[] = [
-  // On x86, a panic switches off the timer interrupts of its processor, and softdog with them. Nothing runs any more then, guests neither.
+  // On x86, a panic switches off the timer interrupts of its processor, and softdog with them. Nothing runs any more
+  // then, guests neither.
   { what: "kernel panic", cause: "echo c >/proc/sysrq-trigger", softdog: "never fires" },
   {
     what: "kernel panic with sysctl kernel.panic=5",

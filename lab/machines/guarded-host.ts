@@ -33,8 +33,8 @@ export const CONTACT_AGE_MS = 3500;
 export const START_LIMIT_MS = 300_000;
 
 /**
- * Makes the machine a member of a corosync cluster. The other member has two of three votes. It lives on the same machine, in a network of its
- * own, behind eth0. The machine needs the program disk.
+ * Makes the machine a member of a corosync cluster. The other member has two of three votes. It lives on the same
+ * machine, in a network of its own, behind eth0. The machine needs the program disk.
  */
 export async function joinCluster(machine: Machine, tokenMilliseconds: number): Promise<void> {
   const node = (nodeId: number, votes: number) => ({
@@ -72,8 +72,8 @@ export async function joinCluster(machine: Machine, tokenMilliseconds: number): 
 }
 
 /**
- * Starts the keeper with the unit and settings that a host gets, or starts it anew for another watchdog. It is not armed then. It runs from the
- * program disk: a copy, as the agent makes it, takes minutes on an emulated processor.
+ * Starts the keeper with the unit and settings that a host gets, or starts it anew for another watchdog. It is not
+ * armed then. It runs from the program disk: a copy, as the agent makes it, takes minutes on an emulated processor.
  */
 export async function startKeeper(machine: Machine, watchdog: Watchdog, tokenMilliseconds: number): Promise<void> {
   const config: Omit<KeeperConfig, "descriptorStore" | "sysfs"> = {
@@ -89,7 +89,8 @@ export async function startKeeper(machine: Machine, watchdog: Watchdog, tokenMil
   const unit = keeperUnit([`${program}/bin/node`, `${program}/lib/quorate.mjs`, "keeper", "--release", "machine"]);
   await machine.run(["mkdir", "-p", "/etc/quorate"]);
   await machine.write(CONFIG_PATH, JSON.stringify(config));
-  // An emulated processor needs seconds to start Node. The unit takes a keeper that is silent for 2.5 s for one that hangs.
+  // An emulated processor needs seconds to start Node. The unit takes a keeper that is silent for 2.5 s for one that
+  // hangs.
   await machine.write(`/etc/systemd/system/${UNIT_NAME}`, unit.replace(/^WatchdogSec=.*$/m, "WatchdogSec=60s"));
   if (watchdog.replaces !== undefined) await machine.run(["modprobe", "--remove", watchdog.replaces]);
   const start = `modprobe ${watchdog.module} && systemctl daemon-reload && systemctl restart ${UNIT_NAME}`;
@@ -106,7 +107,8 @@ export async function arm(machine: Machine): Promise<void> {
 export function keeperOf(machine: Machine): KeeperClient {
   return new KeeperClient(
     async (request, timeoutMs) => {
-      // One second for the answer. Without `shut-none`, the keeper would take the end of the question for the end of the talk.
+      // One second for the answer. Without `shut-none`, the keeper would take the end of the question for the end of
+      // the talk.
       const command = ["socat", "-t", "1", "-", `UNIX-CONNECT:${SOCKET_PATH},shut-none`];
       return JSON.parse(
         (await machine.run(command, { input: `${JSON.stringify(request)}\n`, timeoutMs })).stdout,

@@ -10,9 +10,10 @@ const NO_INTERRUPTS = "02000000";
 const ENDLESS = "ebfe";
 
 /**
- * Lets the processor of a machine loop for ever with interrupts off, wherever it is, as a kernel or firmware that hangs. Nothing in the machine
- * can end that.
- * @param path of the socket of QEMU's server for GDB. The machine stands still while somebody is connected, until it is told to continue.
+ * Lets the processor of a machine loop for ever with interrupts off, wherever it is, as a kernel or firmware that
+ * hangs. Nothing in the machine can end that.
+ * @param path of the socket of QEMU's server for GDB. The machine stands still while somebody is connected, until it is
+ * told to continue.
  */
 export async function hangProcessor(path: string): Promise<void> {
   const socket = connect(path).setEncoding("latin1");

@@ -9,7 +9,9 @@ interface Answer {
   readonly event?: string;
 }
 
-/** A connection to QEMU itself (QMP) or to the guest agent inside of the machine. Both take commands as lines of JSON. */
+/**
+ * A connection to QEMU itself (QMP) or to the guest agent inside of the machine. Both take commands as lines of JSON.
+ */
 export class JsonChannel {
   readonly #socket: Socket;
   readonly #waiting = new Map<number, PromiseWithResolvers<unknown>>();

@@ -64,8 +64,9 @@ interface Parts {
 }
 
 /**
- * A whole host as a virtual machine: its own kernel, systemd, and a watchdog that is a device of the machine (i6300esb). It has no network. The
- * processor is emulated, so that it runs everywhere. The machine ends with this process, however that ends.
+ * A whole host as a virtual machine: its own kernel, systemd, and a watchdog that is a device of the machine
+ * (i6300esb). It has no network. The processor is emulated, so that it runs everywhere. The machine ends with this
+ * process, however that ends.
  */
 export class Machine {
   readonly #parts: Parts;
@@ -74,7 +75,11 @@ export class Machine {
     this.#parts = parts;
   }
 
-  /** Starts a machine and returns when it takes commands. It does not boot: the first one did, and all others go on from there. @throws QuorateError */
+  /**
+   * Starts a machine and returns when it takes commands. It does not boot: the first one did, and all others go on from
+   * there.
+   * @throws QuorateError
+   */
   static async start(options: MachineOptions): Promise<Machine> {
     const { progress = () => {}, purpose = "Watchdogs" } = options;
     await ensureHostPackages(progress);
@@ -91,7 +96,10 @@ export class Machine {
     return Machine.startIn(folder, images, { ...options, purpose }, BOOTED);
   }
 
-  /** @param folder has the machine's disk, and is removed at its end @param state of the disk, from which it goes on; else it boots */
+  /**
+   * @param folder has the machine's disk, and is removed at its end
+   * @param state of the disk, from which it goes on; else it boots
+   */
   static async startIn(
     folder: string,
     images: MachineImages,
@@ -174,7 +182,10 @@ export class Machine {
     throw new QuorateError("CommandFailed", `${shown} in the machine: exit code ${exitCode}: ${stderr}${stdout}`);
   }
 
-  /** Begins a command in the machine and doesn't wait for its end, which may be that of the machine. @returns its process id there */
+  /**
+   * Begins a command in the machine and doesn't wait for its end, which may be that of the machine.
+   * @returns its process id there
+   */
   async #begin(command: readonly string[], input?: string): Promise<number> {
     const [path, ...arg] = command;
     const given = input === undefined ? {} : { "input-data": Buffer.from(input).toString("base64") };

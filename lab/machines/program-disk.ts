@@ -7,7 +7,10 @@ import { makeSecondDisk } from "./disk-image.ts";
 /** Where the program is on the disk. */
 export const PROGRAM = "opt/quorate";
 
-/** Writes a disk with the program as it ships, its Node, and the units of the other member of the cluster. Made anew for each run: it takes some seconds. */
+/**
+ * Writes a disk with the program as it ships, its Node, and the units of the other member of the cluster. Made anew for
+ * each run: it takes some seconds.
+ */
 export async function makeProgramDisk(disk: string): Promise<void> {
   const staging = mkdtempSync(join(tmpdir(), "quorate-program-"));
   try {

@@ -2,11 +2,15 @@ import { existsSync, truncateSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { type MachineImages, SECOND_DISK_BYTES } from "./disk-image.ts";
 
-/** Watchdogs need a clock that stays true when the machine is set back. ZFS asks for the time all the time, so it needs a cheap one. */
+/**
+ * Watchdogs need a clock that stays true when the machine is set back. ZFS asks for the time all the time, so it needs
+ * a cheap one.
+ */
 const HARDWARE = {
   Watchdogs: { mebibytes: 1024, clock: "tsc=unstable clocksource=acpi_pm", cpu: ["Nehalem"] },
   Storage: { mebibytes: 3072, clock: "tsc=reliable", cpu: ["Nehalem"] },
-  // Each instruction takes a nanosecond, and there are some for AES. Real time would measure the emulator, and what else this machine does.
+  // Each instruction takes a nanosecond, and there are some for AES. Real time would measure the emulator, and what
+  // else this machine does.
   Bench: { mebibytes: 3072, clock: "tsc=reliable", cpu: ["Westmere", "-icount", "shift=0"] },
 };
 

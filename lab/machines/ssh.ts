@@ -6,7 +6,8 @@ import type { Machine } from "./machine.ts";
 const SERVER = "exec /usr/sbin/sshd -i -f /dev/null -o MaxSessions=100 <>/dev/virtio-ports/line >&0";
 
 /**
- * Opens ssh to a machine, over a serial line. Its guest agent is too slow for many commands, and has no streams. It ends with the machine.
+ * Opens ssh to a machine, over a serial line. Its guest agent is too slow for many commands, and has no streams. It
+ * ends with the machine.
  * @returns the arguments of `ssh` before a line for the machine's shell
  */
 export async function openSsh(machine: Machine): Promise<string[]> {

@@ -7,8 +7,8 @@ import { bootstrapDebian } from "../index.ts";
 export const CONTRIB = ["contrib"];
 
 /**
- * The folder with the modules of ZFS for a kernel. Debian ships only their source, and builds them when it is installed. That takes four minutes,
- * once for each kernel. The caller holds the lock of the machines' cache.
+ * The folder with the modules of ZFS for a kernel. Debian ships only their source, and builds them when it is
+ * installed. That takes four minutes, once for each kernel. The caller holds the lock of the machines' cache.
  * @param version as `uname -r` says it
  */
 export async function ensureZfsModules(version: string, progress: Progress): Promise<string> {

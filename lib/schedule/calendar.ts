@@ -16,7 +16,8 @@ const YEARS_TO_SEARCH = 41;
 const LAST_SECOND = 8_640_000_000_000 - 45 * 366 * DAY;
 
 /**
- * The first time the schedule fires strictly after `after`, in seconds since the epoch; undefined when it never does again.
+ * The first time the schedule fires strictly after `after`, in seconds since the epoch; undefined when it never does
+ * again.
  * @param timeZone an IANA name; ignored when the schedule itself ends in UTC.
  * @throws QuorateError `InvalidTimeZone`
  */
@@ -68,8 +69,8 @@ export function jobScheduleProblem(schedule: Schedule, after: number, timeZone: 
 }
 
 /**
- * The longest time between two runs of an ordinary week, in seconds. Dates that the schedule leaves out are not looked at, and no clock change,
- * so it can be longer in some weeks.
+ * The longest time between two runs of an ordinary week, in seconds. Dates that the schedule leaves out are not looked
+ * at, and no clock change, so it can be longer in some weeks.
  */
 export function longestPause({ weekdays, hours, minutes }: Schedule): number {
   const times = hours.flatMap((hour) => minutes.map((minute) => hour * 3600 + minute * 60));
@@ -139,7 +140,9 @@ function nextChange(from: number, to: number, offsetAt: OffsetAt): number {
   return other;
 }
 
-/** The wall-clock time before which everything has been shown already, when a clock was set back within the last day. */
+/**
+ * The wall-clock time before which everything has been shown already, when a clock was set back within the last day.
+ */
 function wallTimeReached(t: number, offsetAt: OffsetAt): number {
   const dayBefore = offsetAt(t - DAY);
   if (dayBefore <= offsetAt(t)) return Number.NEGATIVE_INFINITY;

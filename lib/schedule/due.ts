@@ -4,7 +4,8 @@ import { nextRun } from "./calendar.ts";
 import { parseSchedule } from "./calendar-grammar.ts";
 
 /**
- * When the schedule fires first after `lastMs`, in milliseconds since the epoch. If that is past, one run is due, however many were missed.
+ * When the schedule fires first after `lastMs`, in milliseconds since the epoch. If that is past, one run is due,
+ * however many were missed.
  * `Infinity`: never again.
  */
 export function dueAfter(

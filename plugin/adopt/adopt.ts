@@ -20,7 +20,8 @@ type Api = Pick<KubeApi, "get" | "list" | "mergePatch">;
 const BY = { fieldManager: "kubectl-quorate" };
 
 /**
- * Consents to the proposal in the condition `Adopted` of the namespace's Cluster. The consent holds only for this Cluster object.
+ * Consents to the proposal in the condition `Adopted` of the namespace's Cluster. The consent holds only for this
+ * Cluster object.
  * @returns what is to be printed
  * @throws QuorateError ClusterNotFound; NothingToAdopt, or the reason for which nothing can be adopted now
  */
@@ -112,7 +113,8 @@ async function requireDisksOn(client: Api, { metadata: { namespace = "", name } 
 }
 
 /**
- * Gives up the corosync cluster that others configured on a host, so that it can join. The decision holds only for this ClusterNode object.
+ * Gives up the corosync cluster that others configured on a host, so that it can join. The decision holds only for this
+ * ClusterNode object.
  * @returns what is to be printed
  * @throws QuorateError ClusterNodeNotFound, NothingToAdopt
  */

@@ -1,4 +1,7 @@
-/** `--attach-to` for backups, snapshots and recovery points: the flags, and what is known of each source before a node opens it. */
+/**
+ * `--attach-to` for backups, snapshots and recovery points: the flags, and what is known of each source before a node
+ * opens it.
+ */
 import { type Command, InvalidArgumentError, Option } from "commander";
 import {
   BACKUP_STORES,

@@ -12,7 +12,10 @@ export interface CheckReport {
   readonly controlPlane?: Finding;
 }
 
-/** @param links of the planned Cluster. Without them, the networks that all hosts share are looked for. @throws QuorateError Usage */
+/**
+ * @param links of the planned Cluster. Without them, the networks that all hosts share are looked for.
+ * @throws QuorateError Usage
+ */
 export function checkReport(
   answers: ReadonlyMap<string, HostCheck | string>,
   links?: readonly ClusterLink[],

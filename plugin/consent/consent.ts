@@ -6,7 +6,8 @@ import { notFound } from "../shared/failures.ts";
 type Api = Pick<KubeApi, "get" | "mergePatch">;
 
 /**
- * Accepts that a guest of a lost node fails over to older data than its HAResource allows. It counts for this recovery only.
+ * Accepts that a guest of a lost node fails over to older data than its HAResource allows. It counts for this recovery
+ * only.
  * @returns what happens now, in words
  * @throws QuorateError HAResourceNotFound; NoConsentNeeded: it does not wait for it
  */

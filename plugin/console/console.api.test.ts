@@ -44,7 +44,10 @@ const NODES = ["n1", "n2"] as const;
 const log = pino({ level: "silent" });
 const fieldManager = "test";
 
-/** Real roles, policies, relays and agents' sessions. Unix sockets play QEMU. One replica of the relay is on a lost node: it never answers. */
+/**
+ * Real roles, policies, relays and agents' sessions. Unix sockets play QEMU. One replica of the relay is on a lost
+ * node: it never answers.
+ */
 describe("consoles through the API server", { skip }, () => {
   const stop = new AbortController();
   const hosts = { n1: new FakeHost(), n2: new FakeHost() };

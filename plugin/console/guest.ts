@@ -24,7 +24,10 @@ export async function openGuest(
   return { ...(await openWithReplay(place, { ...request, targetName: name, nodeName: node })), node };
 }
 
-/** Like `openGuest`, but it waits while a guest that is not stopped has no screen yet. @param tell gets each reason once */
+/**
+ * Like `openGuest`, but it waits while a guest that is not stopped has no screen yet.
+ * @param tell gets each reason once
+ */
 export async function openScreen(
   place: Place,
   name: string,
@@ -63,8 +66,9 @@ async function nodeOf({ client, namespace, signal }: Place, { name, type }: Gues
 }
 
 /**
- * Opens a session, and another whenever one ends, wherever the guest is then. It ends when the signal aborts. It throws if the first session cannot be
- * opened, unless `wait` is set, and if the guest is deleted or the user has lost the right.
+ * Opens a session, and another whenever one ends, wherever the guest is then. It ends when the signal aborts. It throws
+ * if the first session cannot be opened, unless `wait` is set, and if the guest is deleted or the user has lost the
+ * right.
  * @param use resolves or throws when the tunnel has ended
  * @param tell gets a line for people at each change
  */

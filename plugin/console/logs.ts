@@ -10,7 +10,10 @@ import type { Place } from "./session.ts";
 /** More than any host keeps. */
 const MAX_LOG_BYTES = 4 * 1024 * 1024;
 
-/** Prints what the serial console of a guest has printed on its present node. Also a pipe gets harmless text: it often ends on a terminal. */
+/**
+ * Prints what the serial console of a guest has printed on its present node. Also a pipe gets harmless text: it often
+ * ends on a terminal.
+ */
 export async function printLog(place: Place, name: string, { follow, raw }: { follow: boolean; raw: boolean }) {
   const text = harmlessPieces();
   const print = async (piece?: Buffer) => {

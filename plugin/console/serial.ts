@@ -57,7 +57,10 @@ function fromTerminal(leave: AbortController): Attach {
   };
 }
 
-/** Input waits for a connection. After its end the answer is awaited, until the guest is silent or the connection closes. */
+/**
+ * Input waits for a connection. After its end the answer is awaited, until the guest is silent or the connection
+ * closes.
+ */
 function fromPipe(leave: AbortController, idleMs: number): Attach {
   const { stdin } = process;
   return async (tunnel) => {

@@ -30,14 +30,18 @@ export interface Place {
 }
 
 /**
- * Creates a ConsoleSession and connects to the agent that answers it. The agent deletes the object when the caller destroys the stream.
+ * Creates a ConsoleSession and connects to the agent that answers it. The agent deletes the object when the caller
+ * destroys the stream.
  * @throws QuorateError of the API server, the relay or the agent
  */
 export async function openSession(place: Place, request: SessionRequest): Promise<Duplex> {
   return (await openWithReplay(place, request)).tunnel;
 }
 
-/** As `openSession`. `replayed` is the end of the console's log, if the request asks for it and the agent knows `replay`. */
+/**
+ * As `openSession`. `replayed` is the end of the console's log, if the request asks for it and the agent knows
+ * `replay`.
+ */
 export async function openWithReplay(
   place: Place,
   request: SessionRequest,

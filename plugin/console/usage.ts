@@ -11,7 +11,10 @@ import {
 } from "../../relay/index.ts";
 import { openSession, type Place } from "./session.ts";
 
-/** A Usage session with the agent of one node. The first request opens it, and so does the next after a failure. It ends with the signal. */
+/**
+ * A Usage session with the agent of one node. The first request opens it, and so does the next after a failure. It ends
+ * with the signal.
+ */
 export class UsageSession {
   readonly #place: Place;
   readonly #node: string;
@@ -23,7 +26,10 @@ export class UsageSession {
     this.#node = node;
   }
 
-  /** Of the guest with this uid, or without one of the host. @throws QuorateError as `openSession`; NotSupported for an older release */
+  /**
+   * Of the guest with this uid, or without one of the host.
+   * @throws QuorateError as `openSession`; NotSupported for an older release
+   */
   history(range: UsageRange, guestUid?: string): Promise<UsageHistory> {
     return this.#ask({ ask: "History", range, guestUid });
   }

@@ -6,7 +6,10 @@ import { harmless } from "../shared/harmless.ts";
 import { openScreen } from "./guest.ts";
 import type { Place } from "./session.ts";
 
-/** Serves the screen of a guest on a loopback port, until the process ends. Each viewer gets a session on the guest's present node. */
+/**
+ * Serves the screen of a guest on a loopback port, until the process ends. Each viewer gets a session on the guest's
+ * present node.
+ */
 export async function serveScreen(place: Place, name: string, port: number): Promise<void> {
   const tell = (line: string) => process.stderr.write(`[${harmless(line)}]\n`);
   // A missing right or screen is told now, not when a viewer fails.

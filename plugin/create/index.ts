@@ -1,4 +1,7 @@
-/** `kubectl quorate create guest`: from an image to a machine that runs. The forms of the web page share its checks and objects. */
+/**
+ * `kubectl quorate create guest`: from an image to a machine that runs. The forms of the web page share its checks and
+ * objects.
+ */
 export { check, checkBridge, checkCopies, type Surroundings } from "./checks.ts";
 export { addCreating } from "./command.ts";
 export { createAll, FIELD_MANAGER, surroundingsOf, validate } from "./create.ts";

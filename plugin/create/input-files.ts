@@ -32,7 +32,10 @@ export async function readText(input: Readable, name: string): Promise<string> {
   }
 }
 
-/** The keys of a .pub file, of an authorized_keys file, or of PuTTY's export (RFC 4716), as lines of authorized_keys. @throws QuorateError Usage */
+/**
+ * The keys of a .pub file, of an authorized_keys file, or of PuTTY's export (RFC 4716), as lines of authorized_keys.
+ * @throws QuorateError Usage
+ */
 export function sshKeysOf(text: string, name: string): string[] {
   if (/PRIVATE KEY|^PuTTY-User-Key-File/m.test(text))
     throw usageError(`${name} is a private key; give the public one, from the file that ends in .pub`);
@@ -59,7 +62,10 @@ function fromRfc4716(_block: string, body: string): string {
   return `${keyType(base64)} ${base64}`;
 }
 
-/** A key is a row of fields with their lengths, and the first is its type (RFC 4253). Undefined for anything else, such as half a key. */
+/**
+ * A key is a row of fields with their lengths, and the first is its type (RFC 4253). Undefined for anything else, such
+ * as half a key.
+ */
 function keyType(base64: string): string | undefined {
   if (!/^AAAA[A-Za-z0-9+/]+=*$/.test(base64)) return undefined;
   const blob = Buffer.from(base64, "base64");

@@ -66,7 +66,10 @@ export function manifestsOf(objects: readonly object[]): string {
   return objects.map((object) => dump(object, { lineWidth: -1 })).join("---\n");
 }
 
-/** In the order in which to create them. The Guest is last: until it exists, nothing happens on a host, and the others can be taken back. */
+/**
+ * In the order in which to create them. The Guest is last: until it exists, nothing happens on a host, and the others
+ * can be taken back.
+ */
 export function objectsOf(request: Request, storageName: string): NewObject[] {
   const { namespace, name, password, userData, copies, schedule } = request;
   const labels = { [GUEST_LABEL]: name };

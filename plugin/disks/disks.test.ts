@@ -21,7 +21,10 @@ import { removeGuest, removeUnowned } from "./remove.ts";
 const POLICIES = [REPLICATION_POLICIES, BACKUP_POLICIES, SNAPSHOT_POLICIES];
 const namespace = "lab";
 
-/** web1 has vmid 100, and n3 is away. Vmid 101 has no Guest, and n2 has a disk that an earlier Guest left under vmid 100. */
+/**
+ * web1 has vmid 100, and n3 is away. Vmid 101 has no Guest, and n2 has a disk that an earlier Guest left under
+ * vmid 100.
+ */
 async function lab(state = "Stopped", ofOthers: object[] = []) {
   const clock = new ManualClock();
   const client = new MemoryApi(clock).client();

@@ -1,4 +1,6 @@
-/** Removes a guest with all its data. The objects go first, so an interruption leaves disks that can still be adopted. */
+/**
+ * Removes a guest with all its data. The objects go first, so an interruption leaves disks that can still be adopted.
+ */
 
 import {
   BACKUP_POLICIES,
@@ -93,7 +95,10 @@ export async function removeGuest(name: string, removal: Removal): Promise<void>
   await destroy(vmid, uidsOn, removal);
 }
 
-/** Its snapshots and drills. Also the policies and the Secret that `create guest` or a form has made, unless another guest uses them. */
+/**
+ * Its snapshots and drills. Also the policies and the Secret that `create guest` or a form has made, unless another
+ * guest uses them.
+ */
 async function removeBelongings(name: string, others: readonly Guest[], removal: Removal): Promise<void> {
   const { client, namespace } = removal;
   const secretName = cloudInitSecretName(name);
@@ -126,7 +131,10 @@ async function removeBelongings(name: string, others: readonly Guest[], removal:
     });
 }
 
-/** The Guest is gone by now, so a failure is only told: its disks must still be removed. A cluster of an older release lacks some kinds. */
+/**
+ * The Guest is gone by now, so a failure is only told: its disks must still be removed. A cluster of an older release
+ * lacks some kinds.
+ */
 async function deleteFound(
   name: string,
   what: string,
@@ -143,7 +151,10 @@ async function deleteFound(
   }
 }
 
-/** Removes the disks of a guest whose object is gone. @throws QuorateError NotOurs, NothingSelected, Usage, NotInTime */
+/**
+ * Removes the disks of a guest whose object is gone.
+ * @throws QuorateError NotOurs, NothingSelected, Usage, NotInTime
+ */
 export async function removeUnowned(vmid: number, removal: Removal): Promise<void> {
   const { client, namespace } = removal;
   requireUnused(vmid, (await client.list(GUESTS, { namespace })).items);

@@ -6,7 +6,10 @@ export interface FailoverFacts {
   /** The node that was lost. */
   readonly node: string;
   readonly namespace: string | undefined;
-  /** When it was last heard by one of the witnesses. If they do not say that: when it renewed its Lease for the last time. */
+  /**
+   * When it was last heard by one of the witnesses. If they do not say that: when it renewed its Lease for the last
+   * time.
+   */
   readonly beganMs: number;
   readonly wasHeard: boolean;
   /** Its Lease was taken. */

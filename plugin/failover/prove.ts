@@ -1,4 +1,6 @@
-/** Checks the record of a fence again, with the functions by which the controllers decided. Pure: it needs no cluster. */
+/**
+ * Checks the record of a fence again, with the functions by which the controllers decided. Pure: it needs no cluster.
+ */
 
 import {
   type Attestation,

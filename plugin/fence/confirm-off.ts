@@ -10,8 +10,8 @@ type Api = Pick<KubeApi, "get" | "mergePatch">;
 const LISTEN_MS = 5_000;
 
 /**
- * Records a person's confirmation that a node's host is off and stays off. With it, guests are recovered even when time proves nothing. It holds
- * only for this boot of the host.
+ * Records a person's confirmation that a node's host is off and stays off. With it, guests are recovered even when time
+ * proves nothing. It holds only for this boot of the host.
  * @param isSure the person has confirmed the consequences of a mistake
  * @returns what happens now, in words
  * @throws QuorateError Usage, ClusterNodeNotFound; HostSpeaks: it is not off

@@ -28,7 +28,8 @@ const MAX_VALID_MS = 600_000;
 /**
  * Has the fence devices of a node switch its host off, also when it is a healthy member.
  * @returns when they have confirmed that, what happens now, in words
- * @throws QuorateError Usage, ClusterNodeNotFound; DeviceFailed, NotInTime: the host may have power, and the request is withdrawn
+ * @throws QuorateError Usage, ClusterNodeNotFound; DeviceFailed, NotInTime: the host may have power, and the request is
+ * withdrawn
  */
 export async function fence(client: Api, request: FenceRequest, waiter: Waiter): Promise<string> {
   const { namespace, node, reason, isSure } = request;

@@ -16,13 +16,16 @@ export interface FirewallInput {
   readonly nodes: readonly ClusterNode[];
   /** The cluster has a ClusterPeer. */
   readonly hasPeers?: boolean;
-  /** Only the rules, for a chain of the host's own firewall. Otherwise a whole table that also closes the ports for all others. */
+  /**
+   * Only the rules, for a chain of the host's own firewall. Otherwise a whole table that also closes the ports for all
+   * others.
+   */
   readonly rulesOnly: boolean;
 }
 
 /**
- * A file for `nft -f`. It is the same for all hosts of the cluster, and can be loaded again. Rules in a table of their own cannot open what another table
- * drops, so a host with a firewall of its own includes the rules there.
+ * A file for `nft -f`. It is the same for all hosts of the cluster, and can be loaded again. Rules in a table of their
+ * own cannot open what another table drops, so a host with a firewall of its own includes the rules there.
  */
 export function firewallRules({ cluster, nodes, hasPeers, rulesOnly }: FirewallInput): string {
   const { name, namespace } = cluster.metadata;
@@ -55,8 +58,9 @@ export function firewallRules({ cluster, nodes, hasPeers, rulesOnly }: FirewallI
 }
 
 /**
- * Rules for the forward chain of the host's own firewall. With `bridge-nf-call-iptables`, which Kubernetes networks set, packets that a bridge only
- * switches pass that chain too. No table of ours could help: a packet that any table drops is dropped.
+ * Rules for the forward chain of the host's own firewall. With `bridge-nf-call-iptables`, which Kubernetes networks
+ * set, packets that a bridge only switches pass that chain too. No table of ours could help: a packet that any table
+ * drops is dropped.
  */
 export function bridgeRules(guests: readonly Guest[]): string {
   const named = guests.flatMap(({ spec }) => networksOf(spec).map(({ bridge }) => bridge));

@@ -1,4 +1,7 @@
-/** The kubeconfig with which the agent of a host outside Kubernetes signs in. Loaded only when needed, because of its X.509 library. */
+/**
+ * The kubeconfig with which the agent of a host outside Kubernetes signs in. Loaded only when needed, because of its
+ * X.509 library.
+ */
 
 import { randomBytes, webcrypto, X509Certificate } from "node:crypto";
 import { closeSync, openSync, readFileSync, rmSync, writeFileSync } from "node:fs";
@@ -23,7 +26,8 @@ export interface HostConfigRequest {
 }
 
 /**
- * Makes a key, has Kubernetes sign a certificate for it, and writes both into a new file. After a failure there is no file.
+ * Makes a key, has Kubernetes sign a certificate for it, and writes both into a new file. After a failure there is no
+ * file.
  * @returns what was written and what to do next, in words
  */
 export async function writeHostConfig(

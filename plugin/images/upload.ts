@@ -30,7 +30,10 @@ export interface Upload {
   readonly chunks?: () => AsyncIterator<Buffer>;
 }
 
-/** Creates the GuestImage unless it exists, and sends the file to each node that lacks it. A node that fails does not hold up the others. */
+/**
+ * Creates the GuestImage unless it exists, and sends the file to each node that lacks it. A node that fails does not
+ * hold up the others.
+ */
 export async function uploadImage(place: Place, file: string, options: UploadOptions, printer: Printer): Promise<void> {
   const upload = { file, bytes: await sizeOf(file), name: options.name ?? nameOf(file) };
   await sendImage(place, upload, options.node, printer);

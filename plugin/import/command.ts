@@ -9,7 +9,9 @@ import { isBridge } from "./machines.ts";
 import { type Imported, yamlOf } from "./manifests.ts";
 import type { OvaOptions } from "./ova/index.ts";
 
-/** Each reader is loaded on demand: they bring controllers and an XML parser with them, which no other command needs. */
+/**
+ * Each reader is loaded on demand: they bring controllers and an XML parser with them, which no other command needs.
+ */
 export function addImporting(top: Command): void {
   const importing = top
     .command("import")

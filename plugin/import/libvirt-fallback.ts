@@ -1,4 +1,7 @@
-/** What a domain may have that the fields of a Guest cannot say. With any of it, libvirt goes on running the domain. Pure. */
+/**
+ * What a domain may have that the fields of a Guest cannot say. With any of it, libvirt goes on running the domain.
+ * Pure.
+ */
 import type { Element } from "./xml.ts";
 
 const TUNING = ["commandline", "override", "cputune", "numatune", "memoryBacking", "sysinfo", "launchSecurity"];

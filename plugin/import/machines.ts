@@ -47,7 +47,10 @@ export function uploadCommand(file: string, image: string): string {
   return `kubectl quorate image upload ${shellWord(file)} --name ${image}`;
 }
 
-/** How the disk of a machine that is off becomes an image. Only a raw device, or a file without a backing file, can be uploaded as it is. */
+/**
+ * How the disk of a machine that is off becomes an image. Only a raw device, or a file without a backing file, can be
+ * uploaded as it is.
+ */
 export function exportCommands(source: string, image: string): string {
   return `qemu-img convert -O qcow2 ${source} ${image}.qcow2, then ${uploadCommand(`${image}.qcow2`, image)}`;
 }

@@ -19,7 +19,10 @@ export interface Naming {
   readonly suffix?: string;
 }
 
-/** A different name for each, in their order. One that is valid as it is goes before one that has to be changed, and else the earlier one. */
+/**
+ * A different name for each, in their order. One that is valid as it is goes before one that has to be changed, and
+ * else the earlier one.
+ */
 export function uniqueNames<T>(all: readonly T[], maxLength: number, naming: (item: T) => Naming): Map<T, string> {
   const candidates = all.map((item) => {
     const { wanted, fallback, suffix } = naming(item);

@@ -17,7 +17,11 @@ const FIELD_MANAGER = "kubectl-quorate";
 
 type Api = Pick<KubeApi, "get" | "list" | "mergePatch">;
 
-/** Asks for maintenance of a node, or ends it. @returns what happens now, in words. @throws QuorateError ClusterNodeNotFound */
+/**
+ * Asks for maintenance of a node, or ends it.
+ * @returns what happens now, in words.
+ * @throws QuorateError ClusterNodeNotFound
+ */
 export async function setMaintenance(client: Api, namespace: string, node: string, on: boolean): Promise<string> {
   const key = { namespace, name: node };
   const before = await client.get(CLUSTER_NODES, key);

@@ -24,7 +24,10 @@ import { putAll, setStatus } from "../ui/testing/objects.ts";
 
 const SITES = ["east", "west", "north"];
 
-/** Three clusters under one API server, with real authorities. The test writes the other statuses; e2e/scenarios/two-sites.lab.test.ts has real ones. */
+/**
+ * Three clusters under one API server, with real authorities. The test writes the other statuses;
+ * e2e/scenarios/two-sites.lab.test.ts has real ones.
+ */
 describe("kubectl quorate peer, mirror and promote", { skip: whyNoControlPlane() ?? false }, () => {
   const undo = new AsyncDisposableStack();
   const ago = agoOf(Date.now());

@@ -153,7 +153,10 @@ function storageType({ spec }: Cluster, name: string, site: string): string {
   );
 }
 
-/** Changes nothing. The API server checks the fields and the user's rights. @throws QuorateError OtherCluster, Usage; ApiError */
+/**
+ * Changes nothing. The API server checks the fields and the user's rights.
+ * @throws QuorateError OtherCluster, Usage; ApiError
+ */
 async function check(side: Side, wanted: Wanted, mayReplace = false): Promise<void> {
   const { client, namespace, name } = side;
   const offered = fingerprintsOf(wanted.trustRoots);
@@ -206,7 +209,10 @@ async function publishedRoots({ client, namespace }: Connection): Promise<string
   return items.find(({ status }) => status?.localTrustRoots)?.status?.localTrustRoots;
 }
 
-/** The ClusterPeer at the other site that stands for this one. A rotation or a revocation breaks only one direction of their trust. */
+/**
+ * The ClusterPeer at the other site that stands for this one. A rotation or a revocation breaks only one direction of
+ * their trust.
+ */
 async function partnerOf(here: Side, { client, namespace }: Connection): Promise<ClusterPeer | undefined> {
   const ours = await find(here);
   const overlap = (a?: readonly string[], b?: readonly string[]) =>

@@ -21,7 +21,10 @@ const GOES_DOWN_MS = 180_000;
 /** A run that was asked for may have failed, as while the host's transfer server was starting. */
 const RUN_AGAIN_MS = 15_000;
 
-/** Checks all hosts before it touches one, and stops at the first that fails. @throws QuorateError RebootRefused, RebootFailed */
+/**
+ * Checks all hosts before it touches one, and stops at the first that fails.
+ * @throws QuorateError RebootRefused, RebootFailed
+ */
 export async function rebootHosts(names: readonly string[], rebooting: Rebooting): Promise<void> {
   const view = await readCluster(rebooting.client, rebooting.namespace, rebooting.clock.wallMs());
   for (const name of names) refuseFor(name, obstacle(view, name));

@@ -17,7 +17,11 @@ export async function getJob(client: Pick<KubeApi, "get">, namespace: string, na
   return job;
 }
 
-/** Asks for a run now, whatever the schedule says. @returns the job as asked @throws QuorateError ReplicationJobNotFound */
+/**
+ * Asks for a run now, whatever the schedule says.
+ * @returns the job as asked
+ * @throws QuorateError ReplicationJobNotFound
+ */
 export async function runJob(client: Api, namespace: string, name: string, clock: Clock): Promise<ReplicationJob> {
   await getJob(client, namespace, name);
   const runNow = new Date(clock.wallMs()).toISOString();
@@ -33,8 +37,8 @@ export async function runJob(client: Api, namespace: string, name: string, clock
 export type Followed = "Asked" | "PresentOrNext";
 
 /**
- * Prints the log as it grows until the run has ended. The log of a run that was over before is printed first, unless another
- * was asked for.
+ * Prints the log as it grows until the run has ended. The log of a run that was over before is printed first, unless
+ * another was asked for.
  * @throws QuorateError RunFailed; ReplicationJobNotFound when it was deleted meanwhile
  */
 export async function followJob(

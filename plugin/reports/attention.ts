@@ -10,7 +10,10 @@ export function problemsIn(view: ClusterView, safeguards: readonly Safeguard[]):
   return findProblems([cluster, ...nodes, ...guests, ...resources, ...groups, ...rules, ...jobs, ...safeguards], nowMs);
 }
 
-/** A warning when nobody keeps the status true, as when the controllers went off with the hosts. It shows by agents that are called ready, and are all silent. */
+/**
+ * A warning when nobody keeps the status true, as when the controllers went off with the hosts. It shows by agents that
+ * are called ready, and are all silent.
+ */
 export function outOfDate(view: ClusterView): string | undefined {
   const silences = view.nodes
     .filter((node) => findCondition(node, "AgentReady")?.status === "True")

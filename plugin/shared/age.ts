@@ -1,13 +1,18 @@
 /** Durations and amounts for people. Pure. */
 import type { TransferProgress } from "../../crds/index.ts";
 
-/** How long ago an RFC 3339 time was, such as `41s`, `3m20s`, `5h`, `2d`; undefined for a missing or unreadable time. */
+/**
+ * How long ago an RFC 3339 time was, such as `41s`, `3m20s`, `5h`, `2d`; undefined for a missing or unreadable time.
+ */
 export function ageOf(time: string | undefined, nowMs: number): string | undefined {
   const atMs = Date.parse(time ?? "");
   return Number.isNaN(atMs) ? undefined : duration(nowMs - atMs);
 }
 
-/** A duration in its two largest units; the second one only where it says something. Clocks that differ give no negative age. */
+/**
+ * A duration in its two largest units; the second one only where it says something. Clocks that differ give no negative
+ * age.
+ */
 export function duration(milliseconds: number): string {
   const seconds = Math.max(0, Math.round(milliseconds / 1000));
   if (seconds < 120) return `${seconds}s`;

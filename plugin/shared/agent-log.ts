@@ -7,8 +7,8 @@ type Api = Pick<KubeApi, "list" | "readText">;
 export const AGENTS = "app.kubernetes.io/name=quorate,app.kubernetes.io/component=agent";
 
 /**
- * The whole logs of a job's runs, oldest first, from the log of the agent that sends. A job that has changed its direction has earlier runs in
- * the logs of other agents.
+ * The whole logs of a job's runs, oldest first, from the log of the agent that sends. A job that has changed its
+ * direction has earlier runs in the logs of other agents.
  * @throws QuorateError LogNotFound when that agent is no pod, or no run is in its log any more
  */
 export async function runsInAgentLog(client: Api, job: ReplicationJob): Promise<readonly string[]> {

@@ -111,7 +111,10 @@ export async function readCluster(client: Reader, namespace: string, nowMs: numb
   };
 }
 
-/** The Cluster of a namespace. Of several, the one that the hosts follow, else the oldest. @throws QuorateError NoCluster */
+/**
+ * The Cluster of a namespace. Of several, the one that the hosts follow, else the oldest.
+ * @throws QuorateError NoCluster
+ */
 export async function findCluster(client: Reader, namespace: string): Promise<Cluster> {
   const { items } = await client.list(CLUSTERS, { namespace });
   const published = await publishedFor(client, namespace);

@@ -56,7 +56,10 @@ export function durationOf(text: string): number {
   return Math.round(Number(match[1]) * factor);
 }
 
-/** A name that goes into a URL: what no object can be called is refused before anything is asked. @throws InvalidArgumentError */
+/**
+ * A name that goes into a URL: what no object can be called is refused before anything is asked.
+ * @throws InvalidArgumentError
+ */
 export function objectName(text: string): string {
   if (/^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$/.test(text) && text.length <= 253) return text;
   throw new InvalidArgumentError("not a name of an object; use lower-case letters, digits, dots and hyphens.");

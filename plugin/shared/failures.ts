@@ -2,8 +2,8 @@ import { ForbiddenError, UnreachableError } from "../../kube/index.ts";
 import { type ErrorClass, QuorateError } from "../../lib/errors.ts";
 
 /**
- * Exit codes, after sysexits where there is one. `noRecord`: there is nothing to prove. `interrupted`: as shells show a program that ended by
- * Ctrl-C.
+ * Exit codes, after sysexits where there is one. `noRecord`: there is nothing to prove. `interrupted`: as shells show a
+ * program that ended by Ctrl-C.
  */
 export const EXIT = { ok: 0, failure: 1, noRecord: 2, usage: 64, interrupted: 130 } as const;
 

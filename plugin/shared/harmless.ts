@@ -6,7 +6,10 @@ const UNFINISHED = /(\x1b(\[[0-?]{0,64}[ -/]{0,4})?|\r{1,8})$/;
 /** All control characters but tab and newline, and those that reverse the direction of text. */
 const CONTROL = /[\x00-\x08\x0b-\x1f\x7f-\x9f\u202a-\u202e\u2066-\u2069]/g;
 
-/** Text that cannot command a terminal, nor overwrite what is on it. Common sequences are dropped, and other control characters are spelled out. */
+/**
+ * Text that cannot command a terminal, nor overwrite what is on it. Common sequences are dropped, and other control
+ * characters are spelled out.
+ */
 export function harmless(text: string): string {
   return text
     .replace(SEQUENCE, "")
@@ -25,7 +28,9 @@ export function harmlessPieces(): (piece?: Uint8Array) => string {
   };
 }
 
-/** Replaces each text in a report by its harmless form, on one line: a line break could pass for output of the plugin. */
+/**
+ * Replaces each text in a report by its harmless form, on one line: a line break could pass for output of the plugin.
+ */
 export function makeHarmless(report: object): void {
   for (const [key, value] of Object.entries(report)) {
     if (typeof value === "object" && value !== null) makeHarmless(value);

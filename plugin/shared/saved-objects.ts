@@ -5,7 +5,8 @@ import type { KubeObject } from "../../kube/index.ts";
 import { QuorateError } from "../../lib/errors.ts";
 
 /**
- * The objects in a file that `kubectl get -o yaml` or `-o json` has written, or in all such files of a folder, such as an unpacked support bundle.
+ * The objects in a file that `kubectl get -o yaml` or `-o json` has written, or in all such files of a folder, such as
+ * an unpacked support bundle.
  * @throws QuorateError FileNotReadable
  */
 export function savedObjects(path: string): KubeObject[] {

@@ -12,7 +12,8 @@ export interface SelectionFlags {
 }
 
 /**
- * Lets a command act on several objects: by names, which are its only argument, or by flags. Wrong use is told before anything is asked.
+ * Lets a command act on several objects: by names, which are its only argument, or by flags. Wrong use is told before
+ * anything is asked.
  * @param objects their kind, such as `Guests`: the labels are theirs
  * @param rest how many words after the names mean something else, as in `cp FILE... FOLDER`
  */

@@ -28,7 +28,10 @@ interface Kind {
   failure?: Failure | undefined;
 }
 
-/** The objects of a namespace, kept current by watches. It stands in for a client's `list`, and watches each kind from its first use on. */
+/**
+ * The objects of a namespace, kept current by watches. It stands in for a client's `list`, and watches each kind from
+ * its first use on.
+ */
 export class WatchedObjects {
   readonly #client: Api;
   readonly #namespace: string;
@@ -64,7 +67,10 @@ export class WatchedObjects {
     return { items: [...kind.cache.list()] as T[], resourceVersion: "" };
   };
 
-  /** Calls `draw` now, after each change, and at least every `everyMs`, until the signal aborts. It takes at most half of the time. */
+  /**
+   * Calls `draw` now, after each change, and at least every `everyMs`, until the signal aborts. It takes at most half
+   * of the time.
+   */
   async follow(draw: () => Promise<void>, everyMs: number, signal: AbortSignal): Promise<void> {
     const clock = this.#clock;
     while (!signal.aborted) {

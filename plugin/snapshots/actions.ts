@@ -164,7 +164,9 @@ function withAddressesOf(present: GuestSpec, earlier: GuestSpec): GuestSpec {
   return { ...earlier, machine: { ...earlier.machine, networks } };
 }
 
-/** Volumes can neither shrink nor return, also those of UEFI and TPM. Whether the guest runs is no part of a snapshot. */
+/**
+ * Volumes can neither shrink nor return, also those of UEFI and TPM. Whether the guest runs is no part of a snapshot.
+ */
 function hardwareOf({ machine, container, resources, readinessProbe }: GuestSpec): object {
   return { machine: machine && { ...machine, stateGeneration: undefined }, container, resources, readinessProbe };
 }

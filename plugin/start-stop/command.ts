@@ -62,7 +62,10 @@ export function addStarting(top: Command): void {
   }
 }
 
-/** A guest with neither an HAResource nor a run strategy may be a template, so it has to be named. @throws QuorateError NothingSelected */
+/**
+ * A guest with neither an HAResource nor a run strategy may be a template, so it has to be named.
+ * @throws QuorateError NothingSelected
+ */
 async function selectedGuests(client: Api, namespace: string, flags: SelectionFlags): Promise<readonly string[]> {
   const chosen = { namespace, labelSelector: flags.selector };
   const [guests, resources, all] = await Promise.all([

@@ -15,7 +15,10 @@ export async function readStatus(client: Pick<Connection["client"], "list">, nam
   return statusReport(view, await readSafeguards(client, namespace));
 }
 
-/** `status --watch`, until Ctrl-C. A terminal is redrawn. Anything else gets a new report after each change. @throws what the first report throws */
+/**
+ * `status --watch`, until Ctrl-C. A terminal is redrawn. Anything else gets a new report after each change.
+ * @throws what the first report throws
+ */
 export async function watchStatus({ client, namespace }: Connection, format: Format): Promise<void> {
   const { stdout } = process;
   await using objects = new WatchedObjects(client, namespace, clock);

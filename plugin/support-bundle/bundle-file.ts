@@ -15,8 +15,8 @@ export function bundleName(namespace: string, wallMs: number): string {
 }
 
 /**
- * Writes the files as a compressed archive when `target` ends in .tar.gz or .tgz, else as a folder. Without a tar program
- * it is a folder in any case.
+ * Writes the files as a compressed archive when `target` ends in .tar.gz or .tgz, else as a folder. Without a tar
+ * program it is a folder in any case.
  * @returns where it is @throws QuorateError OutputExists, OutputNotWritten
  */
 export async function writeBundle(files: readonly BundleFile[], target: string): Promise<string> {

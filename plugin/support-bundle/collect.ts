@@ -81,8 +81,8 @@ const LABEL = "app.kubernetes.io/name=quorate";
 const LOG_LINES = 10_000;
 
 /**
- * Collects the files that are needed to find out what happened in a cluster. Unreadable parts are listed in problems.txt, and the rest is still
- * collected.
+ * Collects the files that are needed to find out what happened in a cluster. Unreadable parts are listed in
+ * problems.txt, and the rest is still collected.
  */
 export async function collectBundle(client: Api, request: BundleRequest, clock: Clock): Promise<BundleFile[]> {
   const { namespace } = request;

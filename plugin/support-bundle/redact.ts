@@ -10,7 +10,10 @@ const NOT_SECRET = new Set(["secretRef", "tokenMilliseconds", "secretName", "ima
 /** Annotations that may hold anything. People keep passwords in their notes. */
 const FREE_TEXT = /\/last-applied-configuration$|^quorate\.dev\/notes$/;
 
-/** An object without managedFields, notes, copies of itself in annotations, and values under names that suggest a secret. */
+/**
+ * An object without managedFields, notes, copies of itself in annotations, and values under names that suggest a
+ * secret.
+ */
 export function redactObject(value: unknown): unknown {
   if (Array.isArray(value)) return value.map(redactObject);
   if (typeof value === "string") return redactText(value);

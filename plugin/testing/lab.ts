@@ -1,6 +1,6 @@
 /**
- * For the tests of this folder: a cluster of three hosts with statuses as the controllers and agents write them, checked
- * against the schemas.
+ * For the tests of this folder: a cluster of three hosts with statuses as the controllers and agents write them,
+ * checked against the schemas.
  */
 import {
   type Cluster,

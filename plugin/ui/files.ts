@@ -1,6 +1,6 @@
 /**
- * All files of the page. Browsers load its sources as modules, without their types, so nothing is built. The bundle of a release has the result
- * of `pageFiles` in place of this file (image/bundle.ts).
+ * All files of the page. Browsers load its sources as modules, without their types, so nothing is built. The bundle of
+ * a release has the result of `pageFiles` in place of this file (image/bundle.ts).
  */
 import { globSync, readFileSync } from "node:fs";
 import { findPackageJSON, stripTypeScriptTypes } from "node:module";

@@ -25,7 +25,10 @@ const ACCESS_REVIEWS: ResourceType<AccessReview> = {
 const KEPT_MS = 30_000;
 const TIMEOUT_MS = 3_000;
 
-/** What the user may do, as `kubectl auth can-i` says. It only decides which buttons are shown: the API server checks each action. */
+/**
+ * What the user may do, as `kubectl auth can-i` says. It only decides which buttons are shown: the API server checks
+ * each action.
+ */
 export class Rights {
   readonly #connection: Connection;
   readonly #clock: Clock;

@@ -1,4 +1,7 @@
-/** The page's web server. It serves fixed files and WebSockets for views, forms and consoles, and passes no request on to the API server. */
+/**
+ * The page's web server. It serves fixed files and WebSockets for views, forms and consoles, and passes no request on
+ * to the API server.
+ */
 import { createHash, randomBytes, timingSafeEqual } from "node:crypto";
 import { once } from "node:events";
 import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
@@ -83,8 +86,9 @@ export async function serveUi(connection: Connection, options: { port: number; f
 }
 
 /**
- * The path after the token, or undefined for a request that is refused. Another name in `Host` is DNS rebinding, and another `Origin` is a
- * foreign page. The port may differ, as behind `ssh -L`. The token is in no cookie, because browsers send those to all ports of a host.
+ * The path after the token, or undefined for a request that is refused. Another name in `Host` is DNS rebinding, and
+ * another `Origin` is a foreign page. The port may differ, as behind `ssh -L`. The token is in no cookie, because
+ * browsers send those to all ports of a host.
  */
 function admitted({ headers: { host = "", origin }, url = "" }: IncomingMessage, token: string): string | undefined {
   if (!/^(127\.0\.0\.1|localhost|\[::1\])(:\d+)?$/.test(host)) return undefined;

@@ -23,7 +23,10 @@ const skip = whyNoControlPlane() ?? whyNotAvailable(["helm"]) ?? whyNoBrowser() 
 const namespace = "lab";
 const HOSTILE = `<img src=x onerror="document.title='taken'"></script><b id="markup">`;
 
-/** Real roles and policies. Olga is an operator who may read events, and reaches the API server over a cable that the test can pull. */
+/**
+ * Real roles and policies. Olga is an operator who may read events, and reaches the API server over a cable that the
+ * test can pull.
+ */
 describe("kubectl quorate ui in Chromium", { skip }, () => {
   const undo = new AsyncDisposableStack();
   const cable = { isPulled: false, sockets: new Set() };

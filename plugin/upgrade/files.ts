@@ -14,7 +14,10 @@ export interface ConvertedFile {
   readonly edits: readonly Edit[];
 }
 
-/** The files with former names among these files and folders, converted. Nothing is written. @throws QuorateError class user */
+/**
+ * The files with former names among these files and folders, converted. Nothing is written.
+ * @throws QuorateError class user
+ */
 export function convertFiles(paths: readonly string[]): ConvertedFile[] {
   return [...new Set(paths.flatMap(filesIn))]
     .map((file) => {

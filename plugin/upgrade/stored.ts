@@ -1,6 +1,6 @@
 /**
- * Converts the objects that are stored with former names. An admission policy refuses all other writes to such an object until its conversion is
- * complete, so an interrupted run can be repeated.
+ * Converts the objects that are stored with former names. An admission policy refuses all other writes to such an
+ * object until its conversion is complete, so an interrupted run can be repeated.
  */
 import {
   CLUSTER_NODES,
@@ -88,7 +88,9 @@ function at(stored: Stored, wanted: Stored): Stored {
   return { ...wanted, metadata: { ...stored.metadata, ...(annotations === undefined ? {} : { annotations }) } };
 }
 
-/** Gives each field to the manager of its former name, who could otherwise never remove it. This ends the conversion. */
+/**
+ * Gives each field to the manager of its former name, who could otherwise never remove it. This ends the conversion.
+ */
 async function handOver(api: Api, type: ResourceType<Stored>, stored: Stored, { metadata }: Stored): Promise<void> {
   const entries = (metadata.managedFields ?? [])
     .filter(({ manager }) => manager !== UPGRADE_MANAGER)

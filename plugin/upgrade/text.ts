@@ -1,4 +1,7 @@
-/** Gives the manifests in a YAML or JSON text the present names. Only the changed words are replaced, so comments and layout stay. Pure. */
+/**
+ * Gives the manifests in a YAML or JSON text the present names. Only the changed words are replaced, so comments and
+ * layout stay. Pure.
+ */
 import { isDeepStrictEqual } from "node:util";
 import { constructFromEvents, type Event, parseEvents, YAML11_SCHEMA, YAMLException } from "js-yaml";
 import { QuorateError } from "../../lib/errors.ts";
@@ -14,7 +17,9 @@ interface Splice {
   readonly text: string;
 }
 
-/** @throws QuorateError FileNotReadable when the text is no YAML, or a former name cannot be replaced where it stands. */
+/**
+ * @throws QuorateError FileNotReadable when the text is no YAML, or a former name cannot be replaced where it stands.
+ */
 export function upgradeText(text: string, file: string): { text: string; edits: Edit[] } {
   if (!text.includes("quorate.dev/")) return { text, edits: [] };
   const found = parse(text, file).map(({ root, data }) => ({ root, data, edits: editsOf(data) }));
@@ -57,7 +62,10 @@ function parse(text: string, file: string): { root: Span | undefined; data: unkn
   }
 }
 
-/** Unlike kubectl, the parser refuses a closing bracket that is not indented below its key. Joining its line keeps all offsets. */
+/**
+ * Unlike kubectl, the parser refuses a closing bracket that is not indented below its key. Joining its line keeps all
+ * offsets.
+ */
 function eventsOf(source: string): Event[] {
   try {
     return parseEvents(source, {});

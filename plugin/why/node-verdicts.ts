@@ -26,8 +26,8 @@ export interface NodeVerdict {
   /** The higher, the more preferred; undefined where neither a group nor a rule names the node. */
   readonly priority: number | undefined;
   /**
-   * The guest's data there: `here`, `shared`, `current` for a copy that lacks nothing, `lost`, the age of the copy, `none`, `? old` where a wrong clock stamped it,
-   * or "" for a guest without volumes or node.
+   * The guest's data there: `here`, `shared`, `current` for a copy that lacks nothing, `lost`, the age of the copy,
+   * `none`, `? old` where a wrong clock stamped it, or "" for a guest without volumes or node.
    */
   readonly data: string;
   readonly verdict: string;
@@ -187,7 +187,9 @@ function apartFrom(view: ClusterView, resource: string, node: string): string | 
   return undefined;
 }
 
-/** The node with the newest data of a guest: where it runs, or ran last. Undefined: it has no volumes, or no node yet. */
+/**
+ * The node with the newest data of a guest: where it runs, or ran last. Undefined: it has no volumes, or no node yet.
+ */
 export function newestDataOn(guest: Guest | undefined): string | undefined {
   if ((guest?.spec.volumes ?? []).length === 0) return undefined;
   return guest?.status?.lastNodeName ?? guest?.status?.nodeName;

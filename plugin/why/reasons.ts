@@ -16,8 +16,8 @@ import { migrationText } from "../shared/migration-text.ts";
 import { copiesOf, isInForce, newestDataOn, preferenceOf } from "./node-verdicts.ts";
 
 /**
- * The reasons for a resource's place and state, the most general first. Each function checks one thing, and returns nothing when that is in
- * order.
+ * The reasons for a resource's place and state, the most general first. Each function checks one thing, and returns
+ * nothing when that is in order.
  */
 export function reasonsOf(view: ClusterView, resource: HAResource, guest: Guest | undefined): string[] {
   const one = { view, resource, guest };

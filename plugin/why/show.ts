@@ -5,7 +5,9 @@ import { type Palette, paintOfState } from "../shared/palette.ts";
 import { table } from "../shared/table.ts";
 import type { CommandFacts, GuestFacts, HAFacts, WhyReport } from "./report.ts";
 
-/** Explains the place and the state of a guest: the request, what prevents it, and the verdict of each node and rule. */
+/**
+ * Explains the place and the state of a guest: the request, what prevents it, and the verdict of each node and rule.
+ */
 export function explainResource(report: WhyReport, nowMs: number, style: Style): string {
   const { reasons, ha } = report;
   if (ha === undefined) return `${reasons.join("\n")}\n`;

@@ -65,8 +65,8 @@ export interface MemoryApiOptions {
 }
 
 /**
- * An API server in memory, in virtual time. The conformance suite beside it runs against this server and a real one. Rely only on behaviour that
- * this suite covers. All returned objects are frozen and shared.
+ * An API server in memory, in virtual time. The conformance suite beside it runs against this server and a real one.
+ * Rely only on behaviour that this suite covers. All returned objects are frozen and shared.
  */
 export class MemoryApi {
   readonly #clock: Clock;

@@ -1,6 +1,12 @@
-/** Server-side apply: the owners of fields, and the result of a new apply. Values are never changed in place. Unchanged parts are shared. */
+/**
+ * Server-side apply: the owners of fields, and the result of a new apply. Values are never changed in place. Unchanged
+ * parts are shared.
+ */
 
-/** What is owned below a field: all of it (a value that is one), or some of its fields. Elements of a list that is a map are `[keys]`. */
+/**
+ * What is owned below a field: all of it (a value that is one), or some of its fields. Elements of a list that is a map
+ * are `[keys]`.
+ */
 export type Fields = true | { readonly [field: string]: Fields };
 
 /** The keys of a list that is a map, by the field that it is in; undefined: the list is one value. */

@@ -1,4 +1,7 @@
-/** Ways of losing data that this project once had. If several rules prevent the same history, the defect disables all of them. */
+/**
+ * Ways of losing data that this project once had. If several rules prevent the same history, the defect disables all of
+ * them.
+ */
 import { DISK_INVENTORIES, type DiskReport, GUESTS, HA_RESOURCES, REPLICATION_JOBS } from "../../crds/index.ts";
 import { rfc3339 } from "../../kube/index.ts";
 import { NAMESPACE } from "../cluster-objects.ts";

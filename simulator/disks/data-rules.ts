@@ -1,5 +1,6 @@
 /**
- * The invariants on data. They are judged by the records on the disks, never by a status. A failure becomes an event of class `violation`:
+ * The invariants on data. They are judged by the records on the disks, never by a status. A failure becomes an event of
+ * class `violation`:
  *
  * - data.wrong-report: the DiskInventory of a healthy node differs from its pool.
  * - data.not-newest: a guest started without records that a healthy node has.
@@ -277,7 +278,8 @@ export class DataRules implements DiskObserver {
     const host = nodes.get(status?.nodeName ?? "");
     const isWanted = spec?.state === "Started" && status?.state !== "Freeze" && this.health.controls(0);
     // A host that is neither healthy nor off may still run the guest, or come back in a moment.
-    // One that was lost before its agent answered for the guest never promised a watchdog, so only a person can fence it.
+    // One that was lost before its agent answered for the guest never promised a watchdog, so only a person can fence
+    // it.
     const isFenceable = !withoutHa && (status?.guarded === true || status?.result !== undefined);
     const isSettled = host !== undefined && ((!host.power && isFenceable) || this.health.isOnline(host.name, 0));
     const isDown =

@@ -1,4 +1,7 @@
-/** Histories in which data were once lost. The rules on data hold in each, and the defect that is planted again breaks them. */
+/**
+ * Histories in which data were once lost. The rules on data hold in each, and the defect that is planted again breaks
+ * them.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { LONG } from "../../lib/testing/long.ts";
@@ -19,7 +22,10 @@ const daily = { schedule: "daily" };
 const both = { node2: daily, node3: daily };
 const preferred = { groups: { g: { nodes: { node1: 3, node2: 2, node3: 1 } } }, group: "g" };
 
-/** `ends`: where the guest runs in the end. `lost`: the most records that any start may lack. `defect`: what breaks the rules in it. */
+/**
+ * `ends`: where the guest runs in the end. `lost`: the most records that any start may lack. `defect`: what breaks the
+ * rules in it.
+ */
 const HISTORIES = {
   "a stopped guest starts from its own node, which was off in between": {
     steps: {

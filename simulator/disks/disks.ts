@@ -178,7 +178,9 @@ export class Disks {
     return new PlacedDisks(({ volume }) => this.pool(node, this.#open.get(`${name}@${node}`)?.storages.get(volume)));
   }
 
-  /** Lets the faults strike that wait for this step of a storage move. `$target` is the first other host with a copy. */
+  /**
+   * Lets the faults strike that wait for this step of a storage move. `$target` is the first other host with a copy.
+   */
   reached(step: MoveStep, guest: string | undefined, source: string): void {
     const [id] = this.writers.get(guest ?? "")?.volumes ?? [];
     if (id === undefined) return;
@@ -259,7 +261,10 @@ export class Disks {
       .length;
   }
 
-  /** Guests end with a pool that goes missing. On one that is full or suspended they stand still. A fault hits all pools of the host. */
+  /**
+   * Guests end with a pool that goes missing. On one that is full or suspended they stand still. A fault hits all pools
+   * of the host.
+   */
   setPool(node: string, state: PoolState, { isEmpty = false } = {}): void {
     const pools = this.poolsOf(node);
     const { guests } = this.#parts;

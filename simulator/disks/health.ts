@@ -1,7 +1,10 @@
 import type { ApiLink } from "../api/api-link.ts";
 import type { Stage } from "../stage.ts";
 
-/** For how long hosts and controllers have been without a fault. The rules on data ask nothing of a part that could not know or act. */
+/**
+ * For how long hosts and controllers have been without a fault. The rules on data ask nothing of a part that could not
+ * know or act.
+ */
 export class Health {
   readonly #world: Stage;
   /** Virtual milliseconds of the last look that found a fault. */

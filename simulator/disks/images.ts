@@ -1,4 +1,6 @@
-/** Files of a host that hold a whole disk: an open snapshot, or a download. Such a file names its content and its size. */
+/**
+ * Files of a host that hold a whole disk: an open snapshot, or a download. Such a file names its content and its size.
+ */
 import { QuorateError } from "../../lib/errors.ts";
 import type { Disk } from "../host/disk.ts";
 import type { Snapshot } from "./pool.ts";

@@ -22,7 +22,10 @@ const OPERATIONS: Readonly<Record<string, (op: Op, world: Stage) => void>> = {
   "pool.suspend": (op, { disks }) => disks.pool(node(op)).state !== "Missing" && disks.setPool(node(op), "Suspended"),
   /** With `empty`, it is a new pool on new disks. */
   "pool.mend": (op, { disks }) => disks.setPool(node(op), "Available", { isEmpty: op.empty === true }),
-  /** The host's network for copies is down while `up` is false. With `seconds`, each stream to the host takes so long, or with `only_full` each full one. */
+  /**
+   * The host's network for copies is down while `up` is false. With `seconds`, each stream to the host takes so long,
+   * or with `only_full` each full one.
+   */
   "transfer.link": (op, { disks: { transfers } }) => {
     if (op.up === false) transfers.cut.add(node(op));
     else transfers.cut.delete(node(op));

@@ -2,7 +2,10 @@ import type { VolumeId } from "../../agent/storage/index.ts";
 import type { Pool, Volume } from "./pool.ts";
 import { type Content, isOneMoment, isTorn } from "./records.ts";
 
-/** The disks of one host that a guest uses, or would use. During a storage move the host has a volume twice, and only one counts. */
+/**
+ * The disks of one host that a guest uses, or would use. During a storage move the host has a volume twice, and only
+ * one counts.
+ */
 export class PlacedDisks {
   readonly poolOf: (id: VolumeId) => Pool;
 
@@ -14,7 +17,10 @@ export class PlacedDisks {
     return this.poolOf(id).find(id);
   }
 
-  /** The newest state that all these volumes have, with the name of its snapshot if they are copies. Undefined: a guest with them cannot start here. */
+  /**
+   * The newest state that all these volumes have, with the name of its snapshot if they are copies. Undefined: a guest
+   * with them cannot start here.
+   */
   startable(ids: readonly VolumeId[]): { readonly content: Content; readonly name?: string } | undefined {
     const volumes = ids.flatMap((id) => this.find(id) ?? []);
     const [first] = volumes;

@@ -1,4 +1,7 @@
-/** Random worlds whose guests have local disks. Loss of data needs a few faults in the right order, so they are small and their histories slow. */
+/**
+ * Random worlds whose guests have local disks. Loss of data needs a few faults in the right order, so they are small
+ * and their histories slow.
+ */
 import { duration, lasting, type Motif, type Scene, type Timed } from "../motif.ts";
 import type { Random } from "../random.ts";
 import { AGENT_FAULTS, API_FAULTS, cut } from "../random-faults.ts";
@@ -168,7 +171,10 @@ function whileStopped(...inner: readonly Motif[]): Motif {
   };
 }
 
-/** At first it is known where the guests run. So the first faults can hit their host, and set the copies on two others apart. */
+/**
+ * At first it is known where the guests run. So the first faults can hit their host, and set the copies on two others
+ * apart.
+ */
 function openings(random: Random, nodes: readonly string[], home: string): Motif[] {
   const on = (node: string) => (motif: Motif) => (scene: Scene) => motif({ ...scene, node: () => node });
   const one = random.pick(nodes.filter((node) => node !== home));

@@ -8,7 +8,9 @@ export interface DataRecord {
   readonly previous: Content;
   /** The names of the volumes that have a record with this number. Any other was added later. */
   readonly volumes: readonly string[];
-  /** It stands for a restore, which has put `previous` on the disk. So the newest data always have the highest number. */
+  /**
+   * It stands for a restore, which has put `previous` on the disk. So the newest data always have the highest number.
+   */
   readonly isRestore?: true;
 }
 

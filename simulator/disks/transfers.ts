@@ -1,4 +1,7 @@
-/** The network for copies. Requests reach the shipped `answer` of the other agent. Connections, certificates and streams are simulated. */
+/**
+ * The network for copies. Requests reach the shipped `answer` of the other agent. Connections, certificates and streams
+ * are simulated.
+ */
 import type { ReplicationTarget, Transport, VolumeStream } from "../../agent/replication/index.ts";
 import {
   answer,

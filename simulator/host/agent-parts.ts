@@ -50,7 +50,9 @@ const MACHINES = { architecture: "x86_64", emulator: "qemu", accelerator: "KVM" 
 
 const nothing = async () => undefined;
 
-/** The shipped parts of the agent, with simulated drivers of guests and storages, and a simulated network for copies. */
+/**
+ * The shipped parts of the agent, with simulated drivers of guests and storages, and a simulated network for copies.
+ */
 export function agentParts(options: PartsOptions, simulated: SimulatedGuests): NodeParts {
   const { starts = (given: PartsOptions) => given } = simulated.seams;
   return nodeParts(options, (given, host) => simulatedParts(starts(given, host.caches), host, simulated));

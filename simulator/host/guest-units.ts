@@ -41,10 +41,15 @@ export interface GuestUnitsParts {
   readonly onStarted: (guest: string) => void;
 }
 
-/** The guests of a simulated host: they start, stop and fail as the scenario says, and take their time. The driver of services lists them all. */
+/**
+ * The guests of a simulated host: they start, stop and fail as the scenario says, and take their time. The driver of
+ * services lists them all.
+ */
 export class GuestUnits implements GuestDriver {
   readonly #parts: GuestUnitsParts;
-  /** By the moment of a start. Each reading advances the simulated wall clock, so a second one could give another time. */
+  /**
+   * By the moment of a start. Each reading advances the simulated wall clock, so a second one could give another time.
+   */
   readonly #startTimes = new Map<number, string>();
   readonly name: "Service" | "QEMU";
   readonly stopsWithHost = true;

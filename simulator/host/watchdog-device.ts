@@ -9,7 +9,10 @@ const GRANULARITY_MS = 250;
 
 type WatchdogDefects = Pick<Seams, "keeperCloses" | "watchdogSlowness">;
 
-/** A kernel watchdog by the rules of drivers/watchdog/watchdog_dev.c: every touch pets, and the last close decides whether it goes on. */
+/**
+ * A kernel watchdog by the rules of drivers/watchdog/watchdog_dev.c: every touch pets, and the last close decides
+ * whether it goes on.
+ */
 export class KernelWatchdog implements WatchdogDevice {
   readonly #time: VirtualTime;
   readonly #fires: () => void;

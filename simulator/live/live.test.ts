@@ -1,4 +1,6 @@
-/** Live migrations with the shipped agents and controllers, and with disks. The long form has each fault at each step. */
+/**
+ * Live migrations with the shipped agents and controllers, and with disks. The long form has each fault at each step.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { LONG } from "../../lib/testing/long.ts";
@@ -41,7 +43,10 @@ const final = (events) => of(events, "final")[0];
 const places = (events) => of(events, "data.resume").map(({ node }) => node);
 const ended = (events) => of(events, "migration.end");
 
-/** The fault strikes at the step. Afterwards the guest is restarted, which shows that nothing of the migration is left in the way. */
+/**
+ * The fault strikes at the step. Afterwards the guest is restarted, which shows that nothing of the migration is left
+ * in the way.
+ */
 function withFault(name, step, more = {}) {
   const { seconds = 0 } = FAULTS[name];
   const rest = 60 + seconds;

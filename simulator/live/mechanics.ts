@@ -1,4 +1,7 @@
-/** The mechanics of a live migration on a simulated host. The replication run is the shipped one; QEMU and the channels are simulated. */
+/**
+ * The mechanics of a live migration on a simulated host. The replication run is the shipped one; QEMU and the channels
+ * are simulated.
+ */
 import type {
   HostMechanics,
   Mechanics,

@@ -4,8 +4,10 @@ import type { Process } from "../process.ts";
 import type { Op } from "../scenario.ts";
 
 /**
- * The moments of a live migration, in their order. `complete`: the guest is paused, and all of it is sent. `flush`: the target waits for the last bytes.
- * `completed`: it has said that it has them. `handOver`: the source has its mark. `resume`: the target has its own. `leave`: the guest runs on the target.
+ * The moments of a live migration, in their order. `complete`: the guest is paused, and all of it is sent. `flush`: the
+ * target waits for the last bytes.
+ * `completed`: it has said that it has them. `handOver`: the source has its mark. `resume`: the target has its own.
+ * `leave`: the guest runs on the target.
  */
 export const STEPS = [
   "check",

@@ -6,7 +6,10 @@ import { FIRST_FAULT, type World } from "../random-world.ts";
 import { liveFaults } from "./faults.ts";
 import { STEPS } from "./migrations.ts";
 
-/** A world with disks, whose guests are machines: what moves there moves live. One or two migrations with faults come first. */
+/**
+ * A world with disks, whose guests are machines: what moves there moves live. One or two migrations with faults come
+ * first.
+ */
 export function randomLiveWorld(random: Random, defect?: string): World {
   // The name of a machine is a DNS label.
   const world = JSON.parse(JSON.stringify(randomDiskWorld(random, defect)).replaceAll('"vm:', '"m')) as World;

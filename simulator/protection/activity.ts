@@ -72,7 +72,9 @@ export class Activity {
   readonly #world: Stage;
   /** By the kind and the name of the object. */
   readonly #open = new Map<string, Operation>();
-  /** Guests under HA whose requested state has changed, and has not been reached. The request lasts through a failover. */
+  /**
+   * Guests under HA whose requested state has changed, and has not been reached. The request lasts through a failover.
+   */
   readonly #requested = new Map<string, "start" | "stop">();
 
   constructor(world: Stage) {

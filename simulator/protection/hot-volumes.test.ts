@@ -1,4 +1,6 @@
-/** Volumes that a running machine gets and loses. The last volume of a history is attached only if all jobs work again. */
+/**
+ * Volumes that a running machine gets and loses. The last volume of a history is attached only if all jobs work again.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { LONG } from "../../lib/testing/long.ts";
@@ -12,7 +14,10 @@ const link = (node, fields) => ({ op: "transfer.link", node, ...fields });
 const add = op("volume.add");
 const migrate = (target, mode = "live") => op("service.move", { target, mode });
 
-/** @returns the starts, live migrations and attached volumes after the first start. A start with older data is a failover */
+/**
+ * @returns the starts, live migrations and attached volumes after the first start. A start with older data is a
+ * failover
+ */
 async function play(steps, end, targets = ["node2"], job = {}) {
   const node = { power: true, network: true };
   const jobs = Object.fromEntries(targets.map((target) => [target, { schedule: "daily", ...job }]));

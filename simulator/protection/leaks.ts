@@ -31,7 +31,10 @@ export function leaksOf(world: Stage, lacksData: (guest: string) => boolean): Le
   return [...onHosts, ...ofGuests, ...(world.scenario.cluster.movesVolumes ? leftOfMoves(world, lacksData) : [])];
 }
 
-/** Snapshots of users and backups on the guest's own disks that no object names. A copy may keep them, and so may a clone. */
+/**
+ * Snapshots of users and backups on the guest's own disks that no object names. A copy may keep them, and so may a
+ * clone.
+ */
 function unusedSnapshots({ metadata, status }: Guest, world: Stage): string[] {
   const { api, disks } = world;
   if (status?.nodeName === undefined || !world.isPrimary(metadata.name)) return [];

@@ -1,4 +1,6 @@
-/** Operations of a scenario on snapshots, clones, backups, drills and volumes, and the faults of a guest's own process. */
+/**
+ * Operations of a scenario on snapshots, clones, backups, drills and volumes, and the faults of a guest's own process.
+ */
 import {
   BACKUP_STORES,
   BACKUPS,

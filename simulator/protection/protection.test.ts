@@ -1,4 +1,7 @@
-/** One short history for each operation. No rule is violated in it, and each planted defect violates the rule that is meant for it. */
+/**
+ * One short history for each operation. No rule is violated in it, and each planted defect violates the rule that is
+ * meant for it.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { LONG } from "../../lib/testing/long.ts";

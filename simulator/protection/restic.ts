@@ -1,4 +1,7 @@
-/** The program restic on a simulated host: the commands that the agent runs, with their output and exit codes. It takes no locks. */
+/**
+ * The program restic on a simulated host: the commands that the agent runs, with their output and exit codes. It takes
+ * no locks.
+ */
 import type { ChildProcess } from "node:child_process";
 import { EventEmitter } from "node:events";
 import type { Disk } from "../host/disk.ts";

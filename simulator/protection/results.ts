@@ -127,7 +127,10 @@ export class Results {
       this.#violated("status.backup-false", spec.guestName, { name: metadata.name, asked, ...shown(data) });
   }
 
-  /** A failover may lose records while a request waits. @returns the number of the last one up to `record` that the guest's node has */
+  /**
+   * A failover may lose records while a request waits.
+   * @returns the number of the last one up to `record` that the guest's node has
+   */
   #survivor(guest: string, record: Content): number {
     const { api, disks, nodes } = this.#world;
     const node = api.peek(GUESTS, { namespace: NAMESPACE, name: guest })?.status?.nodeName ?? "";
@@ -190,7 +193,9 @@ export class Results {
       this.#violated("status.drill-false", spec.guestName, { node, name: metadata.name, ...shown(data) });
   }
 
-  /** The volumes show one moment, and a snapshot of this time had their data. A volume that the source lacked is empty. */
+  /**
+   * The volumes show one moment, and a snapshot of this time had their data. A volume that the source lacked is empty.
+   */
   #isOfTime(data: Data, dataTime = ""): boolean {
     const seconds = Date.parse(dataTime) / 1000;
     const taken = [...this.#world.disks.snapshots.values()].filter(({ createdAt }) => createdAt === seconds);

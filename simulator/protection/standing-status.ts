@@ -1,8 +1,11 @@
 /**
- * Truthful status, second part: what the status says about the present must not stay false while the cluster is healthy.
+ * Truthful status, second part: what the status says about the present must not stay false while the cluster is
+ * healthy.
  *
- * - status.not-fresh: an HAResource is Fresh, but no other node has a copy within its limit, or no job updates the copies.
- * - status.forecast-false: `kubectl quorate simulate` recovers a guest on a node that has no data, or older data than it says.
+ * - status.not-fresh: an HAResource is Fresh, but no other node has a copy within its limit, or no job updates the
+ *   copies.
+ * - status.forecast-false: `kubectl quorate simulate` recovers a guest on a node that has no data, or older data than
+ *   it says.
  * - status.snapshot-gone: a GuestSnapshot names a node that does not have it.
  */
 import { onRecord, whatIf } from "../../controllers/ha/index.ts";

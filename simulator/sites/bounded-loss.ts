@@ -1,8 +1,10 @@
 /**
- * Bounded loss: no operation delays a job or a mirror by more than its interval plus `GRACE_MS`. The delay is the age of the oldest record that
- * the copy lacks, read from the disks. Only jobs and mirrors with an interval are checked, and only while their guest runs.
+ * Bounded loss: no operation delays a job or a mirror by more than its interval plus `GRACE_MS`. The delay is the age
+ * of the oldest record that the copy lacks, read from the disks. Only jobs and mirrors with an interval are checked,
+ * and only while their guest runs.
  *
- * A fault or a slow link on a copy's own path suspends the check until that copy has advanced again, because retries back off.
+ * A fault or a slow link on a copy's own path suspends the check until that copy has advanced again, because retries
+ * back off.
  */
 import { HA_RESOURCES, MIGRATIONS, MIRRORS, REPLICATION_JOBS } from "../../crds/index.ts";
 import { isAdopted, NAMESPACE } from "../cluster-objects.ts";

@@ -1,4 +1,7 @@
-/** The link between two sites. Questions and requests reach the shipped parts of the other agent. Sockets, certificates and streams are simulated. */
+/**
+ * The link between two sites. Questions and requests reach the shipped parts of the other agent. Sockets, certificates
+ * and streams are simulated.
+ */
 import type { PeerNetwork } from "../../agent/mirrors/index.ts";
 import { QuorateError } from "../../lib/errors.ts";
 import type { PoolAccess } from "../disks/pool-access.ts";

@@ -1,7 +1,8 @@
 /**
  * The safety rules that span two sites. A failure becomes an event of class `violation`:
  *
- * - guest.runs-twice: at both sites. It does not count after a confirmation that was false and that the promoting site could not disprove.
+ * - guest.runs-twice: at both sites. It does not count after a confirmation that was false and that the promoting site
+ *   could not disprove.
  * - data.promotion-loses: a planned promotion made a site active whose disks lack records.
  * - status.restored-at-standby: a restore in place is Completed at a standby, where the next mirror run undoes it.
  */

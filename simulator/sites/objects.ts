@@ -23,8 +23,8 @@ export async function pair(sites: Sites): Promise<void> {
 }
 
 /**
- * Creates each Mirror when the standby has numbered the previous guest. A standby takes its lowest free vmid, so guests that are numbered from 100
- * have the same vmid at both sites, as the simulated pools require.
+ * Creates each Mirror when the standby has numbered the previous guest. A standby takes its lowest free vmid, so guests
+ * that are numbered from 100 have the same vmid at both sites, as the simulated pools require.
  */
 export function createMirrors(sites: Sites, [guest, ...rest] = mirroredGuests(sites)): void {
   if (guest === undefined) return;

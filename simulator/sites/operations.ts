@@ -1,4 +1,7 @@
-/** The operations of a scenario with two sites. Those of one cluster go to the site of their node, or to the primary of their guest. */
+/**
+ * The operations of a scenario with two sites. Those of one cluster go to the site of their node, or to the primary of
+ * their guest.
+ */
 import { MIRRORS, PROMOTIONS, REPLICATION_JOBS } from "../../crds/index.ts";
 import { QuorateError } from "../../lib/errors.ts";
 import { change, create, remove } from "../administration.ts";
@@ -13,7 +16,9 @@ type Operation = (op: Op, cluster: World, sites: Sites) => void;
 const ACCEPTED_AGE_SECONDS = 3600;
 
 const OPERATIONS: Readonly<Record<string, Operation>> = {
-  /** Injects `ops` at once and `ends` after `seconds`. Their roles are resolved together, so both hit the same hosts. */
+  /**
+   * Injects `ops` at once and `ends` after `seconds`. Their roles are resolved together, so both hit the same hosts.
+   */
   during: ({ ops = [], ends = [], seconds }, _, sites) => {
     for (const op of ops as Op[]) sites.inject(op);
     for (const op of ends as Op[]) sites.time.after(Number(seconds) * 1000, () => sites.inject(op));
@@ -103,8 +108,8 @@ function runMirror(sites: Sites, guest: string): void {
 }
 
 /**
- * Repairs both sites and the link. Then administrators do what the manual asks of them: they run jobs and mirrors that would wait for a retry, and
- * promote a guest whose Promotion was deleted or has failed after the point of no return.
+ * Repairs both sites and the link. Then administrators do what the manual asks of them: they run jobs and mirrors that
+ * would wait for a retry, and promote a guest whose Promotion was deleted or has failed after the point of no return.
  */
 function repair(op: Op, sites: Sites): void {
   const clusters = [...sites.clusters.values()];

@@ -1,4 +1,7 @@
-/** Counts how often two operations were in progress for the same guest, at either site. One that waits for the other is in progress too. */
+/**
+ * Counts how often two operations were in progress for the same guest, at either site. One that waits for the other is
+ * in progress too.
+ */
 import { HA_RESOURCES } from "../../crds/index.ts";
 import type { StoreWrite } from "../api/memory-api.ts";
 import { NAMESPACE } from "../cluster-objects.ts";
@@ -6,7 +9,10 @@ import type { OperationKind } from "../protection/activity.ts";
 import type { World } from "../world.ts";
 import { openPromotions, type Sites } from "./sites.ts";
 
-/** Named as in the agent's table of conflicts, where they take a lock. Its phases of a migration, backup or restore count as one operation. */
+/**
+ * Named as in the agent's table of conflicts, where they take a lock. Its phases of a migration, backup or restore
+ * count as one operation.
+ */
 export const OPERATIONS = [
   "Start",
   "Stop",

@@ -1,12 +1,15 @@
 /**
- * Progress: once faults stop, every operation ends, and every guest that should run does run. A failure becomes an event of class `violation`:
+ * Progress: once faults stop, every operation ends, and every guest that should run does run. A failure becomes an
+ * event of class `violation`:
  *
  * - progress.unfinished: an operation has not ended when everything has been repaired for minutes.
  * - progress.not-running: by then a guest that nobody stopped runs at neither site, or no site is its active primary.
  * - progress.copy-behind: by then a job or a mirror has not caught up.
  * - progress.timed-out: a restore failed by a timeout, although nothing had a fault.
- * - progress.host-without-agent: a guest stays down because its host has booted without an agent, although another host has its data.
- * - progress.promotion-downtime: a planned promotion keeps a guest down whose data have arrived, while another of its guests still runs at the peer.
+ * - progress.host-without-agent: a guest stays down because its host has booted without an agent, although another host
+ *   has its data.
+ * - progress.promotion-downtime: a planned promotion keeps a guest down whose data have arrived, while another of its
+ *   guests still runs at the peer.
  */
 import {
   CLUSTERS,

@@ -1,4 +1,6 @@
-/** Histories with two sites that the random search has found, and the planted defects of progress and of bounded loss. */
+/**
+ * Histories with two sites that the random search has found, and the planted defects of progress and of bounded loss.
+ */
 import assert from "node:assert/strict";
 import { readdirSync } from "node:fs";
 import { join } from "node:path";

@@ -1,6 +1,6 @@
 /**
- * Two clusters with all features, joined by a link. Each is a `World` and checks its own invariants. This class routes the operations of a
- * scenario, and checks the rules that span both sites.
+ * Two clusters with all features, joined by a link. Each is a `World` and checks its own invariants. This class routes
+ * the operations of a scenario, and checks the rules that span both sites.
  */
 import { GUEST_MIRRORS, GUESTS, type GuestMirror } from "../../crds/index.ts";
 import { QuorateError } from "../../lib/errors.ts";

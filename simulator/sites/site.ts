@@ -24,7 +24,10 @@ import type { Seams } from "../seams.ts";
 import type { VirtualTime } from "../virtual-time.ts";
 import type { SiteLink } from "./link.ts";
 
-/** What both sites have in common. Guests and pools are those of all hosts, so a guest that runs at both sites runs twice. */
+/**
+ * What both sites have in common. Guests and pools are those of all hosts, so a guest that runs at both sites runs
+ * twice.
+ */
 export interface Shared {
   readonly time: VirtualTime;
   readonly random: Random;

@@ -14,7 +14,10 @@ const move = (storage = "fast") => op("volume.move", { storage });
 const at = (step, ...ops) => ({ op: "volume.at", step, ops });
 const power = (node, on) => ({ op: "node.power", node, on });
 
-/** The simulator's rules check the data at each start, each copy after each write, and leaks at the end. @returns the events of a kind */
+/**
+ * The simulator's rules check the data at each start, each copy after each write, and leaks at the end.
+ * @returns the events of a kind
+ */
 async function play(steps, end, guest = {}) {
   const node = { power: true, network: true };
   const jobs = { node3: { schedule: "daily" } };

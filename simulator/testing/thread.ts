@@ -1,6 +1,6 @@
 /**
- * The simulator in a worker thread, one call at a time. node:test tracks every promise of its own thread, which makes a simulation more than
- * twice as slow.
+ * The simulator in a worker thread, one call at a time. node:test tracks every promise of its own thread, which makes a
+ * simulation more than twice as slow.
  */
 import { once } from "node:events";
 import { Worker } from "node:worker_threads";

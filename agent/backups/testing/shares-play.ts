@@ -1,4 +1,7 @@
-/** Runs in the machine of shares.lab.test.ts, whose servers export /srv/share on loopback. Prints a line for each case that holds. */
+/**
+ * Runs in the machine of shares.lab.test.ts, whose servers export /srv/share on loopback. Prints a line for each case
+ * that holds.
+ */
 import assert from "node:assert/strict";
 import { execSync } from "node:child_process";
 import { randomBytes } from "node:crypto";

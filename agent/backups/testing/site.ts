@@ -1,6 +1,6 @@
 /**
- * A cluster of one node, through days that take seconds. The controller's planners, the agent's work, btrfs and restic are real.
- * The API server is the simulator's, and the guest "web" is a disk that the test writes.
+ * A cluster of one node, through days that take seconds. The controller's planners, the agent's work, btrfs and restic
+ * are real. The API server is the simulator's, and the guest "web" is a disk that the test writes.
  */
 import assert from "node:assert/strict";
 import { randomUUID } from "node:crypto";

@@ -1,4 +1,7 @@
-/** Keeps a ring busy, as a program of the node whose namespaces it runs in: it sends messages to a group until its standard input ends. */
+/**
+ * Keeps a ring busy, as a program of the node whose namespaces it runs in: it sends messages to a group until its
+ * standard input ends.
+ */
 import koffi from "koffi";
 
 const OK = 1;

@@ -58,7 +58,10 @@ export function containerConsole(host: Host): ConsoleAccess {
   };
 }
 
-/** `script` makes the terminal, and takes a shell's line. That line only names variables, which hold the words. Later sizes come by descriptor 3. */
+/**
+ * `script` makes the terminal, and takes a shell's line. That line only names variables, which hold the words. Later
+ * sizes come by descriptor 3.
+ */
 function inTerminal(words: readonly string[], { rows, columns }: NonNullable<Execution["terminal"]>): string[] {
   const follow = 'while read -r rows cols; do stty -F /dev/tty rows "$rows" cols "$cols"; done <&3 >/dev/null 2>&1 &';
   const line = `stty rows "$ROWS" cols "$COLS"; ${follow} exec ${words.map((_, i) => `"$W${i}"`).join(" ")} 3<&-`;

@@ -12,7 +12,10 @@ import { containerProcess } from "./shape.ts";
 
 const skip = btrfsMissing() || (existsSync("/usr/bin/lxc-start") ? false : "lxc is not installed");
 
-/** A host with a network, a /run and a btrfs of its own. Its volumes are as a storage has them: without setuid, and out of the container's reach. */
+/**
+ * A host with a network, a /run and a btrfs of its own. Its volumes are as a storage has them: without setuid, and out
+ * of the container's reach.
+ */
 const HOST = `
 mount -t tmpfs -o mode=755 tmpfs /run; mkdir /run/cgroup /run/films; mount --rbind /sys/fs/cgroup /run/cgroup
 mount -t sysfs sysfs /sys; mount --move /run/cgroup /sys/fs/cgroup

@@ -9,13 +9,19 @@ import { type ContainerSpec, folderOf } from "./shape.ts";
 
 const LIMIT_MS = 1_000;
 
-/** Holds containers still for snapshots, by the freezer of control groups: one hold of a container at a time, and each for a limited time. */
+/**
+ * Holds containers still for snapshots, by the freezer of control groups: one hold of a container at a time, and each
+ * for a limited time.
+ */
 export class Freezer implements Quiescer<ContainerSpec> {
   readonly #host: Host;
   readonly #clock: Clock;
   readonly #hasEnded: (guest: GuestProcess) => Promise<boolean>;
   readonly #turns = new KeyedMutex();
-  /** The limit of a container's next hold of level `Pause`. It follows the time that its snapshots take, so that a slow pool gets copies too. */
+  /**
+   * The limit of a container's next hold of level `Pause`. It follows the time that its snapshots take, so that a slow
+   * pool gets copies too.
+   */
   readonly #limits = new Map<string, number>();
 
   constructor(host: Host, clock: Clock, hasEnded: (guest: GuestProcess) => Promise<boolean>) {

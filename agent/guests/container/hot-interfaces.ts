@@ -1,6 +1,6 @@
 /**
- * Adds and removes the interfaces of a running container. Its record names an interface only while that is complete, so each step can be repeated.
- * A reboot from inside brings back those of the start, and is corrected in the same way.
+ * Adds and removes the interfaces of a running container. Its record names an interface only while that is complete, so
+ * each step can be repeated. A reboot from inside brings back those of the start, and is corrected in the same way.
  */
 import type { GuestContainerNetwork } from "../../../crds/index.ts";
 import { classify } from "../../../lib/errors.ts";
@@ -64,7 +64,10 @@ export async function changeInterfaces(
   return { started, obstacle };
 }
 
-/** As LXC does at a start. The host's `ip` does it: nothing of the container is run. A failure leaves nothing. @param guest with only this interface */
+/**
+ * As LXC does at a start. The host's `ip` does it: nothing of the container is run. A failure leaves nothing.
+ * @param guest with only this interface
+ */
 async function create(host: Host, guest: Container): Promise<void> {
   checkContainer(guest);
   const [[veth], [network]] = [vethsOf(guest), guest.spec.networks ?? []];

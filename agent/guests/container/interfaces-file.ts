@@ -12,7 +12,10 @@ export function asksDhcp({ address, dhcp = true }: GuestContainerNetwork): boole
   return address === undefined && dhcp;
 }
 
-/** Replaces the stanzas of these interfaces and of the marked block, and keeps their other options. All other stanzas stay. */
+/**
+ * Replaces the stanzas of these interfaces and of the marked block, and keeps their other options. All other stanzas
+ * stay.
+ */
 export function interfacesFile(present: string, networks: readonly GuestContainerNetwork[]): string {
   const text = present || "auto lo\niface lo inet loopback\n";
   const options: Options = new Map();

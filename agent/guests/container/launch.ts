@@ -27,7 +27,10 @@ const MOUNTING = [
   'mount --all --fstab "$0" && exec "$@"',
 ];
 
-/** Prepares the host and the root of a container, and starts its unit. Whatever can be found wrong is found before `options.launch`. */
+/**
+ * Prepares the host and the root of a container, and starts its unit. Whatever can be found wrong is found before
+ * `options.launch`.
+ */
 export async function launchContainer(
   host: Host,
   guest: Container,
@@ -52,7 +55,8 @@ export async function launchContainer(
   const problems = await prepareVolumes(host, guest, mounts);
   await writeStarted(host, { guest, problems, interfacesAtStart: vethsOf(guest).length });
   options.signal?.throwIfAborted();
-  // The unit starts only while this file exists. So neither a person nor a tool that restarts units can start it past the start gate.
+  // The unit starts only while this file exists. So neither a person nor a tool that restarts units can start it past
+  // the start gate.
   const permit = permitOf(guest);
   await host.writeFileAtomic(permit, "", { mode: 0o600, untilReset: true });
   try {

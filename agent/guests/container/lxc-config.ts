@@ -6,7 +6,10 @@ import { guestId, imageFile, invalid, macAddressOf, tapName } from "../names.ts"
 import { CONTAINERS, type Container, folderOf, hostnameOf, idMapOf, mountPathOf, rangesOf } from "./shape.ts";
 
 export const LXC_DEFAULTS = "/usr/share/lxc/config";
-/** The ioctls of btrfs that make subvolumes and snapshots, or set a subvolume's identity. What they make would be in no copy and under no quota. */
+/**
+ * The ioctls of btrfs that make subvolumes and snapshots, or set a subvolume's identity. What they make would be in no
+ * copy and under no quota.
+ */
 const BTRFS_IOCTLS = ["0x5000940E", "0x50009418", "0x50009401", "0x50009417", "0x4008941A", "0xC0C89425", "0xC0C09425"];
 const [ENOTTY, ENOSYS] = [25, 38];
 
@@ -109,7 +112,8 @@ function configOf(guest: Container, mounts: readonly Mount[], { hasAppArmor }: L
   const unprivileged = [
     `lxc.include = ${LXC_DEFAULTS}/userns.conf`,
     ...ids,
-    // With a writable /sys, systemd-networkd would wait for udev. With these capabilities, systemd would start units that fail.
+    // With a writable /sys, systemd-networkd would wait for udev. With these capabilities, systemd would start units
+    // that fail.
     "lxc.mount.auto = sys:mixed",
     "lxc.cap.drop = sys_module sys_rawio sys_time",
   ];

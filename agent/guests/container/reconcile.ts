@@ -76,7 +76,9 @@ export class Reconciler {
     return undefined;
   }
 
-  /** Those of its own interfaces, and of bridges on them. The host's `ip` reads them: nothing of the container is run. */
+  /**
+   * Those of its own interfaces, and of bridges on them. The host's `ip` reads them: nothing of the container is run.
+   */
   async #addresses(guest: Container): Promise<string[]> {
     const veths = vethsOf(guest);
     const last = this.#seen.get(guestId(guest));

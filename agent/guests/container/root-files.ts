@@ -18,7 +18,8 @@ interface RootFile {
 
 /**
  * Writes only what differs, so a full volume does not keep its container from starting.
- * @returns what could not be written. That stops no start either: a link that its owner made must not prevent a failover.
+ * @returns what could not be written. That stops no start either: a link that its owner made must not prevent a
+ * failover.
  */
 export async function writeRootFiles(root: UntrustedTree, guest: Container): Promise<string[]> {
   const problems: string[] = [];
@@ -58,7 +59,10 @@ function identityFiles(guest: Container): RootFile[] {
   ];
 }
 
-/** For systemd-networkd or ifupdown. NetworkManager needs none: it keeps the addresses that it finds, and otherwise asks DHCP. */
+/**
+ * For systemd-networkd or ifupdown. NetworkManager needs none: it keeps the addresses that it finds, and otherwise asks
+ * DHCP.
+ */
 async function networkFiles(root: UntrustedTree, guest: Container): Promise<RootFile[]> {
   const { networks = [] } = guest.spec;
   const managed = networks.filter((each) => each.dhcp !== false || each.address || each.ipv6Address);

@@ -3,7 +3,10 @@ import { PATHS } from "../../runtime/index.ts";
 import type { GuestDefinition, GuestKey, GuestProcess, GuestShape } from "../driver.ts";
 import { guestId } from "../names.ts";
 
-/** LXC's path: it has a folder for each container, with its configuration and its logs. In memory, so nothing there can start after a reset. */
+/**
+ * LXC's path: it has a folder for each container, with its configuration and its logs. In memory, so nothing there can
+ * start after a reset.
+ */
 export const CONTAINERS = PATHS.containers;
 
 const DEFAULT_ID_MAP: readonly GuestIdMapping[] = [{ containerId: 0, hostId: 100_000, count: 65_536 }];
@@ -14,7 +17,10 @@ export interface ContainerSpec extends GuestContainer {
 }
 
 export interface Container extends GuestDefinition<ContainerSpec> {
-  /** Only in the record of a running container: the number in the name of each veth. Default: the interface's place in the list. */
+  /**
+   * Only in the record of a running container: the number in the name of each veth. Default: the interface's place in
+   * the list.
+   */
   readonly vethNumbers?: readonly number[];
 }
 

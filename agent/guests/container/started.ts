@@ -9,7 +9,10 @@ export interface Started {
   readonly guest: Container;
   /** Files of its root that could not be written. */
   readonly problems: readonly string[];
-  /** How many LXC has created. Absent: an earlier release started it, so changes of its spec were meant for its next start. */
+  /**
+   * How many LXC has created. Absent: an earlier release started it, so changes of its spec were meant for its next
+   * start.
+   */
   readonly interfacesAtStart?: number;
 }
 

@@ -89,7 +89,10 @@ function labelOf(device: Tag): string {
   return [`<${device.name}>`, kind, ...address.map((pair) => pair.join("="))].join(" ");
 }
 
-/** Otherwise an idle volume is replicated in place of the system. A volume that is merely the first may be meant for data. */
+/**
+ * Otherwise an idle volume is replicated in place of the system. A volume that is merely the first may be meant for
+ * data.
+ */
 function requireBootVolume(devices: Tag, guest: DomainGuest): void {
   const { name, spec } = guest;
   const [{ volume = "", bootOrder = undefined } = {}] = bootVolumes(guest);
@@ -133,7 +136,8 @@ function fillVolume(disk: Tag, { volume }: VolumeDefinition, disks: readonly Dis
   if (active === undefined) throw invalid(`volume "${volume}" has nothing on the host`);
   const { direct } = active;
   disk.remove(disk.all("backingStore", "auth", "encryption", "mirror", "transient"));
-  // Flushes must reach the volume. A failed write pauses the machine and is repeated, so a full pool damages no file system.
+  // Flushes must reach the volume. A failed write pauses the machine and is repeated, so a full pool damages no file
+  // system.
   const how = { name: "qemu", type: "raw", cache: direct ? "none" : "writeback", error_policy: "stop" };
   const { attributes } = disk.ensure("driver");
   Object.assign(attributes, { discard: "unmap", ...attributes, ...how, ...(!direct && { io: "threads" }) });
@@ -143,7 +147,8 @@ function fillVolume(disk: Tag, { volume }: VolumeDefinition, disks: readonly Dis
 
 export function setSource(drive: Tag, { path, device }: Pick<Disk, "path" | "device">): void {
   drive.attributes.type = device === undefined ? "file" : "block";
-  // libvirt would note the file's owner in attributes that travel with the copies, and take a shared file from a migration's target.
+  // libvirt would note the file's owner in attributes that travel with the copies, and take a shared file from a
+  // migration's target.
   if (device === undefined) drive.set("source", { file: path }, new Tag("seclabel", { model: "dac", relabel: "no" }));
   else drive.set("source", { dev: path });
 }

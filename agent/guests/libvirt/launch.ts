@@ -104,7 +104,10 @@ async function planDomain(
   return { xml: String(domain), started };
 }
 
-/** Whoever writes a domain's XML is root on the host. So it never comes from the API. @throws QuorateError ImageMissing, InvalidDefinition */
+/**
+ * Whoever writes a domain's XML is root on the host. So it never comes from the API.
+ * @throws QuorateError ImageMissing, InvalidDefinition
+ */
 async function readXml(host: Host, { name, spec }: DomainGuest): Promise<string> {
   if (spec.xml === undefined) return PLAIN_DOMAIN;
   const file = imageFile(spec.xml);

@@ -47,7 +47,9 @@ export class LibvirtDriver extends MachineLifecycle<DomainSpec, DomainMonitors> 
     return running;
   }
 
-  /** A domain is checked even if its Guest has another kind. One of this node that has failed is asked for the reason. */
+  /**
+   * A domain is checked even if its Guest has another kind. One of this node that has failed is asked for the reason.
+   */
   async suspects(guests: readonly Guest[], namespace: string, node: string): Promise<Suspects> {
     const ofCluster = (keys: GuestKey[]) => keys.filter((key) => key.namespace === namespace).map(({ name }) => name);
     const [started, running] = [ofCluster(await tracedGuests(this.host, "Records")), ofCluster(await this.running())];

@@ -1,4 +1,7 @@
-/** What the driver asks of the host's libvirtd. Not by virsh: a process for each command would lengthen every pause of a guest. */
+/**
+ * What the driver asks of the host's libvirtd. Not by virsh: a process for each command would lengthen every pause of a
+ * guest.
+ */
 import { QuorateError } from "../../../lib/errors.ts";
 import type { Host } from "../../host/index.ts";
 import type { GuestKey } from "../driver.ts";
@@ -82,7 +85,9 @@ export class Domain implements Disposable {
     await this.#wire.call(CALLS.destroy, [await this.#found()], TIMEOUT_MS);
   }
 
-  /** Removes a definition that somebody has stored, with its autostart and its managed save. A running domain runs on. */
+  /**
+   * Removes a definition that somebody has stored, with its autostart and its managed save. A running domain runs on.
+   */
   async makeTransient(): Promise<void> {
     try {
       const domain = await this.#found();

@@ -1,4 +1,7 @@
-/** A domain migrates like any machine, by QMP. libvirt's own migration would end the source before the target's agent has had its say. */
+/**
+ * A domain migrates like any machine, by QMP. libvirt's own migration would end the source before the target's agent
+ * has had its say.
+ */
 import { stateVolumes } from "../../../crds/index.ts";
 import { QuorateError } from "../../../lib/errors.ts";
 import type { Host } from "../../host/index.ts";
@@ -37,7 +40,10 @@ export interface Block {
   readonly inserted?: { readonly "node-name": string; readonly image: { readonly "virtual-size": number } };
 }
 
-/** The block nodes of what Quorate has filled in, by device: `volume/root`, `cd/installer`, `seed`. @param blocks of `query-block` */
+/**
+ * The block nodes of what Quorate has filled in, by device: `volume/root`, `cd/installer`, `seed`.
+ * @param blocks of `query-block`
+ */
 export function nodesOf({ spec }: DomainGuest, blocks: readonly Block[]): BlockNodes {
   const nodes = new Map<string, { node: string; size: number }>();
   for (const { qdev = "", inserted } of blocks) {

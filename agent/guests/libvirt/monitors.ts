@@ -52,7 +52,10 @@ export class DomainMonitors extends MonitorAccess<Domain> {
   }
 }
 
-/** libvirt's folder for the domain: the only one in which AppArmor and SELinux let QEMU use sockets. QEMU is not trusted to name any other. */
+/**
+ * libvirt's folder for the domain: the only one in which AppArmor and SELinux let QEMU use sockets. QEMU is not trusted
+ * to name any other.
+ */
 export async function folderOf(qmp: Commands): Promise<string> {
   const devices = (await qmp.command("query-chardev")) as { label: string; filename: string }[];
   const monitor = devices.find(({ label }) => label === "charmonitor")?.filename ?? "";

@@ -18,7 +18,9 @@ export function domainName(key: GuestKey): string {
   return `quorate-${guestId(key)}`;
 }
 
-/** libvirt names a domain's unit only when it starts. So `unit` is a name that none has; `running` tells the real one. */
+/**
+ * libvirt names a domain's unit only when it starts. So `unit` is a name that none has; `running` tells the real one.
+ */
 export function domainProcess({ namespace, name }: GuestKey): GuestProcess {
   return { namespace, name, driver: "Libvirt", unit: `${domainName({ namespace, name })}.scope` };
 }

@@ -68,7 +68,10 @@ export async function unitOfProcess(host: Host, pid: number): Promise<string | u
   return path.split("/").findLast((name) => /^(machine-qemu.*\.scope|(libvirtd|virtqemud)\.service)$/.test(name));
 }
 
-/** QEMU reads it when it starts. So neither autostart nor a saved state nor a person can start the domain past the start gate. */
+/**
+ * QEMU reads it when it starts. So neither autostart nor a saved state nor a person can start the domain past the start
+ * gate.
+ */
 export function permitOf(key: GuestKey): string {
   return `${PATHS.libvirt}/${guestId(key)}.permit`;
 }

@@ -1,4 +1,6 @@
-/** libvirt's remote protocol (https://libvirt.org/kbase/internals/rpc.html): numbered procedures with arguments in XDR. */
+/**
+ * libvirt's remote protocol (https://libvirt.org/kbase/internals/rpc.html): numbered procedures with arguments in XDR.
+ */
 import { once } from "node:events";
 import { connect, type Socket } from "node:net";
 import { QuorateError } from "../../../lib/errors.ts";

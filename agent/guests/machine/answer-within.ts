@@ -14,7 +14,10 @@ export async function answerWithin<T>(clock: Clock, ms: number, who: string, ans
   }
 }
 
-/** The pause before the next look at something that was not ready: a quick end is seen soon, and a long wait costs little. */
+/**
+ * The pause before the next look at something that was not ready: a quick end is seen soon, and a long wait costs
+ * little.
+ */
 export function pollPauseMs(waitedMs: number): number {
   return Math.min(200, Math.max(10, Math.round(waitedMs / 8)));
 }

@@ -12,7 +12,9 @@ export interface Needs {
   readonly writes: readonly string[];
   /** Files that it reads, and that its view of the host may lack. */
   readonly reads?: readonly string[];
-  /** Device nodes of its own, by the path of the host's node in whose place it sees them. They need the separate view. */
+  /**
+   * Device nodes of its own, by the path of the host's node in whose place it sees them. They need the separate view.
+   */
   readonly nodes?: ReadonlyMap<string, string>;
   /** The unit runs as root. Otherwise its command first changes to another user, and needs root only for that. */
   readonly root: boolean;
@@ -49,7 +51,10 @@ const AS_ROOT = "CapabilityBoundingSet=CAP_DAC_OVERRIDE";
 /** What it takes to become another user and to leave all powers behind. */
 const AS_USER = "CapabilityBoundingSet=CAP_SETUID CAP_SETGID CAP_SETPCAP";
 
-/** A view of the host's files with only what the unit needs. It does not contain /run with the sockets of systemd and container runtimes. */
+/**
+ * A view of the host's files with only what the unit needs. It does not contain /run with the sockets of systemd and
+ * container runtimes.
+ */
 const VIEW = [
   "ProtectSystem=strict",
   "ProtectHome=tmpfs",
@@ -84,8 +89,8 @@ export class HostConfinement {
   }
 
   /**
-   * The settings for a unit with these needs. Some hosts (some containers) cannot give a unit its own view of the files. The guest is started
-   * all the same, and the missing protection is reported. Each start tries again.
+   * The settings for a unit with these needs. Some hosts (some containers) cannot give a unit its own view of the
+   * files. The guest is started all the same, and the missing protection is reported. Each start tries again.
    * @throws QuorateError UnfitPath
    */
   async of({ writes, reads = [], nodes = new Map(), root }: Needs): Promise<Confinement> {

@@ -6,7 +6,10 @@ import { runtimeFolder } from "../names.ts";
 /** The size of the whole runtime folder. A sparse file may claim more. */
 const LOG_BYTES = 1024 * 1024;
 
-/** The serial console, the screen and the console's log of QEMU machines. Their folder belongs to QEMU's user, so no link in it is followed. */
+/**
+ * The serial console, the screen and the console's log of QEMU machines. Their folder belongs to QEMU's user, so no
+ * link in it is followed.
+ */
 export function machineConsole(host: Host): ConsoleAccess {
   return {
     async connect(guest, kind) {

@@ -19,7 +19,10 @@ export function checkDefinition({ cpus, memoryBytes, spec }: Machine): void {
   }
 }
 
-/** Under emulation, QEMU before 9.0 misses writes during a migration if the size of the memory is a multiple of 256 KiB (upstream's 03bfc2188f). */
+/**
+ * Under emulation, QEMU before 9.0 misses writes during a migration if the size of the memory is a multiple of 256 KiB
+ * (upstream's 03bfc2188f).
+ */
 export function losesPages(accelerator: MachineAccelerator, majorVersion: number, memoryBytes: number): boolean {
   return accelerator === "TCG" && majorVersion < 9 && memoryBytes % (256 * 1024) === 0;
 }

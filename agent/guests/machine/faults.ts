@@ -9,7 +9,10 @@ import type { QmpEvent } from "./qmp.ts";
 
 /** Holds a file with QEMU's last state for each machine that was ended for a failure. */
 const FAILED = PATHS.failed;
-/** A fault is shown for this long after the machine was resumed. A write that is repeated fails again within that time, or has worked. */
+/**
+ * A fault is shown for this long after the machine was resumed. A write that is repeated fails again within that time,
+ * or has worked.
+ */
 const RETRY_MS = 2_000;
 
 /** The states of QEMU from which a machine does not go on. */
@@ -54,7 +57,10 @@ export class Faults {
     return isRetrying ? retried.fault : FAILURES.get(said);
   }
 
-  /** Lets a machine repeat the write that failed, or resets one that has failed. Leaves any other as it is. @param said QEMU's run state */
+  /**
+   * Lets a machine repeat the write that failed, or resets one that has failed. Leaves any other as it is.
+   * @param said QEMU's run state
+   */
   async resume(key: GuestKey, said: string): Promise<void> {
     const fault = said === "io-error" ? await this.#writeFault(key) : FAILURES.get(said);
     if (fault === undefined) return;

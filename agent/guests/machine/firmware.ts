@@ -1,6 +1,9 @@
 import type { Host } from "../../host/index.ts";
 
-/** Where distributions describe their firmware for QEMU (docs/interop/firmware.json of QEMU). A file in the first hides one in the second. */
+/**
+ * Where distributions describe their firmware for QEMU (docs/interop/firmware.json of QEMU). A file in the first hides
+ * one in the second.
+ */
 const DESCRIPTORS = ["/etc/qemu/firmware", "/usr/share/qemu/firmware"];
 
 /** A build of UEFI on this host. */

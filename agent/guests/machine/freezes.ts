@@ -8,7 +8,9 @@ import { answerWithin } from "./answer-within.ts";
 import type { GuestAgent } from "./guest-agent.ts";
 
 const ANSWER_WITHIN_MS = 1_000;
-/** After this time, a thaw is sent again on a new connection. A guest agent that was restarted has lost the first one. */
+/**
+ * After this time, a thaw is sent again on a new connection. A guest agent that was restarted has lost the first one.
+ */
 const THAW_AGAIN_MS = 15_000;
 /** Holds a file for each machine that was told to freeze, until it has confirmed the thaw. */
 const FROZEN = PATHS.frozen;
@@ -16,12 +18,18 @@ const FROZEN = PATHS.frozen;
 export type AgentLine = Pick<GuestAgent, "command"> & Disposable;
 export type ConnectAgent = (key: GuestKey) => Promise<AgentLine>;
 
-/** File systems that guest agents freeze for snapshots. A mark on the host says whose, so that none stay frozen when Quorate's agent dies. */
+/**
+ * File systems that guest agents freeze for snapshots. A mark on the host says whose, so that none stay frozen when
+ * Quorate's agent dies.
+ */
 export class Freezes {
   readonly #host: Host;
   readonly #clock: Clock;
   readonly #connect: ConnectAgent;
-  /** Connections from the freeze to the thaw. Without one, a guest agent cannot get rid of a late answer, and reads no further command. */
+  /**
+   * Connections from the freeze to the thaw. Without one, a guest agent cannot get rid of a late answer, and reads no
+   * further command.
+   */
   readonly #agents = new Map<string, AgentLine>();
   readonly #thaws = new Map<string, Promise<void>>();
 
@@ -39,7 +47,8 @@ export class Freezes {
     await this.thaw(key);
     const agent = await this.#connect(key);
     try {
-      // Only a guest agent that answers is told to freeze. Otherwise the command could wait for it, and work much later.
+      // Only a guest agent that answers is told to freeze. Otherwise the command could wait for it, and work much
+      // later.
       if ((await this.#inTime(agent.command("guest-fsfreeze-status"))) !== "thawed")
         throw new QuorateError("Locked", "the guest agent was frozen by another client");
       await this.#host.writeFileAtomic(mark(key), "", { mode: 0o600, untilReset: true });
@@ -59,7 +68,10 @@ export class Freezes {
     }
   }
 
-  /** @returns false if there was nothing to thaw. @throws QuorateError if the guest does not confirm it soon. The thaw then stays on its way. */
+  /**
+   * @returns false if there was nothing to thaw.
+   * @throws QuorateError if the guest does not confirm it soon. The thaw then stays on its way.
+   */
   async thaw(key: GuestKey): Promise<boolean> {
     if ((await this.#host.readFile(mark(key))) === undefined && !this.#thaws.has(guestId(key))) return false;
     await this.#inTime(this.#thawing(key));

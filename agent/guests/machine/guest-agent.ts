@@ -12,8 +12,8 @@ const MOST_BYTES = 256 * 1024;
 const RESET = "\xff";
 
 /**
- * One connection to the QEMU guest agent in a machine. The guest is not trusted: it may send anything, or never answer. So the caller limits
- * the time. Errors: `NoAnswer`, `QmpRefused`.
+ * One connection to the QEMU guest agent in a machine. The guest is not trusted: it may send anything, or never answer.
+ * So the caller limits the time. Errors: `NoAnswer`, `QmpRefused`.
  */
 export class GuestAgent implements Disposable {
   readonly #socket: Socket;

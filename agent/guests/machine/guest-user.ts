@@ -7,9 +7,9 @@ import { guestId, invalid } from "../names.ts";
 
 const TIMEOUT_MS = 15_000;
 /**
- * Number of the guest's user and group is this and its vmid. From here to 2^31 are numbers that neither systemd (accounts, dynamic users,
- * containers) nor the id ranges of directory services (SSSD, FreeIPA: up to 2 000 200 000) give to anybody. vmids above
- * 137 483 647 come to lie beyond 2^31, where nobody gives numbers at all.
+ * Number of the guest's user and group is this and its vmid. From here to 2^31 are numbers that neither systemd
+ * (accounts, dynamic users, containers) nor the id ranges of directory services (SSSD, FreeIPA: up to 2 000 200 000)
+ * give to anybody. vmids above 137 483 647 come to lie beyond 2^31, where nobody gives numbers at all.
  */
 const FIRST = 2_010_000_000;
 const LAST_VMID = 999_999_999;
@@ -22,7 +22,9 @@ export interface Opens {
   /** Files of the host that it reads. */
   readonly reads: readonly string[];
   readonly devices: readonly string[];
-  /** Makes a node of a device that the user cannot open, for this guest alone. Absent where the guest could not see it. */
+  /**
+   * Makes a node of a device that the user cannot open, for this guest alone. Absent where the guest could not see it.
+   */
   readonly ownNode?: ((device: string) => Promise<string>) | undefined;
 }
 
@@ -39,8 +41,8 @@ export interface GuestUser {
 }
 
 /**
- * The user and group id of a guest's process, the same on every host. No account has this id. It owns the guest's disks and sockets, and nothing
- * else.
+ * The user and group id of a guest's process, the same on every host. No account has this id. It owns the guest's disks
+ * and sockets, and nothing else.
  * @throws QuorateError InvalidDefinition
  */
 export function userOf(vmid: number): number {
@@ -48,7 +50,10 @@ export function userOf(vmid: number): number {
   throw invalid(`${vmid} is no vmid; it is 1 to ${LAST_VMID}`);
 }
 
-/** The prefix of a command that makes it run as this user, without any capability of root and without a way to regain one. */
+/**
+ * The prefix of a command that makes it run as this user, without any capability of root and without a way to regain
+ * one.
+ */
 export function asUser(user: number, groups: readonly number[] = []): string[] {
   return [
     ...["setpriv", `--reuid=${user}`, `--regid=${user}`],
@@ -77,8 +82,9 @@ export class GuestUsers {
   }
 
   /**
-   * Gives the guest's files to its user and checks that this user can open all of them. If not (a share that does not let root change owners, a
-   * device that only root can open), the guest runs as root. That is better than a guest that does not start.
+   * Gives the guest's files to its user and checks that this user can open all of them. If not (a share that does not
+   * let root change owners, a device that only root can open), the guest runs as root. That is better than a guest that
+   * does not start.
    */
   async of(vmid: number, opens: Opens): Promise<GuestUser> {
     try {
@@ -132,8 +138,8 @@ export class GuestUsers {
   }
 
   /**
-   * Makes the disks accessible to this user only, and lets it pass their folders. Files of an earlier run in the guest's own folder get the
-   * user, too.
+   * Makes the disks accessible to this user only, and lets it pass their folders. Files of an earlier run in the
+   * guest's own folder get the user, too.
    */
   async #give(user: number, { folder, disks: files }: Opens): Promise<void> {
     await this.#run("chown", "-R", "-h", "-P", "--", `${user}:${user}`, folder);
@@ -150,8 +156,8 @@ export class GuestUsers {
   }
 
   /**
-   * Files that belong to an account keep their owner. That account may be the only one that can open them from another host (nobody, on a share
-   * with root_squash).
+   * Files that belong to an account keep their owner. That account may be the only one that can open them from another
+   * host (nobody, on a share with root_squash).
    */
   async #requireNobodys(files: readonly string[]): Promise<void> {
     const owners = (await this.#run("stat", "-c", "%u", "--", ...files)).trim().split("\n").map(Number);
@@ -166,7 +172,10 @@ export class GuestUsers {
     return [...new Set(groups)].filter((group) => group > 0);
   }
 
-  /** Really opens it, and changes nothing. Some implementations of `test -w` only compare mode bits, and some of `dd` seek in a device. */
+  /**
+   * Really opens it, and changes nothing. Some implementations of `test -w` only compare mode bits, and some of `dd`
+   * seek in a device.
+   */
   async #canOpen(prefix: readonly string[], how: "read" | "write", path: string): Promise<boolean> {
     const script = `test -e "$1" && (true ${how === "read" ? "<" : "<>"}"$1") || exit 1`;
     const [command = "", ...args] = [...prefix, "sh", "-c", script, "sh", path];

@@ -9,7 +9,10 @@ import type { Tap } from "./taps.ts";
 
 type Limited = GuestDefinition<{ readonly networks?: readonly Pick<GuestNetwork, "name" | "limits">[] }>;
 
-/** The limits that the host's kernel enforces for running machines and containers: the CPU weight, and the bandwidth of cards. */
+/**
+ * The limits that the host's kernel enforces for running machines and containers: the CPU weight, and the bandwidth of
+ * cards.
+ */
 export class HostLimits {
   readonly #host: Host;
   /** By guest, then by what is limited. Starts no program while nothing changes. */

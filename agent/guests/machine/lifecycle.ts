@@ -35,7 +35,10 @@ import { Tpms } from "./tpm.ts";
 export interface MachineOptions extends SupportOptions {
   /** Default: one of its own. */
   readonly support?: MachineSupport;
-  /** Called when a machine stops, resumes or ends. With it, the driver holds one connection to each machine: only the node's agent may give it. */
+  /**
+   * Called when a machine stops, resumes or ends. With it, the driver holds one connection to each machine: only the
+   * node's agent may give it.
+   */
   readonly onEvent?: () => void;
 }
 
@@ -197,7 +200,10 @@ export abstract class MachineLifecycle<Spec extends MachineSpec, Monitors extend
     return { ...(await this.#reconciler.reconcile(guest, inspection, grow)), ...changes };
   }
 
-  /** Cuts console logs that have grown, and cleans up after machines that ended by themselves. A failure does not hold up the others. */
+  /**
+   * Cuts console logs that have grown, and cleans up after machines that ended by themselves. A failure does not hold
+   * up the others.
+   */
   async upkeep(): Promise<void> {
     const tend = async (guest: GuestProcess) => {
       if (this.#mutex.isTaken(guestId(guest))) return;

@@ -1,4 +1,7 @@
-/** Which machines are at one end of a live migration. Only the migration lets such a machine go on: QEMU itself would run it on both hosts. */
+/**
+ * Which machines are at one end of a live migration. Only the migration lets such a machine go on: QEMU itself would
+ * run it on both hosts.
+ */
 import type { Host } from "../../host/index.ts";
 import { PATHS } from "../../runtime/index.ts";
 import type { GuestKey } from "../driver.ts";

@@ -1,4 +1,7 @@
-/** CPU flags that let a guest defend itself against speculative execution. QEMU's older named models lack them, even where the host has them. */
+/**
+ * CPU flags that let a guest defend itself against speculative execution. QEMU's older named models lack them, even
+ * where the host has them.
+ */
 const MITIGATIONS = ["spec-ctrl", "ssbd", "md-clear", "ibpb", "amd-ssbd", "virt-ssbd"];
 
 /** The mitigations that each list has. The result is safe as an argument, whatever the lists hold. */

@@ -8,7 +8,9 @@ import type { Commands, QmpEvent } from "./qmp.ts";
 /** A way to a machine's QEMU. */
 export interface Line {
   readonly qmp: Commands & Disposable;
-  /** A folder of the host in which QEMU may use sockets. Default: its runtime folder, which is its working directory. */
+  /**
+   * A folder of the host in which QEMU may use sockets. Default: its runtime folder, which is its working directory.
+   */
   readonly folder?: string;
 }
 

@@ -17,12 +17,17 @@ export interface PausesOptions {
 const TIMEOUT_MS = 15_000;
 const RESUME_ATTEMPTS = 3;
 const RESUME_PAUSE_MS = 500;
-/** Holds a file for each machine that is paused for a snapshot. It is outside of the folder that a machine itself can fill. */
+/**
+ * Holds a file for each machine that is paused for a snapshot. It is outside of the folder that a machine itself can
+ * fill.
+ */
 const PAUSED = PATHS.paused;
 /** In such a file: only its writes are held. */
 const WRITES = "writes";
 
-/** Machines that are paused for snapshots. A mark on the host says which, so that none stays paused when an agent dies. */
+/**
+ * Machines that are paused for snapshots. A mark on the host says which, so that none stays paused when an agent dies.
+ */
 export class Pauses {
   readonly #options: PausesOptions;
 
@@ -31,8 +36,8 @@ export class Pauses {
   }
 
   /**
-   * Resumes the machine if a snapshot left it paused: the agent died, or the machine did not get the command to go on. Returns whether it was
-   * resumed.
+   * Resumes the machine if a snapshot left it paused: the agent died, or the machine did not get the command to go on.
+   * Returns whether it was resumed.
    */
   async resumeForgotten(key: GuestKey): Promise<boolean> {
     if ((await this.#markOf(key)) === undefined) return false;
@@ -46,7 +51,8 @@ export class Pauses {
   }
 
   /**
-   * The state of a machine that needs no hold: it does not run, or a person or a fault paused it. Undefined for any other.
+   * The state of a machine that needs no hold: it does not run, or a person or a fault paused it. Undefined for any
+   * other.
    * @throws QuorateError Locked if that is not known
    */
   async atRest(guest: GuestProcess): Promise<"Stopped" | "Paused" | undefined> {
@@ -60,7 +66,9 @@ export class Pauses {
     return undefined;
   }
 
-  /** Afterwards all writes of the guest are on its disks, and it makes no new ones. Call `resume` even if this fails. */
+  /**
+   * Afterwards all writes of the guest are on its disks, and it makes no new ones. Call `resume` even if this fails.
+   */
   async pause(key: GuestKey): Promise<void> {
     const { host, withQmp } = this.#options;
     await withQmp(key, async (qmp) => {
@@ -71,7 +79,10 @@ export class Pauses {
     });
   }
 
-  /** The machine runs on, but its writes wait. Call `resume` even if this fails. @returns what says whether none has completed since */
+  /**
+   * The machine runs on, but its writes wait. Call `resume` even if this fails.
+   * @returns what says whether none has completed since
+   */
   async holdWrites(key: GuestKey): Promise<() => Promise<boolean>> {
     const { host, clock, withQmp } = this.#options;
     const qmp: Qmp = (command, args) => withQmp(key, (client) => client.command(command, args, TIMEOUT_MS));

@@ -2,8 +2,8 @@ import type { Host } from "../../host/index.ts";
 
 /**
  * Whether the host explains why a process does nothing: a thread waits for a disk or for memory (`D`) or is held by a
- * debugger (`t`), the main thread gets too little CPU (`R`), or its cgroup is frozen. A deadlock (`S`) and SIGSTOP (`T`)
- * are no such explanation.
+ * debugger (`t`), the main thread gets too little CPU (`R`), or its cgroup is frozen. A deadlock (`S`) and SIGSTOP
+ * (`T`) are no such explanation.
  */
 export async function waitsForHost(host: Host, pid: number): Promise<boolean> {
   const read = async (path: string) => String((await host.readFile(path)) ?? "");

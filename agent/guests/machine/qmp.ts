@@ -78,7 +78,10 @@ export class QmpClient implements Disposable {
     });
   }
 
-  /** Gives QEMU an open disk, which its confinement would not let it open. @param use gets a path by which QEMU can open it meanwhile */
+  /**
+   * Gives QEMU an open disk, which its confinement would not let it open.
+   * @param use gets a path by which QEMU can open it meanwhile
+   */
   async withDisk(host: Host, disk: Disk, use: (path: string) => Promise<unknown>): Promise<void> {
     await sendDisk(host, this.#socket, disk);
     const { "fdset-id": id } = (await this.command("add-fd")) as { "fdset-id": number };

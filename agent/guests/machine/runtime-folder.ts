@@ -12,8 +12,8 @@ const TMPFS_OPTIONS = "size=1m,nr_inodes=64,mode=0700,nosuid,nodev,noexec";
 const CONSOLE_LIMIT = 256 * 1024;
 
 /**
- * Makes the folder for a guest's sockets and logs. It is a small file system of its own: a guest that prints to its console for hours fills only
- * that, not the host's /run. An existing console log is kept.
+ * Makes the folder for a guest's sockets and logs. It is a small file system of its own: a guest that prints to its
+ * console for hours fills only that, not the host's /run. An existing console log is kept.
  */
 export async function makeRuntimeFolder(host: Host, key: GuestKey): Promise<string> {
   const folder = runtimeFolder(key);
@@ -41,8 +41,8 @@ export async function logTail(host: Host, key: GuestKey, log: string): Promise<s
 }
 
 /**
- * Cuts a console log that has grown. Its end moves to `console.log.1`, and a new log begins. Otherwise the folder would fill up, and further
- * output of the guest would be lost.
+ * Cuts a console log that has grown. Its end moves to `console.log.1`, and a new log begins. Otherwise the folder would
+ * fill up, and further output of the guest would be lost.
  */
 export async function cutConsoleLog(host: Host, key: GuestKey): Promise<void> {
   const log = `${runtimeFolder(key)}/console.log`;

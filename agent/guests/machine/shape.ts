@@ -15,7 +15,10 @@ export interface MachineSpec extends Partial<GuestMachine> {
 
 /** The further fields are only in the record of a running machine. */
 export interface Machine extends GuestDefinition<MachineSpec> {
-  /** Its devices follow its spec while it runs. A machine of an earlier release may have changes that were meant for its next start. */
+  /**
+   * Its devices follow its spec while it runs. A machine of an earlier release may have changes that were meant for its
+   * next start.
+   */
   readonly followsSpec?: true;
   /** The number in the name of each card's tap. Default: the card's place in the list. */
   readonly tapNumbers?: readonly number[] | undefined;
@@ -38,7 +41,10 @@ export function diskVolumes({ volumes, spec }: Machine): VolumeDefinition[] {
   return volumes.filter(({ volume }) => !state.includes(volume));
 }
 
-/** The volumes from which a machine boots, in the order in which they are tried: those with a `bootOrder`, or the first one if none has one. */
+/**
+ * The volumes from which a machine boots, in the order in which they are tried: those with a `bootOrder`, or the first
+ * one if none has one.
+ */
 export function bootVolumes(guest: Machine): VolumeDefinition[] {
   const volumes = diskVolumes(guest);
   const ordered = volumes.filter(({ bootOrder }) => bootOrder !== undefined);
@@ -58,7 +64,9 @@ export interface LaunchOptions extends StartOptions {
   readonly replica?: Replica;
 }
 
-/** The name of the block node of a volume, a CD or the seed. QEMU allows 31 characters, so it is made of the address. */
+/**
+ * The name of the block node of a volume, a CD or the seed. QEMU allows 31 characters, so it is made of the address.
+ */
 export function nodeName({ bus, slot }: GuestDevice): string {
   return `disk-${bus.toLowerCase()}-${slot}`;
 }

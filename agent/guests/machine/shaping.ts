@@ -1,6 +1,6 @@
 /**
- * Limits of the bandwidth of taps and veths. Linux queues only what a device sends, which is what the guest receives. So what the guest sends is
- * redirected through a second device.
+ * Limits of the bandwidth of taps and veths. Linux queues only what a device sends, which is what the guest receives.
+ * So what the guest sends is redirected through a second device.
  */
 import type { Host } from "../../host/index.ts";
 

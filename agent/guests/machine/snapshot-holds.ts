@@ -29,7 +29,10 @@ export class SnapshotHolds implements Quiescer<MachineSpec> {
   readonly #pauses: Pauses;
   readonly #freezes: Freezes;
   readonly #turns = new KeyedMutex();
-  /** The limit of a machine's next hold of level `Pause`. It follows the time that its snapshots take, so that a slow pool gets copies too. */
+  /**
+   * The limit of a machine's next hold of level `Pause`. It follows the time that its snapshots take, so that a slow
+   * pool gets copies too.
+   */
   readonly #limits = new Map<string, number>();
 
   constructor(options: PausesOptions, connectAgent: ConnectAgent) {
@@ -131,7 +134,9 @@ export class SnapshotHolds implements Quiescer<MachineSpec> {
     };
   }
 
-  /** Ends what an earlier hold left: the agent died, or the machine did not hear it. Returns whether there was anything. */
+  /**
+   * Ends what an earlier hold left: the agent died, or the machine did not hear it. Returns whether there was anything.
+   */
   async resumeForgotten(key: GuestKey): Promise<boolean> {
     if (this.#turns.isTaken(guestId(key))) return false;
     return this.#turns.run(guestId(key), async () => {
@@ -140,7 +145,10 @@ export class SnapshotHolds implements Quiescer<MachineSpec> {
     });
   }
 
-  /** Waits for the present hold, ends what earlier ones have left, and does the work before the next. So a migration inherits no pause and no freeze. */
+  /**
+   * Waits for the present hold, ends what earlier ones have left, and does the work before the next. So a migration
+   * inherits no pause and no freeze.
+   */
   async afterHolds(key: GuestKey, work: () => Promise<void>): Promise<void> {
     await this.#turns.run(guestId(key), async () => {
       await this.#pauses.resumeForgotten(key);
@@ -149,7 +157,10 @@ export class SnapshotHolds implements Quiescer<MachineSpec> {
     });
   }
 
-  /** Does work that no snapshot may meet: it uses the guest agent, or resumes the machine. Does nothing during a hold or a migration. */
+  /**
+   * Does work that no snapshot may meet: it uses the guest agent, or resumes the machine. Does nothing during a hold or
+   * a migration.
+   */
   async whenFree(key: GuestKey, work: () => Promise<void>): Promise<void> {
     if (this.#turns.isTaken(guestId(key)) || this.#freezes.isThawing(key)) return;
     await this.#turns.run(guestId(key), async () => {
@@ -179,7 +190,8 @@ export class SnapshotHolds implements Quiescer<MachineSpec> {
         hold.notes.push(`not frozen: ${classify(error).message}`);
       }
     }
-    // A frozen guest still writes to disks without a mounted file system. So only a pause gives several snapshots one moment.
+    // A frozen guest still writes to disks without a mounted file system. So only a pause gives several snapshots one
+    // moment.
     if (hold.frozen && level === "Freeze") return;
     begins();
     // Set before: a command without an answer may have worked.

@@ -125,7 +125,10 @@ export class MachineSupport {
     return names;
   }
 
-  /** The UEFI that can read the machine's variables. Undefined for a machine with a BIOS. @throws QuorateError ToolMissing */
+  /**
+   * The UEFI that can read the machine's variables. Undefined for a machine with a BIOS.
+   * @throws QuorateError ToolMissing
+   */
   async uefi(guest: string, { firmware, secureBoot, hardware }: MachineSpec): Promise<Uefi | undefined> {
     if (firmware !== "UEFI") return undefined;
     const bytes = hardware?.uefiVariablesBytes;
@@ -171,7 +174,10 @@ interface Named {
   readonly "unavailable-features"?: string[];
 }
 
-/** Undefined if there is no such program, or it cannot use the accelerator. A timeout is thrown: it says nothing of the host. */
+/**
+ * Undefined if there is no such program, or it cannot use the accelerator. A timeout is thrown: it says nothing of the
+ * host.
+ */
 async function ask(host: Host, emulator: string, accelerator: MachineAccelerator): Promise<Emulator | undefined> {
   const queries = ["query-version", "query-machines", "query-cpu-definitions"];
   const accel = accelerator === "KVM" ? "kvm" : "tcg,tb-size=1";

@@ -79,7 +79,10 @@ export function isJoined(host: Host, { bridge, device }: Tap): Promise<boolean> 
   return host.folders.isThere(`${NET}/${bridge}/brif/${device}`);
 }
 
-/** Plugs taps in again that have left their bridge, as after a restart of the host's network. Starts no program while all is well. */
+/**
+ * Plugs taps in again that have left their bridge, as after a restart of the host's network. Starts no program while
+ * all is well.
+ */
 export async function replug(host: Host, taps: readonly Tap[]): Promise<GuestFault | undefined> {
   let fault: GuestFault | undefined;
   for (const tap of taps) {
@@ -96,8 +99,8 @@ export async function replug(host: Host, taps: readonly Tap[]): Promise<GuestFau
 }
 
 /**
- * A bridge takes the lowest MTU and hardware address of its ports. So the tap gets the bridge's MTU and a high address before it joins. It comes
- * up last, so that no frame gets into another VLAN.
+ * A bridge takes the lowest MTU and hardware address of its ports. So the tap gets the bridge's MTU and a high address
+ * before it joins. It comes up last, so that no frame gets into another VLAN.
  */
 async function join(host: Host, tap: Tap): Promise<void> {
   const { device, bridge, vlan } = tap;

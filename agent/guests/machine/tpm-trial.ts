@@ -3,7 +3,10 @@ import { QuorateError } from "../../../lib/errors.ts";
 import type { Host } from "../../host/index.ts";
 import { PATHS } from "../../runtime/index.ts";
 
-/** Whether swtpm can make a state file and a socket among the guests' folders. Ubuntu's AppArmor profile forbids that, until it is extended. */
+/**
+ * Whether swtpm can make a state file and a socket among the guests' folders. Ubuntu's AppArmor profile forbids that,
+ * until it is extended.
+ */
 export async function canRunTpm(host: Host): Promise<boolean> {
   // The agent and `check` may try at the same time.
   const folder = `${PATHS.guests}/tpm-trial-${randomUUID()}`;

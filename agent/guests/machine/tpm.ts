@@ -23,7 +23,10 @@ export class Tpms {
     this.#clock = clock;
   }
 
-  /** Resolves when QEMU can connect. It ends by itself with that connection. @param state the file or device that holds its state */
+  /**
+   * Resolves when QEMU can connect. It ends by itself with that connection.
+   * @param state the file or device that holds its state
+   */
   async start(key: GuestKey, state: string, prefix: readonly string[], properties: readonly string[]): Promise<void> {
     if (state.includes(",")) throw invalid(`swtpm cannot open ${state}; use a storage without a comma in its path`);
     const folder = runtimeFolder(key);

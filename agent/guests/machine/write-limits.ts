@@ -63,7 +63,10 @@ export async function stallWrites(qmp: Qmp, clock: Clock): Promise<number> {
   }
 }
 
-/** How many writes the guest was told are done. Snapshots between two equal counts show one moment, as after a power cut. */
+/**
+ * How many writes the guest was told are done. Snapshots between two equal counts show one moment, as after a power
+ * cut.
+ */
 export async function completedWrites(qmp: Qmp): Promise<number> {
   const disks = (await qmp("query-blockstats")) as { stats: { wr_operations: number } }[];
   return disks.reduce((sum, { stats }) => sum + stats.wr_operations, 0);

@@ -153,8 +153,8 @@ function diskModel({ bus }: GuestDevice, backends: DiskBackends): object {
 }
 
 /**
- * Under emulation, QEMU 7.2 can deadlock at boot with five or more virtio disks on an I/O thread, so these are served by
- * the main loop. The guest does not see the difference, and the migration stream does not have it.
+ * Under emulation, QEMU 7.2 can deadlock at boot with five or more virtio disks on an I/O thread, so these are served
+ * by the main loop. The guest does not see the difference, and the migration stream does not have it.
  */
 function ioThread({ accelerator, hardware }: DiskBackends): object {
   const disks = hardware.devices.filter(({ name, bus }) => name.startsWith("volume/") && bus.startsWith("PCI"));
@@ -173,7 +173,10 @@ export function idOf({ name }: Pick<GuestDevice, "name">): string {
   return name.replace("/", "-");
 }
 
-/** The devices to boot from. Those with a `bootOrder` come first, then the first volume if none has one, then the other CD drives. */
+/**
+ * The devices to boot from. Those with a `bootOrder` come first, then the first volume if none has one, then the other
+ * CD drives.
+ */
 function bootOrder(guest: Machine): string[] {
   const [unordered, last] = [101, 102];
   const volumes = bootVolumes(guest).map(({ volume, bootOrder = unordered }) => ({

@@ -1,6 +1,6 @@
 /**
- * Moves the disks of a running machine to other files or devices of its host. Each disk keeps its block node, and gets a new protocol node below
- * it. So its device, its limits and later migrations are not affected.
+ * Moves the disks of a running machine to other files or devices of its host. Each disk keeps its block node, and gets
+ * a new protocol node below it. So its device, its limits and later migrations are not affected.
  */
 import type { Clock } from "../../../lib/clock.ts";
 import { QuorateError } from "../../../lib/errors.ts";
@@ -124,7 +124,8 @@ class Mirrors implements DiskMirrors {
     for (const [i, disk] of disks.entries()) {
       const { node, size } = this.#node(disk.volume);
       const opened = { ...disk, direct: disk.direct && node !== UEFI_VARIABLES_NODE };
-      // A node that is defined inside another lives only as long as it has a parent, so no file stays open after a later move.
+      // A node that is defined inside another lives only as long as it has a parent, so no file stays open after a
+      // later move.
       const link = (path: string) => {
         const file = { ...fileNode({ ...opened, path }, ioUring), "node-name": fileName(this.#id, i) };
         return { ...diskNode(linkOf(node), file), size };

@@ -71,8 +71,8 @@ export function planHardware(guest: Machine, facts: HardwareFacts): GuestHardwar
 }
 
 /**
- * The hardware of a machine that has run without a record. Those releases let QEMU fill the PCI slots in this order, and gave no UUID. Undefined
- * for a machine that never ran.
+ * The hardware of a machine that has run without a record. Those releases let QEMU fill the PCI slots in this order,
+ * and gave no UUID. Undefined for a machine that never ran.
  */
 export function releasedHardware(guest: Guest): GuestHardware | undefined {
   const { machine, source, volumes = [] } = guest.spec;
@@ -90,7 +90,10 @@ export function releasedHardware(guest: Guest): GuestHardware | undefined {
   return { revision: 0, machineType: ANY_Q35, cpuModel: "host", devices };
 }
 
-/** The record of a running machine whose cards or volumes have changed, with their addresses. No other device moves. @throws QuorateError InvalidDefinition */
+/**
+ * The record of a running machine whose cards or volumes have changed, with their addresses. No other device moves.
+ * @throws QuorateError InvalidDefinition
+ */
 export function withHotDevices(record: Machine): Machine {
   const { hardware } = record.spec;
   if (hardware === undefined) throw invalid("its hardware is not on record");
@@ -135,8 +138,8 @@ function placeDevices(guest: Machine, before: readonly GuestDevice[]): GuestDevi
 }
 
 /**
- * Only the bridge has slots with numbers, and takes devices while the machine runs. A device that is in the way of a card with a `slot` gets another
- * address. Boot disks stay off the bridge, so that Linux finds them first.
+ * Only the bridge has slots with numbers, and takes devices while the machine runs. A device that is in the way of a
+ * card with a `slot` gets another address. Boot disks stay off the bridge, so that Linux finds them first.
  */
 function onBridge(guest: Machine, before: readonly GuestDevice[]): GuestDevice[] {
   const { networks = [], hotPlug } = guest.spec;
@@ -163,7 +166,10 @@ function onBridge(guest: Machine, before: readonly GuestDevice[]): GuestDevice[]
   return cards;
 }
 
-/** A new device goes behind the others, but for `fixed` ones, while there is room: Linux numbers disks in the order of their addresses. */
+/**
+ * A new device goes behind the others, but for `fixed` ones, while there is room: Linux numbers disks in the order of
+ * their addresses.
+ */
 function place(
   wanted: readonly Wanted[],
   before: readonly GuestDevice[],

@@ -1,4 +1,7 @@
-/** Changes the network cards of a running machine. Its record names a card before QEMU has it, and until QEMU has lost it, so each step can be repeated. */
+/**
+ * Changes the network cards of a running machine. Its record names a card before QEMU has it, and until QEMU has lost
+ * it, so each step can be repeated.
+ */
 import type { GuestNetwork } from "../../../crds/index.ts";
 import { classify } from "../../../lib/errors.ts";
 import type { Host } from "../../host/index.ts";

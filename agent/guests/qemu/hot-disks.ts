@@ -1,4 +1,7 @@
-/** Attaches and detaches the disks of a running machine. Its record names a volume before QEMU has it, and until QEMU has closed it, so each step can be repeated. */
+/**
+ * Attaches and detaches the disks of a running machine. Its record names a volume before QEMU has it, and until QEMU
+ * has closed it, so each step can be repeated.
+ */
 import type { GuestDevice } from "../../../crds/index.ts";
 import { classify } from "../../../lib/errors.ts";
 import type { Disk, VolumeChanges, VolumeDefinition } from "../driver.ts";
@@ -8,7 +11,10 @@ import { addressOf, diskOf, idOf } from "./device-args.ts";
 import { withHotDevices } from "./hardware.ts";
 import { presentDevices, type Running, unlessRefused } from "./hot-cards.ts";
 
-/** The changes of volumes that need no restart, and why others of that kind cannot be made. Pure. @param attached the volumes that QEMU has */
+/**
+ * The changes of volumes that need no restart, and why others of that kind cannot be made. Pure.
+ * @param attached the volumes that QEMU has
+ */
 export function planVolumes(
   record: Machine,
   guest: Machine,
@@ -74,7 +80,10 @@ async function dropDisk(machine: Running, device: GuestDevice, volume: string): 
   return true;
 }
 
-/** It follows the volumes that precede it in the spec, and never becomes the first. @throws QuorateError InvalidDefinition */
+/**
+ * It follows the volumes that precede it in the spec, and never becomes the first.
+ * @throws QuorateError InvalidDefinition
+ */
 function withVolume(record: Machine, guest: Machine, wanted: VolumeDefinition): Machine {
   if (deviceOf(record, wanted.volume) !== undefined) return record;
   const earlier = guest.volumes.slice(0, guest.volumes.indexOf(wanted)).map(({ volume }) => volume);

@@ -23,7 +23,10 @@ import { planHardware } from "./hardware.ts";
 import { qemuArguments, type Setup } from "./qemu-args.ts";
 import { writeStarted } from "./started.ts";
 
-/** A machine's unit starts only while this file exists. So neither a person nor a tool that restarts units can start it past the start gate. */
+/**
+ * A machine's unit starts only while this file exists. So neither a person nor a tool that restarts units can start it
+ * past the start gate.
+ */
 export function permitOf(guest: GuestKey): string {
   return `${PATHS.startPermits}/${guestId(guest)}.permit`;
 }
@@ -38,7 +41,9 @@ export interface LaunchParts {
   readonly translationBufferMiB: number | undefined;
 }
 
-/** Prepares the host for a machine, and starts its unit. Whatever can be found wrong is found before `options.launch`. */
+/**
+ * Prepares the host for a machine, and starts its unit. Whatever can be found wrong is found before `options.launch`.
+ */
 export async function launchMachine(given: Machine, options: LaunchOptions, parts: LaunchParts): Promise<void> {
   // The numbers of taps are those of a migration's source.
   const guest: Machine = {
@@ -75,7 +80,8 @@ export async function launchMachine(given: Machine, options: LaunchOptions, part
       description: `Quorate guest ${guestId(guest)}`,
       folder,
       log: "qemu.log",
-      // Not a command that uses the permit up: systemd 252 drops a privileged ExecStartPre of a transient unit at a reload.
+      // Not a command that uses the permit up: systemd 252 drops a privileged ExecStartPre of a transient unit at a
+      // reload.
       properties: [...properties, `ConditionPathExists=${permit}`],
       command: [...as.prefix, emulator, ...args],
     })

@@ -42,7 +42,10 @@ interface Outcome {
   readonly failed?: { readonly spec: string; readonly until: number; readonly fault: GuestFault } | undefined;
 }
 
-/** Brings the limits, cards and CDs of running machines in line with their definitions. Each record says what its machine has now. */
+/**
+ * Brings the limits, cards and CDs of running machines in line with their definitions. Each record says what its
+ * machine has now.
+ */
 export class LiveChanges implements HotPlug<MachineSpec> {
   readonly #parts: LiveChangesParts;
   readonly #limits: HostLimits;

@@ -1,4 +1,7 @@
-/** The devices, networks and faults of a machine, on real QEMU. Boot sectors are its guests, so each start takes a moment. */
+/**
+ * The devices, networks and faults of a machine, on real QEMU. Boot sectors are its guests, so each start takes a
+ * moment.
+ */
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { existsSync, readFileSync } from "node:fs";
@@ -236,7 +239,8 @@ describe("a machine that does not work", { skip }, () => {
   const guest = testMachine({ volumes: [volume("root", { sizeBytes: 4 * MIB })] });
 
   test("is paused by a full pool, and resumes with all its records when there is free space", async () => {
-    // Writes 100 records of 32 KiB from sector 64 on, each filled with its number. Prints # at the end, or E at an error.
+    // Writes 100 records of 32 KiB from sector 64 on, each filled with its number. Prints # at the end, or E at an
+    // error.
     const writer = bootSector(
       "31c08ed88ec0fcbe000666c7041000400066c744040080000066c744084000000066c7440c00000000b301bf008089f988d8f3aab80043b280cd13b045720d83440840fec380fb6575e1b023baf803eef4ebfd",
     );

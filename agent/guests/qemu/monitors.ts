@@ -5,14 +5,20 @@ import { guestId, runtimeFolder } from "../names.ts";
 
 /** The socket to which the node's agent stays connected. */
 export const HELD_MONITOR = "agent-qmp.sock";
-/** The socket for short connections: of the host's shutdown while the agent hangs, and of people. Machines of older releases have only this one. */
+/**
+ * The socket for short connections: of the host's shutdown while the agent hangs, and of people. Machines of older
+ * releases have only this one.
+ */
 export const SHARED_MONITOR = "qmp.sock";
 /** The socket of a live migration, whose commands may take long. */
 export const MIGRATION_MONITOR = "migration-qmp.sock";
 
 const MIGRATION_CONNECT_MS = 60_000;
 
-/** The QMP connections to the machines of this host. With `onEvent`, one to each is held. Otherwise each operation has its own. */
+/**
+ * The QMP connections to the machines of this host. With `onEvent`, one to each is held. Otherwise each operation has
+ * its own.
+ */
 export class Monitors extends MonitorAccess<QmpClient> {
   protected async connected<T>(key: GuestKey, work: (qmp: QmpClient) => Promise<T>): Promise<T> {
     const held = await this.#hold(key);

@@ -64,7 +64,9 @@ export class QemuDriver extends MachineLifecycle<MachineSpec, Monitors> implemen
     });
   }
 
-  /** In what way machines are less confined than they should be. Undefined before the first start, if nothing is known. */
+  /**
+   * In what way machines are less confined than they should be. Undefined before the first start, if nothing is known.
+   */
   get confinement(): { readonly problem?: string } | undefined {
     const view = this.#parts.confinement.told;
     const problems = [view?.problem, this.#parts.users.problem].filter((problem) => problem !== undefined);
@@ -77,7 +79,10 @@ export class QemuDriver extends MachineLifecycle<MachineSpec, Monitors> implemen
     return running.map(machineProcess);
   }
 
-  /** A running machine is checked even if its Guest has another kind. A machine of this node that has failed is asked for the reason. */
+  /**
+   * A running machine is checked even if its Guest has another kind. A machine of this node that has failed is asked
+   * for the reason.
+   */
   async suspects(guests: readonly Guest[], namespace: string, node: string): Promise<Suspects> {
     const running = (await this.running()).filter((key) => key.namespace === namespace).map((key) => key.name);
     const known = new Set(guests.map(({ metadata }) => metadata.name));

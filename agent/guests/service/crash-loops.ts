@@ -15,8 +15,8 @@ interface Failures {
 }
 
 /**
- * Finds units that fail again and again while systemd restarts them. Only failures that were seen count: a unit may also end without one, and be
- * restarted by design.
+ * Finds units that fail again and again while systemd restarts them. Only failures that were seen count: a unit may
+ * also end without one, and be restarted by design.
  */
 export class CrashLoops {
   readonly #clock: Clock;

@@ -19,7 +19,8 @@ import { CrashLoops } from "./crash-loops.ts";
 import { serviceProcess, UNIT } from "./shape.ts";
 
 /**
- * Holds a file for each unit that ran here as a guest in this boot. The file is named after the unit and contains `namespace/name` of the Guest.
+ * Holds a file for each unit that ran here as a guest in this boot. The file is named after the unit and contains
+ * `namespace/name` of the Guest.
  */
 const START_WITHIN_MS = 120_000;
 const KILL_WITHIN_MS = 15_000;
@@ -59,7 +60,10 @@ export class ServiceDriver implements GuestDriver {
       : unitTaken(service.unit, owner, name);
   }
 
-  /** A unit that still runs here is a stray when its guest is bound to another node or its Guest is gone. Strays must be found, too. */
+  /**
+   * A unit that still runs here is a stray when its guest is bound to another node or its Guest is gone. Strays must be
+   * found, too.
+   */
   async suspects(guests: readonly Guest[], namespace: string, node: string): Promise<Suspects> {
     const marked = await markedServices(this.#host);
     const known = new Set(marked);
@@ -141,7 +145,10 @@ export class ServiceDriver implements GuestDriver {
       throw new QuorateError("StopFailed", `unit ${unit} does not stop; see systemctl status ${unit}`);
   }
 
-  /** The older Guest that owns this unit, if there is one. Then the state of the unit is that Guest's, and this one never runs. */
+  /**
+   * The older Guest that owns this unit, if there is one. Then the state of the unit is that Guest's, and this one
+   * never runs.
+   */
   #owner(guest: GuestProcess): string | undefined {
     const owner = this.#ownerOfUnit(guest.unit);
     return owner === guest.name ? undefined : owner;
@@ -176,7 +183,10 @@ export class ServiceDriver implements GuestDriver {
     };
   }
 
-  /** The mark is written before the start. With it the unit is found at a shutdown without an agent, and when its Guest is gone. */
+  /**
+   * The mark is written before the start. With it the unit is found at a shutdown without an agent, and when its Guest
+   * is gone.
+   */
   async #mark(guest: GuestProcess): Promise<void> {
     const unit = serviceUnit(guest);
     const whose = `${guest.namespace}/${guest.name}`;

@@ -7,8 +7,8 @@ interface Unit {
 }
 
 /**
- * A host whose systemd is played: `systemd-run` starts a plain process, `systemctl` tells of it. Everything else goes to
- * the host behind. The processes end with this one.
+ * A host whose systemd is played: `systemd-run` starts a plain process, `systemctl` tells of it. Everything else goes
+ * to the host behind. The processes end with this one.
  */
 export function withPlayedSystemd(
   host: Host,

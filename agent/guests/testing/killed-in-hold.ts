@@ -1,4 +1,7 @@
-/** An agent that is killed while it holds a running machine. Arguments: the root of the host's files, and the guest's definition as JSON. */
+/**
+ * An agent that is killed while it holds a running machine. Arguments: the root of the host's files, and the guest's
+ * definition as JSON.
+ */
 import { ManualClock } from "../../../kube/testing/manual-clock.ts";
 import { hostBehind } from "../../host/local-host.ts";
 import { SnapshotHolds } from "../machine/snapshot-holds.ts";

@@ -33,7 +33,10 @@ export function tinyMachine(spec: Machine["spec"] = {}): Machine {
   return testMachine({ volumes, spec: { ...boot, commandLine: "console=ttyS0 quiet mitigations=off", ...spec } });
 }
 
-/** A private host for the machine lab/web1, with the bridges br0 and br1, the storage `pool`, and the files of this folder as images. */
+/**
+ * A private host for the machine lab/web1, with the bridges br0 and br1, the storage `pool`, and the files of this
+ * folder as images.
+ */
 export async function machineHost(images?: string) {
   const unshare = ["unshare", "--mount", "--net", "--propagation", "private", "sh", "-ec", SETUP];
   const holder = spawn("setpriv", ["--pdeathsig", "KILL", "--", ...unshare], { stdio: "ignore" });

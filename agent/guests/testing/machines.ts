@@ -18,6 +18,7 @@ export function bootSector(code: string): Buffer {
 
 /** A boot sector that writes the text to the serial port, and halts. */
 export function printingSector(text: string): Buffer {
-  // xor ax,ax; mov ds,ax; cld; mov dx,0x3f8; mov si,text; next: lodsb; test al,al; jz end; out dx,al; jmp next; end: hlt; jmp end
+  // xor ax,ax; mov ds,ax; cld; mov dx,0x3f8; mov si,text; next: lodsb; test al,al; jz end; out dx,al; jmp next; end:
+  // hlt; jmp end
   return bootSector(`31c08ed8fcbaf803be167cac84c07403eeebf8f4ebfd${Buffer.from(text).toString("hex")}`);
 }

@@ -1,4 +1,7 @@
-/** Runs in a machine with ZFS and AppArmor: a container is replicated while it runs, and goes on from the copy. A neighbour runs all the time. */
+/**
+ * Runs in a machine with ZFS and AppArmor: a container is replicated while it runs, and goes on from the copy. A
+ * neighbour runs all the time.
+ */
 import assert from "node:assert/strict";
 import { text } from "node:stream/consumers";
 import type { Guest } from "../../../crds/index.ts";

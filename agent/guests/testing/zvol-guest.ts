@@ -1,4 +1,7 @@
-/** Runs in a machine with ZFS: a guest boots from a zvol, is replicated while it runs, and goes on from the copy. Two pools stand for two nodes. */
+/**
+ * Runs in a machine with ZFS: a guest boots from a zvol, is replicated while it runs, and goes on from the copy. Two
+ * pools stand for two nodes.
+ */
 import assert from "node:assert/strict";
 import { systemClock } from "../../../lib/clock.ts";
 import { activateVolumes, type GuestDefinition, machineProcess } from "../index.ts";

@@ -1,4 +1,7 @@
-/** Runs in a machine with ZFS: the disk of a guest that keeps writing moves between a file in one pool and a zvol in another. */
+/**
+ * Runs in a machine with ZFS: the disk of a guest that keeps writing moves between a file in one pool and a zvol in
+ * another.
+ */
 import assert from "node:assert/strict";
 import { systemClock } from "../../../lib/clock.ts";
 import { openStorage } from "../../storage/testing/open-storage.ts";

@@ -1,8 +1,9 @@
 /**
- * The order in which a host starts its guests after it has booted. It is fixed once for each boot, when the host may act for the first time. Guests
- * that come later, as by a recovery, wait for nobody.
+ * The order in which a host starts its guests after it has booted. It is fixed once for each boot, when the host may
+ * act for the first time. Guests that come later, as by a recovery, wait for nobody.
  *
- * Guests are only held back here. Each is started under its command: one with `onBoot` once in its turn, also if that asks for no start.
+ * Guests are only held back here. Each is started under its command: one with `onBoot` once in its turn, also if that
+ * asks for no start.
  */
 import { isOnDemand } from "../../../crds/index.ts";
 import { named } from "../../../lib/named.ts";

@@ -1,6 +1,7 @@
 /**
- * Carries out the commands of the CRM. Each command is carried out once for its uid. But two states are always kept true: a `Started` guest
- * runs, and a `Stopped` guest does not. Without HA, that holds only with the run strategies `Always` and `Halted`.
+ * Carries out the commands of the CRM. Each command is carried out once for its uid. But two states are always kept
+ * true: a `Started` guest runs, and a `Stopped` guest does not. Without HA, that holds only with the run strategies
+ * `Always` and `Halted`.
  */
 
 import { isOnDemand } from "../../../crds/index.ts";
@@ -20,7 +21,10 @@ export function beginWork(world: World): readonly Change[] {
   return mayBegin(world) ? [...changes, ...obeyAll(true, world)] : changes;
 }
 
-/** The same for the other guests. They need no watchdog, so neither an idle agent nor a disarmed cluster holds them back. */
+/**
+ * The same for the other guests. They need no watchdog, so neither an idle agent nor a disarmed cluster holds them
+ * back.
+ */
 export function beginWorkWithoutHa(world: World): readonly Change[] {
   return mayAct(world) ? obeyAll(false, world) : [];
 }
@@ -52,9 +56,10 @@ function obeyAll(underHa: boolean, world: World): readonly Change[] {
 }
 
 /**
- * Ends each move whose command no longer holds: somebody cancelled it, or the guest left HA. Then the guest's new command is carried out. A live
- * migration also ends when the host has to end its guests. On an isolated host, so does any move that has not stopped its guest yet: its copy may
- * take hours, and the other guests cannot fail over before it ends.
+ * Ends each move whose command no longer holds: somebody cancelled it, or the guest left HA. Then the guest's new
+ * command is carried out. A live migration also ends when the host has to end its guests. On an isolated host, so does
+ * any move that has not stopped its guest yet: its copy may take hours, and the other guests cannot fail over before it
+ * ends.
  */
 export function giveUpMoves(world: World): readonly Change[] {
   const { view, state } = world;
@@ -158,8 +163,8 @@ function start({ id, guest: { command } }: Case): Change {
 }
 
 /**
- * A host whose watchdog cannot be armed starts no guest. Retries would not help, so the start fails and the CRM finds another node. If arming is
- * only not complete yet, because corosync or the keeper needs time, the start waits.
+ * A host whose watchdog cannot be armed starts no guest. Retries would not help, so the start fails and the CRM finds
+ * another node. If arming is only not complete yet, because corosync or the keeper needs time, the start waits.
  */
 function refuseUnguarded(id: string, uid: string, world: World): Change | undefined {
   const { problem } = world.view.watchdog;

@@ -1,4 +1,7 @@
-/** The next state of the LRM while a step makes it. Decisions look at it as a `World` and return changes; `take` makes them true. */
+/**
+ * The next state of the LRM while a step makes it. Decisions look at it as a `World` and return changes; `take` makes
+ * them true.
+ */
 import type { Change, StateFields } from "./change.ts";
 import { lrmEvent } from "./events.ts";
 import type { LrmPolicy } from "./policy.ts";

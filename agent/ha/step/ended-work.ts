@@ -51,7 +51,8 @@ function endStart(work: Ended, world: World): Change {
     const events = [lrmEvent("start.ok", guest, said(work))];
     return { events, failedStarts: { guest, count: 0 }, ...answerOf(work, world) };
   }
-  // The guest may not be started at present. This is neither an answer to the command nor a failed try. The next round asks again.
+  // The guest may not be started at present. This is neither an answer to the command nor a failed try. The next round
+  // asks again.
   if (outcome === "TryAgain" && world.policy.refusalIsNoAnswer) {
     const refused = lrmEvent("start.refused", guest, { ...said(work), repeats: true });
     return { events: [work.isRoutine ? { ...refused, level: "info" } : refused] };
@@ -84,7 +85,8 @@ function endMove(work: Ended, world: World): Change {
   const { guest: id, mode = "restart", outcome } = work;
   const guest = named(world.view.guests, id);
   if (guest?.command.uid !== work.uid) {
-    // The CRM may hear of a handover before the work has ended. Otherwise nobody waits for the end of this move any more.
+    // The CRM may hear of a handover before the work has ended. Otherwise nobody waits for the end of this move any
+    // more.
     const isDone = mode === "live" && outcome === "Ok";
     return {
       events: [isDone ? lrmEvent("move.ok", id, { mode, target: work.target }) : lrmEvent("move.given-up", id, {})],

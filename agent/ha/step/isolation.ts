@@ -1,7 +1,7 @@
 /**
- * A host that has no quorum, but still reaches the API server. Its renewed Lease keeps it alive, and keeps its guests from starting elsewhere.
- * Once others have quorum without it, it gives its guests up in order: they end here, then the watchdog is closed, then the Lease is free. So
- * they start elsewhere at once, and nobody is reset.
+ * A host that has no quorum, but still reaches the API server. Its renewed Lease keeps it alive, and keeps its guests
+ * from starting elsewhere. Once others have quorum without it, it gives its guests up in order: they end here, then the
+ * watchdog is closed, then the Lease is free. So they start elsewhere at once, and nobody is reset.
  */
 import { named } from "../../../lib/named.ts";
 import type { Change } from "./change.ts";
@@ -9,7 +9,10 @@ import { lrmEvent } from "./events.ts";
 import type { Milliseconds } from "./types.ts";
 import { begunWork, guardedWorkRuns, holdsLease, mayRun, runningHere, type World } from "./world.ts";
 
-/** Ending the guests includes the last differences that are sent of their volumes. Whoever still runs after this time is reset with the host. */
+/**
+ * Ending the guests includes the last differences that are sent of their volumes. Whoever still runs after this time is
+ * reset with the host.
+ */
 const ENDS_WITHIN: Milliseconds = 120_000;
 
 export function giveGuestsUp(world: World): readonly Change[] {
@@ -48,7 +51,10 @@ function cancelledRestarts({ view, effects }: World): string[] {
     .filter((id) => named(view.work, id)?.mode !== "live" && named(view.guests, id)?.withoutHa === undefined);
 }
 
-/** Nobody starts a guest elsewhere whose host is to stay, is disarmed, or is ignored: such a guest runs on. So do all, if none has a copy. */
+/**
+ * Nobody starts a guest elsewhere whose host is to stay, is disarmed, or is ignored: such a guest runs on. So do all,
+ * if none has a copy.
+ */
 function mayGiveUp(world: World): boolean {
   const { view, state } = world;
   const stays = Object.values(view.guests).some(

@@ -1,6 +1,6 @@
 /**
- * Compares the node's Lease with what this boot of the host remembers of it. The memory outlives the agent: a restarted agent in the same boot
- * knows what the previous one held.
+ * Compares the node's Lease with what this boot of the host remembers of it. The memory outlives the agent: a restarted
+ * agent in the same boot knows what the previous one held.
  */
 import type { Milliseconds } from "./types.ts";
 
@@ -9,7 +9,9 @@ export interface LeasePast {
   readonly epoch: number;
   /** The newest beat of this boot that the API server accepted. */
   readonly beat: Milliseconds;
-  /** Why this boot lost its Lease for good: it was taken while guests may have run here. Such a boot never has it again. */
+  /**
+   * Why this boot lost its Lease for good: it was taken while guests may have run here. Such a boot never has it again.
+   */
   readonly lost?: string;
 }
 

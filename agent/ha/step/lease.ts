@@ -1,6 +1,7 @@
 /**
- * Decides about the Lease and the watchdog. The agent holds its Lease under one epoch, with the watchdog armed. It releases both when there is
- * nothing to guard. If somebody took the Lease while guests may run, it lets the watchdog reset the host.
+ * Decides about the Lease and the watchdog. The agent holds its Lease under one epoch, with the watchdog armed. It
+ * releases both when there is nothing to guard. If somebody took the Lease while guests may run, it lets the watchdog
+ * reset the host.
  */
 import { named } from "../../../lib/named.ts";
 import type { Change } from "./change.ts";
@@ -85,8 +86,8 @@ function keep(world: World): readonly Change[] {
 }
 
 /**
- * A host that has left its cluster is never quorate again, so it must not renew a Lease that it holds. Once the Lease is free, the agent goes on
- * reporting, and the controllers hear from it that corosync is off here.
+ * A host that has left its cluster is never quorate again, so it must not renew a Lease that it holds. Once the Lease
+ * is free, the agent goes on reporting, and the controllers hear from it that corosync is off here.
  */
 function giveBack({ view }: World): readonly Change[] {
   if (view.lease.holder !== "self") return [{ state: { epoch: undefined }, mode: "Idle" }];
@@ -116,7 +117,9 @@ export function countIdleRounds(world: World): readonly Change[] {
   return isRound ? [{ state: { idleRounds: state.idleRounds + 1, lastRoundAt: now } }] : [];
 }
 
-/** @returns undefined when the agent goes on. Otherwise it releases Lease and watchdog, now or soon, and begins nothing. */
+/**
+ * @returns undefined when the agent goes on. Otherwise it releases Lease and watchdog, now or soon, and begins nothing.
+ */
 export function releaseWhenDue(world: World): readonly Change[] | undefined {
   const { view, state, parameters, policy } = world;
   if (!holdsLease(world) || !view.quorate) return undefined;
@@ -136,8 +139,8 @@ function hasGuarded(world: World): boolean {
 }
 
 /**
- * Whether the CRM counts no running guest of this node as guarded. A guest is unguarded when it is frozen, in Error, or under a command that
- * this agent has not answered. Only then may the watchdog be closed.
+ * Whether the CRM counts no running guest of this node as guarded. A guest is unguarded when it is frozen, in Error, or
+ * under a command that this agent has not answered. Only then may the watchdog be closed.
  */
 function crmKnows({ view, state, policy }: World): boolean {
   if (!policy.closesWhenCrmKnows) return true;
@@ -155,8 +158,9 @@ function guards({ policy, state, view }: World): boolean {
 }
 
 /**
- * Closes the watchdog first, then releases the Lease. In the other order, a host could be reset after its Lease was free. Usually the Lease is
- * kept as a heartbeat. Only an agent that stops without running guests releases it: a free Lease proves that no guest runs here.
+ * Closes the watchdog first, then releases the Lease. In the other order, a host could be reset after its Lease was
+ * free. Usually the Lease is kept as a heartbeat. Only an agent that stops without running guests releases it: a free
+ * Lease proves that no guest runs here.
  */
 export function release(cause: "disarm" | "idle" | "shutdown", world: World): readonly Change[] {
   const isKept = world.policy.leaseIsHeartbeat && (cause !== "shutdown" || mayRun(world).length > 0);
@@ -172,7 +176,9 @@ export function release(cause: "disarm" | "idle" | "shutdown", world: World): re
   ];
 }
 
-/** The node is in maintenance: by the operator's flag, or because the host goes down and its guests are to move away. */
+/**
+ * The node is in maintenance: by the operator's flag, or because the host goes down and its guests are to move away.
+ */
 export function inMaintenance({ view, state }: World): boolean {
   return view.maintenance || state.shutdownPlan === "drain" || state.shutdownPlan === "already-drained";
 }

@@ -3,8 +3,9 @@
  *
  * Invariants, each checked by a property test:
  *
- * - Nothing is started unless all of this holds in the very same view: the Lease is this boot's, under the epoch that it acquired. The partition
- *   is quorate. The objects are fresh, and were read since the Lease was acquired. For a guest under HA, the watchdog is armed.
+ * - Nothing is started unless all of this holds in the very same view: the Lease is this boot's, under the epoch that
+ *   it acquired. The partition is quorate. The objects are fresh, and were read since the Lease was acquired. For a
+ *   guest under HA, the watchdog is armed.
  * - When somebody took the Lease and any guest may still run here, the watchdog expires.
  * - A Lease that is missing, or older than before, ends no guest.
  * - The watchdog is closed only when no HA guest runs here, or all are frozen or suspended.
@@ -34,7 +35,10 @@ export const DEFAULT_LRM_PARAMETERS: LrmParameters = {
   watchdogPatience: 5_000,
 };
 
-/** The state with which an agent begins. @param results HAResource.status.result of the guests here. Their commands are not repeated. */
+/**
+ * The state with which an agent begins.
+ * @param results HAResource.status.result of the guests here. Their commands are not repeated.
+ */
 export function initialLrmState(results: Readonly<Record<string, { uid: string; outcome: Outcome }>> = {}): LrmState {
   return {
     mode: "Idle",
@@ -70,7 +74,8 @@ export function lrmStep(state: LrmState, view: LrmView, now: Milliseconds, param
 }
 
 /**
- * The agent is asked to stop: makes the plan and reports it, before the next step acts on it. For a shell that must answer at once.
+ * The agent is asked to stop: makes the plan and reports it, before the next step acts on it. For a shell that must
+ * answer at once.
  */
 export function requestShutdown(
   state: LrmState,

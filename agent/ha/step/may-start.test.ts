@@ -147,7 +147,8 @@ describe("an agent after an etcd restore", () => {
     assert.match(returnWaitsFor({ ...settled, sawTrue: false, condition: old }) ?? "", /do not know/);
     const { condition: _condition, ...unsaid } = settled;
     assert.match(returnWaitsFor({ ...unsaid, sawTrue: false }) ?? "", /do not know/);
-    // Its clock is ahead, and its stream began again when all was settled: it waits until the controllers say it once more.
+    // Its clock is ahead, and its stream began again when all was settled: it waits until the controllers say it once
+    // more.
     const ahead = { ...settled, sawTrue: false, since: "2026-11-30T10:00:10Z" };
     assert.match(returnWaitsFor(ahead) ?? "", /do not know/);
   });

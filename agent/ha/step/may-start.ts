@@ -1,6 +1,7 @@
 /**
- * The last check before a guest is started here. First this node's Lease names the guest, then everything is read with quorum, and then this
- * function decides. If two nodes get this far at the same time, the later one sees the other's Lease.
+ * The last check before a guest is started here. First this node's Lease names the guest, then everything is read with
+ * quorum, and then this function decides. If two nodes get this far at the same time, the later one sees the other's
+ * Lease.
  */
 import { isAgentOf } from "../../../crds/index.ts";
 import type { Milliseconds } from "./types.ts";
@@ -19,7 +20,9 @@ export interface StartFacts {
   };
   /** The Leases of all nodes of the cluster, including this one. */
   readonly leases: readonly LeaseFact[];
-  /** Other members of this host's corosync that have not renewed their Lease since this agent began to renew its own. */
+  /**
+   * Other members of this host's corosync that have not renewed their Lease since this agent began to renew its own.
+   */
   readonly unheard?: readonly string[];
   readonly object: GuestFact | undefined;
   /** The Guest as it was when this start began: its disks were chosen by that. */
@@ -33,7 +36,10 @@ export interface LeaseFact {
   readonly holder: string;
   readonly epoch: number;
   readonly beat?: { readonly bootId: string; readonly milliseconds: Milliseconds };
-  /** The guests that run on the node, as its agent reports. Absent: the agent does not report them. "unreadable": the report makes no sense. */
+  /**
+   * The guests that run on the node, as its agent reports. Absent: the agent does not report them. "unreadable": the
+   * report makes no sense.
+   */
   readonly guests?: ReadonlySet<string> | "unreadable";
 }
 
@@ -57,7 +63,10 @@ export type StartVerdict =
   | { readonly allowed: true }
   | { readonly allowed: false; readonly reason: string; readonly message: string };
 
-/** Reasons: LeaseMissing, LeaseNotHeld, StoreWentBack, RunsElsewhere, GuestsUnreadable, NotHeardYet, GuestGone, WrongNode, GuestChanged, CommandChanged. */
+/**
+ * Reasons: LeaseMissing, LeaseNotHeld, StoreWentBack, RunsElsewhere, GuestsUnreadable, NotHeardYet, GuestGone,
+ * WrongNode, GuestChanged, CommandChanged.
+ */
 export function mayStart(facts: StartFacts): StartVerdict {
   const { guest, node, object, before } = facts;
   return (
@@ -95,7 +104,10 @@ function ownLease({ node, own, leases }: StartFacts): StartVerdict | undefined {
   return undefined;
 }
 
-/** The guests in a Lease count as long as its agent holds it, however old it is. Only the fencing rule can take the Lease away. */
+/**
+ * The guests in a Lease count as long as its agent holds it, however old it is. Only the fencing rule can take the
+ * Lease away.
+ */
 function runsElsewhere({ guest, node, leases }: StartFacts): StartVerdict | undefined {
   for (const lease of leases) {
     if (lease.node === node || !isAgentOf(lease.node, lease.holder)) continue;
@@ -107,7 +119,10 @@ function runsElsewhere({ guest, node, leases }: StartFacts): StartVerdict | unde
   return undefined;
 }
 
-/** Another node's Lease may come from a backup that was restored while this agent could not see it. Its next renewal is certainly new. */
+/**
+ * Another node's Lease may come from a backup that was restored while this agent could not see it. Its next renewal is
+ * certainly new.
+ */
 function notHeard({ node, unheard = [] }: StartFacts): StartVerdict | undefined {
   if (unheard.length === 0) return undefined;
   return no("NotHeardYet", `${unheard.join(", ")} has not renewed its Lease since ${node} began to renew its own`);

@@ -1,9 +1,12 @@
 /**
- * Switches for all behaviour in which the field's reference system differs. Quorate always uses `QUORATE_LRM_POLICY`, where all are true. The
- * simulator passes another policy, to compare the two.
+ * Switches for all behaviour in which the field's reference system differs. Quorate always uses `QUORATE_LRM_POLICY`,
+ * where all are true. The simulator passes another policy, to compare the two.
  */
 export interface LrmPolicy {
-  /** The Lease is also the heartbeat: an idle agent holds it too. An agent gives it back only when it stops and no guest runs here. */
+  /**
+   * The Lease is also the heartbeat: an idle agent holds it too. An agent gives it back only when it stops and no guest
+   * runs here.
+   */
   readonly leaseIsHeartbeat: boolean;
   /** The watchdog stays armed as long as guests may run here. */
   readonly guardsWhatMayRun: boolean;

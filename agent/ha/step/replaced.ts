@@ -6,7 +6,10 @@ export interface PeerMembership {
   readonly node: string;
   /** Changes with every renewal. */
   readonly beat: string;
-  /** Its corosync is quorate, in a membership that has this host or not. Absent: it is not quorate, or says nothing that makes sense. */
+  /**
+   * Its corosync is quorate, in a membership that has this host or not. Absent: it is not quorate, or says nothing that
+   * makes sense.
+   */
   readonly membership?: "with this host" | "without this host";
 }
 

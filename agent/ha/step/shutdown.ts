@@ -6,7 +6,9 @@ import { release } from "./lease.ts";
 import type { Milliseconds, ShutdownKind, ShutdownPlan, ShutdownPolicy } from "./types.ts";
 import { activeGuests, begunWork, holdsLease, mayRun, runningHere, type World, workRuns } from "./world.ts";
 
-/** How long a host that goes down waits for the CRM: to be heard at all, to freeze the guests, to have moved them away. */
+/**
+ * How long a host that goes down waits for the CRM: to be heard at all, to freeze the guests, to have moved them away.
+ */
 const WITHOUT_CRM: Milliseconds = 20_000;
 const PATIENCE: Readonly<Record<ShutdownPlan, Milliseconds>> = {
   stop: 0,
@@ -87,9 +89,9 @@ function stopsGuests(plan: ShutdownPlan, { view }: World): boolean {
 }
 
 /**
- * First the CRM freezes or moves the guests. The host waits for that only for a limited time, then it stops its guests. When no guest is left,
- * the watchdog is closed and the Lease is released. Otherwise both stay as they are: the watchdog resets the host when its corosync stops, and
- * the CRM treats it like any lost host.
+ * First the CRM freezes or moves the guests. The host waits for that only for a limited time, then it stops its guests.
+ * When no guest is left, the watchdog is closed and the Lease is released. Otherwise both stay as they are: the
+ * watchdog resets the host when its corosync stops, and the CRM treats it like any lost host.
  */
 function endHost(plan: ShutdownPlan, world: World): readonly Change[] {
   const { view, state, now } = world;
@@ -131,8 +133,8 @@ function leavingWithoutHa({ view }: World): number {
 }
 
 /**
- * @param keepsLease the guests were to wait for this host, but the CRM has not frozen them. The Lease is kept, because the host may be back in
- * time.
+ * @param keepsLease the guests were to wait for this host, but the CRM has not frozen them. The Lease is kept, because
+ * the host may be back in time.
  */
 function exitWithHost(keepsLease: boolean, world: World): readonly Change[] {
   const { view, state, before, now } = world;

@@ -14,8 +14,9 @@ export interface ReturnFacts {
 }
 
 /**
- * @returns what it still waits for; undefined: it may go on. Then all other members have reported what runs on them, and the controllers have
- * compared that with the records: the condition was True for this return, and is so no longer. Without controllers the wait does not end.
+ * @returns what it still waits for; undefined: it may go on. Then all other members have reported what runs on them,
+ * and the controllers have compared that with the records: the condition was True for this return, and is so no longer.
+ * Without controllers the wait does not end.
  */
 export function returnWaitsFor(facts: ReturnFacts): string | undefined {
   const { members, beatsThen, beatsNow, condition, sawTrue, since } = facts;

@@ -13,8 +13,8 @@ export interface StrayFact {
 }
 
 /**
- * The other node that certainly runs the guest, if there is one. It does when it has answered the command in force under an armed watchdog. Only
- * then is the process here a second one.
+ * The other node that certainly runs the guest, if there is one. It does when it has answered the command in force
+ * under an armed watchdog. Only then is the process here a second one.
  */
 export function runsForCertainOn(
   here: string,

@@ -1,6 +1,7 @@
 /**
- * Input and output of `lrmStep`. The LRM is the HA part of a node's agent. It holds the node's Lease while HA guests may run here, and carries
- * out the commands of the CRM. Everything is plain data. Times are milliseconds of one monotonic clock of the caller.
+ * Input and output of `lrmStep`. The LRM is the HA part of a node's agent. It holds the node's Lease while HA guests
+ * may run here, and carries out the commands of the CRM. Everything is plain data. Times are milliseconds of one
+ * monotonic clock of the caller.
  */
 import type { ChosenData, DecidedState, HAOutcome as Outcome, WithoutHa } from "../../../crds/index.ts";
 import type { EventKind } from "./event-data.ts";
@@ -8,7 +9,10 @@ import type { LrmPolicy } from "./policy.ts";
 
 export type Milliseconds = number;
 
-/** Idle: no lease, nothing runs under HA. Active: holds the lease. Lost: was active, cannot renew. Maintenance: active, guests leave. */
+/**
+ * Idle: no lease, nothing runs under HA. Active: holds the lease. Lost: was active, cannot renew. Maintenance: active,
+ * guests leave.
+ */
 export type LrmMode = "Idle" | "Active" | "Lost" | "Maintenance";
 
 export type { DecidedState, HAOutcome as Outcome } from "../../../crds/index.ts";
@@ -108,15 +112,16 @@ export interface LrmView {
   readonly storeReadable: boolean;
   readonly lease: {
     /**
-     * Who holds it, as last read. `self`: this boot of this host. `crm`: the CRM took it. `none`: nobody, or an earlier boot of this host.
+     * Who holds it, as last read. `self`: this boot of this host. `crm`: the CRM took it. `none`: nobody, or an earlier
+     * boot of this host.
      * `missing`: there is no Lease, so nobody can have taken it either.
      */
     readonly holder: "self" | "crm" | "other" | "none" | "missing";
     /** leaseTransitions as last read. */
     readonly epoch: number;
     /**
-     * Whether somebody took the Lease since this boot last wrote it, even if it has been given back. False: a later epoch than the agent's is
-     * this boot's own. Absent: unknown, and then a later epoch means that it was taken.
+     * Whether somebody took the Lease since this boot last wrote it, even if it has been given back. False: a later
+     * epoch than the agent's is this boot's own. Absent: unknown, and then a later epoch means that it was taken.
      */
     readonly taken?: boolean;
     /** This boot lost the Lease while guests may have run here. It counts as fenced until it is reset. */
@@ -128,10 +133,15 @@ export interface LrmView {
   readonly watchdog: {
     readonly armed: boolean;
     readonly expiring: boolean;
-    /** Why the last try to arm the device failed: it is missing, or another program has it. Also absent when nobody tried. */
+    /**
+     * Why the last try to arm the device failed: it is missing, or another program has it. Also absent when nobody
+     * tried.
+     */
     readonly problem?: string;
   };
-  /** The objects have not been read with quorum since the Lease was acquired. They may be too old, so nothing is begun. */
+  /**
+   * The objects have not been read with quorum since the Lease was acquired. They may be too old, so nothing is begun.
+   */
   readonly unlisted?: boolean;
   /** Guests whose `node` or `target` is this node. */
   readonly guests: Readonly<Record<string, LrmGuestView>>;
@@ -151,7 +161,10 @@ export interface LrmView {
   readonly maintenance: boolean;
   /** The host has left its cluster, and runs no guest of it. Absent: false. */
   readonly hasLeft?: boolean;
-  /** This host has no quorum, others have it without this host, and the cluster wants it to give its guests up then. Absent: false. */
+  /**
+   * This host has no quorum, others have it without this host, and the cluster wants it to give its guests up then.
+   * Absent: false.
+   */
   readonly replaced?: boolean;
   /** This agent, or its host, is asked to stop. */
   readonly shutdown?: { readonly kind: ShutdownKind; readonly policy: ShutdownPolicy };
@@ -179,7 +192,10 @@ export interface LrmState {
   readonly lastRoundAt: Milliseconds;
   /** Since when the agent tries to arm the watchdog. Absent while it is armed. */
   readonly unarmedSince?: Milliseconds;
-  /** Absent: not fixed yet. The shell keeps it until the host is reset, so that a new agent starts no guest a second time. */
+  /**
+   * Absent: not fixed yet. The shell keeps it until the host is reset, so that a new agent starts no guest a second
+   * time.
+   */
   readonly boot?: BootOrder;
   /** Guests that were tried in this round. */
   readonly begun: readonly string[];
@@ -191,7 +207,10 @@ export interface LrmState {
   readonly shutdownGivenUp?: true;
   /** When all stops had ended while some guests still seemed to run. What was seen of them may be older. */
   readonly shutdownStoppedAt?: Milliseconds;
-  /** Since when this host gives up its guests because others have quorum without it, and those it has ended, or tried to. */
+  /**
+   * Since when this host gives up its guests because others have quorum without it, and those it has ended, or tried
+   * to.
+   */
   readonly isolation?: {
     readonly since: Milliseconds;
     readonly guests: readonly string[];
@@ -204,7 +223,10 @@ export interface LrmState {
 }
 
 export type LrmEffect =
-  /** Compare-and-swap the Lease to this holder, epoch + 1, only if nobody (or this node's earlier boot) holds it. Seen in a later view. */
+  /**
+   * Compare-and-swap the Lease to this holder, epoch + 1, only if nobody (or this node's earlier boot) holds it. Seen
+   * in a later view.
+   */
   | { readonly type: "acquireLease" }
   | { readonly type: "renewLease" }
   | { readonly type: "releaseLease"; readonly cause: "disarm" | "idle" | "shutdown" | "leave" | "isolation" }

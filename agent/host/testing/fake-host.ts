@@ -39,7 +39,10 @@ export class FakeHost implements Host, Disposable {
   readonly #root = mkdtempSync(join(tmpdir(), "quorate-fake-host-"));
   readonly #answers: { words: readonly string[]; answer: FakeAnswer }[] = [];
 
-  /** Answers every command whose words begin with these; what was said last wins. A command nobody answers is a failure of the test. */
+  /**
+   * Answers every command whose words begin with these; what was said last wins. A command nobody answers is a failure
+   * of the test.
+   */
   on(words: readonly string[], answer: FakeAnswer): this {
     this.#answers.unshift({ words, answer });
     return this;

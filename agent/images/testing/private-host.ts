@@ -13,7 +13,10 @@ exec cat`;
 
 export const whyNoPrivateHost: string | false = process.getuid?.() === 0 ? false : "needs root to make namespaces";
 
-/** This machine with its programs and its network, but with its own /etc, /run, and /var/lib of 64 MiB. It has no systemd. */
+/**
+ * This machine with its programs and its network, but with its own /etc, /run, and /var/lib of 64 MiB. It has no
+ * systemd.
+ */
 export async function privateHost(): Promise<{ host: Host; stop(): Promise<void> }> {
   const holder = spawn("unshare", ["--mount", "--propagation", "private", "sh", "-c", HOLDER], {
     stdio: ["pipe", "pipe", "inherit"],

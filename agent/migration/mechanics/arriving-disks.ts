@@ -1,4 +1,7 @@
-/** The disks that a migration writes to on its target. A file lists them, so they are settled also after a reboot, and whatever became of the Guest. */
+/**
+ * The disks that a migration writes to on its target. A file lists them, so they are settled also after a reboot, and
+ * whatever became of the Guest.
+ */
 import type { Guest } from "../../../crds/index.ts";
 import { QuorateError } from "../../../lib/errors.ts";
 import { type Carried, type Disk, diskAt, guestId } from "../../guests/index.ts";

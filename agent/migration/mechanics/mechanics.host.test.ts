@@ -27,7 +27,10 @@ import { HostMechanics } from "./index.ts";
 const FOLDER = "/run/quorate/guests/lab.web1";
 const WITHIN_MS = 180_000;
 const never = new AbortController().signal;
-/** lab/machines/zvol-live.lab.test.ts runs this file in a machine that has a pool for each node. Its one processor is emulated, and must be spared. */
+/**
+ * lab/machines/zvol-live.lab.test.ts runs this file in a machine that has a pool for each node. Its one processor is
+ * emulated, and must be spared.
+ */
 const IS_NESTED = process.env.QUORATE_STORAGE === "zvol";
 /** Everything takes ten times as long there, so the limits of time must too. */
 const SLOWER = IS_NESTED ? 10 : 1;
@@ -37,7 +40,8 @@ const clock = {
   sleep: (ms, signal?) => systemClock.sleep(ms * SLOWER, signal),
 };
 
-// Prints "@". Then for n = 1, 2, ...: writes n to the n-th 4 KiB of both disks, and waits for the timer after every eighth, or 40 times after each.
+// Prints "@". Then for n = 1, 2, ...: writes n to the n-th 4 KiB of both disks, and waits for the timer after every
+// eighth, or 40 times after each.
 const REST = IS_NESTED ? `${"f4".repeat(40)}ebb1` : "f60600800775d4f4ebd1";
 const WRITER = bootSector(
   `${[
@@ -85,7 +89,11 @@ async function privateHost(...setUp: string[]) {
   return { host: podHost(holder.pid), [Symbol.asyncDispose]: async () => void holder.kill("SIGKILL") };
 }
 
-/** Only systemd and the protocol are played. @param share a folder that both hosts see. @param guest the present Guest */
+/**
+ * Only systemd and the protocol are played.
+ * @param share a folder that both hosts see.
+ * @param guest the present Guest
+ */
 async function twoHosts(kind: keyof typeof STORAGES, share: string, guest) {
   const authority = await testAuthority();
   const shared = { name: "share", type: "Directory", path: share, shared: true };

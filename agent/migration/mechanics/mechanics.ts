@@ -112,7 +112,10 @@ export class HostMechanics implements Mechanics {
     await inventory.flush();
   }
 
-  /** The target runs the guest. The disks here have all that it wrote before, and serve a failover until the first run comes back. */
+  /**
+   * The target runs the guest. The disks here have all that it wrote before, and serve a failover until the first run
+   * comes back.
+   */
   #arrived(move: Move, sending: Sending): void {
     const { guest, copied: volumes, versions } = sending.sender;
     // Once it has left, a process here is of another run.

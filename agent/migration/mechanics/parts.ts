@@ -69,7 +69,10 @@ export function carriedVolumes({ storages }: LiveParts, guest: Guest, { definiti
   return { copied, whole };
 }
 
-/** A machine gets no way into another host's networks that its Guest does not name. @throws QuorateError LiveUnavailable */
+/**
+ * A machine gets no way into another host's networks that its Guest does not name.
+ * @throws QuorateError LiveUnavailable
+ */
 export function requireNamedNetworks({ spec }: Guest, { definition }: RunningMachine): void {
   for (const { name, bridge, vlan } of definition.spec.networks ?? [])
     if (!spec.machine?.networks?.some((named) => named.bridge === bridge && named.vlan === vlan))

@@ -33,7 +33,10 @@ export interface GateOptions {
   readonly accept: (secured: Secured) => void;
 }
 
-/** All connections with peers pass here, whoever dials. They last only as long as their trust root and their certificate. */
+/**
+ * All connections with peers pass here, whoever dials. They last only as long as their trust root and their
+ * certificate.
+ */
 export class Gate {
   readonly #options: GateOptions;
   readonly #server = createServer({ requestCert: true, rejectUnauthorized: true, handshakeTimeout: WITHIN_MS });

@@ -7,7 +7,9 @@ const ANSWER_WITHIN_MS = 30_000;
 /** Each may cost a request to the API server. */
 const MOST_OPEN_QUESTIONS = 32;
 
-/** Has `ask` or `answer`, each with the number of the question. What is neither is of a later release, and is ignored. */
+/**
+ * Has `ask` or `answer`, each with the number of the question. What is neither is of a later release, and is ignored.
+ */
 const envelope = record({ ask: optional(number), answer: optional(number), op: optional(text) });
 
 /** @param body not checked yet */

@@ -6,14 +6,20 @@ import { Gate, type GateOptions, type Secured } from "./gate.ts";
 import { type Answerer, Link } from "./link.ts";
 import type { Peer } from "./trust.ts";
 
-/** Of this protocol, and with it version 2 of the transfers. A later release adds questions, or a version that this one refuses. */
+/**
+ * Of this protocol, and with it version 2 of the transfers. A later release adds questions, or a version that this one
+ * refuses.
+ */
 const VERSION = 1;
 const OPENING_WITHIN_MS = 10_000;
 const DIAL_AGAIN_MS = 2_000;
 /** A peer that refuses this cluster's certificate does so after our side of the handshake. */
 const REFUSED_WITHIN_MS = 2_000;
 
-/** The first message of whoever dials. `Link`: see `Link`. `Send`: the dialler sends volumes. `Receive`: it was called to receive them. */
+/**
+ * The first message of whoever dials. `Link`: see `Link`. `Send`: the dialler sends volumes. `Receive`: it was called
+ * to receive them.
+ */
 const opening = record({ version: number, purpose: text, call: optional(text) });
 const calling = record({ call: text });
 
@@ -26,8 +32,8 @@ export interface LinksOptions extends Omit<GateOptions, "accept"> {
 }
 
 /**
- * This agent's connections with the agents of all peers. It keeps a link to each address of a peer, and accepts links. Volumes go over connections of
- * their own. An agent that cannot dial asks over a link to be called.
+ * This agent's connections with the agents of all peers. It keeps a link to each address of a peer, and accepts links.
+ * Volumes go over connections of their own. An agent that cannot dial asks over a link to be called.
  */
 export class Links {
   readonly #options: LinksOptions;
@@ -84,7 +90,10 @@ export class Links {
     return [...this.#dialling.values()].find((each) => each.peer === peer && each.failure)?.failure ?? this.#unheard;
   }
 
-  /** A connection over which to send volumes to this node of the peer. @throws QuorateError NetworkUnreachable, NoAnswer */
+  /**
+   * A connection over which to send volumes to this node of the peer.
+   * @throws QuorateError NetworkUnreachable, NoAnswer
+   */
   async open(peer: string, node: string, signal: AbortSignal | undefined): Promise<Connection> {
     const links = this.of(peer).filter((each) => each.node === node);
     // Of links that were accepted, the older ones may be of an agent that is gone.

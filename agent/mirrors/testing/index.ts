@@ -24,7 +24,10 @@ export interface Pairing {
   readonly addresses: readonly string[];
 }
 
-/** The link and the data path of an agent, for the guest "web" with the volume "root". It sends when told to, and always counts as the standby. */
+/**
+ * The link and the data path of an agent, for the guest "web" with the volume "root". It sends when told to, and always
+ * counts as the standby.
+ */
 export class FixedSite {
   readonly links: Links;
   readonly #host: Host;

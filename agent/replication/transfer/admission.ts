@@ -23,13 +23,16 @@ export interface AdmissionOptions {
   readonly running: (guest: string) => boolean | "unknown";
 }
 
-/** Older knowledge does not count. A quiet stream is opened anew within 30 s. So after 35 s of silence, the API server is away. */
+/**
+ * Older knowledge does not count. A quiet stream is opened anew within 30 s. So after 35 s of silence, the API server
+ * is away.
+ */
 export const OUT_OF_TOUCH_MS = 40_000;
 
 /**
- * Decides which nodes may connect to this node and change its copies, from the objects of the cluster. A certificate only proves an identity,
- * and it is valid for months. A node whose ClusterNode is gone is refused as soon as this node knows. Without news from the API server for
- * `OUT_OF_TOUCH_MS`, everybody is refused.
+ * Decides which nodes may connect to this node and change its copies, from the objects of the cluster. A certificate
+ * only proves an identity, and it is valid for months. A node whose ClusterNode is gone is refused as soon as this node
+ * knows. Without news from the API server for `OUT_OF_TOUCH_MS`, everybody is refused.
  */
 export class Admission {
   readonly #options: AdmissionOptions;
@@ -72,8 +75,8 @@ export class Admission {
   }
 
   /**
-   * Only the guest's owner may send. It is refused on a node where the guest may run, and on the node where it last ran, which has the newest
-   * disk.
+   * Only the guest's owner may send. It is refused on a node where the guest may run, and on the node where it last
+   * ran, which has the newest disk.
    * @throws QuorateError `OutOfTouch` when it cannot be known
    */
   mayReceive(vmid: number, from: string): Verdict {

@@ -23,15 +23,24 @@ export interface ServedVolumes {
   readonly host: Host;
   /** The cluster's storages on this node, by name. Peers can reach nothing else. */
   readonly storage: (name: string) => StorageDriver | undefined;
-  /** Whether a node of this name belongs to the cluster now. Asked with each request, and again with `mayReceive`. An error counts as a refusal. */
+  /**
+   * Whether a node of this name belongs to the cluster now. Asked with each request, and again with `mayReceive`. An
+   * error counts as a refusal.
+   */
   readonly isMember: (node: string) => boolean | Promise<boolean>;
-  /** The vmid of the Guest object with this uid. Volumes are named after it. Undefined: not known. An error counts as a refusal. */
+  /**
+   * The vmid of the Guest object with this uid. Volumes are named after it. Undefined: not known. An error counts as a
+   * refusal.
+   */
   readonly vmidOf: (guest: string) => number | undefined;
-  /** Asked before a peer gets the list of a guest's snapshots. Must allow only the guest's owner. An error counts as a refusal. */
+  /**
+   * Asked before a peer gets the list of a guest's snapshots. Must allow only the guest's owner. An error counts as a
+   * refusal.
+   */
   readonly mayList: (vmid: number, from: string) => Promise<Verdict>;
   /**
-   * Asked before every change, and again before a received volume takes effect. Must allow it only if `from` owns the guest, and this node
-   * neither owns nor runs it. An error counts as a refusal.
+   * Asked before every change, and again before a received volume takes effect. Must allow it only if `from` owns the
+   * guest, and this node neither owns nor runs it. An error counts as a refusal.
    */
   readonly mayReceive: (vmid: number, from: string) => Promise<Verdict>;
   /** Whether the volumes of this guest are file systems. A source has no say in that. */
@@ -166,7 +175,10 @@ function located({ guest, vmid, volume, storage }: WireVolume, options: ServedVo
   return ref;
 }
 
-/** A receive whose sender has gone needs a moment to clean up. The sender's next request may come sooner, and waits for that. */
+/**
+ * A receive whose sender has gone needs a moment to clean up. The sender's next request may come sooner, and waits for
+ * that.
+ */
 async function earlierChange(volume: VolumeRef, receives: Map<string, Receive>, clock: Clock): Promise<void> {
   const earlier = receives.get(keyOf(volume));
   if (earlier === undefined) return;
@@ -179,7 +191,10 @@ function keyOf(volume: VolumeRef): string {
   return `${volume.storage}/${volumeName(volume)}`;
 }
 
-/** One change of a volume at a time. A second one gets an error and must try again later. It does not wait for a long stream. */
+/**
+ * One change of a volume at a time. A second one gets an error and must try again later. It does not wait for a long
+ * stream.
+ */
 async function exclusively<T>(
   volume: VolumeRef,
   receives: Map<string, Receive>,

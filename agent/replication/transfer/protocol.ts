@@ -20,8 +20,8 @@ const label = (what: string) => textThat((value) => checkedLabel(what, value) ==
 const node = textThat((value) => value === ANY_NODE || /^[a-z0-9]([-a-z0-9.]{0,61}[a-z0-9])?$/.test(value));
 
 /**
- * How agents name a volume to each other: by the uid of its Guest object and its name in the guest's spec. Each storage chooses its own names on
- * the disk. Only version 1 uses `vmid`, because it does not always know the uid.
+ * How agents name a volume to each other: by the uid of its Guest object and its name in the guest's spec. Each storage
+ * chooses its own names on the disk. Only version 1 uses `vmid`, because it does not always know the uid.
  */
 const volume = record({
   guest: optional(uid),
@@ -60,7 +60,9 @@ const REQUESTS = {
     }),
     marks: optional(list(mark)),
     stamp: optional(stamp),
-    /** Asks to send it in the clear: see `plain-streams.ts`. An older agent does not know this, and takes it over TLS. */
+    /**
+     * Asks to send it in the clear: see `plain-streams.ts`. An older agent does not know this, and takes it over TLS.
+     */
     bare: optional(only(true)),
     /** Offers to compress it: see `compression.ts`. */
     zstd: optional(only(true)),
@@ -119,7 +121,10 @@ const report = record({
   waits: optional(boolean),
   /** So many bytes of a stream in the clear have come. */
   bytes: optional(number),
-  /** The sender is to wait when it has sent so many bytes. Reading slowly is not enough: TCP's buffers take megabytes of each stream. */
+  /**
+   * The sender is to wait when it has sent so many bytes. Reading slowly is not enough: TCP's buffers take megabytes of
+   * each stream.
+   */
   upTo: optional(number),
 });
 export type Report = Of<typeof report>;

@@ -23,8 +23,8 @@ export interface ReceiveParts {
 }
 
 /**
- * Receives one stream into the storage. Returns the number of bytes when the snapshot is complete and has its final name. After a failure, the
- * receiving command has ended and nothing of the stream is visible.
+ * Receives one stream into the storage. Returns the number of bytes when the snapshot is complete and has its final
+ * name. After a failure, the receiving command has ended and nothing of the stream is visible.
  */
 export async function receiveStream({
   host,
@@ -53,8 +53,8 @@ export async function receiveStream({
   try {
     await connection.send({ ok: true, result: "ready" });
     const failure = (end: ChildEnd) => storage.failure(receiveFailure(volume.volume, end));
-    // A stream contains its own end. So the command may exit successfully before the sender announces the end. Only a failure of the command
-    // counts at once.
+    // A stream contains its own end. So the command may exit successfully before the sender announces the end. Only a
+    // failure of the command counts at once.
     const failed = new Promise<never>((_, reject) => {
       void ended.then((end) => end.code !== 0 && reject(failure(end)));
     });

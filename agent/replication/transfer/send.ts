@@ -25,8 +25,8 @@ import { parseResult, type Report, reportIn, SENDER_GAVE_UP } from "./protocol.t
 const LIMITED_BLOCK_BYTES = 64 * 1024;
 
 /**
- * Sends the output of the producing command, and waits until the receiver confirms that everything has arrived. If the receiver fails, sending
- * ends at once and its error is thrown. The producer has always ended afterwards.
+ * Sends the output of the producing command, and waits until the receiver confirms that everything has arrived. If the
+ * receiver fails, sending ends at once and its error is thrown. The producer has always ended afterwards.
  */
 export async function sendStream(
   connection: Connection,
@@ -87,7 +87,10 @@ export async function sendStream(
   }
 }
 
-/** As `sendStream`, but the command writes to this socket itself. So it is the receiver that counts the bytes, and notices a stall. */
+/**
+ * As `sendStream`, but the command writes to this socket itself. So it is the receiver that counts the bytes, and
+ * notices a stall.
+ */
 export async function sendBare(connection: Connection, stream: VolumeStream, socket: Socket): Promise<number> {
   if (socket.destroyed)
     throw await receiverSaid(
@@ -147,7 +150,10 @@ class Window {
   }
 }
 
-/** A child that is silent for too long counts as failed: if it waits for a hung disk, no kill can end it. @param output none: it was not started */
+/**
+ * A child that is silent for too long counts as failed: if it waits for a hung disk, no kill can end it.
+ * @param output none: it was not started
+ */
 async function* blocksOf(output: SocketReader | undefined, mostBytes: () => number): AsyncGenerator<Buffer> {
   while (output !== undefined) {
     const piece = await withinStall("reading the volume", output.next());

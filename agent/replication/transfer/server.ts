@@ -25,8 +25,8 @@ import { parseRequest, type Request, type Result } from "./protocol.ts";
 const HANDSHAKE_WITHIN_MS = 10_000;
 const REQUEST_WITHIN_MS = 10_000;
 /**
- * The limit of connections from one node with a verified certificate. It allows for all jobs that may be due at once, and limits a compromised
- * node.
+ * The limit of connections from one node with a verified certificate. It allows for all jobs that may be due at once,
+ * and limits a compromised node.
  */
 export const PROVEN_LIMIT = 100;
 const FINISH_WITHIN_MS = 5_000;
@@ -48,7 +48,10 @@ export interface TransferServer {
   listenOn(addresses: readonly string[]): Promise<void>;
   /** Uses a renewed certificate for new connections. */
   setIdentity(identity: TlsIdentity): void;
-  /** Ends all transfers into this guest's volumes, and waits until their commands have ended. Call it before the guest is started here. */
+  /**
+   * Ends all transfers into this guest's volumes, and waits until their commands have ended. Call it before the guest
+   * is started here.
+   */
   abortReceives(vmid: number): Promise<void>;
   close(): Promise<void>;
 }

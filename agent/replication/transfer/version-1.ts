@@ -5,8 +5,9 @@ import type { Dialect } from "./dialect.ts";
 import type { Request, Result, WireVolume } from "./protocol.ts";
 
 /**
- * Version 1 names volumes by vmid, and uses the terms of ZFS for versions. Old releases speak only this. It lets jobs and moves continue while
- * the agents of a cluster are updated. Delete it, with its line in `dialects.ts`, when updates from such releases are no longer supported.
+ * Version 1 names volumes by vmid, and uses the terms of ZFS for versions. Old releases speak only this. It lets jobs
+ * and moves continue while the agents of a cluster are updated. Delete it, with its line in `dialects.ts`, when updates
+ * from such releases are no longer supported.
  */
 export const VERSION_1: Dialect = { version: 1, readRequest, writeRequest, readResult, writeResult };
 

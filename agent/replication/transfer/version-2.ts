@@ -1,7 +1,10 @@
 import type { Dialect } from "./dialect.ts";
 import type { WireVolume } from "./protocol.ts";
 
-/** Version 2 uses the messages of `protocol.ts` as they are. Volumes are named by their guest's uid. Each node looks up the vmid itself. */
+/**
+ * Version 2 uses the messages of `protocol.ts` as they are. Volumes are named by their guest's uid. Each node looks up
+ * the vmid itself.
+ */
 export const VERSION_2: Dialect = {
   version: 2,
   readRequest: (message) => message,

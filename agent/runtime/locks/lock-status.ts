@@ -46,7 +46,9 @@ export class LockStatus {
     this.#options = options;
   }
 
-  /** Called about once a second. A lock is shown from its second call on. It also removes what a dead agent has left. */
+  /**
+   * Called about once a second. A lock is shown from its second call on. It also removes what a dead agent has left.
+   */
   async report(): Promise<void> {
     const { node, caches } = this.#options;
     const previous = this.#previous;

@@ -24,7 +24,10 @@ export class BtrfsCli {
     this.host = host;
   }
 
-  /** The size of the file system. An empty mountpoint must not look like an empty storage. @throws QuorateError StorageMissing */
+  /**
+   * The size of the file system. An empty mountpoint must not look like an empty storage.
+   * @throws QuorateError StorageMissing
+   */
   async requireFileSystem(path: string): Promise<number> {
     const use = await fileSystemUse(this.host, path).catch(() => undefined);
     if (use?.type === FILE_SYSTEM_TYPES.btrfs) return use.bytes;
@@ -101,7 +104,10 @@ export class BtrfsCli {
     await this.host.run("btrfs", ["qgroup", "limit", "none", path], { timeoutMs: TIMEOUT_MS, exitCodes: [0, 1] });
   }
 
-  /** Before Linux 6.11, the quota group of a snapshot outlasts it, and each run would leave one. This is no reason to fail. */
+  /**
+   * Before Linux 6.11, the quota group of a snapshot outlasts it, and each run would leave one. This is no reason to
+   * fail.
+   */
   async removeStaleQuotas(path: string): Promise<void> {
     await this.#run("btrfs", "qgroup", "clear-stale", path).catch(() => {});
   }
@@ -115,8 +121,9 @@ export class BtrfsCli {
   }
 
   /**
-   * A difference clones unchanged blocks from its base, and `btrfs receive` finds the source of a clone only by its received UUID. A snapshot that
-   * was made here has none. So it gets a twin in `folder`, by an empty difference to itself.
+   * A difference clones unchanged blocks from its base, and `btrfs receive` finds the source of a clone only by its
+   * received UUID. A snapshot that was made here has none. So it gets a twin in `folder`, by an empty difference to
+   * itself.
    */
   async makeCloneable(snapshot: string, folder: string): Promise<void> {
     if ((await this.show(snapshot)).receivedUuid !== undefined) return;
@@ -136,15 +143,18 @@ export class BtrfsCli {
     return readSubvolume(this.host, path);
   }
 
-  /** Whether the subvolume has a disk, and nothing but plain files and folders. A link or a device could lead a guest to data of the host. */
+  /**
+   * Whether the subvolume has a disk, and nothing but plain files and folders. A link or a device could lead a guest to
+   * data of the host.
+   */
   async holdsPlainDisk(path: string): Promise<boolean> {
     const entries = (await this.#run("find", path, "-printf", "%y %P\\0")).split("\0").filter(Boolean);
     return entries.includes(`f ${DISK_FILE}`) && entries.every((entry) => /^[fd] /.test(entry));
   }
 
   /**
-   * Bytes that were written to a subvolume after a snapshot of it: 0 only if it has the same content, Infinity if the changes are too many to count.
-   * Times of files would not tell: after a power cut they may be older than the data.
+   * Bytes that were written to a subvolume after a snapshot of it: 0 only if it has the same content, Infinity if the
+   * changes are too many to count. Times of files would not tell: after a power cut they may be older than the data.
    * @param scratch a folder that is removed before and after
    * @param isReadOnly `path` is a snapshot
    */
@@ -154,7 +164,8 @@ export class BtrfsCli {
     scratch: string,
     { isReadOnly = false, isFileSystem = false }: { isReadOnly?: boolean; isFileSystem?: boolean | undefined } = {},
   ): Promise<number> {
-    // The host sets the owner and mode of a disk. In a file system they are data, and so are times, except that reading `live` changes them.
+    // The host sets the owner and mode of a disk. In a file system they are data, and so are times, except that reading
+    // `live` changes them.
     const ignored = [
       "",
       "snapshot",

@@ -1,4 +1,7 @@
-/** Unpacked archives, of which new file systems are snapshots. Each is a subvolume `image-KEY`, and stays while a volume of this host is from it. */
+/**
+ * Unpacked archives, of which new file systems are snapshots. Each is a subvolume `image-KEY`, and stays while a volume
+ * of this host is from it.
+ */
 import { KeyedMutex } from "../../runtime/index.ts";
 import type { NewVolume } from "../driver.ts";
 import { type FileSystem, fillFileSystem } from "../file-system.ts";

@@ -32,7 +32,10 @@ export class BtrfsIncoming implements IncomingCopies {
     return { path: `${incoming}/${DISK_FILE}`, direct: false };
   }
 
-  /** The record comes first: a copy's `live` is swept away. Between the two steps the volume has no disk, and no guest starts. */
+  /**
+   * The record comes first: a copy's `live` is swept away. Between the two steps the volume has no disk, and no guest
+   * starts.
+   */
   async keep(id: VolumeId, stamp: Stamp | undefined): Promise<void> {
     const { volume, incoming } = this.#of(id);
     if (!(await this.#btrfs.host.folders.isThere(incoming))) return;

@@ -52,7 +52,10 @@ export class BtrfsKept implements KeptBranches {
     this.#path = path;
   }
 
-  /** Keeps all that the volume has after `base`, and changes nothing of it. @returns the folder, which is on the disk by then */
+  /**
+   * Keeps all that the volume has after `base`, and changes nothing of it.
+   * @returns the folder, which is on the disk by then
+   */
   async make(
     volume: BtrfsVolume,
     { guest, replicaOf, versions, isFileSystem, incarnation }: VolumeRecord,

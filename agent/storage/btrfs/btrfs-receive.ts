@@ -7,8 +7,8 @@ import { StreamCheck } from "./btrfs-stream.ts";
 import { BtrfsVolume, requireKind, type VolumeRecord, volumesIn, withMarks, withVersion } from "./btrfs-volume.ts";
 
 /**
- * Receives one stream. A broken receive leaves a writable half under the snapshot's name. So every stream arrives in a staging folder, which the
- * command cannot leave, and joins its volume only when it is known to be whole.
+ * Receives one stream. A broken receive leaves a writable half under the snapshot's name. So every stream arrives in a
+ * staging folder, which the command cannot leave, and joins its volume only when it is known to be whole.
  */
 export async function receive(btrfs: BtrfsCli, storage: string, id: VolumeId, stream: StreamOf): Promise<Receiving> {
   const { folders } = btrfs.host;
@@ -40,7 +40,8 @@ export async function receive(btrfs: BtrfsCli, storage: string, id: VolumeId, st
       if (from !== undefined) await requireEndsWith(btrfs, volume, record, from);
       if (record.versions.some((version) => version.name === name))
         throw new QuorateError("NameTaken", `${volume.version(name)} exists already`);
-      // A read-only subvolume cannot be moved to another folder. Its snapshot has the same received UUID, and is on the disk with all its data.
+      // A read-only subvolume cannot be moved to another folder. Its snapshot has the same received UUID, and is on the
+      // disk with all its data.
       await btrfs.snapshot(`${inbox}/${checked.name}`, into.version(name));
       return withMarks(
         id,
@@ -71,8 +72,8 @@ findmnt --options nosymfollow --mountpoint "$2" >/dev/null || { echo "mount lack
 exec btrfs receive --chroot -e "$2/$3"`;
 
 /**
- * A file system has devices and links, and a stream could write to a device, or clone through a link from another guest's volume. So the command gets a
- * mount of its own, on which the kernel allows neither.
+ * A file system has devices and links, and a stream could write to a device, or clone through a link from another
+ * guest's volume. So the command gets a mount of its own, on which the kernel allows neither.
  */
 async function confinedReceive(btrfs: BtrfsCli, inbox: string): Promise<Command> {
   const { mountpoint, below } = await btrfs.mountOf(inbox);
@@ -100,7 +101,10 @@ export async function requireEndsWith(
     );
 }
 
-/** Btrfs looks for a base by its UUID in the whole file system. A snapshot with the UUID of another guest's would become the base of that guest. */
+/**
+ * Btrfs looks for a base by its UUID in the whole file system. A snapshot with the UUID of another guest's would become
+ * the base of that guest.
+ */
 async function requireUnknown(btrfs: BtrfsCli, storage: string, uuid: string): Promise<void> {
   const volumes = await volumesIn(btrfs, storage);
   const records = await Promise.all(volumes.map(({ recordFile }) => btrfs.host.readFile(recordFile)));

@@ -17,7 +17,10 @@ import {
   withVersion,
 } from "./btrfs-volume.ts";
 
-/** Replication on btrfs. The id of a version is the UUID of the snapshot where it was made. Every copy has it as its received UUID. */
+/**
+ * Replication on btrfs. The id of a version is the UUID of the snapshot where it was made. Every copy has it as its
+ * received UUID.
+ */
 export class BtrfsReplication implements ReplicationStorage {
   readonly #btrfs: BtrfsCli;
   readonly #path: string;

@@ -38,7 +38,9 @@ export class BtrfsSnapshots implements SnapshotAccess {
     }
   }
 
-  /** A disk is changed in place: most of a new file would be sent again, even if it shares its blocks with the version. */
+  /**
+   * A disk is changed in place: most of a new file would be sent again, even if it shares its blocks with the version.
+   */
   async restore(id: VolumeId, { version, disk, keptAt, signal }: RestoreOrder): Promise<void> {
     const { host } = this.#btrfs;
     const volume = this.#volume(id);
@@ -56,7 +58,10 @@ export class BtrfsSnapshots implements SnapshotAccess {
     if ((await volume.require()).guest === guest) await this.#clone(id, version, volume.live);
   }
 
-  /** Writable, because a read-only snapshot would have the received UUID of the version, and `btrfs receive` could take it for its base. */
+  /**
+   * Writable, because a read-only snapshot would have the received UUID of the version, and `btrfs receive` could take
+   * it for its base.
+   */
   async #clone(id: VolumeId, version: string, to: string): Promise<void> {
     const { folders } = this.#btrfs.host;
     const of = this.#volume(id).version(version);

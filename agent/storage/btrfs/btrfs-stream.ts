@@ -1,6 +1,7 @@
 /**
- * Checks what a source sends, command by command. `btrfs receive` does whatever a stream says, as root: it makes devices and writes to them, and it
- * clones from any file of the file system. Source of the numbers: "Send stream format" in the documentation of btrfs, version 1.
+ * Checks what a source sends, command by command. `btrfs receive` does whatever a stream says, as root: it makes
+ * devices and writes to them, and it clones from any file of the file system. Source of the numbers: "Send stream
+ * format" in the documentation of btrfs, version 1.
  */
 import { QuorateError } from "../../../lib/errors.ts";
 import { makerOf, snapshotJob, timeInName, type VolumeId } from "../names.ts";
@@ -11,7 +12,9 @@ const MAGIC = Buffer.from("btrfs-stream\0\x01\0\0\0");
 const HEADER_BYTES = 10;
 const LONGEST_COMMAND = 65_536;
 const [SUBVOL, SNAPSHOT, CLONE] = [1, 2, 16];
-/** What stays among the plain files and folders of the new subvolume: mkfile, mkdir, rename to write, truncate to end. */
+/**
+ * What stays among the plain files and folders of the new subvolume: mkfile, mkdir, rename to write, truncate to end.
+ */
 const HARMLESS = new Set([3, 4, 9, 10, 11, 12, 13, 14, 15, 17, 18, 19, 20, 21]);
 /** mknod, mkfifo, mksock, symlink. They are harmless only where no device can be opened and no link is followed. */
 const SPECIAL_FILES = new Set([5, 6, 7, 8]);
@@ -37,7 +40,10 @@ export class StreamCheck {
     return this.#name;
   }
 
-  /** Takes the next bytes. A command is refused at the latest with its last byte, so it is never carried out. @throws QuorateError StreamRefused */
+  /**
+   * Takes the next bytes. A command is refused at the latest with its last byte, so it is never carried out.
+   * @throws QuorateError StreamRefused
+   */
   take(piece: Buffer): void {
     for (let at = 0; at < piece.length || this.#next.bytes === 0; ) {
       const { bytes, read } = this.#next;

@@ -8,8 +8,8 @@
  *       incoming/disk.raw  a subvolume of a copy, while a live migration writes to it
  *       versions/NAME/     read-only snapshots
  *
- * A change takes effect when `volume.json` is replaced. Subvolumes are made before that, and removed after it. So an interruption leaves at most a
- * subvolume that the file does not name, and the next change removes it.
+ * A change takes effect when `volume.json` is replaced. Subvolumes are made before that, and removed after it. So an
+ * interruption leaves at most a subvolume that the file does not name, and the next change removes it.
  */
 
 import { randomUUID } from "node:crypto";
@@ -34,7 +34,10 @@ export interface StoredVersion extends Pick<Version, "id" | "name" | "order" | "
 export interface VolumeRecord
   extends Pick<VolumeState, "guest" | "replicaOf" | "tookOverAt" | "stamp" | "isFileSystem"> {
   readonly incarnation: string;
-  /** The UUID of the `live` that was given up when the volume became a copy. Its data are in a version or in a kept branch. */
+  /**
+   * The UUID of the `live` that was given up when the volume became a copy. Its data are in a version or in a kept
+   * branch.
+   */
   readonly endedLive?: string | undefined;
   /** The id of the version from which `incoming` was made. */
   readonly incomingFrom?: string;
@@ -81,7 +84,10 @@ export class BtrfsVolume {
     return `${this.#storage}/${STAGING}/${volumeName(this.id)}.${purpose}`;
   }
 
-  /** Without the versions that somebody has deleted. Undefined: there is no such volume. @throws QuorateError StorageMissing, StorageFailed */
+  /**
+   * Without the versions that somebody has deleted. Undefined: there is no such volume.
+   * @throws QuorateError StorageMissing, StorageFailed
+   */
   async read(): Promise<VolumeRecord | undefined> {
     const { host } = this.#btrfs;
     const stored = await VOLUME.read(host, this.recordFile);
@@ -154,7 +160,10 @@ export class BtrfsVolume {
     });
   }
 
-  /** The UUID of `live`, if there is one. @throws QuorateError UnexpectedChildren: a snapshot would not hold all of it */
+  /**
+   * The UUID of `live`, if there is one.
+   * @throws QuorateError UnexpectedChildren: a snapshot would not hold all of it
+   */
   async liveToGiveUp(): Promise<string | undefined> {
     if (!(await this.#btrfs.host.folders.isThere(this.live))) return undefined;
     const first = await this.#btrfs.strangerIn(this.live);
@@ -183,7 +192,10 @@ export class BtrfsVolume {
       if (!named.has(name) && makerOf(this.id, name) !== undefined) await this.#btrfs.destroy(this.version(name));
   }
 
-  /** The record alone is no reason to destroy a disk: it may come from a backup. An interrupted `activate` leaves one that nobody wrote to. */
+  /**
+   * The record alone is no reason to destroy a disk: it may come from a backup. An interrupted `activate` leaves one
+   * that nobody wrote to.
+   */
   async #removeLive({ versions, endedLive, isFileSystem }: VolumeRecord): Promise<void> {
     const uuid = await this.liveToGiveUp();
     if (uuid === undefined) return;

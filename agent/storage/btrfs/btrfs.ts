@@ -100,7 +100,8 @@ export class BtrfsStorage implements StorageDriver {
       );
     // The volume's folder stays closed to all but root, so nobody else gets to a device or a setuid program in it.
     if (isFileSystem) return { path, direct: false, isFileSystem };
-    // The machine's own user has to pass this folder. The record, the versions and the disk are closed to others by their own modes.
+    // The machine's own user has to pass this folder. The record, the versions and the disk are closed to others by
+    // their own modes.
     await host.run("chmod", ["0711", "--", volume.path], { timeoutMs: 30_000 });
     // Before Linux 6.15, a buffer that changes during a direct write gets a wrong checksum.
     return { path, direct: false };

@@ -13,10 +13,16 @@ import { type VolumeId, volumeName } from "../names.ts";
 import { folderSpace } from "../space.ts";
 import { foldersIn, GUEST_FILE, guestIn, removeFolder } from "./directory-folders.ts";
 
-/** In a branch: a link to the name of the node that retired it. Unlike a written file, it never recreates a folder that another node has renamed. */
+/**
+ * In a branch: a link to the name of the node that retired it. Unlike a written file, it never recreates a folder that
+ * another node has renamed.
+ */
 const NODE_LINK = "retired-by";
 
-/** A branch is the renamed folder of a volume that has moved away. On a shared storage, only the node that retired it lists it. */
+/**
+ * A branch is the renamed folder of a volume that has moved away. On a shared storage, only the node that retired it
+ * lists it.
+ */
 export class DirectoryKept implements KeptBranches {
   readonly #host: Host;
   readonly #path: string;

@@ -17,8 +17,8 @@ const TIMEOUT_MS = 30_000;
  * Volumes as directories below a path. It has no snapshots and is not replicated: it is for a file system that all
  * nodes share, or for guests that may stay where they are.
  *
- * A system call on a share whose server is gone never returns, and would stop the agent. So each operation begins with a program, which can be
- * ended at a timeout. The agent itself touches only what such a program has just reached.
+ * A system call on a share whose server is gone never returns, and would stop the agent. So each operation begins with
+ * a program, which can be ended at a timeout. The agent itself touches only what such a program has just reached.
  */
 export class DirectoryStorage implements StorageDriver {
   readonly type = "Directory";

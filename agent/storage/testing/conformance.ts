@@ -28,7 +28,9 @@ export interface StoragesUnderTest {
   readonly close: () => Promise<void>;
 }
 
-/** What every storage driver has to do, and every one that can be replicated. To be called in a test file of the driver. */
+/**
+ * What every storage driver has to do, and every one that can be replicated. To be called in a test file of the driver.
+ */
 export const storageConformance = suite("a storage", volumes);
 /** For drivers with `branches`, also those without versions. */
 export const retirementConformance = suite("retired volumes of a storage", retirement);

@@ -25,7 +25,10 @@ export function zfsFuseMissing(): string | false {
   return existsSync("/dev/fuse") ? false : "no /dev/fuse";
 }
 
-/** A real zfs-fuse daemon in a private mount namespace, with a pool in a file. Disposal leaves nothing behind; neither does the death of this process. */
+/**
+ * A real zfs-fuse daemon in a private mount namespace, with a pool in a file. Disposal leaves nothing behind; neither
+ * does the death of this process.
+ */
 export async function startZfsFuseHost(options: { poolBytes?: number } = {}): Promise<StorageHost> {
   // In memory where there is room: what is tested waits for the disk at every step.
   const folder = mkdtempSync(join(existsSync("/dev/shm") ? "/dev/shm" : tmpdir(), "quorate-zfs-"));
@@ -95,7 +98,10 @@ export function btrfsMissing(): string | false {
   return existsSync("/usr/sbin/mkfs.btrfs") ? false : "btrfs-progs is not installed (apt-get install btrfs-progs)";
 }
 
-/** A host with an empty btrfs in `/run/NAME` for each name, in a private mount namespace. Nothing of it outlives this process. */
+/**
+ * A host with an empty btrfs in `/run/NAME` for each name, in a private mount namespace. Nothing of it outlives this
+ * process.
+ */
 export async function startBtrfsHost(...names: readonly string[]): Promise<AsyncDisposable & { host: Host }> {
   const holder = await holdMounts(
     `for name in ${names.join(" ")}; do truncate -s 512M /run/$name.img; mkfs.btrfs -q /run/$name.img; mount -m -o loop /run/$name.img /run/$name; done`,

@@ -1,4 +1,6 @@
-/** The storage on which the tests of replication run. `QUORATE_STORAGE` chooses it; `make test-long` goes through all. */
+/**
+ * The storage on which the tests of replication run. `QUORATE_STORAGE` chooses it; `make test-long` goes through all.
+ */
 import assert from "node:assert/strict";
 import { Machine, whyNoMachine } from "../../../lab/machines/machine.ts";
 import { openSsh } from "../../../lab/machines/ssh.ts";
@@ -36,7 +38,10 @@ export const kernelZfs = {
   skip: underTest.missing || (!underTest.isKernelZfs && "not applicable: needs ZFS in the kernel"),
 };
 
-/** @param reach a process in the host's namespaces, or the arguments of `ssh`. Over ssh there are only commands and plain files */
+/**
+ * @param reach a process in the host's namespaces, or the arguments of `ssh`. Over ssh there are only commands and
+ * plain files
+ */
 export function hostAt(reach: StorageHost["reach"]): Host {
   if (typeof reach === "number") return podHost(reach);
   const [here, timeoutMs] = [localHost(), 60_000];

@@ -28,8 +28,9 @@ export class ZfsBranches {
   }
 
   /**
-   * Clones the snapshot and promotes the clone, which takes over the earlier history. So no data are copied. If this is interrupted before the
-   * promotion, the copy is missing under its name, and the next run sends everything. After the promotion, `finishRename` completes it.
+   * Clones the snapshot and promotes the clone, which takes over the earlier history. So no data are copied. If this is
+   * interrupted before the promotion, the copy is missing under its name, and the next run sends everything. After the
+   * promotion, `finishRename` completes it.
    */
   async branchOff(id: VolumeId, job: JobId, state: VolumeState, to: VersionRef, wallMs: number): Promise<string> {
     const dataset = datasetOf(this.#dataset, id);
@@ -39,14 +40,17 @@ export class ZfsBranches {
     const local = asOptions({ ...this.#formatOf(undefined, state.isFileSystem).atRest, [REPLICA_PROPERTY]: job });
     if (state.guest !== undefined) local.push("-o", `${GUEST_PROPERTY}=${checkedUid(state.guest)}`);
     await this.#zfs.change("clone", ...local, `${dataset}@${base.name}`, staged);
-    // An administrator must be able to remove the old copy, so it must have none of our holds. They are released before it is set aside, because
-    // nothing revisits it later.
+    // An administrator must be able to remove the old copy, so it must have none of our holds. They are released before
+    // it is set aside, because nothing revisits it later.
     const beyond = state.versions.filter(({ order }) => order > base.order);
     await this.#holds.releaseAll(beyond.map(({ name, holds }) => ({ snapshot: `${dataset}@${name}`, holds })));
     return this.swap(id, wallMs);
   }
 
-  /** Puts the staged clone of a volume in its place, with its history. @returns the name under which the volume is kept */
+  /**
+   * Puts the staged clone of a volume in its place, with its history.
+   * @returns the name under which the volume is kept
+   */
   async swap(id: VolumeId, wallMs: number): Promise<string> {
     const [dataset, staged] = [datasetOf(this.#dataset, id), stagedOf(this.#dataset, id)];
     const kept = await this.setAside(id, wallMs);
@@ -110,8 +114,8 @@ export class ZfsBranches {
   }
 
   /**
-   * Releases our holds on copies that were set aside. They have some after an interrupted `branchOff`, or after they took over the copy's
-   * history.
+   * Releases our holds on copies that were set aside. They have some after an interrupted `branchOff`, or after they
+   * took over the copy's history.
    */
   async releaseHolds(id: VolumeId): Promise<void> {
     const here = await this.#zfs.datasets(this.#dataset, 1);

@@ -6,7 +6,10 @@ const [OBJECT, FREE_OBJECTS, WRITE, FREE, END, SPILL] = [1, 2, 3, 4, 5, 7];
 /** Types of objects. */
 const [FILE, FOLDER, ZVOL] = [19, 20, 23];
 
-/** Reads a plain stream of `zfs send -i`. The ranges of all files count, which is too much at worst: a volume has one file. */
+/**
+ * Reads a plain stream of `zfs send -i`. The ranges of all files count, which is too much at worst: a volume has one
+ * file.
+ */
 export function* zfsChanges(): ChangeParser {
   const begin = yield RECORD_BYTES;
   if (begin.readBigUInt64LE(8) !== MAGIC) return undefined;

@@ -29,7 +29,10 @@ export const REPLACED_PROPERTY = "dev.quorate:replaced";
 
 /** On a kept branch: it was made for a person to look at a copy. */
 export const INSPECTED_PROPERTY = "dev.quorate:inspected";
-/** On a kept branch: its own name, if its volume has moved to another storage. It is set before the dataset gets that name. */
+/**
+ * On a kept branch: its own name, if its volume has moved to another storage. It is set before the dataset gets that
+ * name.
+ */
 export const MOVED_PROPERTY = "dev.quorate:moved";
 /** `false` asks snapshot tools to leave a dataset alone. */
 export const AUTO_SNAPSHOT_PROPERTY = "com.sun:auto-snapshot";
@@ -85,8 +88,9 @@ export class ZfsCli {
   }
 
   /**
-   * Changes something. Userland ZFS notices the end of a use only some moments after its process has ended, so there a busy dataset is tried
-   * again. So is an unmount everywhere, and the end of a dataset: udev opens each new device for a moment.
+   * Changes something. Userland ZFS notices the end of a use only some moments after its process has ended, so there a
+   * busy dataset is tried again. So is an unmount everywhere, and the end of a dataset: udev opens each new device for
+   * a moment.
    */
   async change(...args: string[]): Promise<void> {
     for (let attempt = 1; ; attempt++) {
@@ -107,7 +111,8 @@ export class ZfsCli {
       await this.change("rollback", snapshot);
     } catch (error) {
       const { message } = classify(error);
-      // After the rollback, userland ZFS drops the kernel's caches, which a container may not. They hold nothing of a dataset that is not mounted.
+      // After the rollback, userland ZFS drops the kernel's caches, which a container may not. They hold nothing of a
+      // dataset that is not mounted.
       if (message.includes("drop_caches failed")) return;
       // It also ends an unmount some moments late.
       if (attempt === BUSY_ATTEMPTS || !message.includes("I/O error")) throw error;
@@ -191,8 +196,8 @@ export class ZfsCli {
   }
 
   /**
-   * Exact properties of those of these datasets that exist, and of their snapshots, in one command. Not `zfs list`: pool
-   * version 23 prints GUIDs there rounded to three digits.
+   * Exact properties of those of these datasets that exist, and of their snapshots, in one command. Not `zfs list`:
+   * pool version 23 prints GUIDs there rounded to three digits.
    */
   properties(datasets: readonly string[], more: readonly string[] = []): Promise<Map<string, Properties>> {
     return this.#get(["-r", "-d", "1"], datasets, more);
@@ -230,7 +235,8 @@ export class ZfsCli {
     const args = ["get", "-H", "-p", ...depth, "-o", "name,property,value,source", wanted, ...datasets];
     const { stdout, stderr, exitCode } = await this.#run(args, QUERY_TIMEOUT_MS, [0, 1]);
     const complaints = stderr.split("\n").filter((line) => line.trim() !== "");
-    // Exit code 1 may mean that ZFS did not look at all. Then a missing answer does not mean that the dataset is missing.
+    // Exit code 1 may mean that ZFS did not look at all. Then a missing answer does not mean that the dataset is
+    // missing.
     const allMissing =
       complaints.length > 0 &&
       complaints.every((line) => /^cannot open '.*': dataset does not exist$/.test(line.trim()));

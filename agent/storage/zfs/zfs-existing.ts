@@ -61,8 +61,8 @@ async function examineFileSystem(
 }
 
 /**
- * A container has the dataset at another place than the host has, in mounts of its own. Unmounting it on the host succeeds all the same. Other
- * users make that fail.
+ * A container has the dataset at another place than the host has, in mounts of its own. Unmounting it on the host
+ * succeeds all the same. Other users make that fail.
  */
 async function containersOn(host: Host, dataset: string, folder: string): Promise<number[]> {
   const search = ["/proc", "-maxdepth", "2", "-path", "/proc/[0-9]*/mounts", "-exec"];

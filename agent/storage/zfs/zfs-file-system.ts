@@ -29,14 +29,20 @@ export function mountpointOf(dataset: string): string {
   return `${MOUNTS}/${dataset.replaceAll("/", "+")}`;
 }
 
-/** What was written through a mapping is only in the page cache, which neither a snapshot nor `zpool sync` looks at. Does nothing to a disk. */
+/**
+ * What was written through a mapping is only in the page cache, which neither a snapshot nor `zpool sync` looks at.
+ * Does nothing to a disk.
+ */
 export async function flushPages(host: Host, ...datasets: readonly string[]): Promise<void> {
   const mounted: string[] = [];
   for (const path of datasets.map(mountpointOf)) if (await host.folders.isThere(path)) mounted.push(path);
   if (mounted.length > 0) await host.run("sync", ["--file-system", "--", ...mounted], { timeoutMs: 300_000 });
 }
 
-/** @throws QuorateError NameTaken, if the dataset is the disk of a guest. One that other software made, or a copy, may not say what it is. */
+/**
+ * @throws QuorateError NameTaken, if the dataset is the disk of a guest. One that other software made, or a copy, may
+ * not say what it is.
+ */
 export function requireNoDisk(dataset: string, own: Properties): void {
   if (isFileSystem(own) || own.get(GUEST_PROPERTY)?.local !== true || own.get(REPLICA_PROPERTY)?.local === true) return;
   throw new QuorateError("NameTaken", `${dataset} is a disk, and its guest needs a file system; rename the dataset`);
@@ -80,7 +86,10 @@ export function fileSystemFormat(zfs: ZfsCli, host: Host): ZfsFormat {
   };
 }
 
-/** Makes the dataset, fills it within its quota, and closes it. A failure leaves nothing. @param options more for `zfs create` */
+/**
+ * Makes the dataset, fills it within its quota, and closes it. A failure leaves nothing.
+ * @param options more for `zfs create`
+ */
 export async function makeFileSystem(
   { zfs, host }: { readonly zfs: ZfsCli; readonly host: Host },
   dataset: string,
@@ -110,7 +119,10 @@ export async function requireIdMaps(zfs: ZfsCli, { idMap }: FileSystem): Promise
   );
 }
 
-/** Streams and clones carry no properties, and inherited ones change with a rename. So each host sets all of them on the dataset itself. */
+/**
+ * Streams and clones carry no properties, and inherited ones change with a rename. So each host sets all of them on the
+ * dataset itself.
+ */
 async function settle(zfs: ZfsCli, dataset: string, state: Settings): Promise<void> {
   const { openZfs } = await zfs.features();
   // Without relatime, each read would be a change to replicate.

@@ -13,7 +13,9 @@ export interface ZfsFormat {
   readonly type: "filesystem" | "volume";
   /** The dataset holds no disk, but is the volume itself. */
   readonly isFileSystem?: true;
-  /** Of a dataset that nobody is to touch. Even reading could change it, and a receive refuses a target that changed. */
+  /**
+   * Of a dataset that nobody is to touch. Even reading could change it, and a receive refuses a target that changed.
+   */
   readonly atRest: Settings;
   /** Of the disk of a guest that runs here. */
   readonly inUse: Settings;
@@ -45,7 +47,8 @@ export function fileFormat(zfs: ZfsCli, host: Host): ZfsFormat {
       if (own.get("mounted")?.value !== "yes")
         await zfs.change("mount", ...(access === "ReadOnly" ? ["-o", toRead] : []), dataset);
       const disk = `${mountpoint}/${DISK_FILE}`;
-      // The dataset may come from another site. A link or a device would give its guest, or a backup, data of this host.
+      // The dataset may come from another site. A link or a device would give its guest, or a backup, data of this
+      // host.
       if ((await askAboutFile(host, "stat", ["-c", "%F"], disk))?.includes("regular") === false)
         throw new QuorateError(
           "StreamRefused",
@@ -62,9 +65,10 @@ export function fileFormat(zfs: ZfsCli, host: Host): ZfsFormat {
 }
 
 /**
- * What a dataset still lacks to hold a disk file. Streams and clones carry no properties, so this is asked whenever a disk is opened.
- * A write of a guest makes a whole record to store and to replicate, 128 KiB by default. A file keeps the record size that it was made with.
- * Direct I/O bypasses the ARC, and fails when the guest changes a buffer during the write.
+ * What a dataset still lacks to hold a disk file. Streams and clones carry no properties, so this is asked whenever a
+ * disk is opened. A write of a guest makes a whole record to store and to replicate, 128 KiB by default. A file keeps
+ * the record size that it was made with. Direct I/O bypasses the ARC, and fails when the guest changes a buffer during
+ * the write.
  * The source decides what else is in the dataset, so the host trusts no devices and no setuid programs there.
  */
 async function tuning(zfs: ZfsCli, dataset: string): Promise<Settings> {
@@ -81,7 +85,10 @@ async function tuning(zfs: ZfsCli, dataset: string): Promise<Settings> {
   };
 }
 
-/** A copy has no device, and a disk has none for its partitions. So the host does not take the guest's volume groups or arrays for its own. */
+/**
+ * A copy has no device, and a disk has none for its partitions. So the host does not take the guest's volume groups or
+ * arrays for its own.
+ */
 export function blockFormat(zfs: ZfsCli, host: Host): ZfsFormat {
   const atRest = { readonly: "on", volmode: "none" };
   const inUse = { readonly: "off", volmode: "dev" };
@@ -129,7 +136,10 @@ export async function fillZvol(host: Host, dataset: string, source: string): Pro
 const DEVICE_ATTEMPTS = 300;
 const DEVICE_PAUSE_MS = 100;
 
-/** udev makes and removes the link some time after the device. Until then it may lead to another zvol, so the device is asked for its name. */
+/**
+ * udev makes and removes the link some time after the device. Until then it may lead to another zvol, so the device is
+ * asked for its name.
+ */
 async function deviceOf(host: Host, dataset: string): Promise<string> {
   const link = `/dev/zvol/${dataset}`;
   const ask = async (command: string, ...args: string[]) =>

@@ -2,7 +2,10 @@ import { classify } from "../../../lib/errors.ts";
 import { type JobId, snapshotJob } from "../names.ts";
 import type { ZfsCli } from "./zfs-cli.ts";
 
-/** The holds of replication jobs on snapshots, by the snapshots' full names. Holds of different jobs on one snapshot are different holds. */
+/**
+ * The holds of replication jobs on snapshots, by the snapshots' full names. Holds of different jobs on one snapshot are
+ * different holds.
+ */
 export class ZfsHolds {
   readonly #zfs: ZfsCli;
 
@@ -27,8 +30,8 @@ export class ZfsHolds {
   }
 
   /**
-   * Releases the holds of the jobs that made the snapshots, and of jobs that used other jobs' snapshots as a base. `zfs holds` is not used,
-   * because userland ZFS lacks the program for it.
+   * Releases the holds of the jobs that made the snapshots, and of jobs that used other jobs' snapshots as a base.
+   * `zfs holds` is not used, because userland ZFS lacks the program for it.
    */
   async releaseAll(snapshots: readonly { readonly snapshot: string; readonly holds: number }[]): Promise<void> {
     const makerOf = (snapshot: string) => snapshotJob(snapshot.slice(snapshot.indexOf("@") + 1));

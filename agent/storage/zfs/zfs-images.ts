@@ -1,4 +1,7 @@
-/** Images as snapshots, of which new volumes are clones. Each is a dataset `image-KEY` beside the volumes, and stays while one of them needs it. */
+/**
+ * Images as snapshots, of which new volumes are clones. Each is a dataset `image-KEY` beside the volumes, and stays
+ * while one of them needs it.
+ */
 import { dirname } from "node:path";
 import { classify } from "../../../lib/errors.ts";
 import { KeyedMutex } from "../../runtime/index.ts";

@@ -17,7 +17,10 @@ const INCOMING_PROPERTY = "dev.quorate:incoming";
 /** Makes a copy this node's own, with the data that it has. */
 type TakeOver = (id: VolumeId, guest: string | undefined) => Promise<unknown>;
 
-/** A migration writes to the copy itself: a clone could not take its name while the guest has it open. So the copy is marked first. */
+/**
+ * A migration writes to the copy itself: a clone could not take its name while the guest has it open. So the copy is
+ * marked first.
+ */
 export class ZfsIncoming implements IncomingCopies {
   readonly #parts: ZfsParts;
   readonly #branches: ZfsBranches;

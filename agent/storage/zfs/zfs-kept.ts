@@ -32,7 +32,9 @@ import type { ZfsParts } from "./zfs-parts.ts";
 import { localOf, stateOf } from "./zfs-state.ts";
 import { requireNothingOfItsOwn } from "./zfs-stream.ts";
 
-/** A kept branch is a read-only clone of a snapshot of its volume. While it is open, a second clone shows that snapshot. */
+/**
+ * A kept branch is a read-only clone of a snapshot of its volume. While it is open, a second clone shows that snapshot.
+ */
 export class ZfsKept implements KeptBranches {
   readonly #zfs: ZfsCli;
   readonly #dataset: string;
@@ -160,7 +162,8 @@ export class ZfsKept implements KeptBranches {
 
   async destroy(name: string): Promise<void> {
     await this.close(name);
-    // After an interrupted `branchOff`, only the branch tells that the staged dataset is the volume. Or the volume still depends on it, so never -R.
+    // After an interrupted `branchOff`, only the branch tells that the staged dataset is the volume. Or the volume
+    // still depends on it, so never -R.
     if ((await this.#zfs.origins(this.#dataset)).get(this.#of(name))?.includes(`/${STAGING}/`) === true)
       throw new QuorateError(
         "Locked",

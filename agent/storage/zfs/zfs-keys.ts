@@ -2,8 +2,9 @@ import { QuorateError } from "../../../lib/errors.ts";
 import type { Properties, Settings, ZfsCli } from "./zfs-cli.ts";
 
 /**
- * The encryption of a storage's volumes. Each is an encryption root of its own. A raw stream carries its wrapped key, and would make a dataset
- * unreadable whose parent has got another passphrase meanwhile (OpenZFS issue 12614). Only `zfs` reads the file.
+ * The encryption of a storage's volumes. Each is an encryption root of its own. A raw stream carries its wrapped key,
+ * and would make a dataset unreadable whose parent has got another passphrase meanwhile (OpenZFS issue 12614). Only
+ * `zfs` reads the file.
  */
 export class ZfsKeys {
   readonly #zfs: ZfsCli;
@@ -15,7 +16,10 @@ export class ZfsKeys {
     this.#location = keyFile === undefined ? undefined : `file://${keyFile}`;
   }
 
-  /** The settings of a new volume below this dataset. @throws QuorateError StorageMissing: it is never made in the clear instead */
+  /**
+   * The settings of a new volume below this dataset.
+   * @throws QuorateError StorageMissing: it is never made in the clear instead
+   */
   async ofNewVolume(parent: string): Promise<Settings> {
     if (this.#location === undefined) return {};
     if ((await this.#zfs.abilities(parent)).includes("Raw"))

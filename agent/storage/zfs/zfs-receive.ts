@@ -15,8 +15,8 @@ import { versionsOf } from "./zfs-state.ts";
 import { requireNothingOfItsOwn, requireStreamOf, requireType, STREAM_HEAD_BYTES } from "./zfs-stream.ts";
 
 /**
- * This host decides where a copy is mounted and what it may do, not the stream. Userland ZFS does not have these options. There only
- * `requireStreamOf` protects the host.
+ * This host decides where a copy is mounted and what it may do, not the stream. Userland ZFS does not have these
+ * options. There only `requireStreamOf` protects the host.
  */
 const LOCAL_ONLY = ["mountpoint", "sharenfs", "sharesmb", "exec", "setuid", "devices"];
 
@@ -89,7 +89,10 @@ export class ZfsReceiver {
     return dataset;
   }
 
-  /** A snapshot without data of its own may still show those of the one before it. So this ends at the first that has any. */
+  /**
+   * A snapshot without data of its own may still show those of the one before it. So this ends at the first that has
+   * any.
+   */
   async #removeEmpty(id: VolumeId, { from }: StreamOf): Promise<void> {
     const [state] = await this.#parts.volumes.inspect([id]);
     const base = state?.versions.find((version) => version.id === from);
@@ -135,7 +138,8 @@ export class ZfsReceiver {
     // Side by side, they can share a transaction group.
     const outcomes = await Promise.allSettled([
       this.#label(dataset, versions, received, arrival),
-      // Uses the hold of the job that made the snapshot. Any job that later removes the snapshot also releases that hold.
+      // Uses the hold of the job that made the snapshot. Any job that later removes the snapshot also releases that
+      // hold.
       received.job !== undefined && holds.hold(received.job, `${dataset}@${received.name}`),
     ]);
     for (const outcome of outcomes) if (outcome.status === "rejected") throw outcome.reason;

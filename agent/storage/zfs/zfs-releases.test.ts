@@ -1,7 +1,8 @@
 /**
- * Each recording is of a volume with a job's snapshot, which is held and marked, and a user's. On OpenZFS the first also has a bookmark, and its
- * stream to a second volume was cut. The tools of 2.3 ran on the modules of 2.1. The OpenZFS recordings lack the property dev.quorate:stamp, and all
- * lack dev.quorate:file-system: these were added to their command lines by hand.
+ * Each recording is of a volume with a job's snapshot, which is held and marked, and a user's. On OpenZFS the first
+ * also has a bookmark, and its stream to a second volume was cut. The tools of 2.3 ran on the modules of 2.1. The
+ * OpenZFS recordings lack the property dev.quorate:stamp, and all lack dev.quorate:file-system: these were added to
+ * their command lines by hand.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -24,7 +24,9 @@ import { checkedToken, dropPartial, positionOf } from "./zfs-resume.ts";
 import { localOf, stateOf, versionsOf } from "./zfs-state.ts";
 import { isEmptyStream, readChanges } from "./zfs-unchanged.ts";
 
-/** Without `-L`, large blocks are split. The volume that they came from would then refuse a difference on the way back. */
+/**
+ * Without `-L`, large blocks are split. The volume that they came from would then refuse a difference on the way back.
+ */
 const SEND_FLAGS = { Compressed: ["-c", "-L"], Raw: ["-w"], LargeBlocks: ["-L"] };
 
 /** By host: the datasets whose intent log holds nothing from before this process. */
@@ -256,8 +258,8 @@ export class ZfsReplication implements ReplicationStorage {
   }
 
   /**
-   * After a crash, the last writes are only in the intent log, which ZFS replays when the dataset is opened. A boot does not open the file
-   * system of a container, or what is encrypted.
+   * After a crash, the last writes are only in the intent log, which ZFS replays when the dataset is opened. A boot
+   * does not open the file system of a container, or what is encrypted.
    */
   async #replay(dataset: string): Promise<void> {
     const replayed = replayedOn.get(this.#host) ?? new Set();

@@ -1,6 +1,7 @@
 /**
- * Resume tokens. One is `1-CHECKSUM-LENGTH-HEX`, where HEX is a deflated list of names and values in the memory layout of the host that received
- * (`nvpair_t` in sys/nvpair.h). It is read here, because `zfs send -nv` prints it in a form that a name with line breaks could forge.
+ * Resume tokens. One is `1-CHECKSUM-LENGTH-HEX`, where HEX is a deflated list of names and values in the memory layout
+ * of the host that received (`nvpair_t` in sys/nvpair.h). It is read here, because `zfs send -nv` prints it in a form
+ * that a name with line breaks could forge.
  */
 import { inflateSync } from "node:zlib";
 import { QuorateError } from "../../../lib/errors.ts";

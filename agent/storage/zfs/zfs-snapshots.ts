@@ -42,7 +42,10 @@ export class ZfsSnapshots implements SnapshotAccess {
     }
   }
 
-  /** A rollback would destroy the newer snapshots. Only the blocks that differ are written, so that the next stream has only those. */
+  /**
+   * A rollback would destroy the newer snapshots. Only the blocks that differ are written, so that the next stream has
+   * only those.
+   */
   async restore(id: VolumeId, { version, disk, keptAt, signal }: RestoreOrder): Promise<void> {
     const { host, zfs, formatOf, dataset: parent } = this.#parts;
     const [dataset, kept] = [datasetOf(parent, id), keptOf(parent, id, keptAt)];

@@ -5,7 +5,8 @@ import type { ZfsHolds } from "./zfs-holds.ts";
 import { STAGING, stagedOf } from "./zfs-names.ts";
 
 /**
- * The staging dataset. Whole volumes arrive here, and copies that are rolled back are prepared here. It is beside the volumes and never mounted.
+ * The staging dataset. Whole volumes arrive here, and copies that are rolled back are prepared here. It is beside the
+ * volumes and never mounted.
  */
 export class ZfsStaging {
   readonly #zfs: ZfsCli;

@@ -9,15 +9,19 @@ export const STREAM_HEAD_BYTES = 56;
 const BEGIN = 0;
 const MAGIC = 0x2f5bacbacn;
 const KIND_MASK = 3n;
-/** Of one snapshot, as `zfs send` and `zfs send -i` write it. Whatever has properties or children (`-p`, `-R`, `-I`) is of kind 2. */
+/**
+ * Of one snapshot, as `zfs send` and `zfs send -i` write it. Whatever has properties or children (`-p`, `-R`, `-I`) is
+ * of kind 2.
+ */
 const PLAIN = 1n;
 /** The base is a snapshot of another dataset: `zfs receive` would make a clone of it. */
 const CLONE = 1;
 
 /**
- * Accepts only the stream of a single snapshot, and only of the requested one. Other streams are dangerous. With properties, a copy could be
- * mounted over a directory of this host, or be shared. A stream of several datasets could bring others along. With a base of its own choice, it
- * could read copies of other guests. Quorate never sends such streams.
+ * Accepts only the stream of a single snapshot, and only of the requested one. Other streams are dangerous. With
+ * properties, a copy could be mounted over a directory of this host, or be shared. A stream of several datasets could
+ * bring others along. With a base of its own choice, it could read copies of other guests. Quorate never sends such
+ * streams.
  * @throws QuorateError `StreamRefused`
  */
 export function requireStreamOf(wanted: StreamOf, head: Buffer): void {

@@ -12,7 +12,10 @@ interface Changes {
   readonly unchanged: ReadonlySet<string>;
 }
 
-/** Two commands for any number of datasets below `storage`. The first writes the open transaction group, which ZFS does not count yet. */
+/**
+ * Two commands for any number of datasets below `storage`. The first writes the open transaction group, which ZFS does
+ * not count yet.
+ */
 export async function readChanges(zfs: ZfsCli, storage: string, datasets: readonly string[]): Promise<Changes> {
   if (!(await zfs.features()).openZfs) return readReservations(zfs, storage, datasets);
   await zfs.syncPool(storage);
@@ -21,8 +24,9 @@ export async function readChanges(zfs: ZfsCli, storage: string, datasets: readon
 }
 
 /**
- * Userland ZFS has no property `written`. But each block that is written after a snapshot uses up the dataset's `refreservation`, and any change
- * writes at least the root block. So a dataset without a reservation is given a tiny one.
+ * Userland ZFS has no property `written`. But each block that is written after a snapshot uses up the dataset's
+ * `refreservation`, and any change writes at least the root block. So a dataset without a reservation is given a tiny
+ * one.
  */
 async function readReservations(zfs: ZfsCli, storage: string, datasets: readonly string[]): Promise<Changes> {
   const read = () => zfs.properties(datasets, ["refreservation", "usedbyrefreservation"]);
@@ -31,7 +35,8 @@ async function readReservations(zfs: ZfsCli, storage: string, datasets: readonly
       () => true,
       () => false,
     );
-  // There is no `zpool sync` either. This removes a property that is never set, and returns when the transaction group is written.
+  // There is no `zpool sync` either. This removes a property that is never set, and returns when the transaction group
+  // is written.
   const isSynced = await change("inherit", "dev.quorate:sync", storage);
   let known = await read();
   const bytes = (name: string, property: string) => Number(known.get(name)?.get(property)?.value);
@@ -46,7 +51,9 @@ async function readReservations(zfs: ZfsCli, storage: string, datasets: readonly
 const RECORD_BYTES = 312;
 const MOST_BYTES = 64 * 1024;
 const TIMEOUT_MS = 30_000;
-/** BEGIN, any FREEOBJECTS, END. The second repeat which objects do not exist; removing a file also changes its folder. */
+/**
+ * BEGIN, any FREEOBJECTS, END. The second repeat which objects do not exist; removing a file also changes its folder.
+ */
 const EMPTY = /^0(,2)*,5$/;
 
 /** Whether this `zfs send` writes a difference that changes nothing. Only its beginning is read. */

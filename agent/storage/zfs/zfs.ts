@@ -42,7 +42,10 @@ import { ZfsStaging } from "./zfs-staging.ts";
 import { localOf, stateOf, versionsOf } from "./zfs-state.ts";
 import { requireMountpointOfThisHost, requireNothingOfItsOwn, requireType } from "./zfs-stream.ts";
 
-/** Volumes on kernel ZFS and on userland ZFS. A copy is at rest (see `ZfsFormat`). `activate` ends that when its node becomes the guest's owner. */
+/**
+ * Volumes on kernel ZFS and on userland ZFS. A copy is at rest (see `ZfsFormat`). `activate` ends that when its node
+ * becomes the guest's owner.
+ */
 export class ZfsStorage implements StorageDriver {
   readonly type = "ZFS";
   readonly shared = false;
@@ -112,7 +115,8 @@ export class ZfsStorage implements StorageDriver {
     const path = await this.#open(dataset, properties, format);
     const isFile = holdsDiskFile(format);
     if (found !== undefined && whose === undefined) {
-      // A volume without a disk file was never used. One with a disk belongs to somebody else, because this guest never had a disk.
+      // A volume without a disk file was never used. One with a disk belongs to somebody else, because this guest never
+      // had a disk.
       if (!isFile || (await fileSize(this.#host, path)) !== undefined)
         throw otherGuest(dataset, "holds a disk without the uid of a Guest object", adopt(dataset, options.guest));
       await this.#say(dataset, options.guest);
@@ -191,7 +195,8 @@ export class ZfsStorage implements StorageDriver {
     const whose = requireOwner(dataset, properties, guest);
     const wasWritable = replicaOf(properties) !== undefined && properties.get("readonly")?.value === "off";
     if (wasWritable && !keepsIncoming && (await this.incoming.setAsideUnsettled(id))) return this.activate(id, guest);
-    // A copy from another node must not choose its own mountpoint. On the guest's own disk, an administrator may set it.
+    // A copy from another node must not choose its own mountpoint. On the guest's own disk, an administrator may set
+    // it.
     if (replicaOf(properties) === undefined) requireMountpointOfThisHost(dataset, properties);
     else requireNothingOfItsOwn(dataset, known);
     if (fileSystem !== undefined) {

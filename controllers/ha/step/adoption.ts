@@ -34,7 +34,8 @@ function followObject(id: string, record: GuestRecord, world: World): readonly A
   }
   if (!view) return guestIsAway(id, record, world) ?? [leaveHa(id, "deleted", leftBehind(record))];
   if (view.requested === "Ignored") return [leaveHa(id, "ignored")];
-  // The HAResource was deleted and made anew between two looks. It counts as another guest: its status is empty, and its agent knows no command.
+  // The HAResource was deleted and made anew between two looks. It counts as another guest: its status is empty, and
+  // its agent knows no command.
   if (record.uid !== undefined && view.uid !== undefined && record.uid !== view.uid) {
     const left = leftBehind(record);
     return [
@@ -52,8 +53,8 @@ function followObject(id: string, record: GuestRecord, world: World): readonly A
 const NOTHING: readonly AnyChange[] = [];
 
 /**
- * A guest runs on when its Guest object is deleted, and a new Guest object may name another node. So the record of where it runs must outlive
- * the Guest. It ends only with the HAResource.
+ * A guest runs on when its Guest object is deleted, and a new Guest object may name another node. So the record of
+ * where it runs must outlive the Guest. It ends only with the HAResource.
  */
 function guestIsAway(id: string, { node }: GuestRecord, world: World): readonly AnyChange[] | undefined {
   if (world.view.withoutGuest?.has(id) !== true) return undefined;
@@ -75,8 +76,8 @@ function leftBehind({ state, node, guestUid }: GuestRecord): LeftBehind | undefi
 }
 
 /**
- * Takes a guest under HA on the node that it is bound to. It may still run on another node: where the CRM had it last, or where it was left
- * behind. Then it is started on neither node, until an agent says that it runs where it is bound.
+ * Takes a guest under HA on the node that it is bound to. It may still run on another node: where the CRM had it last,
+ * or where it was left behind. Then it is started on neither node, until an agent says that it runs where it is bound.
  */
 function adopt(id: string, view: GuestView, left: LeftBehind | undefined): readonly AnyChange[] {
   const { owner, uid, guestUid } = view;

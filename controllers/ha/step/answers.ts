@@ -18,8 +18,8 @@ export function isDone({ processed, command }: Pick<GuestRecord, "processed" | "
 }
 
 /**
- * Whether the answer shows that the guest does not run there without an armed watchdog. Moves and stops may begin without one, so their failure
- * alone shows nothing: the answer itself must say that the watchdog was armed.
+ * Whether the answer shows that the guest does not run there without an armed watchdog. Moves and stops may begin
+ * without one, so their failure alone shows nothing: the answer itself must say that the watchdog was armed.
  */
 export function guards({ outcome, armed }: CommandResult): boolean {
   return armed === true && (outcome === "Ok" || outcome === "Failed");

@@ -1,4 +1,7 @@
-/** What a decision changes, as plain data. It takes effect only when the draft takes it. So a decision that throws has changed nothing. */
+/**
+ * What a decision changes, as plain data. It takes effect only when the draft takes it. So a decision that throws has
+ * changed nothing.
+ */
 import type { ChosenData } from "../../../crds/index.ts";
 import type { EventData } from "./event-data.ts";
 import type {
@@ -22,7 +25,10 @@ interface Said {
 
 /** What a rule changes at its guest. */
 export interface Change extends Said {
-  /** The state that the guest enters, or enters anew. Its agent gets a new command. Queued requests and earlier answers no longer count. */
+  /**
+   * The state that the guest enters, or enters anew. Its agent gets a new command. Queued requests and earlier answers
+   * no longer count.
+   */
   readonly to?: DecidedState;
   /** Fields of its record; `undefined` takes one away. */
   readonly record?: RecordFields;
@@ -37,8 +43,8 @@ export interface Change extends Said {
   /** The data that a start command names. Absent: the newest. */
   readonly data?: ChosenData | "Any" | undefined;
   /**
-   * The node that the guest is bound to. A step may decide this several times, when that node turns out to be lost too. The last decision
-   * counts.
+   * The node that the guest is bound to. A step may decide this several times, when that node turns out to be lost too.
+   * The last decision counts.
    */
   readonly bind?: string;
   /** Further data for the event of the new state. */

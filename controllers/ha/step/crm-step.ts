@@ -1,9 +1,10 @@
 /**
- * One step of the CRM, pure: no clock, no I/O, no randomness. Each part looks at the draft of the next state and returns changes, which the
- * draft takes before the next part is asked. Guests are decided on again and again until nothing changes: Fence -> Recovery -> Started
- * can be one step.
+ * One step of the CRM, pure: no clock, no I/O, no randomness. Each part looks at the draft of the next state and
+ * returns changes, which the draft takes before the next part is asked. Guests are decided on again and again until
+ * nothing changes: Fence -> Recovery -> Started can be one step.
  *
- * Order contract: see CrmEffect. A Lease that `takeLease` took is seen in the view of the next step (`sameRound`), never assumed.
+ * Order contract: see CrmEffect. A Lease that `takeLease` took is seen in the view of the next step (`sameRound`),
+ * never assumed.
  */
 
 import { named } from "../../../lib/named.ts";
@@ -171,7 +172,10 @@ function resultOf(draft: Draft, before: CrmState, droppedRules: RuleSet["dropped
   };
 }
 
-/** Rules change rarely, and there are many steps. So the compiled rules are kept until something that they depend on changes. */
+/**
+ * Rules change rarely, and there are many steps. So the compiled rules are kept until something that they depend on
+ * changes.
+ */
 const compiled = new WeakMap<CrmView["rules"], { key: string; groups: CrmView["groups"]; rules: RuleSet }>();
 
 /** The rules and groups of the view, as placement heeds them. */

@@ -10,13 +10,18 @@ import { isOnline, type World } from "./world.ts";
 /** After a move, the target has reported its disks within this time. */
 const ARRIVAL_GRACE = 30_000;
 
-/** The agent has refused the command for good, and has not started the guest. So no fence is needed to place it again. */
+/**
+ * The agent has refused the command for good, and has not started the guest. So no fence is needed to place it again.
+ */
 export function placeAgain({ id, record: { node }, view }: Case): Change {
   const events = [haEvent("guest.data.refused", id, { node, message: view.result?.message ?? "" })];
   return { events, to: "Recovery" };
 }
 
-/** Its agent sees only its own disks, and would take them for the newest. No start is ordered yet, and the agent says that the guest does not run. */
+/**
+ * Its agent sees only its own disks, and would take them for the newest. No start is ordered yet, and the agent says
+ * that the guest does not run.
+ */
 export function avoidOutdatedData({ id, record: { node }, view }: Case, world: World): Change | undefined {
   const data = dataOn(id, node, world);
   const isKnownStopped =
@@ -27,8 +32,8 @@ export function avoidOutdatedData({ id, record: { node }, view }: Case, world: W
 }
 
 /**
- * A guest on a failed storage is ended only when another node can go on with it: on a full pool it would resume when there is room. Its next
- * start here is refused, which leads to the recovery.
+ * A guest on a failed storage is ended only when another node can go on with it: on a full pool it would resume when
+ * there is room. Its next start here is refused, which leads to the recovery.
  */
 export function leaveFailedStorage({ id, record, view }: Case, world: World): Change | undefined {
   const { node } = record;
@@ -40,7 +45,10 @@ export function leaveFailedStorage({ id, record, view }: Case, world: World): Ch
   return { events: [haEvent("guest.storage.failed", id, { node })], to: "RequestStop", stopTimeoutSeconds: 0 };
 }
 
-/** A stopped guest left its node while that was away. It goes back to its newest data, from where its jobs run and it can be moved. */
+/**
+ * A stopped guest left its node while that was away. It goes back to its newest data, from where its jobs run and it
+ * can be moved.
+ */
 export function returnToData({ id, record }: Case, world: World): Change | undefined {
   if (hasNewest(id, record.node, world) || world.now - record.since < ARRIVAL_GRACE) return undefined;
   const node = holderOfNewest(id, world);

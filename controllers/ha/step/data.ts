@@ -26,7 +26,10 @@ export function chosenOn(id: string, node: string, world: World): ChosenData | u
   return data?.is === "Older" ? data.chosen : undefined;
 }
 
-/** A node that has the newest data of a guest with local disks, and an agent that can send them. It may be in maintenance. */
+/**
+ * A node that has the newest data of a guest with local disks, and an agent that can send them. It may be in
+ * maintenance.
+ */
 export function holderOfNewest(id: string, world: World): string | undefined {
   return Object.keys(named(world.view.guests, id)?.data ?? {})
     .sort()

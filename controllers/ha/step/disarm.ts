@@ -1,6 +1,6 @@
 /**
- * Disarming the whole cluster, for work on its network: guests are frozen, or left alone, and agents close their watchdogs. It
- * waits for what is under way. Nodes that are offline do not hold it up.
+ * Disarming the whole cluster, for work on its network: guests are frozen, or left alone, and agents close their
+ * watchdogs. It waits for what is under way. Nodes that are offline do not hold it up.
  */
 import { named } from "../../../lib/named.ts";
 import type { AnyChange, GuestChange } from "./change.ts";
@@ -37,7 +37,10 @@ function advance(disarm: DisarmRecord, world: World): readonly AnyChange[] {
   return [...releases, { cluster: { disarm: { ...agreed, phase: "Disarmed" } }, events: [complete] }];
 }
 
-/** Whether the guest must settle first. This includes a guest that is just starting: frozen now, it would stay down until HA is armed. */
+/**
+ * Whether the guest must settle first. This includes a guest that is just starting: frozen now, it would stay down
+ * until HA is armed.
+ */
 function isUnderWay(id: string, world: World): boolean {
   const record = world.guests.get(id);
   const view = named(world.view.guests, id);
@@ -68,14 +71,18 @@ function releaseGuest(id: string, { mode, agreed }: DisarmRecord, world: World):
   if (mode === "Freeze" && mayFreeze(record, world))
     return [{ guest: id, to: "Freeze", record: { guarded: false }, shown: { cause: "disarm" } }];
   const suspended = mode === "Ignore" && !agreed ? [haEvent("guest.suspended", id, { cause: "disarm" })] : [];
-  // The watchdog will be closed while the guest runs. The agent closes it only after a new command that it has not answered.
+  // The watchdog will be closed while the guest runs. The agent closes it only after a new command that it has not
+  // answered.
   const counts = record.guarded !== false || isAnswered(id, record, world);
   if (world.policy.disarmHeedsAgents && counts && isHeard(record.node, world))
     return [{ guest: id, events: suspended, record: { guarded: false }, reissuesCommand: true }];
   return suspended.length === 0 ? [] : [{ guest: id, events: suspended }];
 }
 
-/** Only guests whose agent can be reached are frozen. A guest on a lost node is fenced and recovered when HA is armed again. */
+/**
+ * Only guests whose agent can be reached are frozen. A guest on a lost node is fenced and recovered when HA is armed
+ * again.
+ */
 function mayFreeze({ state, node }: GuestRecord, world: World): boolean {
   if (state === "Freeze" || state === "Error" || UNDER_WAY.has(state)) return false;
   return !world.policy.disarmHeedsAgents || isHeard(node, world);
@@ -103,8 +110,9 @@ function arm(disarm: DisarmRecord, world: World): readonly AnyChange[] {
 }
 
 /**
- * During a disarm, people may have moved guests by hand. Then the binding names the new node. It is believed only when the agent there says that
- * the guest runs, because a Guest object that was made anew may name any node. Other guests go into Error on their old node.
+ * During a disarm, people may have moved guests by hand. Then the binding names the new node. It is believed only when
+ * the agent there says that the guest runs, because a Guest object that was made anew may name any node. Other guests
+ * go into Error on their old node.
  */
 function adoptOutsideMove(id: string, world: World): readonly GuestChange[] {
   const record = world.guests.get(id);

@@ -1,6 +1,6 @@
 /**
- * The next state of the CRM while a step makes it. Decisions look at it as a `World` and return changes; `take` is the only place
- * where a change becomes true.
+ * The next state of the CRM while a step makes it. Decisions look at it as a `World` and return changes; `take` is the
+ * only place where a change becomes true.
  */
 import { isOnDemand } from "../../../crds/index.ts";
 import { named } from "../../../lib/named.ts";
@@ -191,7 +191,8 @@ export class Draft implements World {
   ): GuestCommand {
     this.#commandCount += 1;
     const found = named(this.view.guests, id)?.data;
-    // Without HA, a guest may start with its host under any command. The consent to a copy holds until it has run from it.
+    // Without HA, a guest may start with its host under any command. The consent to a copy holds until it has run from
+    // it.
     const keepsChoice = withoutHa && old?.node === node && named(found ?? {}, node)?.is === "Older";
     const data = chosen ?? (keepsChoice ? old.command.data : undefined) ?? { newest: true };
     const namesData = (state === "Started" || (withoutHa && !target)) && data !== "Any" && found !== undefined;

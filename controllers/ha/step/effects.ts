@@ -9,11 +9,13 @@ export function effectsOf(before: CrmState, draft: Draft): readonly CrmEffect[] 
   const { disarm, storeWentBack } = draft.cluster;
   return [
     ...changedNodes(before, draft),
-    // The binding is written first, then the status on which the target's agent acts. If the CRM dies in between, the next leader decides again.
+    // The binding is written first, then the status on which the target's agent acts. If the CRM dies in between, the
+    // next leader decides again.
     ...bindings(draft),
     ...draft.effects.filter(({ type }) => type === "removeLock"),
     ...records(before, draft),
-    // Agents close their watchdogs when the CRM has agreed. Before that, it must be on record that their guests are unguarded.
+    // Agents close their watchdogs when the CRM has agreed. Before that, it must be on record that their guests are
+    // unguarded.
     ...(disarm === before.disarm ? [] : [{ type: "setDisarm", disarm } as const]),
     // Agents go on when this is settled. Before that, all corrections must be on record.
     ...(storeWentBack === before.storeWentBack ? [] : [{ type: "setStoreWentBack", record: storeWentBack } as const]),
@@ -23,7 +25,8 @@ export function effectsOf(before: CrmState, draft: Draft): readonly CrmEffect[] 
 
 /** The write of a record is the order to its agent. So the guests that come first are written first. */
 function records(before: CrmState, { guests, view }: Draft): CrmEffect[] {
-  // A guest without HA that is stopped, and of which nothing was ever asked, needs no record. Many get an HAResource in the next moment.
+  // A guest without HA that is stopped, and of which nothing was ever asked, needs no record. Many get an HAResource in
+  // the next moment.
   const isImplied = (id: string, { withoutHa, state, requestId }: GuestRecord): boolean =>
     withoutHa === true &&
     state === "Stopped" &&

@@ -1,6 +1,6 @@
 /**
- * Events of the CRM: what happened, for machines (`kind`, `data`) and for people (`reason`, `message`). One place makes them, so
- * that a reason means the same everywhere.
+ * Events of the CRM: what happened, for machines (`kind`, `data`) and for people (`reason`, `message`). One place makes
+ * them, so that a reason means the same everywhere.
  */
 import type { EventData, EventKind, NextAfterFailure } from "./event-data.ts";
 import type { DecidedState, EventLevel, HaEvent, HaEventOf } from "./types.ts";

@@ -198,7 +198,8 @@ test("a report from just before the node came back proves nothing for the time a
     };
     const lostAt = ms("membershipChange");
     const backAt = lostAt + ms("quorumProofAge") + ms("watchdog") - 100;
-    // The reporters' words are on their way for long, each as late as the one before; the last ones of before it was back arrive late.
+    // The reporters' words are on their way for long, each as late as the one before; the last ones of before it was
+    // back arrive late.
     for (const lateMs of [0, 1000, 3000, 5000]) {
       let observations: FenceObservations = {};
       for (let now = -10_000; now < 60_000; now += 250) {
@@ -253,7 +254,8 @@ test("a majority is of the votes that some host may still count, although fewer 
 });
 
 test("a report from before the node renewed its lease is no evidence against it", () => {
-  // Off for long; then it is back and renews, and a report from before comes late: only the next one, which has the node, tells.
+  // Off for long; then it is back and renews, and a report from before comes late: only the next one, which has the
+  // node, tells.
   const off = run(fresh(), 21, bothLack);
   const tokens: Record<string, number> = { ...off.tokens, n3: (off.tokens.n3 ?? 0) + 1 };
   const sample = (node: string, token: number, report: MembershipReport): LeaseSample => ({

@@ -1,18 +1,19 @@
 /**
- * Decides whether the CRM may take a node's Lease, and if not, why not yet. All times are measured on the CRM's own monotonic clock, from the
- * moment when the CRM saw a change. Timestamps of others are opaque tokens that only change or stay. A new CRM begins with empty observations,
- * so both times (L and M) start again.
+ * Decides whether the CRM may take a node's Lease, and if not, why not yet. All times are measured on the CRM's own
+ * monotonic clock, from the moment when the CRM saw a change. Timestamps of others are opaque tokens that only change
+ * or stay. A new CRM begins with empty observations, so both times (L and M) start again.
  *
- * It opens when a fence device confirmed that the node is off, when its agent gave the lease back in order, or when its host has
- * rebooted without an agent. Or when all of these hold:
+ * It opens when a fence device confirmed that the node is off, when its agent gave the lease back in order, or when its
+ * host has rebooted without an agent. Or when all of these hold:
  *
  * - The node's lease has not changed for L.
- * - Agents with a majority of the votes report a quorate membership without the node. Either they have done so for M without interruption, counted
- *   from their first such report to the one before the newest. Or the links of their hosts have heard nothing of the node for the silence delay.
+ * - Agents with a majority of the votes report a quorate membership without the node. Either they have done so for M
+ *   without interruption, counted from their first such report to the one before the newest. Or the links of their
+ *   hosts have heard nothing of the node for the silence delay.
  * - No quorum override is active.
  *
- * A host may live by its Lease while it has no quorum, and join the others again at the last moment. So what they say of the time before its last
- * renewal has run out proves nothing.
+ * A host may live by its Lease while it has no quorum, and join the others again at the last moment. So what they say
+ * of the time before its last renewal has run out proves nothing.
  */
 import type { FenceVerdict, Milliseconds } from "./types.ts";
 
@@ -22,11 +23,15 @@ export interface LeaseSample {
   /** Changes with every write, whoever wrote it (holder, renew time, transitions). */
   readonly token: string;
   /**
-   * Who holds the Lease. The report in it counts only while the agent holds it: a write of the CRM must not make the last report of a dead node
-   * look fresh. `none`: the agent gave it back in order, or the node was fenced. Either way no guest runs there.
+   * Who holds the Lease. The report in it counts only while the agent holds it: a write of the CRM must not make the
+   * last report of a dead node look fresh. `none`: the agent gave it back in order, or the node was fenced. Either way
+   * no guest runs there.
    */
   readonly holder: "agent" | "crm" | "none";
-  /** The agent says that guests under HA run there. It may say so in a Lease that nobody holds, while it waits to acquire that Lease again. */
+  /**
+   * The agent says that guests under HA run there. It may say so in a Lease that nobody holds, while it waits to
+   * acquire that Lease again.
+   */
   readonly runsGuests?: boolean;
   /** The membership report that the agent wrote with its last renewal. Undefined: none. */
   readonly report?: MembershipReport;
@@ -38,13 +43,22 @@ export interface MembershipReport {
   readonly quorate: boolean;
   /** Names of the members, as this node's corosync says. */
   readonly members: readonly string[];
-  /** The ring has further members whose names nobody knows. Any node may be one of them, so this report proves no node gone. */
+  /**
+   * The ring has further members whose names nobody knows. Any node may be one of them, so this report proves no node
+   * gone.
+   */
   readonly hasUnnamed?: boolean;
-  /** How old corosync's answer was when the report was written; 0 when absent. The report describes the moment of that answer. */
+  /**
+   * How old corosync's answer was when the report was written; 0 when absent. The report describes the moment of that
+   * answer.
+   */
   readonly ageMilliseconds?: Milliseconds;
   /** Votes that a QDevice gives this partition. */
   readonly qdeviceVotes?: number;
-  /** The host's watchdog is petted only while members with enough votes answer pings that are at most this old. Absent: without such a rule. */
+  /**
+   * The host's watchdog is petted only while members with enough votes answer pings that are at most this old. Absent:
+   * without such a rule.
+   */
   readonly contactMilliseconds?: Milliseconds;
   /** Node -> how long nothing was heard of it on any link, up to corosync's answer. */
   readonly silences?: Readonly<Record<string, Milliseconds>>;
@@ -67,7 +81,10 @@ interface Observation {
   /** As `renewed`, but also when the agent does not hold the Lease. */
   readonly spoke: boolean;
   readonly report?: MembershipReport;
-  /** For each node that is missing in this agent's reports: since when all of them were quorate, without a gap and without the node. */
+  /**
+   * For each node that is missing in this agent's reports: since when all of them were quorate, without a gap and
+   * without the node.
+   */
   readonly lacking: Readonly<Record<string, Absence>>;
 }
 
@@ -75,9 +92,10 @@ interface Absence {
   /** When the first such report was seen. */
   readonly since: Milliseconds;
   /**
-   * Up to this moment the absence is proven. It is the time when the second newest report was seen, less the age of corosync's answer in the
-   * newest one. The newest report was written after the second newest, however long each took to arrive, and it describes the moment of its
-   * answer. Nothing is proven for the time after that. An old answer that is repeated proves nothing more.
+   * Up to this moment the absence is proven. It is the time when the second newest report was seen, less the age of
+   * corosync's answer in the newest one. The newest report was written after the second newest, however long each took
+   * to arrive, and it describes the moment of its answer. Nothing is proven for the time after that. An old answer that
+   * is repeated proves nothing more.
    */
   readonly until: Milliseconds;
 }
@@ -95,7 +113,9 @@ export interface GateParameters {
   readonly silence?: {
     /** So long a majority must have heard nothing of the node. */
     readonly delay: Milliseconds;
-    /** D, which the delay covers. A host that may go on petting for longer without contact is not proven off by silence. */
+    /**
+     * D, which the delay covers. A host that may go on petting for longer without contact is not proven off by silence.
+     */
     readonly contactAge: Milliseconds;
   };
 }
@@ -113,12 +133,18 @@ export interface GateInput {
   readonly votes: Readonly<Record<string, number>>;
   /** Published votes of the QDevice; 0 without one. What reports claim beyond them proves nothing. */
   readonly qdeviceVotes: number;
-  /** The least total of votes (with those of the QDevice) of which a majority is needed, even if `votes` and `qdeviceVotes` add up to less. */
+  /**
+   * The least total of votes (with those of the QDevice) of which a majority is needed, even if `votes` and
+   * `qdeviceVotes` add up to less.
+   */
   readonly leastTotal?: number;
   readonly quorumOverride: boolean;
   /** `Hardware`: only a fence device can prove that the node is off. `Both`: the first proof counts. */
   readonly fencing: "Watchdog" | "Hardware" | "Both";
-  /** Fence devices (their names) or a person said that the host is off, and the node's Lease has not changed since before that. */
+  /**
+   * Fence devices (their names) or a person said that the host is off, and the node's Lease has not changed since
+   * before that.
+   */
   readonly hardwareConfirmed?: { readonly device: string };
   /** The node is proven vacant (`isProvenVacant`), and its agent has had time to start. */
   readonly rebooted?: boolean;
@@ -224,7 +250,10 @@ export function fenceGate(input: GateInput, now: Milliseconds, parameters: GateP
 
 type Check = (input: GateInput, now: Milliseconds, parameters: GateParameters) => string | undefined;
 
-/** Each condition returns why it forbids the fence, or nothing. All are checked, so that a person sees everything that is missing. */
+/**
+ * Each condition returns why it forbids the fence, or nothing. All are checked, so that a person sees everything that
+ * is missing.
+ */
 const CHECKS: readonly Check[] = [
   ({ fencing, node }) =>
     fencing === "Hardware"
@@ -267,8 +296,9 @@ export function isProvenSilent(input: GateInput, now: Milliseconds, parameters: 
 }
 
 /**
- * Votes of the agents whose hosts have heard nothing of the node for long enough. A host without contact to a majority pets for at most D + F, and
- * any two majorities have a node in common. Votes of a QDevice do not count here: the device may be for the node.
+ * Votes of the agents whose hosts have heard nothing of the node for long enough. A host without contact to a majority
+ * pets for at most D + F, and any two majorities have a node in common. Votes of a QDevice do not count here: the
+ * device may be for the node.
  */
 function votesOfSilence(input: GateInput, now: Milliseconds, parameters: GateParameters): number {
   const { silence } = parameters;
@@ -279,7 +309,10 @@ function votesOfSilence(input: GateInput, now: Milliseconds, parameters: GatePar
   return sum;
 }
 
-/** Reporter -> for how long its host has certainly heard nothing of the node. Reporters whose word does not count are left out. */
+/**
+ * Reporter -> for how long its host has certainly heard nothing of the node. Reporters whose word does not count are
+ * left out.
+ */
 export function silentFor(
   { observations, node }: GateInput,
   now: Milliseconds,
@@ -298,7 +331,9 @@ export function silentFor(
   return found;
 }
 
-/** Votes of the agents that have reported the node missing for long enough, and the votes that the QDevice gives them. */
+/**
+ * Votes of the agents that have reported the node missing for long enough, and the votes that the QDevice gives them.
+ */
 function votesWithout(
   input: GateInput,
   now: Milliseconds,
@@ -318,7 +353,10 @@ function votesWithout(
   return { votes: sum + device, longest: said.length === 0 ? undefined : Math.max(...said) };
 }
 
-/** Reporter -> for how long the node was certainly missing in its quorate memberships. Reporters whose word does not count are left out. */
+/**
+ * Reporter -> for how long the node was certainly missing in its quorate memberships. Reporters whose word does not
+ * count are left out.
+ */
 export function missingFor(
   { observations, node }: GateInput,
   now: Milliseconds,
@@ -336,8 +374,8 @@ export function missingFor(
 }
 
 /**
- * Finds reports of one ring with different members. Corosync does not work as it should then, and a person has to look at it. This alone does
- * not forbid a fence: each report still counts for what it says about the node.
+ * Finds reports of one ring with different members. Corosync does not work as it should then, and a person has to look
+ * at it. This alone does not forbid a fence: each report still counts for what it says about the node.
  */
 function apart(observations: FenceObservations, now: Milliseconds, parameters: GateParameters): string[] {
   const reports = Object.entries(observations)
@@ -379,8 +417,8 @@ export interface MembershipView {
 }
 
 /**
- * Who is there now, by the fresh reports. Used for the states of nodes. A node is a member while any fresh quorate report names it, so that
- * nothing moves while there is a doubt. A fence also needs the gate.
+ * Who is there now, by the fresh reports. Used for the states of nodes. A node is a member while any fresh quorate
+ * report names it, so that nothing moves while there is a doubt. A fence also needs the gate.
  */
 export function currentMembership(
   observations: FenceObservations,

@@ -1,8 +1,9 @@
 /**
  * Which agent is asked to switch a lost node off, and by which level of its fence devices.
  *
- * One order is in force at a time. A failed level is followed by the next one, and an agent that does not answer by another agent. To switch a
- * host off twice is harmless. So an order that may have been carried out is given again without a doubt.
+ * One order is in force at a time. A failed level is followed by the next one, and an agent that does not answer by
+ * another agent. To switch a host off twice is harmless. So an order that may have been carried out is given again
+ * without a doubt.
  */
 import type { FenceOrder, FenceOutcome } from "../../../crds/index.ts";
 import type { Milliseconds } from "./types.ts";

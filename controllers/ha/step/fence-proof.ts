@@ -1,6 +1,6 @@
 /**
- * What the gate decided on, as the record of a fence keeps it, and the way back: with the record, anybody can ask the same gate again. In the
- * record, times are milliseconds before the decision.
+ * What the gate decided on, as the record of a fence keeps it, and the way back: with the record, anybody can ask the
+ * same gate again. In the record, times are milliseconds before the decision.
  */
 import type {
   FenceEvidence,
@@ -43,8 +43,8 @@ export function gateParameters(timings: Timings): GateParameters {
 }
 
 /**
- * The limits of the schema. A refused record would keep guests from being recovered, so whatever a broken or stolen agent reports, the record
- * fits.
+ * The limits of the schema. A refused record would keep guests from being recovered, so whatever a broken or stolen
+ * agent reports, the record fits.
  */
 const MOST_REPORTS = 32;
 const MOST_MEMBERS = 128;
@@ -105,7 +105,10 @@ function recordedTimings(timings: Timings): ProofTimings {
   };
 }
 
-/** The reports that counted. Those of one membership with the same members stand together, so that these are written once. */
+/**
+ * The reports that counted. Those of one membership with the same members stand together, so that these are written
+ * once.
+ */
 function memberships(
   question: GateQuestion,
   evidence: FenceEvidence,

@@ -1,4 +1,7 @@
-/** Fences nodes. A lost node is fenced as soon as the CRM holds its Lease. Only then do its guests go from `Fence` to `Recovery`, all at once. */
+/**
+ * Fences nodes. A lost node is fenced as soon as the CRM holds its Lease. Only then do its guests go from `Fence` to
+ * `Recovery`, all at once.
+ */
 import { named } from "../../../lib/named.ts";
 import type { AnyChange, GuestChange } from "./change.ts";
 import { haEvent } from "./events.ts";
@@ -43,7 +46,10 @@ export function fenceNodes(world: World): Fences {
   return { changes, ended: ended || cancelled, cancelled };
 }
 
-/** A node that is known to be off, but whose Lease still names guests. While the agent holds the Lease, it forbids their start on other nodes. */
+/**
+ * A node that is known to be off, but whose Lease still names guests. While the agent holds the Lease, it forbids their
+ * start on other nodes.
+ */
 function isKnownOff({ fence, lease, member }: NodeView): boolean {
   return fence.confirmedOff === true && lease === "agent" && !member;
 }
@@ -60,7 +66,8 @@ function fenceNode(node: string, guests: readonly string[], view: NodeView, worl
 
 /** How to fence the node: take its Lease as soon as that is allowed, else use its fence devices. */
 function means(node: string, { fence, hardwareFencing, guestsWait, lease }: NodeView): CrmEffect[] {
-  // While its Lease is not taken, nothing is recovered, and its guests go on when it is back. A Lease that was given back has no guests.
+  // While its Lease is not taken, nothing is recovered, and its guests go on when it is back. A Lease that was given
+  // back has no guests.
   const isTaken = fence.proven && (guestsWait !== true || lease !== "agent");
   if (isTaken) return [{ type: "takeLease", node }];
   return hardwareFencing ? [{ type: "fenceHardware", node }] : [];
@@ -76,8 +83,8 @@ function acknowledge(node: string, guests: readonly string[], world: World): Any
 }
 
 /**
- * The node is a member again, and the CRM has not taken its Lease: the agent never lost it, and the guests run on. If a fence device switches the
- * host off all the same, the node is lost once more, and that needs a new proof.
+ * The node is a member again, and the CRM has not taken its Lease: the agent never lost it, and the guests run on. If a
+ * fence device switches the host off all the same, the node is lost once more, and that needs a new proof.
  */
 function cameBack({ member, agentAlive, lease }: NodeView, { policy }: World): boolean {
   return policy.cancelsFences && member && agentAlive && lease === "agent";

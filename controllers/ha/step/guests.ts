@@ -1,6 +1,6 @@
 /**
- * The state machine of one guest: what its state becomes, given its node, what its user wants and what its agent answered. Each state
- * has rules. They are asked in order, and the first that has something to say decides.
+ * The state machine of one guest: what its state becomes, given its node, what its user wants and what its agent
+ * answered. Each state has rules. They are asked in order, and the first that has something to say decides.
  */
 import { named } from "../../../lib/named.ts";
 import { isDone, onAnswer } from "./answers.ts";
@@ -77,7 +77,9 @@ const RULES: Readonly<Record<DecidedState, readonly Rule[]>> = {
   Ignored: [],
 };
 
-/** The same states for a guest without an HAResource. It is never in `Fence` or `Freeze`, and does not stay in `Error`. */
+/**
+ * The same states for a guest without an HAResource. It is never in `Fence` or `Freeze`, and does not stay in `Error`.
+ */
 const RULES_WITHOUT_HA: Readonly<Record<DecidedState, readonly Rule[]>> = {
   ...RULES,
   RequestStart: [waitWhileElsewhere, avoidOutdatedData, start],
@@ -207,14 +209,18 @@ function stayWhileDisarmed(_: Case, { cluster }: World): Change | undefined {
 
 function stopEnded(outcome: Outcome, guest: Case, world: World): Change | undefined {
   if (outcome === "Ok") return { to: "Stopped" };
-  // A process that waits for a suspended pool cannot be ended. In Error, the guest would not be recovered when its host is reset.
+  // A process that waits for a suspended pool cannot be ended. In Error, the guest would not be recovered when its host
+  // is reset.
   if (outcome === "Failed" && dataOn(guest.id, guest.record.node, world)?.is === "StorageFailed")
     return { reissuesCommand: true, stopTimeoutSeconds: 0 };
   if (outcome === "Failed") return fail(guest, { what: "stop", code: 1 });
   return outcome === "WrongNode" ? fail(guest, { what: "stop", reason: "wrong-node" }) : undefined;
 }
 
-/** A stopped guest is fenced with its node, too, if its user wants it stopped. On a node in maintenance it waits for the end of the maintenance. */
+/**
+ * A stopped guest is fenced with its node, too, if its user wants it stopped. On a node in maintenance it waits for the
+ * end of the maintenance.
+ */
 function fenceWhatShallStop(guest: Case, world: World): Change | undefined {
   const { node } = guest.record;
   const state = world.nodes.get(node)?.state;

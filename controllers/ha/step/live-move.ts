@@ -1,4 +1,7 @@
-/** The CRM's part in a live migration. It gives the permit, and follows what the two agents report. The source decides where the guest goes on. */
+/**
+ * The CRM's part in a live migration. It gives the permit, and follows what the two agents report. The source decides
+ * where the guest goes on.
+ */
 import { refusalOfLive } from "../../../crds/index.ts";
 import { named } from "../../../lib/named.ts";
 import { type Change, type GuestChange, WAIT } from "./change.ts";
@@ -8,8 +11,9 @@ import type { Arrival, CrmView, GuestRecord, GuestView } from "./types.ts";
 import type { World } from "./world.ts";
 
 /**
- * A guest that was handed over belongs to the target, whatever its record says: the migration may have been cancelled too late, or its source
- * lost. The record is written before the Guest, because the agents report the handover until the Guest shows it.
+ * A guest that was handed over belongs to the target, whatever its record says: the migration may have been cancelled
+ * too late, or its source lost. The record is written before the Guest, because the agents report the handover until
+ * the Guest shows it.
  */
 export function followArrivals(world: World): readonly GuestChange[] {
   const changes: GuestChange[] = [];
@@ -47,12 +51,18 @@ export function awaitsBinding({ record, view }: Case): boolean {
   return view.arrival !== undefined && view.arrival.run === record.arrivedRun;
 }
 
-/** After the source's fence, a target resumes the guest, gives it up, or is fenced too. Then the disks decide, as in any recovery. */
+/**
+ * After the source's fence, a target resumes the guest, gives it up, or is fenced too. Then the disks decide, as in any
+ * recovery.
+ */
 export function waitsForTarget({ record, view }: Case): boolean {
   return view.incomingOn?.some((node) => node !== record.node) === true;
 }
 
-/** Why a migration that would keep the guest running is not possible, as far as the objects tell. The target's agent checks the rest. */
+/**
+ * Why a migration that would keep the guest running is not possible, as far as the objects tell. The target's agent
+ * checks the rest.
+ */
 export function whyNotLive({ record, view }: Case, target: string, world: World): string | undefined {
   if (!view.canMoveLive) return "only machines move while they run";
   if (view.migrationPolicy === "Restart") return "its migrationPolicy is Restart";
@@ -78,7 +88,9 @@ export function tooOldForLive(nodes: readonly string[], view: Pick<CrmView, "nod
   return old && `the agent of ${old} is too old for live migration`;
 }
 
-/** When the source's agent has answered that the guest cannot move live, unless somebody insists on a live migration. */
+/**
+ * When the source's agent has answered that the guest cannot move live, unless somebody insists on a live migration.
+ */
 export function relocateInstead({ id, record, view }: Case, world: World): Change | undefined {
   const { state, node, target, command } = record;
   const why = refusalOfLive(view.result);
@@ -90,8 +102,8 @@ export function relocateInstead({ id, record, view }: Case, world: World): Chang
 }
 
 /**
- * A node that is proven gone, and whose Lease names a guest of another node because of a live migration. The guest can start nowhere until a fence
- * ends that.
+ * A node that is proven gone, and whose Lease names a guest of another node because of a live migration. The guest can
+ * start nowhere until a fence ends that.
  */
 export function holdsUpGuest(node: string, world: World): boolean {
   const { member, fence, lease, leftByMoves } = named(world.view.nodes, node) ?? {};

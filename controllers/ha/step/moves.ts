@@ -63,7 +63,9 @@ export function moveWhereItBelongs(guest: Case, world: World): Change | undefine
   return { ...change, events: [returns, ...(change.events ?? [])] };
 }
 
-/** The guest may stay after all, or may be restarted. In the second case it moves without waiting for the next attempt. */
+/**
+ * The guest may stay after all, or may be restarted. In the second case it moves without waiting for the next attempt.
+ */
 export function unblockMove({ id, record, view }: Case, world: World): Change | undefined {
   if (record.moveBlockedBy === undefined) return undefined;
   if (view.migrationPolicy !== "LiveOnly")
@@ -72,7 +74,10 @@ export function unblockMove({ id, record, view }: Case, world: World): Change | 
   return target === record.node ? { record: { moveBlockedBy: undefined }, continues: true } : undefined;
 }
 
-/** Its agent has answered that the move is done. Until the old node no longer says that the guest runs there, it has not arrived. */
+/**
+ * Its agent has answered that the move is done. Until the old node no longer says that the guest runs there, it has not
+ * arrived.
+ */
 export function waitUntilItLeft({ id, record, view }: Case, world: World): Change | undefined {
   const { target } = record;
   if (target === undefined) return WAIT;
@@ -105,8 +110,8 @@ export function moveEnded(outcome: Outcome, guest: Case, world: World): Change |
           home: target === home ? undefined : home,
           moveBackoff: undefined,
           failover: undefined,
-          // After a live move the guest already runs, perhaps without an armed watchdog. After other moves the agent arms its watchdog before it
-          // starts the guest.
+          // After a live move the guest already runs, perhaps without an armed watchdog. After other moves the agent
+          // arms its watchdog before it starts the guest.
           guarded: record.state !== "Migrate",
         },
         shown: { node: target },
@@ -136,7 +141,10 @@ function blockedByAgent(guest: Case): Change {
   return blockMove(guest, target, why);
 }
 
-/** A source without the newest data has sent nothing. Then the guest goes on from the copy that the target was chosen for. */
+/**
+ * A source without the newest data has sent nothing. Then the guest goes on from the copy that the target was chosen
+ * for.
+ */
 function dataAfterMove({ id, record, view }: Case, target: string, world: World): Change["data"] {
   if (hasNewest(id, record.node, world))
     return named(world.view.nodes, record.node)?.withoutInventory === true ? "Any" : undefined;

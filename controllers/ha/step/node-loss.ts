@@ -8,8 +8,8 @@ import { waitWhileElsewhere } from "./whereabouts.ts";
 import { isLost, isOnline, type World } from "./world.ts";
 
 /**
- * The node is lost, and the guest waits for the fence. An unguarded guest stays where it is, because nothing proves that it no longer runs
- * there.
+ * The node is lost, and the guest waits for the fence. An unguarded guest stays where it is, because nothing proves
+ * that it no longer runs there.
  */
 export function fenceWithNode(guest: Case, world: World): Change | undefined {
   const { record } = guest;

@@ -1,4 +1,7 @@
-/** Chooses the node of a guest. Small rules follow each other, and each one decides or leaves fewer candidates. Their order is the policy. */
+/**
+ * Chooses the node of a guest. Small rules follow each other, and each one decides or leaves fewer candidates. Their
+ * order is the policy.
+ */
 import { named } from "../../../lib/named.ts";
 import { dataOn, hasNewest, rankOn } from "./data.ts";
 import type { GuestRecord } from "./types.ts";
@@ -97,7 +100,8 @@ function shortlist(id: string, record: Placed, purpose: Purpose, world: World): 
   const newest = allowed
     .map(({ priority, nodes }) => ({ priority, nodes: nodes.filter(isNewest) }))
     .filter(({ nodes }) => nodes.length > 0);
-  // Keep-apart rules may leave no node of the best class. A preference is no reason to stay down when other nodes are allowed.
+  // Keep-apart rules may leave no node of the best class. A preference is no reason to stay down when other nodes are
+  // allowed.
   const classes = (world.policy.apartBeforePreference ? newest : newest.slice(0, 1)).map(({ nodes }) => open(nodes));
   // A cordon counts more than a preference, and less than data or downtime.
   const uncordoned = classes.map((nodes) => nodes.filter((node) => !isCordonedFor(record, node, world)));
@@ -128,7 +132,10 @@ function isCordonedFor(record: Placed, node: string, world: World): boolean {
   return node !== record.node && named(world.view.nodes, node)?.cordoned === true;
 }
 
-/** All objections but those that depend on other guests. A cordoned node takes only guests that cannot stay where they are. */
+/**
+ * All objections but those that depend on other guests. A cordoned node takes only guests that cannot stay where they
+ * are.
+ */
 function objectionTo(node: string, id: string, record: Placed, purpose: Purpose, world: World): Objection | undefined {
   const objection = obstacleOn(node, id, record, purpose, world);
   if (objection !== undefined || !isCordonedFor(record, node, world)) return objection;
@@ -158,7 +165,9 @@ function obstacleOn(node: string, id: string, record: Placed, purpose: Purpose, 
   return data.time >= oldestData || node === forcedTo ? undefined : "DataTooOld";
 }
 
-/** The node that the guest leaves has its newest data, and sends them to wherever the guest goes. A fenced one can't. */
+/**
+ * The node that the guest leaves has its newest data, and sends them to wherever the guest goes. A fenced one can't.
+ */
 function isSent(id: string, { node }: Placed, purpose: Purpose, world: World): boolean {
   return purpose !== "recover" && hasNewest(id, node, world);
 }
@@ -171,7 +180,10 @@ export function keepApart(id: string, candidates: readonly string[], world: Worl
   return taken.size === 0 ? candidates : candidates.filter((node) => !taken.has(node));
 }
 
-/** Keeps only the node that has most of the guests that it must be with. A moving guest counts on its target. Of equal nodes, the first by name. */
+/**
+ * Keeps only the node that has most of the guests that it must be with. A moving guest counts on its target. Of equal
+ * nodes, the first by name.
+ */
 function keepTogether(id: string, candidates: readonly string[], world: World): readonly string[] {
   const partners = world.rules.together.get(id);
   if (!partners) return candidates;
@@ -189,8 +201,8 @@ function keepTogether(id: string, candidates: readonly string[], world: World): 
 }
 
 /**
- * Leaves out nodes in places that have too many of the guests that it is spread with. Some node always stays: spreading is a wish. A moving guest
- * counts on its target.
+ * Leaves out nodes in places that have too many of the guests that it is spread with. Some node always stays: spreading
+ * is a wish. A moving guest counts on its target.
  */
 export function spreadOut(id: string, candidates: readonly string[], world: World): readonly string[] {
   let nodes = candidates;
@@ -208,7 +220,10 @@ export function spreadOut(id: string, candidates: readonly string[], world: Worl
   return nodes;
 }
 
-/** The nodes on which the guest counts: its node, then its target while it moves. None while it has no place. A guest without HA is in nobody's way. */
+/**
+ * The nodes on which the guest counts: its node, then its target while it moves. None while it has no place. A guest
+ * without HA is in nobody's way.
+ */
 export function placesOf(id: string, world: World): readonly string[] {
   const record = world.guests.get(id);
   return record && !record.withoutHa ? countedNodes(record) : [];

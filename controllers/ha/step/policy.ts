@@ -1,9 +1,12 @@
 /**
- * Switches for all behaviour in which the field's reference system differs. Quorate always uses `QUORATE_POLICY`, where all are true. The
- * simulator passes another policy, to compare the two.
+ * Switches for all behaviour in which the field's reference system differs. Quorate always uses `QUORATE_POLICY`, where
+ * all are true. The simulator passes another policy, to compare the two.
  */
 export interface CrmPolicy {
-  /** A node counts as lost only when the fence gate has a proof, or when the CRM holds its Lease. A long absence alone is not enough. */
+  /**
+   * A node counts as lost only when the fence gate has a proof, or when the CRM holds its Lease. A long absence alone
+   * is not enough.
+   */
   readonly lostOnlyWithProof: boolean;
   /** A fence by time-outs counts only for guests that an armed watchdog guards. */
   readonly guardedGuestsOnly: boolean;
@@ -15,7 +18,9 @@ export interface CrmPolicy {
   readonly lastReportStays: boolean;
   /** When agents say that a guest runs on another node than its record says, the agents are believed. */
   readonly heedsWhatRuns: boolean;
-  /** A binding that differs from the record is taken seriously: a leader that died, or a person, may have changed it. */
+  /**
+   * A binding that differs from the record is taken seriously: a leader that died, or a person, may have changed it.
+   */
   readonly heedsBindings: boolean;
   /** Only a guest that runs is moved live. */
   readonly movesLiveOnlyWhatRuns: boolean;
@@ -25,9 +30,15 @@ export interface CrmPolicy {
   readonly apartBeforePreference: boolean;
   /** The first placement waits a moment for the agents of all members. */
   readonly startWaitsForAgents: boolean;
-  /** After a failed move there is a pause before the next one. The same holds when a guest did not start where the balance had sent it. */
+  /**
+   * After a failed move there is a pause before the next one. The same holds when a guest did not start where the
+   * balance had sent it.
+   */
   readonly pausesAfterFailure: boolean;
-  /** The balance prefers live moves, waits for the loads after a move, and leaves a guest that it has moved alone for a while. */
+  /**
+   * The balance prefers live moves, waits for the loads after a move, and leaves a guest that it has moved alone for a
+   * while.
+   */
   readonly balanceSettles: boolean;
   /** A move that a person asked for ends the wish to go home after maintenance. */
   readonly moveClearsHome: boolean;
@@ -35,7 +46,9 @@ export interface CrmPolicy {
   readonly homeOutlastsFailedMove: boolean;
   /** The guests of a node in `Fence` wait for the fence, also when the node is a member again. */
   readonly fenceCoversMembers: boolean;
-  /** A guest also avoids what any guest of its keep-together set must avoid. Otherwise the set can stay split for ever. */
+  /**
+   * A guest also avoids what any guest of its keep-together set must avoid. Otherwise the set can stay split for ever.
+   */
   readonly apartHoldsForSets: boolean;
   /** A partner that is on its way to a node blocks it too, not only one that is there. */
   readonly partnersOnTheWayBlock: boolean;

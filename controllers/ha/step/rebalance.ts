@@ -1,6 +1,6 @@
 /**
- * Auto-rebalance. When the load has been uneven for a while and no guest moves, the best single move is made, if it helps enough. Then the load
- * is checked again.
+ * Auto-rebalance. When the load has been uneven for a while and no guest moves, the best single move is made, if it
+ * helps enough. Then the load is checked again.
  */
 
 import { named } from "../../../lib/named.ts";
@@ -188,7 +188,10 @@ function unitSize(unit: readonly string[], node: string, world: World): Load {
     .reduce((sum, size) => ({ cpu: sum.cpu + size.cpu, memory: sum.memory + size.memory }), { cpu: 0, memory: 0 });
 }
 
-/** Coefficient of variation of the nodes' loads; 0 for fewer than two nodes or no load. Truncated, so that equal sums compare equal. */
+/**
+ * Coefficient of variation of the nodes' loads; 0 for fewer than two nodes or no load. Truncated, so that equal sums
+ * compare equal.
+ */
 export function imbalance(loads: readonly Load[]): number {
   const count = loads.length;
   if (count < 2) return 0;

@@ -1,6 +1,6 @@
 /**
- * The records of all guests during one step: the given ones, and on top of them the changed ones. Each step changes little, so unchanged records
- * are neither copied nor sorted again.
+ * The records of all guests during one step: the given ones, and on top of them the changed ones. Each step changes
+ * little, so unchanged records are neither copied nor sorted again.
  */
 import { named } from "../../../lib/named.ts";
 import type { CrmState, GuestRecord } from "./types.ts";

@@ -22,7 +22,10 @@ export function leaveMaintainedNode(guest: Case, world: World): Change | undefin
   return { ...change, leftMaintenance: true };
 }
 
-/** Locks of work that ended with the fenced node. Other locks (`create` …) mean that the guest is incomplete, so they stay. */
+/**
+ * Locks of work that ended with the fenced node. Other locks (`create` …) mean that the guest is incomplete, so they
+ * stay.
+ */
 const STALE_LOCKS = new Set([
   "backup",
   "mounted",
@@ -39,11 +42,12 @@ const STALE_LOCKS = new Set([
 const REPORT_GRACE = 3_000;
 
 /**
- * Gives the guest to the node where it goes on. Tried again in each step until there is one. The first of these that is known counts:
+ * Gives the guest to the node where it goes on. Tried again in each step until there is one. The first of these that is
+ * known counts:
  *
  * 1. The node that says that the guest runs there.
- * 2. The node that it is bound to, when that is not the fenced one: a leader that has died since decided this recovery, and nothing is
- *    proven of that node.
+ * 2. The node that it is bound to, when that is not the fenced one: a leader that has died since decided this recovery,
+ *    and nothing is proven of that node.
  * 3. The best place. If it lacks the newest data and another node can send them, the guest goes by way of that node.
  */
 export function recover(guest: Case, world: World): Change | undefined {

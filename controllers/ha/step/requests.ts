@@ -1,4 +1,7 @@
-/** Requests of operators. Each is checked when it arrives, then queued at the guest, and carried out when the guest's state allows it. */
+/**
+ * Requests of operators. Each is checked when it arrives, then queued at the guest, and carried out when the guest's
+ * state allows it.
+ */
 import { named } from "../../../lib/named.ts";
 import type { Change, GuestChange } from "./change.ts";
 import { dataOn, hasNewest, holderOfNewest } from "./data.ts";
@@ -27,8 +30,8 @@ export function takeRequest(request: GuestRequest, world: World): readonly Guest
 }
 
 /**
- * Checks a move. It is refused when a guest that must stay apart is on the target or on its way there. The guests that must stay together move
- * too.
+ * Checks a move. It is refused when a guest that must stay apart is on the target or on its way there. The guests that
+ * must stay together move too.
  */
 export function takeMove(request: MoveRequest, world: World): readonly GuestChange[] {
   const { guest, target, mode } = request;
@@ -52,9 +55,9 @@ export function takeMove(request: MoveRequest, world: World): readonly GuestChan
 }
 
 /**
- * The guest stays on its node. That is safe at any moment before the CRM has taken the answer of its agent: until then the guest is bound to this
- * node, so no other node starts it. If it was stopped already, it is started here again. If a live migration hands it over all the same,
- * `followArrivals` corrects the record.
+ * The guest stays on its node. That is safe at any moment before the CRM has taken the answer of its agent: until then
+ * the guest is bound to this node, so no other node starts it. If it was stopped already, it is started here again. If
+ * a live migration hands it over all the same, `followArrivals` corrects the record.
  */
 function cancelMove({ guest, id }: Extract<GuestRequest, { op: "cancel" }>, world: World): readonly GuestChange[] {
   const record = world.guests.get(guest);

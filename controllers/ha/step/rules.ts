@@ -1,6 +1,6 @@
 /**
- * Compiles the users' rules into the rules in force. A rule that cannot hold is dropped with a reason. Rules that contradict each other are all
- * dropped, so that the result does not depend on their order.
+ * Compiles the users' rules into the rules in force. A rule that cannot hold is dropped with a reason. Rules that
+ * contradict each other are all dropped, so that the result does not depend on their order.
  */
 import { named } from "../../../lib/named.ts";
 import type { DropReason } from "./drop-reasons.ts";
@@ -129,8 +129,8 @@ function notBoth(sets: readonly TogetherSet[], apart: readonly ResourceRule[]): 
 }
 
 /**
- * With several priorities, the best class of nodes changes as nodes come and go. That would tear a keep-together set apart, or leave a
- * keep-apart set too few nodes.
+ * With several priorities, the best class of nodes changes as nodes come and go. That would tear a keep-together set
+ * apart, or leave a keep-apart set too few nodes.
  */
 function onePriorityWithResourceRules(
   together: readonly ResourceRule[],
@@ -225,7 +225,10 @@ function impliedApart(sets: readonly TogetherSet[], apart: readonly ResourceRule
   return [...implied.values()];
 }
 
-/** A node rule of one member holds for its whole keep-together set: otherwise the first member placed would decide against it. */
+/**
+ * A node rule of one member holds for its whole keep-together set: otherwise the first member placed would decide
+ * against it.
+ */
 function compilePreferences(
   nodeRules: readonly NodeRule[],
   sets: readonly TogetherSet[],

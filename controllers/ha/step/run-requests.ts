@@ -1,4 +1,7 @@
-/** Requests to start, stop or restart a guest. Each is taken once, and its id goes on record with the command that carries it out. */
+/**
+ * Requests to start, stop or restart a guest. Each is taken once, and its id goes on record with the command that
+ * carries it out.
+ */
 import { isOnDemand, type RunRequest } from "../../../crds/index.ts";
 import { named } from "../../../lib/named.ts";
 import type { Change, GuestChange } from "./change.ts";

@@ -1,7 +1,7 @@
 /**
- * What to do when the store went back in time (etcd was restored from a backup). Its word on where guests run may be out of date. So nothing is
- * started, moved or recovered until every node has said what runs on it, or can no longer run anything. Then the records follow what really
- * runs.
+ * What to do when the store went back in time (etcd was restored from a backup). Its word on where guests run may be
+ * out of date. So nothing is started, moved or recovered until every node has said what runs on it, or can no longer
+ * run anything. Then the records follow what really runs.
  */
 import { isOnDemand } from "../../../crds/index.ts";
 import { named } from "../../../lib/named.ts";
@@ -11,7 +11,9 @@ import { haEvent } from "./events.ts";
 import type { CrmEffect, DecidedState, Milliseconds, StoreWentBackRecord } from "./types.ts";
 import type { World } from "./world.ts";
 
-/** Agents normally go on a few seconds after this is settled. An agent that still waits after this time is told again. */
+/**
+ * Agents normally go on a few seconds after this is settled. An agent that still waits after this time is told again.
+ */
 const TOLD_AGAIN = 60_000;
 /** Agents report their disks anew when they hear of the return. */
 const REPORT_GRACE = 10_000;
@@ -37,14 +39,20 @@ export function heedStoreWentBack(world: World): readonly AnyChange[] | undefine
   return [{ cluster: { storeWentBack: isSame ? record : { ...record, waitsFor } }, effects }];
 }
 
-/** The store may go back a second time. Then everything begins anew: a Lease that came out of a backup is not a report of its agent. */
+/**
+ * The store may go back a second time. Then everything begins anew: a Lease that came out of a backup is not a report
+ * of its agent.
+ */
 function withSigns(known: StoreWentBackRecord, seen: readonly string[], now: Milliseconds): StoreWentBackRecord {
   const { signs, since } = known;
   if (seen.every((each) => signs?.includes(each))) return known;
   return { ...known, since: signs === undefined ? since : now, signs: [...new Set([...(signs ?? []), ...seen])] };
 }
 
-/** An agent cannot report while the CRM holds its Lease. So it gets the Lease back now. It starts nothing before all is settled. */
+/**
+ * An agent cannot report while the CRM holds its Lease. So it gets the Lease back now. It starts nothing before all is
+ * settled.
+ */
 function leasesOfMembers({ view }: World): readonly CrmEffect[] {
   return Object.entries(view.nodes)
     .filter(([, { lease, member }]) => lease === "crm" && member)
@@ -63,7 +71,10 @@ function firstWaitedFor(since: Milliseconds, world: World): string | undefined {
   return hasIdleDisks && world.now - since < REPORT_GRACE ? "the nodes are reporting their disks again" : undefined;
 }
 
-/** What this node is waited for. Undefined: it has said what runs on it, or it has been away for so long that nothing does. */
+/**
+ * What this node is waited for. Undefined: it has said what runs on it, or it has been away for so long that nothing
+ * does.
+ */
 function waitedForOf(name: string, since: Milliseconds, world: World): string | undefined {
   const node = named(world.view.nodes, name);
   if (node === undefined) return undefined;
@@ -116,8 +127,8 @@ const STAYS = new Set<DecidedState>(["Error", "Freeze"]);
 const UNDER_WAY = new Set<DecidedState>(["Fence", "Recovery", "Migrate", "Relocate", "RequestStartBalance"]);
 
 /**
- * The record of a guest follows where it really runs. All agents get new commands: their recorded answers, and the armed watchdogs in them, are
- * from the time of the backup.
+ * The record of a guest follows where it really runs. All agents get new commands: their recorded answers, and the
+ * armed watchdogs in them, are from the time of the backup.
  */
 function believe(guest: string, world: World): GuestChange {
   const asked = { guest, record: { guarded: false }, reissuesCommand: true } as const;

@@ -1,16 +1,18 @@
 /**
- * Every delay of a failover, derived from two settings of the user: the watchdog's time-out and corosync's token. The proof that a
- * guest never runs twice is one inequality,
+ * Every delay of a failover, derived from two settings of the user: the watchdog's time-out and corosync's token. The
+ * proof that a guest never runs twice is one inequality,
  *
  *     M (1 - rho) >= (T + F + W) (1 + rho) + guard
  *
- * where M is how long a majority must report that a node is gone before its lease may be taken, and the right side is how long its
- * host may live on: T until its own corosync knows, F while the last proof of quorum is still good, W until the watchdog fires.
+ * where M is how long a majority must report that a node is gone before its lease may be taken, and the right side is
+ * how long its host may live on: T until its own corosync knows, F while the last proof of quorum is still good, W
+ * until the watchdog fires.
  *
- * A host also needs contact: members with enough votes have answered pings that are at most D old. So silence towards a majority is a proof, too,
- * and the inequality for its delay has D in place of T. D does not grow with the cluster.
+ * A host also needs contact: members with enough votes have answered pings that are at most D old. So silence towards a
+ * majority is a proof, too, and the inequality for its delay has D in place of T. D does not grow with the cluster.
  *
- * Without quorum a host also lives while its Lease is renewed. So a Lease is taken only when it has not changed for L, with
+ * Without quorum a host also lives while its Lease is renewed. So a Lease is taken only when it has not changed for L,
+ * with
  *
  *     L (1 - rho) >= (F_L + W) (1 + rho) + guard
  */
@@ -60,7 +62,10 @@ export interface TimingSettings {
   readonly qdevice?: boolean;
   /** How much later than its time-out a watchdog in use may fire. Default: see `latenessOf`. */
   readonly watchdogGranularityMilliseconds?: number;
-  /** Token and consensus of the slowest corosync configuration that a host may still run, while not all run the one asked for. */
+  /**
+   * Token and consensus of the slowest corosync configuration that a host may still run, while not all run the one
+   * asked for.
+   */
   readonly slowestCorosyncMilliseconds?: number;
   /** Default 2000. */
   readonly leaseRenewalMilliseconds?: number;
@@ -72,24 +77,30 @@ export type TimingsResult =
 
 /** Of any two clocks: quartz drifts far less, a virtual machine's clock may be slewed. */
 export const CLOCK_RATE_ERROR = 0.001;
-/** A token passes some tens of nodes in milliseconds, so a large cluster needs hardly more time. Corosync's own default is 650. */
+/**
+ * A token passes some tens of nodes in milliseconds, so a large cluster needs hardly more time. Corosync's own default
+ * is 650.
+ */
 export const TOKEN_COEFFICIENT_MS = 125;
 const CONSENSUS_FACTOR = 1.2;
 const PROOF_AGE = 1000;
 /**
- * Three renewals of a host without quorum may fail. The same for all settings: a host may go on with an older one for a while. The Lease runs out
- * half a second before silence is a proof, so it does not delay that.
+ * Three renewals of a host without quorum may fail. The same for all settings: a host may go on with an older one for a
+ * while. The Lease runs out half a second before silence is a proof, so it does not delay that.
  */
 const LEASE_AGE = 4000;
 /**
- * An answer counts when it came within a second. The keeper looks at the counts twice a second, and takes the time of the look before. The rest
- * is for two lost pings in a row on all links.
+ * An answer counts when it came within a second. The keeper looks at the counts twice a second, and takes the time of
+ * the look before. The rest is for two lost pings in a row on all links.
  */
 const CONTACT_AGE = 3500;
 /** From the last ping that a host heard to the look that shows the first silence. */
 const SILENCE_DELAY = 600;
 const GUARD = 500;
-/** The keeper polls corosync, and the agent polls the keeper, twice a second each. So a reported membership can be this old. */
+/**
+ * The keeper polls corosync, and the agent polls the keeper, twice a second each. So a reported membership can be this
+ * old.
+ */
 const ANSWER_AGE = 1000;
 /** An agent writes a change of membership at once: until the CRM has seen it. */
 const REPORT_DELAY = 250;
@@ -98,17 +109,18 @@ const CLOSING_DELAY = 2 * CLOSING_RENEWAL_MS + 50;
 /** From the proof to the start command: take the lease, recover, the target's agent sees it. */
 const ACT_DELAY = 250;
 /**
- * A host that loses its QDevice loses its vote within 1.6 of the first time: corosync-qdevice asks for a sign of life after 0.8 of it, and waits as
- * long for the answer. After a change of the membership, corosync keeps its last word on the quorum until the QDevice has voted anew, for the second
- * time at most. Corosync's own defaults are 10 and 30 s. The server forgets a lost host after 1.2 of the first time, so that the other one has its
- * vote before the second one ends.
+ * A host that loses its QDevice loses its vote within 1.6 of the first time: corosync-qdevice asks for a sign of life
+ * after 0.8 of it, and waits as long for the answer. After a change of the membership, corosync keeps its last word on
+ * the quorum until the QDevice has voted anew, for the second time at most. Corosync's own defaults are 10 and 30 s.
+ * The server forgets a lost host after 1.2 of the first time, so that the other one has its vote before the second one
+ * ends.
  */
 export const QDEVICE_TIMEOUT_MS = 3_000;
 export const QDEVICE_SYNC_TIMEOUT_MS = 4_000;
 
 /**
- * How much later than its time-out a watchdog may fire, in milliseconds. A second of the i6300esb, the usual one of virtual machines, is 1.7 %
- * longer than a second.
+ * How much later than its time-out a watchdog may fire, in milliseconds. A second of the i6300esb, the usual one of
+ * virtual machines, is 1.7 % longer than a second.
  */
 function latenessOf(timeoutSeconds: number): number {
   return Math.max(250, 20 * timeoutSeconds);
@@ -125,7 +137,9 @@ export function effectiveToken({ nodes, tokenMilliseconds, coefficientMillisecon
   return tokenMilliseconds + Math.max(0, nodes - 2) * coefficientMilliseconds;
 }
 
-/** Token and consensus: so long after a cut, a corosync with these settings has noticed it and agreed on who is left. */
+/**
+ * Token and consensus: so long after a cut, a corosync with these settings has noticed it and agreed on who is left.
+ */
 export function corosyncDelay(settings: TokenSettings): number {
   const token = effectiveToken(settings);
   return token + Math.ceil(token * CONSENSUS_FACTOR);

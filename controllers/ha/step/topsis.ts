@@ -1,6 +1,7 @@
 /**
- * TOPSIS: ranks alternatives by how near they are to the best and how far from the worst value of every criterion. All criteria are
- * costs (less is better). Each is divided by its Euclidean norm, so that their units do not matter, and then weighted.
+ * TOPSIS: ranks alternatives by how near they are to the best and how far from the worst value of every criterion. All
+ * criteria are costs (less is better). Each is divided by its Euclidean norm, so that their units do not matter, and
+ * then weighted.
  *
  * @param rows one row of criteria for each alternative.
  * @param weights one for each criterion; only their proportion counts.

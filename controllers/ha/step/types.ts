@@ -1,9 +1,9 @@
 /**
- * The vocabulary of HA decisions: what `crmStep` is given and what it gives back. Everything here is plain data (records,
- * arrays, strings, numbers), so that a shell can rebuild it from objects and a test can write it down.
+ * The vocabulary of HA decisions: what `crmStep` is given and what it gives back. Everything here is plain data
+ * (records, arrays, strings, numbers), so that a shell can rebuild it from objects and a test can write it down.
  *
- * A guest has the name of its Guest and of its HAResource, if it has one. A node has the name of its ClusterNode. All times are milliseconds of one
- * monotonic clock of the caller; nothing here ever reads a wall clock.
+ * A guest has the name of its Guest and of its HAResource, if it has one. A node has the name of its ClusterNode. All
+ * times are milliseconds of one monotonic clock of the caller; nothing here ever reads a wall clock.
  */
 import type { ChosenData, NodeData, RunRequest, WithoutHa } from "../../../crds/index.ts";
 import type { DropReason } from "./drop-reasons.ts";
@@ -20,8 +20,8 @@ export type { DecidedState, DisarmMode, MoveMode, NodeState, RequestedState } fr
 export type CommandAction = "Start" | "Stop" | "Migrate" | "Relocate" | "None";
 
 /**
- * A command to the agent of the guest's node. It is carried out once for each `uid`. Two things the agent always keeps true: a `Started` guest
- * runs, and a `Stopped` guest does not.
+ * A command to the agent of the guest's node. It is carried out once for each `uid`. Two things the agent always keeps
+ * true: a `Started` guest runs, and a `Stopped` guest does not.
  */
 export interface GuestCommand {
   readonly uid: string;
@@ -35,7 +35,10 @@ export interface GuestCommand {
   readonly data?: ChosenData;
 }
 
-/** `AlreadyRunning`: the guest was to start on another node, but it runs here. So it stays. `WrongData`: the node lacks the chosen data. */
+/**
+ * `AlreadyRunning`: the guest was to start on another node, but it runs here. So it stays. `WrongData`: the node lacks
+ * the chosen data.
+ */
 export type Outcome = "Ok" | "Failed" | "WrongNode" | "TryAgain" | "Locked" | "AlreadyRunning" | "WrongData";
 
 /** What an agent wrote about the command with this uid. `answerOf` says whether it counts. */
@@ -49,7 +52,10 @@ export interface CommandResult {
   readonly message?: string;
 }
 
-/** What an operator asks of one guest (a Migration object, a stop request). It waits at the guest, and ends with any change of its state. */
+/**
+ * What an operator asks of one guest (a Migration object, a stop request). It waits at the guest, and ends with any
+ * change of its state.
+ */
 export type GuestOrder =
   | {
       /** Identifies the request in `CrmStepResult.refused`. Absent: nobody waits for an answer. */
@@ -74,7 +80,10 @@ export interface RefusedRequest {
   readonly because?: string;
 }
 
-/** The CRM's record of a guest. Survives a restart in HAResource.status or Guest.status.lifecycle, except what is volatile. */
+/**
+ * The CRM's record of a guest. Survives a restart in HAResource.status or Guest.status.lifecycle, except what is
+ * volatile.
+ */
 export interface GuestRecord {
   readonly state: DecidedState;
   /** Where the guest belongs (and runs, when it does). */
@@ -95,12 +104,16 @@ export interface GuestRecord {
   /** Why it cannot migrate live, while it should move and must not be restarted for that. */
   readonly moveBlockedBy?: string;
   /**
-   * A proof by time-outs holds for this guest on its node: it does not run there without an armed watchdog. False for a guest
-   * that ran before its agent answered for it: just adopted, left in Error, or frozen while watchdogs were closed. An
-   * answer to the current command that was given under an armed watchdog counts as well, and no other answer does.
+   * A proof by time-outs holds for this guest on its node: it does not run there without an armed watchdog. False for a
+   * guest that ran before its agent answered for it: just adopted, left in Error, or frozen while watchdogs were
+   * closed. An answer to the current command that was given under an armed watchdog counts as well, and no other answer
+   * does.
    */
   readonly guarded?: boolean;
-  /** Of a guest without HA: whether it is to run. If it runs on demand, this replaces `GuestView.requested`, which may lag. */
+  /**
+   * Of a guest without HA: whether it is to run. If it runs on demand, this replaces `GuestView.requested`, which may
+   * lag.
+   */
   readonly desiredState?: "Started" | "Stopped";
   /** The last `GuestView.request` that was taken. */
   readonly requestId?: string;
@@ -123,7 +136,10 @@ export interface GuestRecord {
   readonly balanceBackoff?: { readonly failures: number; readonly notBefore: Milliseconds };
   /** Volatile: when the balance last chose it. */
   readonly balancedAt?: Milliseconds;
-  /** Filled when the guest is recovered, for HAResource.status.lastFailover. Without `fencedAt`, its node lives and has lost its data. */
+  /**
+   * Filled when the guest is recovered, for HAResource.status.lastFailover. Without `fencedAt`, its node lives and has
+   * lost its data.
+   */
   readonly failover?: { readonly from: string; readonly fencedAt?: Milliseconds };
 }
 
@@ -140,11 +156,16 @@ export interface DisarmRecord {
   readonly mode: DisarmMode;
   /** `Disarming`: deferred, or agents still active. `Disarmed`: nothing is guarded. */
   readonly phase: "Disarming" | "Disarmed";
-  /** Guests were frozen or suspended: agents may let go. Until then they hold on (a fence or a move is still running). */
+  /**
+   * Guests were frozen or suspended: agents may let go. Until then they hold on (a fence or a move is still running).
+   */
   readonly agreed: boolean;
 }
 
-/** The store went back in time. Survives a restart in the condition StoreWentBack of the Cluster; the clock starts again with the CRM. */
+/**
+ * The store went back in time. Survives a restart in the condition StoreWentBack of the Cluster; the clock starts again
+ * with the CRM.
+ */
 export interface StoreWentBackRecord {
   /** When this CRM began to compare what runs with what is written. */
   readonly since: Milliseconds;
@@ -204,7 +225,10 @@ export interface FenceVerdict {
 export interface NodeView {
   /** The quorate agents report it as a member. False without any quorate report. */
   readonly member: boolean;
-  /** The agent renews its lease (or has released it in order). False for a member: only the agent is lost, and nothing moves. */
+  /**
+   * The agent renews its lease (or has released it in order). False for a member: only the agent is lost, and nothing
+   * moves.
+   */
   readonly agentAlive: boolean;
   readonly agentMode: AgentMode;
   /** The operator's maintenance flag (ClusterNode.spec.maintenance). In effect once the agent's mode is Maintenance. */
@@ -216,13 +240,22 @@ export interface NodeView {
   /** Who holds the node's lease: its agent, the CRM (taken as the fence), or nobody. */
   readonly lease: "agent" | "crm" | "none";
   readonly fence: FenceVerdict;
-  /** Guests that have a process on the node, as its agent says in its Lease. Absent: the agent does not say, or is silent. */
+  /**
+   * Guests that have a process on the node, as its agent says in its Lease. Absent: the agent does not say, or is
+   * silent.
+   */
   readonly guests?: ReadonlySet<string>;
   /** Of a silent agent that still holds its Lease: the guests in its last renewal. No other node starts them. */
   readonly lastGuests?: ReadonlySet<string>;
-  /** Its host has rebooted and has been a member for minutes, but without an agent. The listed guests have ended, guarded or not. */
+  /**
+   * Its host has rebooted and has been a member for minutes, but without an agent. The listed guests have ended,
+   * guarded or not.
+   */
   readonly abandoned?: readonly string[];
-  /** When the last renewal by its agent was seen. The agent need not hold the Lease. Absent: none since this CRM began to look. */
+  /**
+   * When the last renewal by its agent was seen. The agent need not hold the Lease. Absent: none since this CRM began
+   * to look.
+   */
   readonly spokeAt?: Milliseconds;
   /** Its fence devices may be used now: it is no member, and its agent is silent. */
   readonly hardwareFencing: boolean;
@@ -232,7 +265,10 @@ export interface NodeView {
   readonly withoutInventory?: boolean;
   /** Its agent is of a release without live migration. */
   readonly withoutLiveMoves?: true;
-  /** Guests that its Lease names because of a live migration, and that do not run there once it is proven gone. Absent: none. */
+  /**
+   * Guests that its Lease names because of a live migration, and that do not run there once it is proven gone. Absent:
+   * none.
+   */
   readonly leftByMoves?: readonly string[];
   /** Why its watchdog cannot be armed, as its agent reports. Then its agent starts no guests. */
   readonly watchdogProblem?: string;
@@ -360,13 +396,16 @@ export interface HaPolicy {
 
 export interface CrmView {
   /**
-   * A random value for each time that a CRM begins to lead. Command uids are `<incarnation>.<count>`. A counter alone would not do: results
-   * outlive the objects and the Leases in which it could be kept.
+   * A random value for each time that a CRM begins to lead. Command uids are `<incarnation>.<count>`. A counter alone
+   * would not do: results outlive the objects and the Leases in which it could be kept.
    */
   readonly incarnation: string;
   /** At least one fresh agent reports a quorate membership. Without it the step changes nothing. */
   readonly quorate: boolean;
-  /** This step follows another one in the same round. Then no counter moves, no request is taken and nothing is rebalanced. */
+  /**
+   * This step follows another one in the same round. Then no counter moves, no request is taken and nothing is
+   * rebalanced.
+   */
   readonly sameRound: boolean;
   /** Signs that the store went back in time. Each return has its own signs. Absent: none. */
   readonly storeWentBack?: readonly string[];
@@ -394,13 +433,22 @@ export type CrmEffect =
   | { readonly type: "dropGuest"; readonly guest: string; readonly reason: "deleted" | "ignored" }
   | { readonly type: "setNode"; readonly node: string; readonly record: NodeRecord }
   | { readonly type: "forgetNode"; readonly node: string }
-  /** Compare-and-swap the node's Lease: holder the CRM, epoch + 1. Seen in a later view as `lease: "crm"`; step again at once. */
+  /**
+   * Compare-and-swap the node's Lease: holder the CRM, epoch + 1. Seen in a later view as `lease: "crm"`; step again at
+   * once.
+   */
   | { readonly type: "takeLease"; readonly node: string }
-  /** All guests of the fenced node are recovered or left: the returning agent may have the Lease. Only while the CRM holds it. */
+  /**
+   * All guests of the fenced node are recovered or left: the returning agent may have the Lease. Only while the CRM
+   * holds it.
+   */
   | { readonly type: "releaseLease"; readonly node: string }
   /** Use the fence devices of the node; their confirmation comes back through the gate. */
   | { readonly type: "fenceHardware"; readonly node: string }
-  /** Bind the guest to the node (Guest.status.nodeName). Only after the fence, or after a move that its source reported done. */
+  /**
+   * Bind the guest to the node (Guest.status.nodeName). Only after the fence, or after a move that its source reported
+   * done.
+   */
   | {
       readonly type: "setNodeOwner";
       readonly guest: string;
@@ -408,7 +456,10 @@ export type CrmEffect =
       readonly from: string;
       /** A guest without HA is to start there. */
       readonly starts?: true;
-      /** A guest without HA is taken from a host that is confirmed off. That holds only while its Lease is as in the view. */
+      /**
+       * A guest without HA is taken from a host that is confirmed off. That holds only while its Lease is as in the
+       * view.
+       */
       readonly forced?: true;
     }
   /** Bind the guest to the target of its live migration, and write that this run began there. */
@@ -438,7 +489,10 @@ export interface HaEventOf<K extends EventKind> {
 
 export interface CrmParameters {
   readonly policy: CrmPolicy;
-  /** A node must be away this long before its guests enter Fence. 0: they do as soon as the gate is proven, never before. */
+  /**
+   * A node must be away this long before its guests enter Fence. 0: they do as soon as the gate is proven, never
+   * before.
+   */
   readonly fenceDelay: Milliseconds;
   /** A step begins a round when the last round began this long ago. 0: every step does. */
   readonly roundLength: Milliseconds;
@@ -447,8 +501,8 @@ export interface CrmParameters {
   /** A start waits up to this long for the agents of all members, so that all nodes can be chosen. */
   readonly startGrace: Milliseconds;
   /**
-   * Guests stay this long on a node that leaves. When a namespace or all nodes are deleted, they are deleted one after the other, and in the end
-   * no node leaves. Then no guest must have moved.
+   * Guests stay this long on a node that leaves. When a namespace or all nodes are deleted, they are deleted one after
+   * the other, and in the end no node leaves. Then no guest must have moved.
    */
   readonly leaveDelay: Milliseconds;
   /** An absent node without guests is forgotten after this. */

@@ -1,8 +1,9 @@
 /**
- * The load of each online node. It is kept up to date during a step, so that each choice takes the earlier ones into account.
+ * The load of each online node. It is kept up to date during a step, so that each choice takes the earlier ones into
+ * account.
  *
- * basic: number of guests. static: what guests are defined with. dynamic: what was measured on the node, plus the defined size of guests that
- * are being started there. A moving guest counts on its source and its target.
+ * basic: number of guests. static: what guests are defined with. dynamic: what was measured on the node, plus the
+ * defined size of guests that are being started there. A moving guest counts on its source and its target.
  */
 
 import { named } from "../../../lib/named.ts";

@@ -9,7 +9,10 @@ const SAID_GRACE = 10_000;
 /** A binding that was just written may reach the view after the status. */
 const BINDING_GRACE = 10_000;
 
-/** A guest is never started while another node says that it runs there. If that lasts, the guest goes into Error, and a person has to decide. */
+/**
+ * A guest is never started while another node says that it runs there. If that lasts, the guest goes into Error, and a
+ * person has to decide.
+ */
 export function waitWhileElsewhere({ id, record, view }: Case, world: World): Change | undefined {
   if (view.requested !== "Started" || view.runsOn === undefined || !world.policy.heedsWhatRuns) return undefined;
   const { node } = record;
@@ -19,7 +22,10 @@ export function waitWhileElsewhere({ id, record, view }: Case, world: World): Ch
   return { events: [haEvent("guest.runs-elsewhere", id, { node, elsewhere: elsewhere.join(", ") })], to: "Error" };
 }
 
-/** The same for a guest in `Started`. If it also runs on its own node, the agents end the second process, and the record stays. */
+/**
+ * The same for a guest in `Started`. If it also runs on its own node, the agents end the second process, and the record
+ * stays.
+ */
 export function waitWhileOnlyElsewhere(guest: Case, world: World): Change | undefined {
   const { id, record, view } = guest;
   const { runsOn } = view;
@@ -29,7 +35,9 @@ export function waitWhileOnlyElsewhere(guest: Case, world: World): Change | unde
   return { events: [haEvent("guest.runs-twice", id, { nodes: runsOn.join(", ") })], continues: true };
 }
 
-/** Somebody bound the guest to another node by hand, or made its Guest object anew. A person has to say where it runs. */
+/**
+ * Somebody bound the guest to another node by hand, or made its Guest object anew. A person has to say where it runs.
+ */
 export function giveUpBoundElsewhere({ id, record, view }: Case, world: World): Change | undefined {
   const { node, since } = record;
   if (!world.policy.heedsBindings || view.owner === node || world.now - since <= BINDING_GRACE) return undefined;

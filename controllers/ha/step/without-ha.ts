@@ -1,6 +1,7 @@
 /**
- * Rules for guests without an HAResource. No watchdog guards them, so time never lets them leave a lost node. They have no failure policy and no
- * failback. One that runs on demand is never kept running or stopped: its record follows what its agent reports.
+ * Rules for guests without an HAResource. No watchdog guards them, so time never lets them leave a lost node. They have
+ * no failure policy and no failback. One that runs on demand is never kept running or stopped: its record follows what
+ * its agent reports.
  */
 import { isOnDemand } from "../../../crds/index.ts";
 import { backoffMs } from "../../../lib/backoff.ts";
@@ -18,7 +19,10 @@ import type { World } from "./world.ts";
 /** After a stop, the reports of the agent show it within this time. */
 const STOP_GRACE = 10_000;
 
-/** A person has confirmed that its host is off, and has chosen the next one. If that may not have the guest, nothing changes. */
+/**
+ * A person has confirmed that its host is off, and has chosen the next one. If that may not have the guest, nothing
+ * changes.
+ */
 export function takeByForce(guest: Case, world: World): Change | undefined {
   if (guest.view.forcedTo === undefined) return undefined;
   const desiredState = guest.view.withoutHa === "Halted" ? "Stopped" : "Started";
@@ -33,14 +37,18 @@ export function waitWhileUnheard({ record, view }: Case, world: World): Change |
   return (member && agentAlive) || view.forcedTo !== undefined ? undefined : WAIT;
 }
 
-/** The binding is written before the record. So a Guest that shows this record with another binding was bound by hand. */
+/**
+ * The binding is written before the record. So a Guest that shows this record with another binding was bound by hand.
+ */
 export function followBinding({ record, view }: Case): Change | undefined {
   const isShown = view.lastNode === undefined ? record.state === "Stopped" : view.lastNode === record.node;
   if (view.owner === record.node || !isShown) return undefined;
   return { to: "Stopped", record: { node: view.owner, desiredState: "Stopped", home: undefined } };
 }
 
-/** It was started by hand, or with its host. The record says so, because a move starts the guest again only if it ran. */
+/**
+ * It was started by hand, or with its host. The record says so, because a move starts the guest again only if it ran.
+ */
 export function noticeStart({ record, view }: Case, world: World): Change | undefined {
   if (!isOnDemand(view.withoutHa) || view.requested === "Started" || !isListed({ record, view })) return undefined;
   if (!view.running || world.now - record.since <= STOP_GRACE) return WAIT;
@@ -75,7 +83,10 @@ export function startEndedWithoutHa(outcome: Outcome, guest: Case, world: World)
   return outcome === "Ok" && record.startBackoff ? { record: { startBackoff: undefined }, continues: true } : undefined;
 }
 
-/** Nothing is given up for good. `Always` starts again after a pause that doubles with each failure, up to 32 times the first. */
+/**
+ * Nothing is given up for good. `Always` starts again after a pause that doubles with each failure, up to 32 times the
+ * first.
+ */
 export function restAfterFailure({ record, view }: Case, { now, parameters }: World): Change {
   const failures = (record.startBackoff?.failures ?? 0) + 1;
   const baseMs = parameters.moveRetryDelay;

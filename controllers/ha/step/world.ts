@@ -76,7 +76,10 @@ export function isLost(world: World, node: string): boolean {
   return (!view.member && view.fence.proven) || (view.hardwareFencing && away);
 }
 
-/** Whether guests move away from the node because it leaves the cluster. False: it is too early, see `leaveDelay`. Undefined: it stays. */
+/**
+ * Whether guests move away from the node because it leaves the cluster. False: it is too early, see `leaveDelay`.
+ * Undefined: it stays.
+ */
 export function isDraining({ leavingSince, now, parameters }: World, node: string): boolean | undefined {
   const since = named(leavingSince, node);
   return since === undefined ? undefined : now - since >= parameters.leaveDelay;

@@ -1,6 +1,6 @@
 /**
- * For tests of this folder: the CRM of one cluster on an API server, the real one or one in memory, in virtual time, with agents that behave
- * as far as the API shows it (Leases, results). Nothing else imports it.
+ * For tests of this folder: the CRM of one cluster on an API server, the real one or one in memory, in virtual time,
+ * with agents that behave as far as the API shows it (Leases, results). Nothing else imports it.
  */
 import assert from "node:assert/strict";
 import { setTimeout as delay } from "node:timers/promises";
@@ -219,7 +219,10 @@ export class CrmWorld {
     this.membership(nodes);
   }
 
-  /** Says of the Cluster what the membership controller says of one that its hosts are run by, and what time-out they may have. */
+  /**
+   * Says of the Cluster what the membership controller says of one that its hosts are run by, and what time-out they
+   * may have.
+   */
   async publish(): Promise<void> {
     const adopted = { type: ADOPTED, status: "True", reason: "InForce", message: "" };
     const conditions = [{ ...adopted, lastTransitionTime: "2026-01-01T00:00:00Z" }];
@@ -414,7 +417,10 @@ export class CrmWorld {
     else await renewLease(this.client, lease, { annotations }, options);
   }
 
-  /** Every command of a node that is heard is answered with Ok, under an armed watchdog, and its guest is as it shall be. */
+  /**
+   * Every command of a node that is heard is answered with Ok, under an armed watchdog, and its guest is as it shall
+   * be.
+   */
   async #obey(): Promise<void> {
     await this.refresh();
     for (const resource of this.#objects?.resources ?? []) {

@@ -30,8 +30,8 @@ export const namespace = "lab";
 const NODES = ["n1", "n2", "n3"];
 
 /**
- * Three nodes and the CRM on an API server in memory. web runs on n1, under a watchdog that is not armed, as its Lease says to all who
- * would start it.
+ * Three nodes and the CRM on an API server in memory. web runs on n1, under a watchdog that is not armed, as its Lease
+ * says to all who would start it.
  */
 export class MemoryLab {
   readonly clock = new ManualClock();

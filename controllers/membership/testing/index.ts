@@ -1,6 +1,6 @@
 /**
- * For tests of the controllers: a real API server with the API installed, and agents that behave as far as the API shows
- * it (statuses, Leases), with a corosync that is only arithmetic. Nothing else imports it.
+ * For tests of the controllers: a real API server with the API installed, and agents that behave as far as the API
+ * shows it (statuses, Leases), with a corosync that is only arithmetic. Nothing else imports it.
  */
 import assert from "node:assert/strict";
 import { pino } from "pino";

@@ -1,4 +1,6 @@
-/** A namespace of plain objects on which plans are carried out at once. No API server, no time that passes by itself. */
+/**
+ * A namespace of plain objects on which plans are carried out at once. No API server, no time that passes by itself.
+ */
 import assert from "node:assert/strict";
 import {
   API_VERSION,

@@ -1,6 +1,7 @@
 /**
- * Random actions of an administrator overlap with random faults, while a machine and a container write numbered records.
- * `QUORATE_SEED` repeats the choices of an earlier run, but not their timing. Several seeds, with commas, share one lab.
+ * Random actions of an administrator overlap with random faults, while a machine and a container write numbered
+ * records. `QUORATE_SEED` repeats the choices of an earlier run, but not their timing. Several seeds, with commas,
+ * share one lab.
  */
 import assert from "node:assert/strict";
 import { randomInt } from "node:crypto";

@@ -1,6 +1,7 @@
 /**
- * Sites without a lab: one API server with the chart's roles and policies, the controllers, and a namespace for each site, with whole agents on real storages. Corosync, the watchdog and
- * the guests' processes are played. The hosts' addresses are on this machine's loopback.
+ * Sites without a lab: one API server with the chart's roles and policies, the controllers, and a namespace for each
+ * site, with whole agents on real storages. Corosync, the watchdog and the guests' processes are played. The hosts'
+ * addresses are on this machine's loopback.
  */
 import { randomUUID } from "node:crypto";
 import { once } from "node:events";
@@ -269,7 +270,10 @@ export class PlayedSite implements AsyncDisposable {
     for (const { machine } of this.hosts) await machine[Symbol.asyncDispose]();
   }
 
-  /** The played part of each agent forms the cluster. Afterwards it only reports its ClusterNode, and leaves the Lease to the real part. */
+  /**
+   * The played part of each agent forms the cluster. Afterwards it only reports its ClusterNode, and leaves the Lease
+   * to the real part.
+   */
   async #form(): Promise<void> {
     const ring = new FakeRing();
     let isFormed = false;

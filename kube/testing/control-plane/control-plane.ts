@@ -20,7 +20,10 @@ const STORE_TIMEOUT_MS = 60_000;
 export interface User {
   name: string;
   groups?: readonly string[];
-  /** Of its certificate [five years from now]. A kubeconfig that is made again for a user takes the place of the one before. */
+  /**
+   * Of its certificate [five years from now]. A kubeconfig that is made again for a user takes the place of the one
+   * before.
+   */
   valid?: { notBefore: Date; notAfter: Date };
 }
 
@@ -133,7 +136,9 @@ export class LocalControlPlane implements ControlPlane {
     await promisify(execFile)(program, args, { timeout: STORE_TIMEOUT_MS });
   }
 
-  /** Restores such a file, as after the loss of etcd. All servers of this control plane are stopped and started again. */
+  /**
+   * Restores such a file, as after the loss of etcd. All servers of this control plane are stopped and started again.
+   */
   async restoreStore(file: string): Promise<void> {
     const { etcdutl } = await ensureBinaries(["etcdutl"]);
     const restore = ["snapshot", "restore", file, `--data-dir=${await this.#removeStore()}`];
@@ -222,7 +227,10 @@ export class LocalControlPlane implements ControlPlane {
     }
   }
 
-  /** A kubectl for each look costs more than the start of the API server, so it is used only to get into another network namespace. */
+  /**
+   * A kubectl for each look costs more than the start of the API server, so it is used only to get into another network
+   * namespace.
+   */
   async #answers(path: string): Promise<boolean> {
     if (this.#record.network.commandPrefix.length > 0) {
       await systemClock.sleep(200);

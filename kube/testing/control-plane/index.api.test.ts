@@ -226,7 +226,10 @@ describe("quorate controlplane", { skip }, () => {
   });
 });
 
-/** A process like a test run: it starts a control plane, and is killed while it uses it. Returns the pids of the servers. */
+/**
+ * A process like a test run: it starts a control plane, and is killed while it uses it. Returns the pids of the
+ * servers.
+ */
 async function startAndKillOwner(): Promise<number[]> {
   const program = `
     import { startControlPlane } from ${JSON.stringify(join(import.meta.dirname, "index.ts"))};

@@ -24,7 +24,10 @@ export interface KubectlResult {
   stderr: string;
 }
 
-/** Runs kubectl. @throws QuorateError `user` with what kubectl printed when it exits with an error or takes too long. */
+/**
+ * Runs kubectl.
+ * @throws QuorateError `user` with what kubectl printed when it exits with an error or takes too long.
+ */
 export function runKubectl(
   target: KubectlTarget,
   args: readonly string[],

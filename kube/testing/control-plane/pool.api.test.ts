@@ -4,7 +4,10 @@ import { after, describe, it } from "node:test";
 import { promisify } from "node:util";
 import { listRecords, openPool, whyNoControlPlane } from "./index.ts";
 
-/** A process like a test file: it borrows a control plane, lists its ConfigMaps of the test, and runs these commands of kubectl. */
+/**
+ * A process like a test file: it borrows a control plane, lists its ConfigMaps of the test, and runs these commands of
+ * kubectl.
+ */
 async function borrower(...commands: string[]): Promise<{ name: string; found: string }> {
   const program = `
     import { borrowControlPlane } from ${JSON.stringify(import.meta.resolve("./index.ts"))};

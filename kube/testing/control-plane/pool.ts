@@ -1,6 +1,6 @@
 /**
- * Control planes that serve one test file after the other, because a start with all kinds costs more than most files. A file has its control
- * plane alone, and finds the objects that `prepare` made and no others.
+ * Control planes that serve one test file after the other, because a start with all kinds costs more than most files. A
+ * file has its control plane alone, and finds the objects that `prepare` made and no others.
  */
 import { existsSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -35,8 +35,8 @@ export function openPool(): () => Promise<void> {
 }
 
 /**
- * A control plane as `prepare` leaves it. It goes back to the pool when this process ends, so that nothing of this process writes into the next
- * file's objects. Without a pool it is a new one. The caller stops it in either case.
+ * A control plane as `prepare` leaves it. It goes back to the pool when this process ends, so that nothing of this
+ * process writes into the next file's objects. Without a pool it is a new one. The caller stops it in either case.
  *
  * @param purpose names `prepare`, in lower case letters
  */

@@ -31,7 +31,10 @@ const NAME = /^[a-z0-9][a-z0-9-]{0,62}$/;
 /** A folder without a record is one being made; after this it is the remains of a process killed right there. */
 const UNRECORDED_GRACE_MS = 60_000;
 
-/** Makes the folder of a new control plane. @throws QuorateError `user` when the name is taken or not usable as a file name. */
+/**
+ * Makes the folder of a new control plane.
+ * @throws QuorateError `user` when the name is taken or not usable as a file name.
+ */
 export function claimFolder(name: string): string {
   const folder = folderOf(name);
   try {

@@ -85,7 +85,8 @@ export function serverArguments(server: ServerName, folder: string, network: Net
         "authorization-mode": "Node,RBAC",
         "enable-admission-plugins": "NodeRestriction",
         "allow-privileged": "true",
-        // A loopback address is refused as an endpoint of the Service "kubernetes"; nothing in a pod could use it anyway.
+        // A loopback address is refused as an endpoint of the Service "kubernetes"; nothing in a pod could use it
+        // anyway.
         ...(isLoopback(network.advertiseAddress) ? { "endpoint-reconciler-type": "none" } : {}),
         ...(audit ? { "audit-policy-file": files.auditPolicy, "audit-log-path": files.auditLog } : {}),
       });

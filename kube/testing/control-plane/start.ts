@@ -28,7 +28,10 @@ import { AUDIT_POLICY, flagsOfVersion, layout, type Network, toolNames } from ".
 export interface ControlPlaneOptions {
   /** Names its folder below `${QUORATE_CACHE}/controlplane`; default: made from this process. */
   name?: string;
-  /** Also a controller-manager and a scheduler, so that Deployments, DaemonSets and the deletion of namespaces work [false]. */
+  /**
+   * Also a controller-manager and a scheduler, so that Deployments, DaemonSets and the deletion of namespaces work
+   * [false].
+   */
   cluster?: boolean;
   /** It outlives this process, until `stop()`, `removeControlPlane(name)` or `quorate controlplane down` [false]. */
   persistent?: boolean;
@@ -45,11 +48,12 @@ export interface ControlPlaneOptions {
 }
 
 /**
- * A real etcd and kube-apiserver, ready to use (about 3 s, 300 MB; programs are built once, minutes, when there are none).
- * Several at once do not meet. It ends with `stop()`, with this process, or, after a kill -9 of this process, at the
- * next start of any control plane or `quorate controlplane down`.
+ * A real etcd and kube-apiserver, ready to use (about 3 s, 300 MB; programs are built once, minutes, when there are
+ * none). Several at once do not meet. It ends with `stop()`, with this process, or, after a kill -9 of this process, at
+ * the next start of any control plane or `quorate controlplane down`.
  *
- * @throws QuorateError when programs cannot be had, the name is taken, or a server does not come up (with its last lines).
+ * @throws QuorateError when programs cannot be had, the name is taken, or a server does not come up (with its last
+ * lines).
  */
 export async function startControlPlane(options: ControlPlaneOptions = {}): Promise<ControlPlane> {
   if (options.useExisting ?? process.env.QUORATE_USE_EXISTING === "1") return useExistingCluster(options.progress);
@@ -60,7 +64,8 @@ export async function startControlPlane(options: ControlPlaneOptions = {}): Prom
 export async function startLocalControlPlane(options: ControlPlaneOptions = {}): Promise<LocalControlPlane> {
   await reapStale();
   const binaries = await ensureBinaries(toolNames(options.cluster ?? false), options.progress);
-  // Another process may take a port between the look and the use: then the server ends at once and fresh ones are tried.
+  // Another process may take a port between the look and the use: then the server ends at once and fresh ones are
+  // tried.
   for (let attempt = 1; ; attempt++) {
     try {
       return await startOnce(options, binaries);

@@ -32,7 +32,10 @@ export function startPlugin({ kubeconfig, namespace }: User, ...args: string[]) 
   };
 }
 
-/** Types a line on the serial console, once the guest runs, and waits for the answer. @returns all that the console printed */
+/**
+ * Types a line on the serial console, once the guest runs, and waits for the answer.
+ * @returns all that the console printed
+ */
 export async function typeOnConsole(user: User, guest: string, line: string, answer: RegExp): Promise<string> {
   using plugin = startPlugin(user, "console", guest, "--wait");
   plugin.stdin.write(`${line}\n`);

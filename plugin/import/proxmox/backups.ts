@@ -1,4 +1,6 @@
-/** The backup jobs of jobs.cfg and vzdump.cron as BackupPolicies, with a BackupStore where a folder can be one. Pure. */
+/**
+ * The backup jobs of jobs.cfg and vzdump.cron as BackupPolicies, with a BackupStore where a folder can be one. Pure.
+ */
 
 import { classify } from "../../../lib/errors.ts";
 import { parseSchedule } from "../../../lib/schedule/index.ts";

@@ -67,7 +67,10 @@ function groupOf({ id, settings }: Section, name: string, context: Context): Man
   return finished("HAGroup", name, spec, settings, context);
 }
 
-/** Of a list such as `n1:2,n2`. Only the order of priorities counts, so those that are too high are replaced by their ranks. */
+/**
+ * Of a list such as `n1:2,n2`. Only the order of priorities counts, so those that are too high are replaced by their
+ * ranks.
+ */
 function nodesOf(settings: Settings, context: Context): { name: string; priority: number }[] {
   const entries = settings.list("nodes").flatMap((entry) => {
     const [, node = entry, priority = 0] = /^(.*):([0-9]{1,15})$/.exec(entry) ?? [];

@@ -88,7 +88,9 @@ function describe(text: string): ConfDescription {
   }
 }
 
-/** Proxmox VE requires that a host's name resolves to its address. A renamed host leaves a folder without guests behind. */
+/**
+ * Proxmox VE requires that a host's name resolves to its address. A renamed host leaves a folder without guests behind.
+ */
 function alone({ files, nodes: folders }: Tree, notices: Notices): ConfDescription {
   const used = folders.filter((node) => [...files.keys()].some((path) => path.startsWith(`nodes/${node}/`)));
   const nodes = (used.length > 0 ? used : folders).map((name) => ({

@@ -7,7 +7,10 @@ export interface Entry {
   readonly line: number;
 }
 
-/** For the settings that nobody has read, by key without its number. An option of a setting is `key.option`, or `.option` of any. */
+/**
+ * For the settings that nobody has read, by key without its number. An option of a setting is `key.option`, or
+ * `.option` of any.
+ */
 export interface Leftovers {
   /** What to do instead. */
   readonly advice: Readonly<Record<string, string>>;
@@ -88,7 +91,10 @@ export class Settings {
     return undefined;
   }
 
-  /** The options in a value such as `local:vm-100-disk-0,size=8G`. @param bare the key of an option that is written without one */
+  /**
+   * The options in a value such as `local:vm-100-disk-0,size=8G`.
+   * @param bare the key of an option that is written without one
+   */
   options(key: string, bare = ""): Settings {
     const known = this.#children.get(key);
     if (known !== undefined) return known;

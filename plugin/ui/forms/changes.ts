@@ -1,4 +1,6 @@
-/** The writes of a form: how they are described, checked by the API server, and made. Nothing here deletes stored data. */
+/**
+ * The writes of a form: how they are described, checked by the API server, and made. Nothing here deletes stored data.
+ */
 import { isDeepStrictEqual } from "node:util";
 import { headOf } from "../../../crds/index.ts";
 import { ConflictError, type KubeClient, type KubeObject, type ResourceType } from "../../../kube/index.ts";

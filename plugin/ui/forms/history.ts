@@ -1,4 +1,7 @@
-/** How far back a policy's backups or snapshots reach. A retention counts runs, so that depends on the schedule too. Pure. */
+/**
+ * How far back a policy's backups or snapshots reach. A retention counts runs, so that depends on the schedule too.
+ * Pure.
+ */
 import type { KeepRules } from "../../../crds/index.ts";
 import { nextRun, parseSchedule, type Schedule } from "../../../lib/schedule/index.ts";
 
@@ -22,7 +25,10 @@ const PERIODS: Readonly<Record<Rule, number>> = {
 /** Months and years differ in length, so their spans are estimates. */
 const SLACK: Partial<Record<Rule, number>> = { monthly: 31 / 28, yearly: 372 / 365 };
 
-/** A rule of `before` whose history no rule of `after` keeps as long and as dense. @throws QuorateError InvalidSchedule */
+/**
+ * A rule of `before` whose history no rule of `after` keeps as long and as dense.
+ * @throws QuorateError InvalidSchedule
+ */
 export function shortenedRule(before: Keeping, after: Keeping, nowSeconds: number): Rule | undefined {
   // From a fixed moment, so that the answer does not depend on the time of day.
   const from = Date.UTC(new Date(nowSeconds * 1000).getUTCFullYear(), 0) / 1000;

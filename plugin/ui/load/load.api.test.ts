@@ -48,7 +48,10 @@ function samples(fromAge, toAge, size) {
   return history;
 }
 
-/** Real roles, relay, sessions and screens. Samples and serial ports are played. web1 came from n2 to n1, and n3 has an older agent. */
+/**
+ * Real roles, relay, sessions and screens. Samples and serial ports are played. web1 came from n2 to n1, and n3 has an
+ * older agent.
+ */
 describe("load, pools and consoles in Chromium", { skip }, () => {
   const undo = new AsyncDisposableStack();
   const hosts = { n1: new FakeHost(), n2: new FakeHost() };

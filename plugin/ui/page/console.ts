@@ -1,4 +1,7 @@
-/** The serial console (xterm.js) and the screen (noVNC) of a machine. Both reconnect after a restart, a move or a failover. */
+/**
+ * The serial console (xterm.js) and the screen (noVNC) of a machine. Both reconnect after a restart, a move or a
+ * failover.
+ */
 import type { VNode } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
 import type { Badge, ConsoleOpening } from "../model.ts";

@@ -1,4 +1,7 @@
-/** The graphs of a host or a guest, and the pools of a host. They have their own socket, because they come from the agents. */
+/**
+ * The graphs of a host or a guest, and the pools of a host. They have their own socket, because they come from the
+ * agents.
+ */
 import { h } from "preact";
 import { useEffect, useState } from "preact/hooks";
 import type { LoadView } from "../load/model.ts";

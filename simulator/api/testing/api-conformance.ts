@@ -26,8 +26,8 @@ const condition = (type: string, status: "True" | "False", reason = "Because") =
 });
 
 /**
- * Tests everything that shipped code needs of an API server. It runs against a real server and the one in memory, to show that they behave in
- * the same way.
+ * Tests everything that shipped code needs of an API server. It runs against a real server and the one in memory, to
+ * show that they behave in the same way.
  * @param make a new namespace each time
  */
 export function apiConformance(name: string, make: () => ApiUnderTest | Promise<ApiUnderTest>): void {

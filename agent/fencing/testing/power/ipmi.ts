@@ -15,7 +15,10 @@ export interface IpmiOptions extends IpmiAccount {
   /** Where it listens (UDP). */
   readonly address: string;
   readonly port: number;
-  /** Starts a program that does not end by itself, for instance in the network of a lab. Default: on this machine. @returns what ends it */
+  /**
+   * Starts a program that does not end by itself, for instance in the network of a lab. Default: on this machine.
+   * @returns what ends it
+   */
   readonly start?: (command: string, args: readonly string[]) => Promise<() => void>;
 }
 

@@ -32,7 +32,9 @@ export interface Carried {
   readonly whole: readonly VolumeRef[];
 }
 
-/** QEMU's part of live migrations, at both ends. It does not know whether a machine may run: its caller decides that. */
+/**
+ * QEMU's part of live migrations, at both ends. It does not know whether a machine may run: its caller decides that.
+ */
 export class LiveMachines {
   readonly #parts: LiveMachinesParts;
   readonly #sending = new Set<string>();
@@ -103,7 +105,10 @@ export class LiveMachines {
     await markMigration(host, key);
   }
 
-  /** Ends the machine that was handed over. Does nothing if it has been started anew since. @param then runs when it has ended */
+  /**
+   * Ends the machine that was handed over. Does nothing if it has been started anew since.
+   * @param then runs when it has ended
+   */
   async finish(key: GuestKey, then: () => Promise<void>): Promise<void> {
     const { host, stop } = this.#parts;
     this.#sending.delete(guestId(key));
@@ -113,7 +118,10 @@ export class LiveMachines {
     await markMigration(host, key);
   }
 
-  /** Starts a machine that waits for the state of this one. Call `discard` after any failure. @param local see `MigrationTarget.listen` */
+  /**
+   * Starts a machine that waits for the state of this one. Call `discard` after any failure.
+   * @param local see `MigrationTarget.listen`
+   */
   async receive(machine: RunningMachine, local: readonly VolumeId[], options: LaunchOptions): Promise<MigrationTarget> {
     const { host, start } = this.#parts;
     await start(machine.definition, { ...options, replica: machine });
@@ -125,7 +133,10 @@ export class LiveMachines {
     return target;
   }
 
-  /** Lets the received machine run. Does nothing for any other. @param target if this agent has it still. It is disposed of */
+  /**
+   * Lets the received machine run. Does nothing for any other.
+   * @param target if this agent has it still. It is disposed of
+   */
   async resume(key: GuestKey, target?: MigrationTarget): Promise<void> {
     const { host } = this.#parts;
     if (target === undefined && ((await migrationEnd(host, key)) !== "Target" || (await this.#isStopped(key)))) return;

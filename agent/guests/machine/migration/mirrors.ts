@@ -1,6 +1,7 @@
 /**
- * Held mirrors. A mirror job onto a placeholder is paused before the snapshot, and its bitmap notes what the guest writes. When the snapshot is on
- * the target, the placeholder is swapped for NBD, and the job sends only that. Unlike a backup job, it never makes the guest wait for the link.
+ * Held mirrors. A mirror job onto a placeholder is paused before the snapshot, and its bitmap notes what the guest
+ * writes. When the snapshot is on the target, the placeholder is swapped for NBD, and the job sends only that. Unlike a
+ * backup job, it never makes the guest wait for the link.
  */
 import { QuorateError } from "../../../../lib/errors.ts";
 import type { MigrationMonitor } from "./monitor.ts";
@@ -115,7 +116,9 @@ export async function progressOf(qmp: MigrationMonitor, disks: readonly DiskNode
   });
 }
 
-/** Resolves when the mirrors have written everything, and leaves them running. Only a paused job has no write in flight. */
+/**
+ * Resolves when the mirrors have written everything, and leaves them running. Only a paused job has no write in flight.
+ */
 export async function drainMirrors(
   qmp: MigrationMonitor,
   disks: readonly DiskNode[],
@@ -139,8 +142,8 @@ function dirtyBytes(of: readonly BlockNode[]): number {
 }
 
 /**
- * Sends the rest while the guest stands still. The target flushes it. The links stay open until the target has stopped its server: QEMU 7.2 aborts
- * when a client leaves a disk that has an I/O thread.
+ * Sends the rest while the guest stands still. The target flushes it. The links stay open until the target has stopped
+ * its server: QEMU 7.2 aborts when a client leaves a disk that has an I/O thread.
  */
 export async function finishMirrors(
   qmp: MigrationMonitor,
@@ -159,7 +162,10 @@ export async function finishMirrors(
   }, signal);
 }
 
-/** Keeps the disks' protocol nodes until `dropMirrors`: QEMU 7.2 aborts if `blockdev-reopen` frees a node that has an I/O thread. */
+/**
+ * Keeps the disks' protocol nodes until `dropMirrors`: QEMU 7.2 aborts if `blockdev-reopen` frees a node that has an
+ * I/O thread.
+ */
 export async function retainFiles(qmp: MigrationMonitor, disks: readonly DiskNode[]): Promise<void> {
   type Statistics = { "node-name"?: string; parent?: Statistics };
   const all = await qmp.run<Statistics[]>("query-blockstats", { "query-nodes": true });
@@ -169,7 +175,10 @@ export async function retainFiles(qmp: MigrationMonitor, disks: readonly DiskNod
   }
 }
 
-/** Removes whatever a migration has left. Close its sockets first: a job that waits for a silent target cannot be cancelled. */
+/**
+ * Removes whatever a migration has left. Close its sockets first: a job that waits for a silent target cannot be
+ * cancelled.
+ */
 export async function dropMirrors(qmp: MigrationMonitor, signal: AbortSignal): Promise<void> {
   // A job may end by itself meanwhile.
   for (const { id } of await ownJobs(qmp))

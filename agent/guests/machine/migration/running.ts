@@ -1,4 +1,7 @@
-/** A machine as it runs. The target of a migration is built from this: the spec, the bridges and the images may have changed since the start. */
+/**
+ * A machine as it runs. The target of a migration is built from this: the spec, the bridges and the images may have
+ * changed since the start.
+ */
 import { stateVolumes } from "../../../../crds/index.ts";
 import type { VolumeId } from "../../../storage/index.ts";
 import { losesPages } from "../definition.ts";
@@ -58,7 +61,10 @@ export function diskNodes(machine: RunningMachine, volumes: readonly VolumeId[])
     .map(({ name, node }) => ({ node, size: machine.sizes[name] ?? 0 }));
 }
 
-/** The memory's stream has the UEFI variables too. But the target stores them only when it resumes, and it may have to boot instead. */
+/**
+ * The memory's stream has the UEFI variables too. But the target stores them only when it resumes, and it may have to
+ * boot instead.
+ */
 function blockNodes({ definition: { spec }, nodes }: WithNodes): { name: string; node: string }[] {
   if (nodes !== undefined) return Object.entries(nodes).map(([name, node]) => ({ name, node }));
   const { uefi } = stateVolumes(spec);

@@ -51,7 +51,8 @@ export class MigrationSource implements Disposable {
 
   /** Resolves when the machine stands still, and has sent everything. */
   async copy(options: CopyOptions): Promise<void> {
-    // QEMU waits for writes to a silent target with the guest halted, and before it tells of a pause. Only closing the sockets ends that.
+    // QEMU waits for writes to a silent target with the guest halted, and before it tells of a pause. Only closing the
+    // sockets ends that.
     this.#qmp.timeoutMs = options.longestPauseMs;
     try {
       await this.#copy(options);

@@ -4,7 +4,10 @@ import { DIVERGES_MS, firstCourse, STALL_MS, steer } from "./steering.ts";
 
 const MIB = 1024 * 1024;
 
-/** A link of this rate, and a guest that writes as fast as it may. @returns the course at the end, and how long it took */
+/**
+ * A link of this rate, and a guest that writes as fast as it may.
+ * @returns the course at the end, and how long it took
+ */
 function play({ link, writes, backlog, memory = 0, heedsLimit = true }) {
   let now = { atMs: 0, sentBytes: 0, diskBytesLeft: backlog, memoryBytesLeft: memory };
   let course = firstCourse(now);

@@ -68,8 +68,8 @@ export function steer(before: Course, now: Sample, diskDowntimeMs: number): Cour
 }
 
 /**
- * How long the rest of the memory may take. QEMU uses up what it is given, so the first passes get little. Half of the downtime is for the disks and
- * the handover.
+ * How long the rest of the memory may take. QEMU uses up what it is given, so the first passes get little. Half of the
+ * downtime is for the disks and the handover.
  */
 export function memoryDowntimeMs(downtimeMs: number, passes: number): number {
   return Math.ceil(passes <= QUICK_PASSES ? downtimeMs / 10 : downtimeMs / 2);

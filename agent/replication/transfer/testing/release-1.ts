@@ -10,8 +10,8 @@ import { receiveStream } from "../receive.ts";
 import { sendStream } from "../send.ts";
 
 /**
- * Agents of the last release that spoke version 1 of the protocol alone: their messages, written down from its code. They are what a new
- * agent meets while a cluster is updated, so nothing here changes with the protocol.
+ * Agents of the last release that spoke version 1 of the protocol alone: their messages, written down from its code.
+ * They are what a new agent meets while a cluster is updated, so nothing here changes with the protocol.
  */
 
 interface OldVolume {

@@ -20,7 +20,10 @@ import {
 } from "../../index.ts";
 import { type About, HEAD_BYTES, headOf, mark, readHead, sizeOf, ToyFolder } from "./toy-folder.ts";
 
-/** A stream is the file of a version, whole: there are no differences, but what ends with the base is asked for and checked as one. */
+/**
+ * A stream is the file of a version, whole: there are no differences, but what ends with the base is asked for and
+ * checked as one.
+ */
 export class ToyReplication implements ReplicationStorage {
   readonly #path: string;
 
