@@ -208,7 +208,9 @@ dd if=/dev/zero of=data bs=1M count=1 conv=notrunc status=none; touch -r stamp d
       await assert.rejects(copier.sync(pair, "AtRest", calm), { reason: "NoSpace", message: /free space there/ });
     });
 
-  it("replaces a file that takes most of the quota, which holds again afterwards", { skip: isKernelZfs && "not applicable: needs btrfs" }, async () => {
+  it("replaces a file that takes most of the quota, which holds again afterwards", {
+    skip: isKernelZfs && "not applicable: needs btrfs",
+  }, async () => {
     const { pair, path } = await made("btrfs btrfs2", "Files");
     const disk = await copier.create(pair, [], calm);
     for (const mode of ["Snapshot", "AtRest"] as const) {

@@ -126,6 +126,11 @@ describe("a storage move", { skip: whyNoLab() ?? false }, () => {
     await assertUndisturbed();
   });
 
+  it("loses no request of the guest in the pauses of many runs", async () => {
+    for (let run = 0; run < 50; run++) await scene().installed.replicate(JOB, PATIENCE_MS);
+    await assertUndisturbed();
+  });
+
   it("is cancelled by reverting the edit", async () => {
     const { lab, installed } = scene();
     await installed.patch("replicationjob", JOB, { bandwidth: "100k" });

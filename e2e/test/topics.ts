@@ -170,7 +170,10 @@ export const TOPICS: Readonly<Record<string, Topic>> = {
   },
   ...kernelZfs("zfs"),
   ...kernelZfs("zvol"),
-  "zvol-guest": { about: "a confined QEMU on a zvol that is replicated or moved", only: ["lab/machines/zvol-guest.lab.test.ts"] },
+  "zvol-guest": {
+    about: "a confined QEMU on a zvol that is replicated or moved",
+    only: ["lab/machines/zvol-guest.lab.test.ts"],
+  },
   "zvol-live": { about: "live moves between two real QEMUs on zvols", only: ["lab/machines/zvol-live.lab.test.ts"] },
   "zfs-container": {
     about: "a container on ZFS in the kernel, under AppArmor",
@@ -200,8 +203,9 @@ export const TOPICS: Readonly<Record<string, Topic>> = {
     ],
   },
   "hot-changes": {
-    about: "hot-plug and storage moves of running guests, with a live migration and failovers",
+    about: "hot-plug and storage moves of running guests on Debian 13 hosts, with a live migration and failovers",
     only: labs("hot-changes", "storage-moves"),
+    env: { QUORATE_LAB_DEBIAN: "13" },
   },
   packages: {
     about: "the container image and the other packages, installed and used",

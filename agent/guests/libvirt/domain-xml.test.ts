@@ -31,6 +31,11 @@ test("a volume takes the place of a disk, which keeps its tuning but never ignor
   assert.deepEqual(volume.one("source").attributes, { dev: "/dev/zvol/tank/vm-100-vda" });
 });
 
+test("disks and controllers lose their I/O threads on a QEMU that drops their interrupts", () => {
+  const disk = "<disk><driver><iothreads><iothread id='1'/></iothreads></driver><target dev='vda'/></disk>";
+  assert.doesNotMatch(String(filled(`${disk}<controller><driver iothread='1'/></controller>`).domain), /iothread/);
+});
+
 test("what is of the host is found, and what every host has is not", () => {
   const disk = (attributes: string) => `<disk ${attributes}><source/><target dev='vdb'/></disk>`;
   for (const device of [

@@ -19,6 +19,8 @@ const MIB = 1024 * 1024;
 
 export interface DomainSetup extends Backends {
   readonly accelerator: MachineAccelerator;
+  /** See `mayUseIoThreads`. */
+  readonly ioThreads: boolean;
   /** A file without which QEMU does not start. */
   readonly permit: string;
   readonly uefi?: Uefi | undefined;
@@ -55,10 +57,18 @@ export function fillDomain(domain: Tag, guest: DomainGuest, setup: DomainSetup):
   fillBoot(domain, guest, setup);
   const used = hostDevices(domain.ensure("devices"), guest);
   fillDevices(domain, guest, setup);
+  if (!setup.ioThreads) removeIoThreads(domain.ensure("devices"));
   const args = [...padding(domain, setup), ...variablesOf(setup), ...(setup.isIncoming ? ["-incoming", "defer"] : [])];
   if (args.length > 0)
     domain.add("commandline", { xmlns: QEMU_NAMESPACE }, ...args.map((value) => new Tag("arg", { value })));
   return used;
+}
+
+function removeIoThreads(devices: Tag): void {
+  for (const driver of devices.all("disk", "controller").flatMap((device) => device.all("driver"))) {
+    driver.attributes.iothread = undefined;
+    driver.remove(driver.all("iothreads"));
+  }
 }
 
 /** libvirt refuses a topology or NUMA cells for another number of CPUs. Sockets and threads stay where they can. */

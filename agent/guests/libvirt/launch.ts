@@ -74,7 +74,7 @@ async function planDomain(
   { host, support }: LaunchParts,
 ): Promise<{ xml: string; started: Started }> {
   const { name, spec } = guest;
-  const { offer } = await support.require(name, spec);
+  const { offer, ioThreads } = await support.require(name, spec);
   const { accelerator } = offer;
   const lacking = lackingHardware(offer, spec);
   if (lacking !== undefined) throw new QuorateError("StartFailed", `guest "${name}": this node ${lacking}`);
@@ -85,6 +85,7 @@ async function planDomain(
     disks,
     media,
     accelerator,
+    ioThreads,
     permit: permitOf(guest),
     uefi: await support.uefi(name, spec),
     isIncoming: replica !== undefined,

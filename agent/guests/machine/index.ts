@@ -8,6 +8,7 @@ export type { AgentLine } from "./freezes.ts";
 export { AGENT_SOCKET, GuestAgent } from "./guest-agent.ts";
 export { asUser, type GuestUser, GuestUsers, userOf } from "./guest-user.ts";
 export { HostLimits, limitNotApplied } from "./host-limits.ts";
+export { mayUseIoThreads } from "./io-threads.ts";
 export { type Changes, MachineLifecycle, type MachineOptions } from "./lifecycle.ts";
 export { type Carried, LiveMachines } from "./migration/live-machines.ts";
 export {

@@ -5,6 +5,7 @@ import { QuorateError } from "../../../lib/errors.ts";
 import { type Host, programsRevision } from "../../host/index.ts";
 import { libvirtOffer } from "../libvirt-offer.ts";
 import { findUefi, type Uefi } from "./firmware.ts";
+import { mayUseIoThreads } from "./io-threads.ts";
 import { mitigationsIn } from "./mitigations.ts";
 import type { MachineSpec } from "./shape.ts";
 import { listBridges } from "./taps.ts";
@@ -31,6 +32,7 @@ type Emulator = Required<Pick<NodeMachines, "emulator" | "version" | "accelerato
 export interface Support {
   readonly offer: NodeMachines & Emulator;
   readonly ioUring: boolean;
+  readonly ioThreads: boolean;
   readonly vhostNet: boolean;
 }
 
@@ -108,7 +110,7 @@ export class MachineSupport {
     if (tpm === "Enabled" && offer.tpm !== true) throw missing(guest, "a working swtpm for its TPM", TPM_PACKAGES);
     const { ioUring, ...emulator } = this.#emulator.found;
     const vhostNet = emulator.accelerator === "KVM" && (await this.#canOpen("/dev/vhost-net"));
-    return { offer: { ...offer, ...emulator }, ioUring, vhostNet };
+    return { offer: { ...offer, ...emulator }, ioUring, ioThreads: mayUseIoThreads(emulator.version), vhostNet };
   }
 
   /** The features of the CPU that the model `host` gives a machine here. */

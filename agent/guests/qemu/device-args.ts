@@ -14,6 +14,8 @@ export interface Backends {
   readonly media: Media;
   readonly taps: readonly (Tap & { readonly mtu: number })[];
   readonly ioUring: boolean;
+  /** See `mayUseIoThreads`. */
+  readonly ioThreads: boolean;
   readonly vhostNet: boolean;
 }
 
@@ -32,7 +34,7 @@ const CARDS: Readonly<Record<string, object>> = {
   watchdog: { driver: "i6300esb" },
   agent: { driver: "virtio-serial-pci" },
   usb: { driver: "qemu-xhci" },
-  scsi: { driver: "virtio-scsi-pci", iothread: "io" },
+  scsi: { driver: "virtio-scsi-pci" },
   sata: { driver: "ich9-ahci" },
 };
 
@@ -103,7 +105,7 @@ export function cardOf(
   return { settings: { ...model, netdev, mac }, vhost: isVirtio && vhostNet };
 }
 
-type DiskBackends = Pick<Backends, "accelerator" | "hardware" | "ioUring">;
+type DiskBackends = Pick<Backends, "accelerator" | "hardware" | "ioUring" | "ioThreads">;
 
 /** The block node of a volume, and its device. */
 export function diskOf(
@@ -140,6 +142,7 @@ function describe(guest: Machine, device: GuestDevice, backends: Backends): { be
       before: readOnlyNode(drive, required(backends.media.seed)),
       settings: { driver: "virtio-blk-pci", drive, serial: "cloud-init" },
     };
+  if (kind === "scsi" && backends.ioThreads) return { settings: { ...CARDS.scsi, iothread: "io" } };
   if (kind !== "network") return { settings: required(CARDS[kind]) };
   const tap = required(backends.taps.find((each) => each.name === name));
   const { settings, vhost } = cardOf(guest, tap, backends.vhostNet);
@@ -156,9 +159,9 @@ function diskModel({ bus }: GuestDevice, backends: DiskBackends): object {
  * Under emulation, QEMU 7.2 can deadlock at boot with five or more virtio disks on an I/O thread, so these are served
  * by the main loop. The guest does not see the difference, and the migration stream does not have it.
  */
-function ioThread({ accelerator, hardware }: DiskBackends): object {
+function ioThread({ accelerator, hardware, ioThreads }: DiskBackends): object {
   const disks = hardware.devices.filter(({ name, bus }) => name.startsWith("volume/") && bus.startsWith("PCI"));
-  return accelerator === "TCG" && disks.length >= 5 ? {} : { iothread: "io" };
+  return !ioThreads || (accelerator === "TCG" && disks.length >= 5) ? {} : { iothread: "io" };
 }
 
 export function addressOf({ bus, slot }: GuestDevice): object {

@@ -30,7 +30,7 @@ export interface Running {
   readonly record: Machine;
   save(record: Machine): Promise<void>;
   /** The user of its process, and what that can use of the host. */
-  process(): Promise<{ user: number } & Pick<Backends, "accelerator" | "ioUring" | "vhostNet">>;
+  process(): Promise<{ user: number } & Pick<Backends, "accelerator" | "ioUring" | "ioThreads" | "vhostNet">>;
   /** @param describe the block node, given the path by which QEMU can open the disk */
   addNode(disk: Disk, describe: (path: string) => Record<string, unknown>): Promise<void>;
 }

@@ -95,7 +95,7 @@ async function chooseSetup(
   { host, support, otherNodes, translationBufferMiB }: LaunchParts,
 ): Promise<{ emulator: string; setup: Setup }> {
   checkDefinition(guest);
-  const { offer, ioUring, vhostNet } = await support.require(guest.name, guest.spec);
+  const { offer, ioUring, ioThreads, vhostNet } = await support.require(guest.name, guest.spec);
   const uefi = await support.uefi(guest.name, guest.spec);
   const facts = { own: offer, others: otherNodes(), uefiVariablesBytes: uefi?.variablesBytes, newUuid: randomUUID };
   const { replica } = options;
@@ -114,7 +114,7 @@ async function chooseSetup(
   for (const disk of options.disks)
     disks.push(disk.device ? { ...disk, path: await makeDeviceNode(host, guest.vmid, "b", disk.device) } : disk);
   const { emulator, accelerator } = offer;
-  const backends = { hardware, disks, media: options.media ?? {}, ioUring, vhostNet };
+  const backends = { hardware, disks, media: options.media ?? {}, ioUring, ioThreads, vhostNet };
   const same = {
     taps: taps.map((tap) => ({ ...tap, mtu: replica?.mtus[tap.name] ?? tap.mtu })),
     memoryBytes: replica?.memoryBytes ?? paddedMemory(guest, accelerator, offer.version),

@@ -124,8 +124,8 @@ export class LiveChanges implements HotPlug<MachineSpec> {
       async process() {
         const user = /^Uid:\t(\d+)/m.exec(String(await host.readFile(`/proc/${await pidOf(guest)}/status`)))?.[1];
         if (user === undefined) throw new QuorateError("NotStarted", `guest "${guest.name}" has ended`);
-        const { offer, ioUring, vhostNet } = await support.require(guest.name, record.spec);
-        return { user: Number(user), accelerator: offer.accelerator, ioUring, vhostNet };
+        const { offer, ioUring, ioThreads, vhostNet } = await support.require(guest.name, record.spec);
+        return { user: Number(user), accelerator: offer.accelerator, ioUring, ioThreads, vhostNet };
       },
       addNode: (disk: Disk, describe: (path: string) => Record<string, unknown>) =>
         monitors.with(guest, (qmp) => qmp.withDisk(host, disk, (path) => qmp.command("blockdev-add", describe(path)))),

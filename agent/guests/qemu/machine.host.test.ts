@@ -110,7 +110,7 @@ describe("a machine's hardware", { skip }, () => {
     const processes = [];
     /** Emulated in any case: the accelerator only chooses the arguments. */
     async function launch(accelerator, ...more) {
-      const devices = deviceArguments(guest, { accelerator, hardware, disks, media: {}, taps: [] });
+      const devices = deviceArguments(guest, { accelerator, hardware, disks, media: {}, taps: [], ioThreads: true });
       const board = ["-nodefaults", "-display", "none", "-machine", hardware.machineType, "-m", "16", "-S"];
       const args = [...board, ...devices, "-qmp", `unix:/run/${accelerator},server=on,wait=off`, ...more];
       processes.push(host.spawn("qemu-system-x86_64", args, { stdio: "ignore" }));

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
+import { mayUseIoThreads } from "../machine/index.ts";
 import { guestId, guestOfUnit, imageFile, macAddressOf, unitOf } from "../names.ts";
 import { MIB, testMachine } from "../testing/machines.ts";
 import { planHardware } from "./hardware.ts";
@@ -34,6 +35,23 @@ function after(args: readonly string[], option: string): string[] {
 }
 
 const devices = (args) => after(args, "-device").map((json) => JSON.parse(json));
+
+test("disks and the SCSI controller have an I/O thread only before QEMU 8.2", () => {
+  const volumes = [{ volume: "root" }, { volume: "data", bus: "SCSI" }].map((each) => ({
+    vmid: 100,
+    storage: "tank",
+    sizeBytes: MIB,
+    ...each,
+  }));
+  const disks = volumes.map(({ volume }) => ({ ...disk, volume }));
+  const threaded = (version) =>
+    devices(argumentsOf({}, disks, { guest: { volumes }, ioThreads: mayUseIoThreads(version) }))
+      .filter(({ iothread }) => iothread)
+      .map(({ driver }) => driver)
+      .sort();
+  for (const version of ["7.2.19", "8.1.0"]) assert.deepEqual(threaded(version), ["virtio-blk-pci", "virtio-scsi-pci"]);
+  for (const version of ["8.2.2", "10.0.13"]) assert.deepEqual(threaded(version), []);
+});
 
 test("a disk is written past the host's memory where its storage says so, and the guest's flushes always count", () => {
   const disks = [disk, { ...disk, volume: "data", direct: false }];
