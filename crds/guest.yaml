@@ -105,7 +105,7 @@ spec:
             # Only the status tells where the disk is while the spec names another storage.
             - rule: >-
                 !has(self.spec.volumes) || !has(oldSelf.spec.volumes) || self.spec.volumes.all(v,
-                !oldSelf.spec.volumes.exists(o, o.name == v.name && o.storageName != v.storageName) ||
+                !oldSelf.spec.volumes.exists(o, o.name == v.name && has(o.storageName) && has(v.storageName) && o.storageName != v.storageName) ||
                 (has(self.status) && has(self.status.volumes) && self.status.volumes.exists(k, k.name == v.name && has(k.storageName))))
               fieldPath: .spec.volumes
               reason: FieldValueForbidden

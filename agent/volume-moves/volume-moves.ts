@@ -33,8 +33,8 @@ export class VolumeMoves {
 
   constructor(parts: MoveParts) {
     const { host, namespace, node, clock, caches, locks, log } = parts;
-    const onEnd = (guest: string, { error }: { error?: Error }) => {
-      if (error !== undefined) log.warn({ guest }, `storage move: ${error.message}`);
+    const onEnd = (guest: string, { error, abort }: { error?: Error; abort: AbortController }) => {
+      if (error !== undefined && !abort.signal.aborted) log.warn({ guest }, `storage move: ${error.message}`);
       locks.refresh();
     };
     const backoff = ({ reason }: { reason: string }) => (CHEAP.includes(reason) ? OTHERWISE : AFTER_COPY);

@@ -106,8 +106,8 @@ spec:
               message: the guest would have had more than 32 volumes, and status.volumes can name no more; add an earlier one again, or make another Guest
             - rule: >-
                 !has(self.spec.volumes) || !has(oldSelf.spec.volumes) || self.spec.volumes.all(v, !oldSelf.spec.volumes.exists(o, o.name == v.name &&
-                o.storageName != v.storageName) || (has(self.status) && has(self.status.volumes) && self.status.volumes.exists(k, k.name == v.name &&
-                has(k.storageName))))
+                has(o.storageName) && has(v.storageName) && o.storageName != v.storageName) || (has(self.status) && has(self.status.volumes) &&
+                self.status.volumes.exists(k, k.name == v.name && has(k.storageName))))
               fieldPath: .spec.volumes
               reason: FieldValueForbidden
               message: >-
