@@ -35,3 +35,15 @@ test("a halt is a transition of Ready also after a failed probe, and only once",
   assert.deepEqual([begins(unready, stopped), begins(unready, paused)], [true, true]);
   assert.deepEqual([begins(paused, stopped), begins(unready, unready)], [false, false]);
 });
+
+test("a volume or card that waits for a restart names hotPlug, if that is off", () => {
+  const namesIt = (field, machine) => {
+    const facts = { node: "n1", state: "Running", details: { pendingChanges: [field] } };
+    return guestFindings({ spec: { machine } }, facts)[1].message.includes("machine.hotPlug: Enabled");
+  };
+  const qemu = { driver: "QEMU" };
+  assert.ok(namesIt("volumes", qemu) && namesIt("machine.networks", qemu));
+  assert.ok(!namesIt("resources.memory", qemu));
+  for (const machine of [{ ...qemu, hotPlug: "Enabled" }, { driver: "Libvirt" }, undefined])
+    assert.ok(!namesIt("volumes", machine));
+});

@@ -91,9 +91,16 @@ function restartRequired(guest: Guest, { state, details }: GuestFacts): Finding[
   if (obstacle !== undefined) return [{ type, status: "True", ...obstacle }];
   if (pendingChanges.length > 0) {
     const message = `changes of ${pendingChanges.join(", ")} take effect when the guest is stopped and started`;
-    return [{ type, status: "True", reason: "SpecChanged", message }];
+    return [{ type, status: "True", reason: "SpecChanged", message: message + hotPlugHint(guest, pendingChanges) }];
   }
   return before === undefined
     ? []
     : [{ type, status: "False", reason: "UpToDate", message: "no change waits for a restart" }];
+}
+
+function hotPlugHint({ spec: { machine } }: Guest, fields: readonly string[]): string {
+  const isOff = machine?.driver === "QEMU" && machine.hotPlug !== "Enabled";
+  return isOff && fields.some((field) => /(volumes|networks)$/.test(field))
+    ? ". A machine that was started with machine.hotPlug: Enabled gets and loses volumes and cards while it runs"
+    : "";
 }

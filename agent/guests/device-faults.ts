@@ -1,13 +1,28 @@
 /** Why a device of a running guest differs from its spec. */
+import { classify } from "../../lib/errors.ts";
 import type { GuestFault } from "./driver.ts";
+
+/** The reasons of failures that a start would meet too. Storage tools report a full pool only in words. */
+const OUTLASTS_RESTART = /^(Storage|Image|BridgeMissing$|NoSpace$|StaleData$)/;
+const NO_SPACE = /No space left|out of space|quota exceeded/i;
 
 export function notChanged(cause: string): GuestFault {
   return { reason: "DeviceNotChanged", message: `${cause}. Correct that, or stop and start the guest`.slice(0, 2000) };
 }
 
+/** @param outcome such as "is not added" */
+export function failedChange(device: string, outcome: string, error: unknown): GuestFault {
+  const { reason, message } = classify(error);
+  const cause = `${device} ${outcome}: ${message.replace(`${device}: `, "")}`;
+  if (!OUTLASTS_RESTART.test(reason) && !NO_SPACE.test(message)) return notChanged(cause);
+  const warning = "A restart does not help, and the guest may not start again";
+  return { reason: "DeviceNotChanged", message: `${cause.slice(0, 1900)}. ${warning}` };
+}
+
+/** A guest usually takes some seconds. */
 export function notReleased(device: string): GuestFault {
-  const remedy = "its system needs ACPI hot-plug. If this lasts, stop and start the guest";
-  return { reason: "DeviceNotReleased", message: `the guest has not released ${device}; ${remedy}` };
+  const remedy = "If this lasts for minutes, its system may lack ACPI hot-plug; then stop and start the guest";
+  return { reason: "DeviceNotReleased", message: `waiting for the guest to release ${device}. ${remedy}` };
 }
 
 /** See `HostMemory.keepsDevices`. */

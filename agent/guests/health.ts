@@ -4,7 +4,7 @@ import type { Clock } from "../../lib/clock.ts";
 import { classify } from "../../lib/errors.ts";
 import type { Logger } from "../../lib/log.ts";
 import { guestDefinition } from "./definition.ts";
-import { notChanged } from "./device-faults.ts";
+import { failedChange } from "./device-faults.ts";
 import type { GuestDetails, GuestFault, VolumeChanges } from "./driver.ts";
 import type { Guests } from "./guests.ts";
 import type { HostMemory } from "./memory.ts";
@@ -149,7 +149,7 @@ export class GuestHealth {
     run.isChangingVolumes = true;
     run.volumeObstacle = await this.#options.volumes
       ?.change(guest, changes)
-      .catch((error: unknown) => notChanged(`its volumes are not changed: ${classify(error).message}`));
+      .catch((error: unknown) => failedChange("its volumes", "are not changed", error));
     run.isChangingVolumes = false;
   }
 }

@@ -52,10 +52,10 @@ async function add({ storageName = "tank", storage = {}, entry = [], holder = ""
 }
 
 for (const [name, given, obstacle, done = []] of [
-  ["its storage is missing", { storageName: "none" }, /^DeviceNotChanged: .*"none" .* is not on this node/],
-  ["its pool is full", { storage: { health: async () => "Full" } }, /^DeviceNotChanged: .*"tank" is full/],
+  ["its storage is missing", { storageName: "none" }, /^DeviceNotChanged: .*Cluster has no storage "none"; .*does not help/],
+  ["its pool is full", { storage: { health: async () => "Full" } }, /^DeviceNotChanged: .*"tank" is full.*does not help/],
   ["a job could not copy it", { storage: { replication: undefined } }, /set replicate: false/],
-  ["its image does not fit", {}, /"data" is not added: .*No space left/, ["provision", "destroy"]],
+  ["its image does not fit", {}, /"data" is not added: .*No space left.*does not help/, ["provision", "destroy"]],
   ["a disk that was there is unfit", { exists: true }, /"data" is not added/, ["provision"]],
   ["its data are elsewhere", { entry: [{ name: "data", lastNodeName: "n2" }] }, /newest data are on n2/],
   ["a snapshot is being taken", { holder: "Snapshot" }, /^Preparing: .*busy: snapshot/],

@@ -20,15 +20,15 @@ import {
   unusedVolumes,
   volumesOf,
 } from "../../crds/index.ts";
-import { classify, QuorateError } from "../../lib/errors.ts";
+import { QuorateError } from "../../lib/errors.ts";
 import {
   activateVolumes,
+  failedChange,
   type GuestFault,
   type Guests,
   guestDefinition,
   type HostMemory,
   keptAfterRestore,
-  notChanged,
   notReleased,
   storageOf,
   type VolumeChanges,
@@ -111,7 +111,7 @@ export class HotVolumes {
     try {
       return this.#failed.get(key)?.fault ?? (await step());
     } catch (error) {
-      const fault = notChanged(`volume "${volume}" is not ${verb}: ${classify(error).message}`);
+      const fault = failedChange(`volume "${volume}"`, `is not ${verb}`, error);
       this.#failed.set(key, { until: clock.elapsedMs() + RETRY_MS, fault });
       return fault;
     }
@@ -163,11 +163,13 @@ export class HotVolumes {
 
   /** Gives a volume that the guest never had a disk of this node's own, and records it. @returns the Guest with it */
   async #prepare(guest: Guest, volume: string): Promise<Guest> {
-    const { namespace, memory, storages } = this.#options;
+    const { namespace, caches, memory, storages } = this.#options;
     const definition = guestDefinition(guest, namespace);
     const ref = definition.volumes.find((each) => each.volume === volume);
     const spec = volumesOf(guest).find(({ name }) => name === volume);
     if (ref === undefined || spec === undefined) return guest;
+    if (caches.cluster()?.spec.storages?.some(({ name }) => name === ref.storage) === false)
+      throw new QuorateError("StorageMissing", `the Cluster has no storage "${ref.storage}"; correct storageName`);
     const [state] = await storageOf(definition, ref, (name) => storages.of(name)).inspect([ref]);
     const isRecorded = entryOf(guest, volume) !== undefined;
     if (isRecorded && state?.exists && state.replicaOf === undefined) return guest;

@@ -49,11 +49,12 @@ export function reasonsWithoutHa(view: ClusterView, guest: Guest | undefined): s
     outOfDate(view) ?? [],
     STRATEGIES[guest.spec.runStrategy ?? "Unset"],
     problem?.startsWith("is ") ? `it ${problem}` : `it is ${state}${problem === undefined ? "" : `: ${problem}`}`,
+    storageUnknown(one),
     locked(one),
     moving(one),
     isPending ? `the agent of ${lifecycle?.nodeName} has not completed the command ${command} yet` : [],
     result?.outcome === "Ok" || result?.message === undefined ? [] : `the last command failed: ${result.message}`,
-    lifecycle?.state === "Recovery"
+    lifecycle?.state === "Recovery" && storageUnknown(one).length === 0
       ? `no node that may take it has its newest data; to fail over to a copy: ${force}`
       : [],
     lifecycle?.homeNodeName === undefined ? [] : `it returns to ${lifecycle.homeNodeName} after the maintenance`,
@@ -80,6 +81,7 @@ type Check = (one: Case) => string[];
 
 const CHECKS: readonly Check[] = [
   guestMissing,
+  storageUnknown,
   notQuorate,
   overridden,
   disarmed,
@@ -106,6 +108,16 @@ function guestMissing({ resource, guest }: Case): string[] {
   return guest.status?.nodeName === undefined
     ? [`Guest "${name}" has no node yet: ${findCondition(guest, "Ready")?.message ?? "one is being chosen"}`]
     : [];
+}
+
+/** No node can start such a guest, so a failover is no remedy. */
+function storageUnknown({ view: { cluster }, guest }: Case): string[] {
+  return (guest === undefined ? [] : placedVolumes(guest))
+    .filter(({ storageName }) => !cluster.spec.storages?.some(({ name }) => name === storageName))
+    .map(
+      ({ name, storageName }) =>
+        `it cannot start, because the Cluster has no storage "${storageName}"; correct the storageName of volume "${name}"`,
+    );
 }
 
 function notQuorate({ view: { cluster } }: Case): string[] {

@@ -97,15 +97,17 @@ export function whyReport(
   return {
     name,
     namespace: view.namespace,
-    reasons: [...(held === undefined ? usual() : [held]), ...(guest === undefined ? [] : storageMoves(guest))],
+    reasons: [...(held === undefined ? usual() : [held]), ...(guest === undefined ? [] : pendingChanges(guest))],
     guest: guest && guestFacts(view, guest),
     ha: resource && haFacts(view, resource, guest, warnings),
   };
 }
 
-function storageMoves(guest: Guest): string[] {
+function pendingChanges(guest: Guest): string[] {
   const moves = [...moveTexts(guest)].map(([volume, text]) => `volume "${volume}" ${text}`);
-  return moves.concat(moveObstacle(guest)?.message ?? []);
+  const restart = findCondition(guest, "RestartRequired");
+  const change = restart?.status === "True" ? `a change is not in effect (${restart.reason}): ${restart.message}` : [];
+  return moves.concat(moveObstacle(guest)?.message ?? [], change);
 }
 
 function guestFacts(view: ClusterView, guest: Guest): GuestFacts {

@@ -285,6 +285,30 @@ n3     Online   -          none      only when no node of group first-two can ta
     assert.match(text, /^44s +MoveFailed +NoSpace 44$/m);
   });
 
+  it("advises correcting an unknown storage, and no failover", () => {
+    const view = labView(NOW, (drafts) =>
+      changed(drafts, "Guest", "db1", ({ spec, status }) => ({
+        spec: { ...spec, volumes: [{ name: "x", storageName: "nope", size: "1Gi" }] },
+        status: { ...status, lifecycle: { state: "Recovery", nodeName: "n2" } },
+      })),
+    );
+    const text = whyReport(view, "db1", []).reasons.join("\n");
+    assert.match(text, /the Cluster has no storage "nope"; correct the storageName of volume "x"/);
+    assert.doesNotMatch(text, /accept-data-age/);
+  });
+
+  it("shows a change that has failed", () => {
+    const conditions = [condition("RestartRequired", "True", "DeviceNotChanged", "no bridge br9")];
+    const view = labView(NOW, (drafts) =>
+      changed(drafts, "Guest", "web1", ({ status }) => ({ status: { ...status, conditions } })),
+    );
+    assert.match(why(view), /^- a change is not in effect \(DeviceNotChanged\): no bridge br9$/m);
+  });
+
+  it("does not say that a guest has left the node that it is on", () => {
+    assert.match(why(webWith({ homeNodeName: "n1" })), /^home +n1, which it leaves for maintenance$/m);
+  });
+
   it("names what is missing: the guest, its node, its group", () => {
     const without = labView(NOW, (drafts) =>
       drafts.filter(({ kind, metadata }) => kind !== "HAGroup" && !(kind === "Guest" && metadata.name === "web1")),

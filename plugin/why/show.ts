@@ -39,7 +39,8 @@ function headline({ name, namespace, guest }: WhyReport, ha: HAFacts, nowMs: num
     ["guest", guestText(guest, nowMs)],
   ];
   if (guest?.data !== undefined) lines.push(["data", guest.data]);
-  if (homeNodeName !== undefined) lines.push(["home", `${homeNodeName}, which it left for maintenance`]);
+  if (homeNodeName !== undefined)
+    lines.push(["home", `${homeNodeName}, which it ${homeNodeName === nodeName ? "leaves" : "left"} for maintenance`]);
   if (command !== undefined) {
     const aim = command.targetNodeName === undefined ? "" : ` to ${command.targetNodeName}`;
     lines.push(["command", `${command.action}${aim} (${command.uid})`]);

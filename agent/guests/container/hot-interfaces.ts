@@ -3,9 +3,8 @@
  * each step can be repeated. A reboot from inside brings back those of the start, and is corrected in the same way.
  */
 import type { GuestContainerNetwork } from "../../../crds/index.ts";
-import { classify } from "../../../lib/errors.ts";
 import type { Host } from "../../host/index.ts";
-import { keptAfterRestore, notChanged } from "../device-faults.ts";
+import { failedChange, keptAfterRestore } from "../device-faults.ts";
 import type { GuestFault } from "../driver.ts";
 import { replug, requireBridge, unplug } from "../machine/index.ts";
 import { invalid, tapName } from "../names.ts";
@@ -58,7 +57,7 @@ export async function changeInterfaces(
       kept = [...kept, { network, number }];
       started = await save(host, recordWith(started, guest, kept));
     } catch (error) {
-      obstacle ??= notChanged(`network "${network.name}" is not added: ${classify(error).message}`);
+      obstacle ??= failedChange(`network "${network.name}"`, "is not added", error);
     }
   }
   return { started, obstacle };

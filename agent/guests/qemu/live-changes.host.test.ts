@@ -181,7 +181,7 @@ describe("a running machine", { skip }, () => {
       [{ networks: [lan, { name: "wan", bridge: "br9" }] }, /"wan" is not added: .*no bridge br9/],
       [{ networks: [lan, { name: "wan", bridge: "br0", slot: 1 }] }, /network.lan is in its slot/],
       [{ cdDrives: [{ name: "cd", image: "none" }] }, /"cd" does not get its image: .*No such file/],
-      [{ networks: [] }, /has not released the card of network "lan"/],
+      [{ networks: [] }, /waiting for the guest to release the card of network "lan"/],
     ]) {
       const { obstacle, pendingChanges, fault } = await n1.guests.reconcile(withSpec(guest, spec));
       assert.match(obstacle.message, cause);

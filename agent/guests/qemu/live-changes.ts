@@ -1,8 +1,8 @@
 import type { GuestCDDrive } from "../../../crds/index.ts";
 import type { Clock } from "../../../lib/clock.ts";
-import { classify, QuorateError } from "../../../lib/errors.ts";
+import { QuorateError } from "../../../lib/errors.ts";
 import type { Host } from "../../host/index.ts";
-import { keptAfterRestore, notChanged, notReleased } from "../device-faults.ts";
+import { failedChange, keptAfterRestore, notChanged, notReleased } from "../device-faults.ts";
 import type { Disk, GuestFault, GuestKey, GuestProcess, HotPlug, ReconcileOptions, VolumeChanges } from "../driver.ts";
 import {
   type Changes,
@@ -155,27 +155,27 @@ export class LiveChanges implements HotPlug<MachineSpec> {
     const { failed } = this.#outcomes.get(guestId(guest)) ?? {};
     if (failed?.spec === spec && now < failed.until) return { failed, obstacle: failed.fault };
     let fault: GuestFault | undefined;
-    const attempt = (what: string, work: Promise<unknown>) =>
+    const attempt = (device: string, outcome: string, work: Promise<unknown>) =>
       work.catch((error: unknown) => {
-        fault ??= notChanged(`${what}: ${classify(error).message}`);
+        fault ??= failedChange(device, outcome, error);
       });
     let held: GuestFault | undefined;
     if (machine.record.spec.hotPlug === "Enabled") {
       const present = await presentDevices(machine.qmp, "network");
       for (const { name } of machine.record.spec.networks ?? []) {
         if (networks.some((network) => network.name === name)) continue;
-        if (!present.includes(name)) await attempt(`network "${name}" is not removed`, dropCard(machine, name));
+        if (!present.includes(name)) await attempt(`network "${name}"`, "is not removed", dropCard(machine, name));
         else if (keepsDevices) held ??= keptAfterRestore(`network "${name}"`);
         else if (await askForCard(machine, name)) held ??= notReleased(`the card of network "${name}"`);
       }
       for (const network of networks.filter(({ name }) => !present.includes(name)))
-        await attempt(`network "${network.name}" is not added`, addCard(machine, network, networks));
+        await attempt(`network "${network.name}"`, "is not added", addCard(machine, network, networks));
     }
     for (const network of movedCards(machine.record, guest))
-      await attempt(`network "${network.name}" stays where it is`, moveCard(machine, network));
+      await attempt(`network "${network.name}"`, "stays where it is", moveCard(machine, network));
     for (const drive of changedCds(machine.record, guest)) {
       const change = paths.get(drive.image)?.then((path) => changeCd(machine, drive, path));
-      if (change !== undefined) await attempt(`CD drive "${drive.name}" does not get its image`, change);
+      if (change !== undefined) await attempt(`CD drive "${drive.name}"`, "does not get its image", change);
     }
     return { obstacle: fault ?? held, failed: fault && { spec, until: now + RETRY_MS, fault } };
   }
