@@ -40,6 +40,7 @@ test("move-disk, against a real API server", { skip: whyNoControlPlane() ?? fals
   assert.match((await quorate("why web")).stdout, /volume "root" moves to fast: Copying: 25 %/);
   await report({ volumeMoves: [], volumes: [{ name: "root", storageName: "fast" }] });
   const { exitCode, stdout, stderr } = await moving;
-  assert.deepEqual([exitCode, stdout], [0, 'web: volume "root" is on fast'], stderr);
+  assert.equal(exitCode, 0, stderr);
+  assert.match(stdout, /^web: volume "root" is on fast\n.*recovery-points -n lab\nbefore you remove tank, /);
   assert.equal((await quorate("move-disk web root --to fast")).stdout, 'web: volume "root" is on fast already');
 });

@@ -24,12 +24,13 @@ function guest(name, volumes = ["root"], spec = {}, status = {}) {
 const said = (reason, message, observedGeneration = 2) => ({
   conditions: [{ type: "VolumesMoved", status: "False", reason, message, observedGeneration }],
 });
-const MOVED = { volumes: [{ name: "root", storageName: "fast" }] };
+const KEPT = "each old disk is kept; see kubectl quorate recovery-points -n lab";
+const MOVED = { volumeMoves: [], volumes: [{ name: "root", storageName: "fast" }] };
 
 /** After a guest's edit, each read of it adds the next of `reports` to its status. */
-function world(guests, reports = [], mirrors = []) {
+function world(guests, reports = [], mirrors = [], inventories = []) {
   const [{ lines, waiter }, patches, problems] = [collected(60_000), {}, []];
-  const lists = { Cluster: [{ metadata: { name: "lab" }, spec: { storages } }], Guest: guests, GuestMirror: mirrors };
+  const lists = { Cluster: [{ metadata: { name: "lab" }, spec: { storages } }], Guest: guests, GuestMirror: mirrors, DiskInventory: inventories };
   const client = {
     list: async ({ kind }) => ({ items: lists[kind] ?? [] }),
     get: async ({ kind }, { name }) => {
@@ -65,6 +66,7 @@ test("a move is followed until the status names the new storage", async () => {
     "web: the move waits: a backup runs",
     'web: volume "root" moves to fast: Copying: 50 % (512 B of 1.0 KiB)',
     'web: volume "root" is on fast',
+    `web: ${KEPT}`,
   ]);
 });
 
@@ -88,7 +90,36 @@ test("the wait ends when somebody reverts the edit", async () => {
 test("the present storage cancels a move, even of a mirrored guest", async () => {
   const { move, lines, targets } = world([guest("web", ["root:tank>fast"])], [], [{ metadata: { name: "web" } }]);
   await move({ ...ROOT, to: "tank" });
-  assert.deepEqual([targets(), lines], [["web tank"], ['web: volume "root" stays on tank; its move is cancelled']]);
+  assert.deepEqual(targets(), ["web tank"]);
+  assert.equal(lines.at(-1), 'web: volume "root" stays on tank; its move is cancelled');
+});
+
+test("a revert during the switch is followed until the volume has moved back", async () => {
+  const on = (storageName, moveCount) => ({ volumes: [{ name: "root", storageName, moveCount }] });
+  const switching = { name: "root", sourceStorageName: "tank", targetStorageName: "fast", phase: "Switching" };
+  const reports = [
+    { ...said("Moving", "moving", 1), volumeMoves: [switching], lockHolder: { message: "web is busy: storage move" } },
+    { conditions: [], volumeMoves: [] },
+    { ...on("fast", 1), lockHolder: undefined },
+    on("tank", 2),
+  ];
+  const { move, lines } = world([guest("web", ["root:tank>fast"])], reports);
+  await move({ ...ROOT, to: "tank" });
+  assert.deepEqual(lines.slice(-2), [
+    'web: volume "root" is on tank again; it was too late to cancel its move, so it has moved back',
+    `web: ${KEPT}`,
+  ]);
+});
+
+test("--from lists what remains on a storage that has no volume to move", async () => {
+  const disks = [
+    { vmid: 100, volume: "removed", storageName: "tank", role: "Copy" },
+    { vmid: 100, volume: "root", storageName: "fast", role: "Own" },
+  ];
+  const inventory = { metadata: { name: "n2" }, spec: {}, status: { disks } };
+  const { move, lines } = world([guest("web", ["root:fast"])], [], [], [inventory]);
+  await move(ALL);
+  assert.match(lines.join("\n"), /no volume to move from tank\ntank still holds .*\nGUEST .*\n.* removed +n2 +tank +Copy.*\nBefore/);
 });
 
 test("--from takes what is on the storage or would arrive there, and leaves other moves alone", async () => {
@@ -106,7 +137,7 @@ test("after one guest has failed, the others still move", async () => {
   const { move, lines, problems } = world([guest("a"), guest("b")], [said("WaitingForStop", "stop it"), MOVED]);
   await assert.rejects(move({ ...ALL, wait: true }), /1 of 2 failed: a/);
   assert.match(problems[0], /a: stop it/);
-  assert.deepEqual(lines, ['b: volume "root" is on fast']);
+  assert.deepEqual(lines, ['b: volume "root" is on fast', `b: ${KEPT}`]);
 });
 
 test("an override of the template gets the new storage too", async () => {

@@ -1,5 +1,6 @@
 /** Edits the storage of volumes, and follows their moves. */
 import {
+  DISK_INVENTORIES,
   findCondition,
   GUEST_MIRRORS,
   GUESTS,
@@ -11,14 +12,16 @@ import {
   volumesOf,
 } from "../../crds/index.ts";
 import { QuorateError } from "../../lib/errors.ts";
+import { listDisks, showDisks } from "../disks/index.ts";
 import { findCluster } from "../shared/cluster-view.ts";
 import type { Connection } from "../shared/connection.ts";
 import { editSpec } from "../shared/edit-spec.ts";
 import { notFound } from "../shared/failures.ts";
+import { palette } from "../shared/palette.ts";
 import { forEachOf } from "../shared/selection.ts";
 import { moveObstacle, moveTexts } from "../shared/volume-move-text.ts";
 import { requireAgent, type Waiter, waitForObject } from "../shared/waiting.ts";
-import { chosenVolumes, type MoveRequest, planMove, requireStorage, type Surroundings } from "./plan.ts";
+import { chosenVolumes, type MovePlan, type MoveRequest, planMove, requireStorage, type Surroundings } from "./plan.ts";
 
 export interface Order extends MoveRequest {
   /** Absent: all guests. */
@@ -28,6 +31,8 @@ export interface Order extends MoveRequest {
 
 /** For so long after an edit, the agent may repeat the failure of the previous spec. */
 const STALE_MS = 10_000;
+/** The status shows a lock, and the result of a switch, with a delay. */
+const SETTLE_MS = 5_000;
 
 /** With `wait`, one guest moves at a time, which spares the storages. Nothing is written if any move is refused. */
 export async function moveDisks(at: Connection, order: Order, waiter: Waiter, tell: (problem: string) => void) {
@@ -41,12 +46,32 @@ export async function moveDisks(at: Connection, order: Order, waiter: Waiter, te
   requireStorage(cluster, order.to);
   if (order.from !== undefined && guests.length === 0) {
     requireStorage(cluster, order.from);
-    return waiter.printer.line(`${order.guest ?? "the cluster"} has no volume to move from ${order.from}`);
+    waiter.printer.line(`${order.guest ?? "the cluster"} has no volume to move from ${order.from}`);
+    return showRemains(at, order, waiter);
   }
   const around = { cluster, jobs: jobs.items, mirrored: new Set(mirrors.items.map(({ metadata }) => metadata.name)) };
   checkAll(guests, order, around);
   const names = guests.map(({ metadata }) => metadata.name).sort();
   await forEachOf(names, (name) => moveGuest(at, name, order, around, waiter), tell);
+  if (order.from !== undefined && order.guest === undefined)
+    waiter.printer.line(`before you remove ${order.from}, repeat this command: it lists what remains there`);
+}
+
+/** No move takes along removed volumes, their copies, or recovery points. */
+async function showRemains({ client, namespace }: Connection, { from, guest }: Order, { printer, clock }: Waiter) {
+  const [inventories, guests] = await Promise.all([
+    client.list(DISK_INVENTORIES, { namespace }),
+    client.list(GUESTS, { namespace }),
+  ]);
+  const disks = listDisks(inventories.items, guests.items).filter(
+    (disk) => disk.storageName === from && disk.role !== "Missing" && (guest ?? disk.guestName) === disk.guestName,
+  );
+  if (disks.length === 0) return;
+  printer.line(`${from} still holds these disks, copies and recovery points (role Branch):`);
+  printer.line(showDisks(disks, clock.wallMs(), { colours: palette(false) }).trimEnd());
+  printer.line(
+    `Before you remove the storage, save what you need, and destroy the rest; see docs/cluster.md, "Replace a storage"`,
+  );
 }
 
 async function guestsOf({ client, namespace }: Connection, order: Order): Promise<Guest[]> {
@@ -81,29 +106,76 @@ async function moveGuest(at: Connection, name: string, order: Order, around: Sur
   const tell = (volumes: readonly string[], text: string) => {
     for (const volume of volumes) printer.line(`${name}: volume "${volume}" ${text}`);
   };
-  tell(cancelled, `stays on ${to}; its move is cancelled`);
-  if (moving.length + cancelled.length === 0) tell(chosenVolumes(before, order), `is on ${to} already`);
-  if (moving.length === 0) return undefined;
-  if (order.wait) await follow(at, before, moving, to, waiter);
-  tell(moving, order.wait ? `is on ${to}` : `will move to ${to}; the condition ${VOLUMES_MOVED} has the result`);
+  const volumes = [...moving, ...cancelled];
+  if (volumes.length === 0) return tell(chosenVolumes(before, order), `is on ${to} already`);
+  if (!order.wait) {
+    const result = `the condition ${VOLUMES_MOVED} has the result`;
+    tell(cancelled, `stays on ${to}, or moves back if its switch has begun; ${result}`);
+    return tell(moving, `will move to ${to}; ${result}`);
+  }
+  const after = await follow(at, before, { moving, cancelled }, to, waiter);
+  const stayed = cancelled.filter((volume) => moveCountOf(after, volume) === moveCountOf(before, volume));
+  const returned = cancelled.filter((volume) => !stayed.includes(volume));
+  tell(stayed, `stays on ${to}; its move is cancelled`);
+  tell(returned, `is on ${to} again; it was too late to cancel its move, so it has moved back`);
+  tell(moving, `is on ${to}`);
+  if (stayed.length < volumes.length)
+    printer.line(`${name}: each old disk is kept; see kubectl quorate recovery-points -n ${at.namespace}`);
   return undefined;
 }
 
-/** @throws QuorateError with the reason of the condition; Aborted when the spec names another storage */
-function follow(at: Connection, before: Guest, volumes: readonly string[], to: string, waiter: Waiter): Promise<true> {
+function moveCountOf({ status }: Guest, volume: string): number {
+  return status?.volumes?.find(({ name }) => name === volume)?.moveCount ?? 0;
+}
+
+/**
+ * Whether a reverted move may still end on its former target. During a switch only the lock shows that, because the
+ * spec and the status name the same storage.
+ */
+function maySwitch(guest: Guest): boolean {
+  const { status, observedGeneration } = findCondition(guest, VOLUMES_MOVED) ?? {};
+  if (status === "False" && observedGeneration !== guest.metadata.generation) return true;
+  // While another volume is being copied, the lock is that of its move.
+  const isCopying = guest.status?.volumeMoves?.some(({ phase }) => phase === "Copying" || phase === "Replicating");
+  return !isCopying && guest.status?.lockHolder?.message?.includes("storage move") === true;
+}
+
+/**
+ * @returns the Guest with all these volumes on the target
+ * @throws QuorateError with the reason of the condition; Aborted when the spec names another storage
+ */
+function follow(
+  at: Connection,
+  before: Guest,
+  { moving, cancelled }: Omit<MovePlan, "patch">,
+  to: string,
+  waiter: Waiter,
+): Promise<Guest> {
   const [{ name }, { clock }] = [before.metadata, waiter];
   const [stale, staleUntilMs] = [findCondition(before, VOLUMES_MOVED)?.message, clock.elapsedMs() + STALE_MS];
-  const undo = placedVolumes(before).find((volume) => volumes.includes(volume.name));
+  const undo = placedVolumes(before).find((volume) => moving.includes(volume.name));
   const cancel = undo && `kubectl quorate move-disk ${name} ${undo.name} --to ${undo.storageName} -n ${at.namespace}`;
   const advice = `The move stays requested${cancel === undefined ? "" : `; to cancel it: ${cancel}`}`;
+  let settledMs = clock.elapsedMs() + SETTLE_MS;
   return waitForObject(at, { type: GUESTS, name, advice }, waiter, (guest, report) => {
-    const left = volumes.filter((one) => !volumesOf(guest).some((v) => v.name === one && v.storageName === to));
-    if (left.length === 0) return true;
-    const lost = left.find((one) => !volumeMoves(guest).some((m) => m.name === one && m.targetStorageName === to));
+    const volumes = [...moving, ...cancelled];
+    const storageOf = (one: string) => volumesOf(guest).find((volume) => volume.name === one)?.storageName;
+    const targetOf = (one: string) => volumeMoves(guest).find((move) => move.name === one)?.targetStorageName;
+    const lost = volumes.find((one) => (targetOf(one) ?? storageOf(one)) !== to);
     if (lost !== undefined)
       throw new QuorateError("Aborted", `${name}: the move of volume "${lost}" was cancelled by a change of the spec`);
-    const [obstacle, texts] = [moveObstacle(guest), moveTexts(guest)];
-    if (obstacle === undefined) for (const one of left) report(`${name}: volume "${one}" ${texts.get(one)}`, one);
+    if (maySwitch(guest)) settledMs = clock.elapsedMs() + SETTLE_MS;
+    const left = volumes.filter(
+      (one) =>
+        storageOf(one) !== to ||
+        guest.status?.volumeMoves?.some((move) => move.name === one) ||
+        (cancelled.includes(one) && clock.elapsedMs() < settledMs),
+    );
+    if (left.length === 0) return guest;
+    const texts = moveTexts(guest);
+    const obstacle = left.some((one) => texts.has(one)) ? moveObstacle(guest) : undefined;
+    if (obstacle === undefined)
+      for (const one of left) report(`${name}: volume "${one}" ${texts.get(one) ?? "waits for its move to end"}`, one);
     else if (obstacle.reason === "Waiting") report(`${name}: ${obstacle.message}`);
     else if (obstacle.message !== stale || clock.elapsedMs() >= staleUntilMs)
       throw new QuorateError({ class: "user", reason: obstacle.reason }, `${name}: ${obstacle.message}\n${advice}`);

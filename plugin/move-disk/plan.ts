@@ -79,12 +79,13 @@ export function planMove(guest: Guest, request: MoveRequest, { cluster, jobs, mi
   // The templates controller would put an override back.
   const overrides = guest.spec.template?.overrides?.volumes ?? [];
   const template = overrides.some(isChanged) && { template: { overrides: { volumes: retarget(overrides) } } };
-  const cancelled = volumeMoves(guest).filter((move) => chosen.includes(move.name) && move.sourceStorageName === to);
-  return {
-    patch: { volumes, ...template },
-    moving: moves.map((move) => move.name),
-    cancelled: cancelled.map((move) => move.name),
-  };
+  // The status also has a move that was reverted a moment ago.
+  const begun = [...volumeMoves(guest), ...(guest.status?.volumeMoves ?? [])];
+  const moving = moves.map((move) => move.name);
+  const cancelled = chosen.filter(
+    (volume) => !moving.includes(volume) && begun.some((move) => move.name === volume && move.sourceStorageName === to),
+  );
+  return { patch: { volumes, ...template }, moving, cancelled };
 }
 
 function noSuchVolume(guest: Guest, volume: string): QuorateError {

@@ -23,10 +23,12 @@ export function showPoints(points: readonly RecoveryPoint[], nowMs: number, styl
     status.bytes === undefined ? "" : bytes(status.bytes),
     until(status.expiryTime, nowMs) ?? `no (${findCondition({ status }, "Expiring")?.reason ?? "New"})`,
     status.volumeName ?? "",
+    spec.location.storage,
     status.keptTime ?? "",
     status.cause === undefined ? "" : CAUSES[status.cause],
   ]);
-  return `${table(["NAME", "GUEST", "NODE", "AGE", "SIZE", "EXPIRES", "+VOLUME", "+KEPT", "WHY"], rows, style)}\n`;
+  const headings = ["NAME", "GUEST", "NODE", "AGE", "SIZE", "EXPIRES", "+VOLUME", "+STORAGE", "+KEPT", "WHY"];
+  return `${table(headings, rows, style)}\n`;
 }
 
 /** Of a point that is inspected or compared. */
