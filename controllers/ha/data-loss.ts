@@ -165,7 +165,13 @@ export function freshness(
       leftOut === undefined
         ? ""
         : `. Volume "${leftOut.name}" has replicate: false; if it may begin empty, give it ifMissing: CreateEmpty`;
-    return finding("False", "NoCopy", `no other node that may take it now has a copy of its data: ${waits}${why}`);
+    const unfit = Object.entries(data).flatMap(([other, found]) => (other !== node && "rank" in found ? other : []));
+    const copy =
+      unfit.length === 0
+        ? ""
+        : `. There is a copy on ${unfit.sort().join(", ")}, where it cannot start now; see kubectl quorate why ${name} -n ${namespace}`;
+    const message = `no other node that may take it now has a copy of its data: ${waits}${why}${copy}`;
+    return finding("False", "NoCopy", message);
   }
   const [where, time] = newest;
   const usable = copies.filter(([, each]) => each >= oldestData);

@@ -221,7 +221,7 @@ function isLiveOnly(guest: string, { guests }: ClusterObjects): boolean {
 }
 
 function orRelocate(byPolicy: boolean): string {
-  const remedy = "If it may be stopped for the move, migrate again with mode: Relocate";
+  const remedy = "If it may be stopped for the move, migrate again with --relocate or mode: Relocate";
   return byPolicy
     ? `It was left alone, because its migrationPolicy is LiveOnly. ${remedy}`
     : `It was left alone. ${remedy}, or with onLiveUnavailable: Relocate`;

@@ -30,7 +30,9 @@ export interface Fate {
   /** Of a recovery. Absent: it is not known. */
   readonly ageOfDataSeconds?: number;
   /** Why it goes nowhere. */
-  readonly reason?: "NoQuorum" | "NotUnderHA" | "NotGuarded" | "NoNode";
+  readonly reason?: "NoQuorum" | "NotUnderHA" | "NotGuarded" | "NoNode" | "LiveOnly";
+  /** With `LiveOnly`: why it cannot migrate live. */
+  readonly moveBlockedBy?: string;
   /** With `NoNode`: what speaks against each other node. */
   readonly verdicts?: Readonly<Record<string, NodeVerdict>>;
 }
@@ -83,6 +85,8 @@ export function whatIf(objects: ClusterObjects, present: Moment, supposed: Suppo
     if (isUnmovable || (isLost && !isUnderHa)) return [{ ...stays, reason: "NotUnderHA" }];
     if (!quorate) return [{ ...stays, reason: "NoQuorum" }];
     if (isLost && record.state !== "Recovery") return [{ ...stays, reason: "NotGuarded" }];
+    const { moveBlockedBy } = record;
+    if (!isLost && moveBlockedBy !== undefined) return [{ ...stays, reason: "LiveOnly", moveBlockedBy }];
     const verdicts = [...place(guest, record, isLost ? "recover" : "stay", world).verdicts()];
     return [{ ...stays, reason: "NoNode", verdicts: Object.fromEntries(verdicts.filter(([node]) => node !== from)) }];
   });

@@ -12,6 +12,13 @@ export type Advice = readonly [
 
 const NODES = "quorate nodes";
 const WHY = "quorate why {}";
+const MOVE_BLOCKED: Advice = [
+  "Info",
+  900,
+  "Guest cannot migrate live",
+  "It keeps running, and maintenance waits for it. Remove the cause, or migrate it with --relocate.",
+  WHY,
+];
 
 /** By kind and reason or type of the condition, or by kind alone. The order is that of the page. */
 export const ADVICE: Readonly<Record<string, Advice>> = {
@@ -281,4 +288,13 @@ export const ADVICE: Readonly<Record<string, Advice>> = {
     "The guest keeps its present disks. Follow the message, or revert storageName.",
     WHY,
   ],
+  "Guest RestartRequired": [
+    "Info",
+    900,
+    "Change of a running guest has failed",
+    "The guest runs without it. Follow the message, or revert the change.",
+    WHY,
+  ],
+  "Guest MoveBlocked": MOVE_BLOCKED,
+  "HAResource MoveBlocked": MOVE_BLOCKED,
 };

@@ -120,6 +120,24 @@ it("a storage move is no problem, and a blocked one hides no failure of the gues
   );
 });
 
+it("a failed change is a problem, and one that waits for a restart is none", () => {
+  assert.deepEqual(having("Guest", "RestartRequired True SpecChanged"), []);
+  assert.deepEqual(
+    having("Guest", "Ready", "RestartRequired True DeviceNotChanged").map(({ title }) => title),
+    ["Guest is not ready", "Change of a running guest has failed"],
+  );
+});
+
+it("a guest that should move and cannot migrate live is a problem, with or without HA", () => {
+  const record = { moveBlockedBy: "it cannot migrate live to n2" };
+  const found = findProblems([object("Guest", { lifecycle: record }), object("HAResource", record)], NOW);
+  assert.deepEqual(
+    found.map(({ type }) => type),
+    ["Guest MoveBlocked", "HAResource MoveBlocked"],
+  );
+  assert.match(found[0].cause, /LiveOnly, and it cannot migrate live to n2/);
+});
+
 it("a fence lasts until its host is back, and a later loss does not revive it", () => {
   assert.equal(fenced({ state: "Unknown", lastTransitionTime: TIME }, NOW + 1e9)[0].isOver, false);
   assert.equal(fenced({ state: "Online" })[0].isOver, true);

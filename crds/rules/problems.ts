@@ -1,6 +1,6 @@
 /** What counts as a problem, for `kubectl quorate status`, the web page and notifications. Pure. */
 import { type Finding, findCondition } from "../conditions.ts";
-import type { Backup, BackupStore, ClusterNode, Condition, GuestMirror, HAResource, Severity } from "../types.ts";
+import type { Backup, BackupStore, ClusterNode, Condition, Guest, GuestMirror, HAResource, Severity } from "../types.ts";
 import { ADVICE, type Advice } from "./problem-advice.ts";
 
 export interface Problem {
@@ -43,6 +43,8 @@ const BAD_WHEN_TRUE = new Set([
 ]);
 /** Either value is normal. */
 const NEUTRAL = new Set(["Armed", "WatchdogArmed", "Removable", "Cordoned", "RestartRequired"]);
+/** With these reasons, RestartRequired is about a change that has failed, not one that waits. */
+const FAILED_CHANGES = new Set(["DeviceNotChanged", "DeviceNotReleased", "LimitNotApplied", "VolumeNotGrown"]);
 const SAFEGUARDS = new Set(["BackupStore", "BackupPolicy", "SnapshotPolicy", "FailoverTest"]);
 /** Reasons that have advice of their own, whichever condition has them. */
 const BY_REASON: Readonly<Record<string, string>> = {
@@ -203,12 +205,25 @@ function badConditions(object: Subject, nowMs: number): Finding[] {
   const summary = kind === "GuestMirror" ? "Fresh" : "Ready";
   const causes = bad.filter((one) => one.type !== summary || typeOf(kind, one) === "HAResource Recovery");
   const shown = causes.some((one) => ADVICE[typeOf(kind, one)]?.[0] !== "Info") ? causes : bad;
-  const due = kind === "BackupStore" ? (object as BackupStore).status?.nextVerificationTime : undefined;
-  if (!(nowMs - Date.parse(due ?? "") > DAY_MS)) return shown;
-  return [
-    ...shown,
-    { type: "VerificationOverdue", status: "True", reason: "Overdue", message: `it was due at ${due}` },
-  ];
+  return [...shown, ...failedChange(object), ...blockedMove(object), ...overdueVerification(object, nowMs)];
+}
+
+function failedChange(object: Subject): Finding[] {
+  const restart = findCondition(object, "RestartRequired");
+  return restart?.status === "True" && FAILED_CHANGES.has(restart.reason) ? [restart] : [];
+}
+
+function blockedMove(object: Subject): Finding[] {
+  const record = object.kind === "Guest" ? (object as Guest).status?.lifecycle : (object as HAResource).status;
+  if (record?.moveBlockedBy === undefined) return [];
+  const message = `its migrationPolicy is LiveOnly, and ${record.moveBlockedBy}`;
+  return [{ type: "MoveBlocked", status: "True", reason: "LiveUnavailable", message }];
+}
+
+function overdueVerification(object: Subject, nowMs: number): Finding[] {
+  const due = object.kind === "BackupStore" ? (object as BackupStore).status?.nextVerificationTime : undefined;
+  if (!(nowMs - Date.parse(due ?? "") > DAY_MS)) return [];
+  return [{ type: "VerificationOverdue", status: "True", reason: "Overdue", message: `it was due at ${due}` }];
 }
 
 /** Those that no later backup of their guest makes up for. A BackupPolicy reports the failures of its own. */
@@ -238,7 +253,7 @@ function hasUnreadyGuest(mirror: string, objects: readonly Subject[]): boolean {
 function symptomsAmong(all: readonly Problem[]): (problem: Problem) => boolean {
   const namesOf = (test: (problem: Problem) => boolean) => new Set(all.filter(test).map(({ name }) => name));
   const gone = namesOf(({ type }) => type === "ClusterNode Member");
-  const unready = namesOf(({ kind }) => kind === "Guest");
+  const unready = namesOf(({ kind, severity }) => kind === "Guest" && severity !== "Info");
   const hasHostProblem = all.some(({ kind, severity }) => kind === "ClusterNode" && severity !== "Info");
   return ({ type, name, conditions }) => {
     if (type === "ClusterNode AgentReady" || type === "ClusterNode LinksHealthy") return gone.has(name);

@@ -45,13 +45,13 @@ export async function setMaintenance(client: Api, namespace: string, node: strin
     client.list(GUESTS, { namespace }),
   ]);
   const leaving = items.filter(({ spec, status }) => status?.nodeName === node && spec.state === "Started").length;
-  const guests = leaving === 1 ? "1 guest under HA leaves" : `${leaving} guests under HA leave`;
+  const guests = leaving > 1 ? `${leaving} guests under HA leave` : `${leaving || "no"} guest under HA leaves`;
   const others = all.items.filter(({ metadata: { name }, status }) => {
     return status?.nodeName === node && status.state === "Running" && !items.some((one) => one.metadata.name === name);
   });
   const names = (stay: boolean) =>
     others.flatMap(({ metadata, spec }) => ((spec.runStrategy === undefined) === stay ? metadata.name : [])).join(", ");
-  const leave = names(false) && `, and without HA: ${names(false)}`;
+  const leave = names(false) && `. Guests without HA that leave: ${names(false)}`;
   const stay =
     names(true) && ` Without HA and without spec.runStrategy, these stay until you migrate them: ${names(true)}.`;
   return `${node}: maintenance begins; ${guests}${leave}.${stay} It is free when its state is Maintenance and no guest is on it: kubectl quorate status -n ${namespace}`;

@@ -46,6 +46,16 @@ describe("kubectl quorate simulate", () => {
     assert.match(simulate({ lose: ["n2"] }, always), /^db1 +n2 +- +Down +- +it is not under HA$/m);
   });
 
+  it("says why a guest that may only migrate live stays", () => {
+    const lifecycle = { state: "Started", nodeName: "n2", command: { uid: "a.1", action: "Start" } };
+    const liveOnly = (drafts) =>
+      changed(drafts, "Guest", "db1", ({ spec, status }) => ({
+        spec: { ...spec, machine: undefined, container: {}, runStrategy: "Always", migrationPolicy: "LiveOnly" },
+        status: { ...status, lifecycle },
+      }));
+    assert.match(simulate({ drain: ["n2"] }, liveOnly), /^db1 +n2 +- +Stays .*LiveOnly, and it cannot migrate live/m);
+  });
+
   it("names a node that would lack memory", () => {
     assert.match(
       simulate({ lose: ["n1"] }, withSmallNode),

@@ -78,7 +78,8 @@ const AGAINST: Readonly<Partial<Record<NodeVerdict, string>>> = {
   MustStayApart: "has a guest that it must stay apart from",
 };
 
-export function whyNowhere({ reason, verdicts = {} }: Fate): string {
+export function whyNowhere({ reason, verdicts = {}, moveBlockedBy }: Fate): string {
+  if (reason === "LiveOnly") return `its migrationPolicy is LiveOnly, and ${moveBlockedBy}`;
   if (reason === "NoQuorum") return "nothing is started without quorum";
   if (reason === "NotUnderHA") return "it is not under HA";
   if (reason === "NotGuarded") return "no watchdog protects it, so it waits for confirm-off";

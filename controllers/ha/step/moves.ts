@@ -15,7 +15,7 @@ import { isDraining, type World } from "./world.ts";
 interface Move {
   readonly target: string;
   readonly mode: MoveMode;
-  readonly cause: "placement" | "command";
+  readonly cause: "placement" | "maintenance" | "command";
 }
 
 /** @param further fields of the guest's record */
@@ -57,7 +57,8 @@ export function moveWhereItBelongs(guest: Case, world: World): Change | undefine
   const obstacle = mustNotRestart(guest) ? whyNotLive(guest, target, world) : undefined;
   if (obstacle !== undefined) return blockMove(guest, target, obstacle);
   const fields = target === home && !world.policy.homeOutlastsFailedMove ? { home: undefined } : {};
-  const change = move(guest, { target, mode: modeOf(guest, target, world), cause: "placement" }, fields);
+  const cause = world.nodes.get(record.node)?.state === "Maintenance" ? "maintenance" : "placement";
+  const change = move(guest, { target, mode: modeOf(guest, target, world), cause }, fields);
   if (target !== home) return change;
   const returns = haEvent("guest.move.back", id, { target, cause: "maintenance-end" });
   return { ...change, events: [returns, ...(change.events ?? [])] };
