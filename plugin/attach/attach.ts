@@ -1,5 +1,5 @@
 /** Adds a volume with a source to a Guest, and follows it until the guest has it. */
-import { awaitsSource, bytesOf, findCondition, GUESTS, type GuestVolume, wasNeverUsed } from "../../crds/index.ts";
+import { awaitsSource, bytesOf, findCondition, GUESTS, type Guest, type GuestVolume, wasNeverUsed } from "../../crds/index.ts";
 import { QuorateError } from "../../lib/errors.ts";
 import { findCluster } from "../shared/cluster-view.ts";
 import type { Connection } from "../shared/connection.ts";
@@ -15,8 +15,9 @@ export interface AttachFlags extends WaitFlags, VolumeFlags {
 
 /** The condition RestartRequired may be about an earlier change, or precede a hot-plug. */
 const HOT_PLUG_MS = 15_000;
+const NEXT_START = "it gets the volume at its next start";
 const DUPLICATE_IDS =
-  "The copy has the UUIDs and labels of its original. Remove it before a machine with both boots, or that may mount the wrong one";
+  "The copy has the UUIDs and labels of its original, so a machine that boots with both may mount the wrong one";
 
 /** @returns the result in words */
 export async function attach(at: Connection, offer: Offer, flags: AttachFlags): Promise<string> {
@@ -32,13 +33,35 @@ export async function attach(at: Connection, offer: Offer, flags: AttachFlags): 
     return [{ volumes: [...(guest.spec.volumes ?? []), volume] }, [guest, volume] as const];
   });
   const warning = before.spec.machine === undefined ? "" : `\n${DUPLICATE_IDS}`;
+  const notes = `${warning}\nTo remove the volume: ${removal(before, volume, namespace)}`;
+  const restart = whyRestart(before, volume);
   const subject = `${name}: volume "${volume.name}"`;
-  if (!flags.wait) return `${subject} added; its condition VolumesFilled will have the result${warning}`;
   const waiter = waiterOf(flags);
+  if (restart !== undefined) waiter.printer.step(`${name}: ${restart}`);
+  if (!flags.wait) return `${subject} added; its condition VolumesFilled will have the result${notes}`;
   await awaitFill(at, name, volume.name, waiter);
   const place = volume.mountPath ?? `the disk with the serial number ${volume.name.slice(0, 20)}`;
-  const state = await awaitGuest(at, name, volume.name, waiter);
-  return `${subject} is filled from ${offer.what}, as ${place}\n${name}: ${state}${warning}`;
+  const state = restart === undefined ? await awaitGuest(at, name, volume.name, waiter) : NEXT_START;
+  return `${subject} is filled from ${offer.what}, as ${place}\n${name}: ${state}${notes}`;
+}
+
+/** Why a running machine does not get the volume, as far as its spec tells. */
+export function whyRestart({ spec: { machine }, status }: Guest, { bus }: GuestVolume): string | undefined {
+  if (machine === undefined || status?.state !== "Running") return undefined;
+  const cause = machine.hotPlug !== "Enabled" ? "it lacks machine.hotPlug: Enabled" : bus === "SATA" && "its bus is SATA";
+  return cause
+    ? `the volume needs a restart, because ${cause}. A machine that was started with hotPlug gets a virtio or SCSI volume while it runs`
+    : undefined;
+}
+
+/** The command fails if the list has changed meanwhile. @param guest without the volume */
+function removal({ metadata, spec }: Guest, { name }: GuestVolume, namespace: string): string {
+  const path = `/spec/volumes/${spec.volumes?.length ?? 0}`;
+  const patch = [
+    { op: "test", path: `${path}/name`, value: name },
+    { op: "remove", path },
+  ];
+  return `kubectl patch guest ${metadata.name} -n ${namespace} --type=json -p '${JSON.stringify(patch)}'`;
 }
 
 /** Removes the volume again if that fails. */
@@ -75,7 +98,7 @@ function awaitFill(at: Connection, name: string, volumeName: string, waiter: Wai
 function awaitGuest(at: Connection, name: string, volume: string, waiter: Waiter): Promise<string> {
   let untilMs = waiter.clock.elapsedMs() + HOT_PLUG_MS;
   return waitForObject(at, { type: GUESTS, name }, waiter, (guest, report) => {
-    if (guest.status?.state !== "Running") return "it gets the volume at its next start";
+    if (guest.status?.state !== "Running") return NEXT_START;
     const restart = findCondition(guest, "RestartRequired");
     const isAttached = !wasNeverUsed(guest, volume);
     if (isAttached && restart?.status !== "True") return "the volume is attached";

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { whyRestart } from "./attach.ts";
 import { attachPoint } from "./sources.ts";
 
 /** @returns the volume that the Guest gets */
@@ -16,7 +17,8 @@ async function attached(node, flags = {}) {
     list: async ({ kind }) => ({ items: kind === "Cluster" ? [cluster] : [] }),
     mergePatch: async (_type, _key, { spec }) => ({ volumes } = spec),
   };
-  await attachPoint({ client, namespace: "lab" }, "kept", { attachTo: "web", wait: false, ...flags });
+  const text = await attachPoint({ client, namespace: "lab" }, "kept", { attachTo: "web", wait: false, ...flags });
+  assert.match(text, /To remove the volume: kubectl patch guest web -n lab .*"restored-root".*"\/spec\/volumes\/1"/);
   assert.deepEqual(volumes[0], root);
   return volumes[1];
 }
@@ -26,4 +28,11 @@ test("a recovery point is attached as a further volume, to a guest on its node",
   assert.deepEqual([name, size, source], ["restored-root", "8Gi", { recoveryPointName: "kept" }]);
   await assert.rejects(attached("n2"), /n2/);
   await assert.rejects(attached("n1", { volume: "data" }), /has no volume "data"/);
+});
+
+test("a running machine needs a restart without hotPlug, and for a SATA disk", () => {
+  const why = (machine, bus?, state = "Running") => whyRestart({ spec: { machine }, status: { state } }, { bus });
+  assert.match(why({}), /needs a restart, because it lacks machine.hotPlug: Enabled/);
+  assert.match(why({ hotPlug: "Enabled" }, "SATA"), /its bus is SATA/);
+  assert.deepEqual([why({ hotPlug: "Enabled" }), why({}, "SCSI", "Stopped")], [undefined, undefined]);
 });
