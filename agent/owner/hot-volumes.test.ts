@@ -52,8 +52,16 @@ async function add({ storageName = "tank", storage = {}, entry = [], holder = ""
 }
 
 for (const [name, given, obstacle, done = []] of [
-  ["its storage is missing", { storageName: "none" }, /^DeviceNotChanged: .*Cluster has no storage "none"; .*does not help/],
-  ["its pool is full", { storage: { health: async () => "Full" } }, /^DeviceNotChanged: .*"tank" is full.*does not help/],
+  [
+    "its storage is missing",
+    { storageName: "none" },
+    /^DeviceNotChanged: .*Cluster has no storage "none"; .*does not help/,
+  ],
+  [
+    "its pool is full",
+    { storage: { health: async () => "Full" } },
+    /^DeviceNotChanged: .*"tank" is full.*does not help/,
+  ],
   ["a job could not copy it", { storage: { replication: undefined } }, /set replicate: false/],
   ["its image does not fit", {}, /"data" is not added: .*No space left.*does not help/, ["provision", "destroy"]],
   ["a disk that was there is unfit", { exists: true }, /"data" is not added/, ["provision"]],

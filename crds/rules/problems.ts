@@ -1,6 +1,15 @@
 /** What counts as a problem, for `kubectl quorate status`, the web page and notifications. Pure. */
 import { type Finding, findCondition } from "../conditions.ts";
-import type { Backup, BackupStore, ClusterNode, Condition, Guest, GuestMirror, HAResource, Severity } from "../types.ts";
+import type {
+  Backup,
+  BackupStore,
+  ClusterNode,
+  Condition,
+  Guest,
+  GuestMirror,
+  HAResource,
+  Severity,
+} from "../types.ts";
 import { ADVICE, type Advice } from "./problem-advice.ts";
 
 export interface Problem {

@@ -1,5 +1,13 @@
 /** Adds a volume with a source to a Guest, and follows it until the guest has it. */
-import { awaitsSource, bytesOf, findCondition, GUESTS, type Guest, type GuestVolume, wasNeverUsed } from "../../crds/index.ts";
+import {
+  awaitsSource,
+  bytesOf,
+  findCondition,
+  GUESTS,
+  type Guest,
+  type GuestVolume,
+  wasNeverUsed,
+} from "../../crds/index.ts";
 import { QuorateError } from "../../lib/errors.ts";
 import { findCluster } from "../shared/cluster-view.ts";
 import type { Connection } from "../shared/connection.ts";
@@ -48,7 +56,8 @@ export async function attach(at: Connection, offer: Offer, flags: AttachFlags): 
 /** Why a running machine does not get the volume, as far as its spec tells. */
 export function whyRestart({ spec: { machine }, status }: Guest, { bus }: GuestVolume): string | undefined {
   if (machine === undefined || status?.state !== "Running") return undefined;
-  const cause = machine.hotPlug !== "Enabled" ? "it lacks machine.hotPlug: Enabled" : bus === "SATA" && "its bus is SATA";
+  const cause =
+    machine.hotPlug !== "Enabled" ? "it lacks machine.hotPlug: Enabled" : bus === "SATA" && "its bus is SATA";
   return cause
     ? `the volume needs a restart, because ${cause}. A machine that was started with hotPlug gets a virtio or SCSI volume while it runs`
     : undefined;

@@ -30,12 +30,17 @@ const MOVED = { volumeMoves: [], volumes: [{ name: "root", storageName: "fast" }
 /** After a guest's edit, each read of it adds the next of `reports` to its status. */
 function world(guests, reports = [], mirrors = [], inventories = []) {
   const [{ lines, waiter }, patches, problems] = [collected(60_000), {}, []];
-  const lists = { Cluster: [{ metadata: { name: "lab" }, spec: { storages } }], Guest: guests, GuestMirror: mirrors, DiskInventory: inventories };
+  const lists = {
+    Cluster: [{ metadata: { name: "lab" }, spec: { storages } }],
+    Guest: guests,
+    GuestMirror: mirrors,
+    DiskInventory: inventories,
+  };
   const client = {
     list: async ({ kind }) => ({ items: lists[kind] ?? [] }),
     get: async ({ kind }, { name }) => {
       const found = kind === "Guest" ? guests.find(({ metadata }) => metadata.name === name) : undefined;
-      if (patches[name] === undefined) return found;
+      if (patches[name] === undefined) return structuredClone(found);
       const { spec, ...status } = reports.shift() ?? {};
       Object.assign(found.status, status);
       return { ...found, metadata: { name, generation: 2 }, spec: spec ?? { ...found.spec, ...patches[name] } };
@@ -119,7 +124,10 @@ test("--from lists what remains on a storage that has no volume to move", async 
   const inventory = { metadata: { name: "n2" }, spec: {}, status: { disks } };
   const { move, lines } = world([guest("web", ["root:fast"])], [], [], [inventory]);
   await move(ALL);
-  assert.match(lines.join("\n"), /no volume to move from tank\ntank still holds .*\nGUEST .*\n.* removed +n2 +tank +Copy.*\nBefore/);
+  assert.match(
+    lines.join("\n"),
+    /no volume to move from tank\ntank still holds .*\nGUEST .*\n.* removed +n2 +tank +Copy.*\nBefore/,
+  );
 });
 
 test("--from takes what is on the storage or would arrive there, and leaves other moves alone", async () => {

@@ -50,7 +50,13 @@ describe("kubectl quorate simulate", () => {
     const lifecycle = { state: "Started", nodeName: "n2", command: { uid: "a.1", action: "Start" } };
     const liveOnly = (drafts) =>
       changed(drafts, "Guest", "db1", ({ spec, status }) => ({
-        spec: { ...spec, machine: undefined, container: {}, runStrategy: "Always", migrationPolicy: "LiveOnly" },
+        spec: {
+          ...spec,
+          machine: undefined,
+          service: { unit: "db.service" },
+          runStrategy: "Always",
+          migrationPolicy: "LiveOnly",
+        },
         status: { ...status, lifecycle },
       }));
     assert.match(simulate({ drain: ["n2"] }, liveOnly), /^db1 +n2 +- +Stays .*LiveOnly, and it cannot migrate live/m);

@@ -289,7 +289,10 @@ n3     Online   -          none      only when no node of group first-two can ta
     const view = labView(NOW, (drafts) =>
       changed(drafts, "Guest", "db1", ({ spec, status }) => ({
         spec: { ...spec, volumes: [{ name: "x", storageName: "nope", size: "1Gi" }] },
-        status: { ...status, lifecycle: { state: "Recovery", nodeName: "n2" } },
+        status: {
+          ...status,
+          lifecycle: { state: "Recovery", nodeName: "n2", command: { uid: "a.1", action: "None" } },
+        },
       })),
     );
     const text = whyReport(view, "db1", []).reasons.join("\n");
