@@ -48,5 +48,5 @@ function lack(data: NodeData): string {
   const { name, storageName } = data.volume;
   return data.is === "NoCopy"
     ? `volume "${name}" has no disk or complete copy`
-    : `storage "${storageName}" cannot be used`;
+    : `storage "${storageName}" cannot be used; check that storage, and the storageName of volume "${name}"`;
 }

@@ -146,6 +146,7 @@ describe("the condition Fresh", () => {
 
   it("warns before its node is lost: there is no copy, or only old ones", () => {
     assert.deepEqual(fresh(undefined, "Started", ["n1"]).slice(0, 2), ["False", "NoCopy"]);
+    assert.match(fresh(undefined, "Started", ["n1"])[2], /There is a copy on n2, n3, where it cannot start now/);
     assert.deepEqual(fresh(60, "Started").slice(0, 2), ["False", "TooOld"]);
     assert.equal(fresh(600, "Started", ["n1", "n3"])[1], "TooOld", "the newer copy is on a node that is off");
   });

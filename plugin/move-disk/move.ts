@@ -103,7 +103,7 @@ async function moveGuest(at: Connection, name: string, order: Order, around: Sur
     const plan = planMove(guest, order, around);
     return [plan.patch, [guest, plan] as const];
   });
-  const tell = (volumes: readonly string[], text: string) => {
+  const tell = (volumes: readonly string[], text: string): undefined => {
     for (const volume of volumes) printer.line(`${name}: volume "${volume}" ${text}`);
   };
   const volumes = [...moving, ...cancelled];
