@@ -165,11 +165,7 @@ export function freshness(
       leftOut === undefined
         ? ""
         : `. Volume "${leftOut.name}" has replicate: false; if it may begin empty, give it ifMissing: CreateEmpty`;
-    const unfit = Object.entries(data).flatMap(([other, found]) => (other !== node && "rank" in found ? other : []));
-    const copy =
-      unfit.length === 0
-        ? ""
-        : `. There is a copy on ${unfit.sort().join(", ")}, where it cannot start now; see kubectl quorate why ${name} -n ${namespace}`;
+    const copy = unusableCopies(data, node, `kubectl quorate why ${name} -n ${namespace}`);
     const message = `no other node that may take it now has a copy of its data: ${waits}${why}${copy}`;
     return finding("False", "NoCopy", message);
   }
@@ -204,4 +200,11 @@ export function freshness(
         `${node} is lost or lacks its data, and ${old}. It waits for ${node}, or for your consent to lose what it wrote since: ${consent}`,
       )
     : finding("False", "TooOld", `${old}: if ${node} is lost, it waits for ${node}, or for your consent`);
+}
+
+/** The nodes that have a copy may be offline, or lack something that the guest needs, such as a bridge. */
+function unusableCopies(data: NonNullable<Data["data"]>, node: string, command: string): string {
+  const nodes = Object.entries(data).flatMap(([other, found]) => (other !== node && "rank" in found ? other : []));
+  if (nodes.length === 0) return "";
+  return `. There is a copy on ${nodes.sort().join(", ")}, where it cannot start now; see ${command}`;
 }
