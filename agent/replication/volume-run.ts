@@ -95,7 +95,9 @@ export class VolumeRun {
     const { request, retention, others, turns } = this.#context;
     const { source, target } = this.#planned;
     const base = this.#base;
-    this.#say(`${base === undefined ? "the whole volume" : `what came after ${base.name}`} goes to ${request.target}`);
+    this.#say(
+      `${base === undefined ? "the whole volume" : `the difference from ${base.name}`} goes to ${request.target}`,
+    );
     const isHeld = base?.job === request.job && base.holds > 0;
     if (base !== undefined && !base.isCursor && !isHeld) await this.#guarantee.restsOn(base.name);
     const left = turns.unused(leftovers(request.job, source, target, retention, others));

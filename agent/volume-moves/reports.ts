@@ -4,8 +4,10 @@ import {
   type Guest,
   type GuestStatus,
   VOLUMES_MOVED,
+  type VolumeMove,
   type VolumeMovePhase,
   volumeMoves,
+  volumesOf,
 } from "../../crds/index.ts";
 import type { Clock } from "../../lib/clock.ts";
 
@@ -50,7 +52,7 @@ export class MoveReports {
 
   /** Both are absent until the first move. Then they stay, because the agent of another node cannot remove them. */
   of(guest: Guest): Pick<GuestStatus, "volumeMoves"> & { readonly findings: Finding[] } {
-    const [{ name }, moves, type] = [guest.metadata, volumeMoves(guest), VOLUMES_MOVED];
+    const [{ name }, moves, type] = [guest.metadata, this.#movesOf(guest), VOLUMES_MOVED];
     if (moves.length === 0) {
       if (findCondition(guest, type) === undefined) return { findings: [] };
       const message = "each volume is on the storage that the spec names";
@@ -64,5 +66,17 @@ export class MoveReports {
     const listed = moves.map((move) => `volume "${move.name}" to storage "${move.targetStorageName}"`).join(", ");
     const { reason, message } = this.#obstacles.get(name) ?? { reason: "Moving", message: `moving ${listed}` };
     return { volumeMoves: shown, findings: [{ type, status: "False", reason, message: message.slice(0, 2000) }] };
+  }
+
+  /** A revert may be too late for a switch. That move stays listed, so the targets keep their new copies. */
+  #movesOf(guest: Guest): VolumeMove[] {
+    const [wanted, progress] = [volumeMoves(guest), this.#progress.get(guest.metadata.name)];
+    const switching = (guest.status?.volumeMoves ?? []).filter(
+      ({ name, sourceStorageName }) =>
+        progress?.get(name)?.phase === "Switching" &&
+        !wanted.some((move) => move.name === name) &&
+        volumesOf(guest).some((volume) => volume.name === name && volume.storageName === sourceStorageName),
+    );
+    return [...wanted, ...switching];
   }
 }

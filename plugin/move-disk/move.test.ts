@@ -103,9 +103,9 @@ test("a revert during the switch is followed until the volume has moved back", a
   const on = (storageName, moveCount) => ({ volumes: [{ name: "root", storageName, moveCount }] });
   const switching = { name: "root", sourceStorageName: "tank", targetStorageName: "fast", phase: "Switching" };
   const reports = [
-    { ...said("Moving", "moving", 1), volumeMoves: [switching], lockHolder: { message: "web is busy: storage move" } },
-    { conditions: [], volumeMoves: [] },
-    { ...on("fast", 1), lockHolder: undefined },
+    { ...said("Moving", "moving", 1), volumeMoves: [switching] },
+    { conditions: [] },
+    { ...on("fast", 1), volumeMoves: [] },
     on("tank", 2),
   ];
   const { move, lines } = world([guest("web", ["root:tank>fast"])], reports);

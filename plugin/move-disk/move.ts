@@ -31,8 +31,6 @@ export interface Order extends MoveRequest {
 
 /** For so long after an edit, the agent may repeat the failure of the previous spec. */
 const STALE_MS = 10_000;
-/** The status shows a lock, and the result of a switch, with a delay. */
-const SETTLE_MS = 5_000;
 
 /** With `wait`, one guest moves at a time, which spares the storages. Nothing is written if any move is refused. */
 export async function moveDisks(at: Connection, order: Order, waiter: Waiter, tell: (problem: string) => void) {
@@ -129,18 +127,6 @@ function moveCountOf({ status }: Guest, volume: string): number {
 }
 
 /**
- * Whether a reverted move may still end on its former target. During a switch only the lock shows that, because the
- * spec and the status name the same storage.
- */
-function maySwitch(guest: Guest): boolean {
-  const { status, observedGeneration } = findCondition(guest, VOLUMES_MOVED) ?? {};
-  if (status === "False" && observedGeneration !== guest.metadata.generation) return true;
-  // While another volume is being copied, the lock is that of its move.
-  const isCopying = guest.status?.volumeMoves?.some(({ phase }) => phase === "Copying" || phase === "Replicating");
-  return !isCopying && guest.status?.lockHolder?.message?.includes("storage move") === true;
-}
-
-/**
  * @returns the Guest with all these volumes on the target
  * @throws QuorateError with the reason of the condition; Aborted when the spec names another storage
  */
@@ -156,7 +142,6 @@ function follow(
   const undo = placedVolumes(before).find((volume) => moving.includes(volume.name));
   const cancel = undo && `kubectl quorate move-disk ${name} ${undo.name} --to ${undo.storageName} -n ${at.namespace}`;
   const advice = `The move stays requested${cancel === undefined ? "" : `; to cancel it: ${cancel}`}`;
-  let settledMs = clock.elapsedMs() + SETTLE_MS;
   return waitForObject(at, { type: GUESTS, name, advice }, waiter, (guest, report) => {
     const volumes = [...moving, ...cancelled];
     const storageOf = (one: string) => volumesOf(guest).find((volume) => volume.name === one)?.storageName;
@@ -164,12 +149,14 @@ function follow(
     const lost = volumes.find((one) => (targetOf(one) ?? storageOf(one)) !== to);
     if (lost !== undefined)
       throw new QuorateError("Aborted", `${name}: the move of volume "${lost}" was cancelled by a change of the spec`);
-    if (maySwitch(guest)) settledMs = clock.elapsedMs() + SETTLE_MS;
+    // A move that was reverted at once may not be listed yet.
+    const { status, observedGeneration } = findCondition(guest, VOLUMES_MOVED) ?? {};
+    const isStale = status === "False" && observedGeneration !== guest.metadata.generation;
     const left = volumes.filter(
       (one) =>
         storageOf(one) !== to ||
         guest.status?.volumeMoves?.some((move) => move.name === one) ||
-        (cancelled.includes(one) && clock.elapsedMs() < settledMs),
+        (cancelled.includes(one) && isStale),
     );
     if (left.length === 0) return guest;
     const texts = moveTexts(guest);
