@@ -2,7 +2,7 @@ import { type ConfDescription, describeConf, readConf } from "../../corosync/con
 import { judgePresentConf } from "./present-conf.ts";
 
 /**
- * Whether corosync has to start anew to get from its present configuration to the published one. Members go there in
+ * Whether corosync has to restart to get from its present configuration to the published one. Members go there in
  * steps that each can be loaded. A host that was away has missed those steps. Corosync cannot load another address for
  * a link. And with other links, other voters or another encryption, the host may never get the quorum that a load
  * needs. That also happens to the first hosts of a cluster that is being formed.

@@ -7,7 +7,7 @@ const TIMEOUT_MS = 5_000;
  * Makes corosync need no more votes than the majority of those that it expects or has. When several hosts load a
  * configuration with fewer votes at the same moment, corosync 3.1 may go on to need as many as before: seen about once
  * in 40 such changes, each time with a node off. Then two of three nodes are not quorate. Loading the configuration
- * again does not help. It counts anew when it is told to expect what it expects already.
+ * again does not help. It recounts when it is given its present number of expected votes.
  * @returns whether it had to be told
  */
 export async function needOnlyMajority(host: Host, quorum: Quorum): Promise<boolean> {

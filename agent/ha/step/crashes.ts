@@ -1,6 +1,6 @@
 /**
  * Guests that fail after a successful start. Each is started again here up to `maxRestarts` times. Then its start
- * command is answered with `Failed`, and the CRM goes on as after a failed start.
+ * command is answered with `Failed`, and the CRM continues as after a failed start.
  */
 import { isOnDemand } from "../../../crds/index.ts";
 import { named } from "../../../lib/named.ts";

@@ -10,7 +10,8 @@ export interface LeasePast {
   /** The newest beat of this boot that the API server accepted. */
   readonly beat: Milliseconds;
   /**
-   * Why this boot lost its Lease for good: it was taken while guests may have run here. Such a boot never has it again.
+   * Why this boot lost its Lease permanently: it was taken while guests may have run here. Such a boot never has it
+   * again.
    */
   readonly lost?: string;
 }

@@ -87,7 +87,7 @@ function keep(world: World): readonly Change[] {
 
 /**
  * A host that has left its cluster is never quorate again, so it must not renew a Lease that it holds. Once the Lease
- * is free, the agent goes on reporting, and the controllers hear from it that corosync is off here.
+ * is free, the agent keeps reporting, so the controllers learn that corosync is off here.
  */
 function giveBack({ view }: World): readonly Change[] {
   if (view.lease.holder !== "self") return [{ state: { epoch: undefined }, mode: "Idle" }];

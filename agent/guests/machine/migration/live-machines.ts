@@ -106,7 +106,7 @@ export class LiveMachines {
   }
 
   /**
-   * Ends the machine that was handed over. Does nothing if it has been started anew since.
+   * Ends the machine that was handed over. Does nothing if it has been restarted since.
    * @param then runs when it has ended
    */
   async finish(key: GuestKey, then: () => Promise<void>): Promise<void> {
