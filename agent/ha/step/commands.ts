@@ -123,8 +123,9 @@ function obey(asked: Case, world: World): Change | undefined {
   const keepsTrue = isKeptRunning && state === "Started" && ended === "Ok";
   if (carryOut === undefined || (ended !== undefined && !keepsTrue)) return undefined;
   if (owner !== world.view.node) {
-    // The binding may reach us after the status. A stop can follow a live migration at once.
-    if (world.policy.waitsForBinding && (state === "Started" || state === "RequestStop")) return undefined;
+    // The binding may reach us after the status. A stop or another move can follow a live migration at once.
+    const mayArrive = state === "Started" || state === "RequestStop" || running !== false;
+    if (world.policy.waitsForBinding && mayArrive) return undefined;
     const events = [lrmEvent("refused", id, { reason: "wrong-node" })];
     return { events, ...answer(id, command.uid, "WrongNode", world, `the guest belongs to node ${owner}`) };
   }

@@ -67,6 +67,14 @@ test("a stop that arrives before the guest's binding waits for it, and does not 
   assert.ok(stop("n1").includes("stop"));
 });
 
+test("a move that arrives before the binding of a guest that may run here waits for it", () => {
+  const isRefused = (running) => {
+    const web = guest({ state: "Migrate", target: "n2", running, owner: "n2" });
+    return JSON.stringify(step(active, view({ guests: { web } }))).includes("WrongNode");
+  };
+  assert.deepEqual([true, "unknown", false].map(isRefused), [false, false, true]);
+});
+
 test("the watchdog is armed before the first guest starts", () => {
   const effects = types(step(initialLrmState(), view({ watchdog: { armed: false, expiring: false } })).effects);
   assert.ok(effects.includes("armWatchdog"));
