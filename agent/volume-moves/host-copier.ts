@@ -124,15 +124,15 @@ export class HostCopier implements DiskCopier {
     }
   }
 
-  /** ZFS calls a dataset busy for a moment after its receive was killed. */
+  /** ZFS cleans up a killed receive in the background, and commands on the dataset can fail until then. */
   async #destroy(ref: GuestVolume): Promise<void> {
     const driver = this.#driver(ref);
-    await driver.requireGuest(ref, ref.guest);
     for (let attempt = 1; ; attempt++) {
       try {
+        await driver.requireGuest(ref, ref.guest);
         return await driver.destroy?.(ref);
       } catch (error) {
-        if (attempt === DESTROY_TRIES || classify(error).reason !== "Locked") throw error;
+        if (attempt === DESTROY_TRIES || classify(error).reason === "OtherGuest") throw error;
         await this.#clock.sleep(DESTROY_PAUSE_MS);
       }
     }
