@@ -17,7 +17,7 @@ interface RemovalParts {
 /**
  * Nothing is removed of a vmid that a Guest has or a process uses, and only what records the named uid.
  * @param fulfilled the wishes that were carried out. They cost nothing more, until a disk of theirs shows up or their
- * object is read anew.
+ * object is read again.
  */
 export async function removeDisks(
   requests: readonly DiskRemoval[],

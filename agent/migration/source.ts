@@ -1,5 +1,5 @@
 /**
- * The source of a live migration. It alone decides: before its mark `HandedOver` the guest goes on here, and after it
+ * The source of a live migration. It alone decides: before its mark `HandedOver` the guest resumes here, and after it
  * never again.
  */
 import { type Guest, isSameMove, type MoveFigures, type MoveReport, type SourcePhase } from "../../crds/index.ts";

@@ -45,7 +45,7 @@ export function unstamped(guest: Guest, disks: readonly DiskReport[], { node, st
 }
 
 /**
- * Turns disks that the guest left here in an earlier run into a copy of their last state. So the guest goes on from
+ * Turns disks that the guest left here in an earlier run into a copy of their last state. So the guest restarts from
  * them as from any copy, and what other nodes have of later runs becomes a branch. It can be interrupted and repeated.
  * @param copyOf whose copy they become [that of a move without a job]
  */

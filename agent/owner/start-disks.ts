@@ -1,5 +1,5 @@
 /**
- * The disks with which a guest starts on this node: its own, copies that it goes on from, and empty ones for new
+ * The disks with which a guest starts on this node: its own, copies that it restarts from, and empty ones for new
  * volumes.
  */
 

@@ -1,6 +1,6 @@
 /**
- * Compresses a stream block by block, in Node's thread pool. Each block stands alone, so the sender may decide anew for
- * each.
+ * Compresses a stream block by block, in Node's thread pool. Each block stands alone, so the sender may decide again
+ * for each.
  *
  * The sender offers it in its request. A receiver that can decompress then reports whether it waits for data. An older
  * one says nothing, and gets the stream as it is.

@@ -118,7 +118,8 @@ export function countIdleRounds(world: World): readonly Change[] {
 }
 
 /**
- * @returns undefined when the agent goes on. Otherwise it releases Lease and watchdog, now or soon, and begins nothing.
+ * @returns undefined when the agent continues. Otherwise it releases Lease and watchdog, now or soon, and begins
+ * nothing.
  */
 export function releaseWhenDue(world: World): readonly Change[] | undefined {
   const { view, state, parameters, policy } = world;
