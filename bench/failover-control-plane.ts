@@ -21,7 +21,7 @@ export async function failoverByControlPlane({ runs }: { runs: number }): Promis
 
 async function measure(controlPlane: "external" | "hosts", runs: number): Promise<string[][]> {
   const onReset = { reboot: false, delaySeconds: 0 };
-  await using lab = await labUp({ hosts: 3, name: "planes", controlPlane, debian: 13, onReset, progress });
+  await using lab = await labUp({ hosts: 3, name: "planes", controlPlane, onReset, progress });
   const installed = await installSharedGuest(lab);
   const rows = await loseHosts({ losses: LOSSES_COMPARED, runs, progress }, (loss) => lose(loss, installed));
   return rows.map(([fault, ...figures]) => [`${controlPlane}: ${fault}`, ...figures]);

@@ -27,7 +27,7 @@ Real hosts on this machine (Linux, root): complete Debian systems in containers,
                                 --installed: with Quorate on them and an image of Debian, ready for the pages of docs/
                                 --services: with a kube-proxy on each, for addresses of Services
                                 --control-plane hosts: kubeadm sets it up on n1 to n3, instead of beside them
-                                --debian: the release on the hosts [12]
+                                --debian: the release on the hosts [13]
   status                        show the hosts and the network faults
   down [--all]                  stop and remove the lab, including leftovers of a crash
   exec HOST COMMAND [ARG ...]   run a command in a host (--name goes before it)

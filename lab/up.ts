@@ -53,7 +53,7 @@ export interface LabOptions {
   services?: boolean;
   /** With `hosts`, kubeadm sets it up on the first three, which takes minutes [external]. */
   controlPlane?: ControlPlaneMode;
-  /** The release of Debian on the hosts [that of QUORATE_LAB_DEBIAN, or 12]. */
+  /** The release of Debian on the hosts [that of QUORATE_LAB_DEBIAN, or 13]. */
   debian?: DebianRelease;
   /** What follows when a watchdog resets its host [up again after 3 s]. */
   onReset?: OnReset;
@@ -124,7 +124,7 @@ function programsOf(record: LabRecord): ToolName[] {
 
 async function ensureParts(
   record: LabRecord,
-  { debian = releaseNamed(process.env.QUORATE_LAB_DEBIAN ?? "12"), packages }: LabOptions,
+  { debian = releaseNamed(process.env.QUORATE_LAB_DEBIAN ?? "13"), packages }: LabOptions,
   progress: Progress,
 ): Promise<HostParts & { watchdog: string }> {
   // Debian's installer uses one core, and waits for the network.

@@ -29,7 +29,7 @@ describe("three Debian 13 hosts with kubeadm, and a Debian that serves HTTP", { 
     symlinkSync(resolve(import.meta.dirname, "../../examples"), join(folder, "examples"));
     ({ disk } = await ensureDebianGuest(console.log));
     await writeRelease(dist, "", () => undefined);
-    lab = await labUp({ hosts: 3, name: NAME, controlPlane: "hosts", debian: 13 });
+    lab = await labUp({ hosts: 3, name: NAME, controlPlane: "hosts" });
     await applyPlainClusters(lab);
     for (const file of globSync(`${dist}/quorate-{host,image}*`))
       for (const host of lab.hosts) copyFileSync(file, host.diskPath(`/var/tmp/${basename(file)}`));

@@ -14,7 +14,7 @@ const SATURATED_SECONDS = Number(process.env.QUORATE_SATURATED_SECONDS ?? 600);
 const LOSSES = { "loses power": pullPlug, "is cut off": (host: LabHost) => host.cut() };
 
 describe("a control plane on the hosts, set up by kubeadm", { skip }, () => {
-  const scene = sceneOf("own-plane", installSharedGuest, { hosts: 3, controlPlane: "hosts", debian: 13 });
+  const scene = sceneOf("own-plane", installSharedGuest, { hosts: 3, controlPlane: "hosts" });
 
   it("check and the Cluster report it", async () => {
     const { installed } = scene();

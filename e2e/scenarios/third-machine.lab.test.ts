@@ -35,7 +35,7 @@ async function startQnetd(lab: Lab, third: LabHost): Promise<void> {
 }
 
 describe("two hosts, and a third machine with an etcd member and the QDevice", { skip: whyNoLab() ?? false }, () => {
-  const scene = sceneOf("third", install, { hosts: 3, controlPlane: "hosts", debian: 13 });
+  const scene = sceneOf("third", install, { hosts: 3, controlPlane: "hosts" });
 
   async function untilRedundant(): Promise<void> {
     const { lab, installed } = scene();

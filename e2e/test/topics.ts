@@ -203,10 +203,10 @@ export const TOPICS: Readonly<Record<string, Topic>> = {
     ],
   },
   "hot-changes": {
-    about: "hot-plug and storage moves of running guests on Debian 13 hosts, with a live migration and failovers",
+    about: "hot-plug and storage moves of running guests, with a live migration and failovers",
     only: labs("hot-changes", "storage-moves"),
-    env: { QUORATE_LAB_DEBIAN: "13" },
   },
+  "debian-12": { about: "the lab of `make test` on Debian 12 hosts", also: [STORY], env: { QUORATE_LAB_DEBIAN: "12" } },
   packages: {
     about: "the container image and the other packages, installed and used",
     only: ["image/index.host.test.ts", "packaging/index.host.test.ts", "plugin/host-config/host-config.api.test.ts"],
