@@ -112,7 +112,9 @@ export async function bootstrapDebian(
   ];
   const input = (await aptSources(suite)).map((source) => [source, ...components].join(" ")).join("\n");
   try {
-    await run(["mmdebstrap", ...options, suite, folder, "-"], { input, env, timeoutMs: BUILD_TIMEOUT_MS });
+    // A killed build must leave no mounts in its folder, which the next build removes.
+    const command = ["unshare", "--mount", "mmdebstrap", ...options, suite, folder, "-"];
+    await run(command, { input, env, timeoutMs: BUILD_TIMEOUT_MS });
   } catch (error) {
     rmSync(folder, { recursive: true, force: true });
     const said = lastLines(error instanceof Error ? error.message : String(error), 8);
