@@ -19,7 +19,7 @@ import {
 import { join } from "node:path";
 import { cacheFolder, type Progress, withLock } from "../tools/index.ts";
 import { ensureGoProgram } from "./go-program.ts";
-import { buildKernel } from "./kernel.ts";
+import { buildKernel, fetchKernel } from "./kernel.ts";
 import { run } from "./run.ts";
 
 /** Debian's small kernel for virtual machines: ext4 is built in, the virtio drivers are modules. */
@@ -62,7 +62,7 @@ export async function ensureGuestImages(progress: Progress): Promise<string> {
       const out = join(work, "out");
       mkdirSync(out);
       await buildKernel(work, {
-        debianPackage: KERNEL,
+        unpacked: await fetchKernel(KERNEL, work),
         modules: MODULES,
         kernel: join(out, GUEST_IMAGES.kernel),
         initrd: join(out, GUEST_IMAGES.initrd),

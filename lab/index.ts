@@ -3,7 +3,7 @@ export { ensureDebianGuest } from "./debian-guest.ts";
 export { bootstrapDebian } from "./debian-root.ts";
 export { ensureGuestImages } from "./guest-images.ts";
 export type { LabHost } from "./host.ts";
-export { buildKernel, modulesInOrder } from "./kernel.ts";
+export { buildKernel, fetchKernel, modulesInOrder } from "./kernel.ts";
 export { findLab, Lab } from "./lab.ts";
 export { limitMemory } from "./memory-limit.ts";
 export { API_PORT } from "./network.ts";

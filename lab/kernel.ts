@@ -16,8 +16,8 @@ import { run } from "./run.ts";
 const INITRD = join(import.meta.dirname, "guest/initrd");
 
 export interface KernelRecipe {
-  /** The package that depends on the newest kernel, such as linux-image-amd64. */
-  debianPackage: string;
+  /** A folder with `boot` and `lib/modules`, as in a package of the kernel. */
+  unpacked: string;
   /** What the first disk needs, and more where nothing on that disk loads it. */
   modules: readonly string[];
   /** Where the images are written. */
@@ -28,12 +28,10 @@ export interface KernelRecipe {
 /**
  * Makes the two files with which QEMU boots a Debian kernel directly.
  * @param work an empty folder
- * @returns the folder with the unpacked package, for further modules of it
  * @throws QuorateError NoKernel
  */
-export async function buildKernel(work: string, recipe: KernelRecipe): Promise<string> {
-  const unpacked = join(work, "kernel");
-  await fetchKernel(recipe.debianPackage, work, unpacked);
+export async function buildKernel(work: string, recipe: KernelRecipe): Promise<void> {
+  const { unpacked } = recipe;
   const [compressed = ""] = globSync(join(unpacked, "boot/vmlinuz-*"));
   await unpackKernel(readFileSync(compressed), work, recipe.kernel);
 
@@ -52,10 +50,15 @@ export async function buildKernel(work: string, recipe: KernelRecipe): Promise<s
     cwd: initrd,
     input: names,
   });
-  return unpacked;
 }
 
-async function fetchKernel(debianPackage: string, work: string, target: string): Promise<void> {
+/**
+ * Unpacks a kernel of this machine's Debian into a new folder in `work`, and returns that.
+ * @param debianPackage depends on the newest kernel, such as linux-image-amd64
+ * @throws QuorateError NoKernel
+ */
+export async function fetchKernel(debianPackage: string, work: string): Promise<string> {
+  const target = join(work, "kernel");
   const { stdout } = await run(["apt-cache", "depends", "--important", debianPackage]);
   const version = /Depends: (linux-image-\S+)/.exec(stdout)?.[1];
   if (version === undefined) {
@@ -64,6 +67,7 @@ async function fetchKernel(debianPackage: string, work: string, target: string):
   await run(["apt-get", "download", "--quiet", version], { cwd: work, timeoutMs: 300_000 });
   const [archive = ""] = globSync(join(work, "*.deb"));
   await run(["dpkg-deb", "--extract", archive, target], { timeoutMs: 120_000 });
+  return target;
 }
 
 /** How kernels are compressed: the first bytes, and what unpacks them. */
@@ -88,7 +92,7 @@ async function unpackKernel(image: Buffer, work: string, target: string): Promis
 
 /**
  * Files of the modules and of what they depend on, in the order in which to load them.
- * @param unpacked as `buildKernel` returns it
+ * @param unpacked as in a `KernelRecipe`
  */
 export async function modulesInOrder(unpacked: string, names: readonly string[]): Promise<string[]> {
   const [version = ""] = readdirSync(join(unpacked, "lib/modules"));

@@ -8,7 +8,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import { bundleProgram } from "../../image/index.ts";
-import { bootstrapDebian, buildKernel, ensureHostPackages, run } from "../../lab/index.ts";
+import { bootstrapDebian, buildKernel, ensureHostPackages, fetchKernel, run } from "../../lab/index.ts";
 import { makeSecondDisk } from "../../lab/machines/disk-image.ts";
 import { whyNoMachine } from "../../lab/machines/machine.ts";
 import { cacheFolder, resticBinary } from "../../tools/index.ts";
@@ -40,7 +40,7 @@ async function ensureImages(): Promise<string> {
     const [out, root] = [`${work}/out`, `${work}/root`];
     mkdirSync(out);
     const files = { kernel: `${out}/vmlinux`, initrd: `${out}/initrd` };
-    await buildKernel(work, { debianPackage: "linux-image-amd64", modules: MODULES, ...files });
+    await buildKernel(work, { unpacked: await fetchKernel("linux-image-amd64", work), modules: MODULES, ...files });
     await bootstrapDebian(root, PACKAGES);
     await run(["sh", "-c", 'cat >"$0"; chmod +x "$0"', `${root}/sbin/init`], { input: INIT });
     await run(["mke2fs", "-q", "-t", "ext4", "-d", root, `${out}/disk.raw`, "1G"], { timeoutMs: 300_000 });

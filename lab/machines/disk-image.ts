@@ -1,7 +1,6 @@
 import { createHash } from "node:crypto";
 import {
   copyFileSync,
-  cpSync,
   existsSync,
   globSync,
   mkdirSync,
@@ -16,10 +15,8 @@ import {
 import { dirname, join, relative } from "node:path";
 import { cacheFolder, type Progress, withLock } from "../../tools/index.ts";
 import { bootstrapDebian, buildKernel, modulesInOrder, run } from "../index.ts";
-import { CONTRIB, ensureZfsModules } from "./zfs-modules.ts";
+import { CONTRIB, ensureZfsKernel, SUITE } from "./zfs-kernel.ts";
 
-/** Debian's kernel for real hosts. The one for virtual machines has no drivers for watchdogs. */
-const KERNEL = "linux-image-amd64";
 /** What the initial file system loads. */
 const BOOT_MODULES = ["virtio_pci", "virtio_blk", "ext4", "crc32c_generic"];
 const MODULES = [
@@ -30,6 +27,8 @@ const PACKAGES = [
   ...["systemd-sysv", "udev", "kmod", "procps", "iproute2", "socat", "qemu-guest-agent"],
   ...["corosync", "libstdc++6"],
   ...["zfsutils-linux", "openssh-server", "zstd"],
+  // For guests. Systemd needs its bus to show that it can confine them.
+  ...["qemu-system-x86", "lxc", "apparmor", "busybox-static", "dbus"],
   // For the file systems of containers, and their tests.
   ...["rsync", "xz-utils", "acl", "attr", "libcap2-bin"],
   // What the bench compares with, and what that uses if it is there.
@@ -42,6 +41,7 @@ const MASKED = [
   ...["getty@tty1.service", "getty-static.service", "serial-getty@ttyS0.service", "sys-kernel-tracing.mount"],
   ...["proc-sys-fs-binfmt_misc.automount", "proc-sys-fs-binfmt_misc.mount", "dev-hugepages.mount"],
   ...["zfs.target", "ssh.service", "sanoid.timer"],
+  ...["apparmor.service", "lxc.service", "lxc-net.service", "lxc-monitord.service", "systemd-logind.service"],
 ];
 const DISK_BYTES = 24 * 2 ** 30;
 /** The same for all machines, as their memory knows it. */
@@ -49,7 +49,7 @@ export const SECOND_DISK_BYTES = 2 ** 29;
 /** Otherwise it logs each command twice. */
 const QUIET_AGENT = "[Service]\nStandardOutput=null\nStandardError=null\n";
 
-const RECIPE = { KERNEL, BOOT_MODULES, MODULES, PACKAGES, MASKED, QUIET_AGENT, DISK_BYTES };
+const RECIPE = { SUITE, BOOT_MODULES, MODULES, PACKAGES, MASKED, QUIET_AGENT, DISK_BYTES };
 
 /** Paths of what a machine boots from. */
 export interface MachineImages {
@@ -61,7 +61,7 @@ export interface MachineImages {
 }
 
 /**
- * The images of a host as a virtual machine, built once (six minutes) and kept in the cache. They do not depend on the
+ * The images of a host as a virtual machine, built once and kept in the cache. They do not depend on the
  * sources of Quorate.
  * @throws QuorateError `environment` when they cannot be built
  */
@@ -83,15 +83,16 @@ export async function ensureMachineImages(progress: Progress): Promise<MachineIm
     try {
       const out = join(work, "out");
       mkdirSync(out);
-      const unpacked = await buildKernel(work, {
-        debianPackage: KERNEL,
+      const unpacked = await ensureZfsKernel(progress);
+      await buildKernel(work, {
+        unpacked,
         modules: BOOT_MODULES,
         kernel: join(out, "vmlinux"),
         initrd: join(out, "initrd"),
       });
       const root = join(work, "root");
-      await bootstrapDebian(root, PACKAGES, CONTRIB);
-      await addModules(unpacked, root, progress);
+      await bootstrapDebian(root, PACKAGES, CONTRIB, { suite: SUITE });
+      await addModules(unpacked, root);
       configure(root);
       await makeDisk(root, join(out, "disk.raw"), DISK_BYTES);
       renameSync(out, folder);
@@ -115,10 +116,9 @@ async function makeDisk(root: string, disk: string, bytes: number): Promise<void
 }
 
 /** All modules of the kernel would be 300 MB. */
-async function addModules(unpacked: string, root: string, progress: Progress): Promise<void> {
+async function addModules(unpacked: string, root: string): Promise<void> {
   const [version = ""] = readdirSync(join(unpacked, "lib/modules"));
   const folder = join("lib/modules", version);
-  cpSync(await ensureZfsModules(version, progress), join(unpacked, folder, "updates"), { recursive: true });
   const lists = ["modules.builtin", "modules.builtin.modinfo", "modules.order"].map((name) =>
     join(unpacked, folder, name),
   );
