@@ -29,6 +29,8 @@ export interface HostCheck {
   readonly bridges?: readonly string[];
   /** Only if /dev/watchdog0 is known to be hardware. Older kernels do not show its shortest timeout. */
   readonly hardwareWatchdog?: { readonly minTimeoutSeconds?: number };
+  /** The name of the cluster for which Quorate has configured corosync. */
+  readonly clusterName?: string;
 }
 
 type Resources = Required<Pick<HostCheck, "datasets" | "btrfsMounts" | "bridges">>;
@@ -68,7 +70,13 @@ export async function checkHost(
     const [result, message] = await run().catch((error: unknown): Verdict => ["Missing", classify(error).message]);
     findings.push({ check, result, message });
   }
-  return { findings, ...resources, ...(await hardwareWatchdog(host)) };
+  return { findings, ...resources, ...(await hardwareWatchdog(host)), ...(await configuredCluster(host)) };
+}
+
+async function configuredCluster(host: Host): Promise<Pick<HostCheck, "clusterName">> {
+  // The finding on corosync reports an unreadable file.
+  const conf = judgePresentConf((await host.readFile(CONF_PATH).catch(() => undefined))?.toString());
+  return conf.kind === "Own" ? { clusterName: conf.summary?.clusterName ?? "?" } : {};
 }
 
 async function hardwareWatchdog(host: Host): Promise<Pick<HostCheck, "hardwareWatchdog">> {

@@ -22,6 +22,7 @@ import { usageError } from "../shared/failures.ts";
 import { examples } from "../shared/help.ts";
 import { objectNames } from "../shared/selection.ts";
 import { addWaitFlags, type WaitFlags, waiterOf, waitForObject } from "../shared/waiting.ts";
+import { conflictOf } from "./conflicts.ts";
 import { type Choices, objectsOf, type Proposal, propose } from "./proposal.ts";
 
 interface Flags extends Choices, Format, WaitFlags {
@@ -52,15 +53,17 @@ export function addInit(top: Command): void {
   addWaitFlags(command, "ByDefault", "the cluster has quorum", "5m").action(
     withConnection(async (connection, hosts: readonly string[], flags: Flags) => {
       if (flags.output !== undefined && !flags.dryRun) throw usageError("--output needs --dry-run");
-      const { names, proposal } = await inspect(connection, hosts, flags, top.opts<ConnectionFlags>());
+      const { names, answers, proposal } = await inspect(connection, hosts, flags, top.opts<ConnectionFlags>());
       const objects = objectsOf(connection.namespace, names, proposal);
       const items = [objects.namespace, objects.cluster, ...objects.nodes];
       show(flags, { apiVersion: "v1", kind: "List", items }, () => items.map((item) => dump(item)).join("---\n"));
       for (const note of proposal.notes) printProblem(`note: ${note}`);
       const label = `kubectl label node ${names.join(" ")} ${CLUSTER_NAMESPACE_LABEL}=${connection.namespace}`;
       if (flags.dryRun) return printProblem(`After applying these objects, run: ${label}`);
+      const cluster = await unfinishedCluster(connection, answers);
+      if (cluster) printProblem(`note: Cluster ${cluster.metadata.name} exists, and is left as it is`);
       if (!flags.yes) await confirm(`Create these objects, and assign ${names.join(", ")} to this cluster?`);
-      await create(connection, objects);
+      await create(connection, objects, cluster !== undefined);
       if (flags.wait) await waitForQuorum(connection, flags);
       print(`cluster ${connection.namespace} ${flags.wait ? `is ready, with ${names.join(", ")}` : "created"}\n`);
     }),
@@ -87,7 +90,16 @@ async function inspect(connection: Connection, hosts: readonly string[], choices
   }
   const proposal = propose([...answers.values()], choices);
   await ask(proposal.spec);
-  return { names, proposal };
+  return { names, answers, proposal };
+}
+
+/** The Cluster of an interrupted `init`, if any. @throws QuorateError Usage if there is another cluster */
+async function unfinishedCluster({ client, namespace }: Connection, hosts: ReadonlyMap<string, HostCheck>) {
+  const [cluster] = (await client.list(CLUSTERS, { namespace })).items;
+  const nodes = (await client.list(CLUSTER_NODES, { namespace })).items.map(({ metadata }) => metadata.name);
+  const conflict = conflictOf(namespace, hosts, cluster, nodes);
+  if (conflict !== undefined) throw usageError(conflict);
+  return cluster;
 }
 
 async function confirm(question: string): Promise<void> {
@@ -98,22 +110,13 @@ async function confirm(question: string): Promise<void> {
 }
 
 /** It can be repeated after an interruption. The labels come last: no host changes before it has one. */
-async function create({ client, namespace }: Connection, objects: Objects): Promise<void> {
+async function create({ client, namespace }: Connection, objects: Objects, hasCluster: boolean): Promise<void> {
   const options = { fieldManager: "kubectl-quorate" };
   const unlessThere = (error: unknown) => {
     if (!(error instanceof ConflictError)) throw error;
   };
-  const [existing] = (await client.list(CLUSTERS, { namespace })).items;
-  if (
-    existing !== undefined &&
-    (existing.metadata.name !== namespace || findCondition(existing, "Ready")?.status === "True")
-  )
-    throw usageError(
-      `namespace ${namespace} has a Cluster already; to add a host, label it and create its ClusterNode`,
-    );
   await client.create(NAMESPACES, objects.namespace, options).catch(unlessThere);
-  if (existing === undefined) await client.create(CLUSTERS, objects.cluster as Cluster, options);
-  else printProblem(`note: Cluster ${namespace} exists, and is left as it is`);
+  if (!hasCluster) await client.create(CLUSTERS, objects.cluster as Cluster, options);
   for (const node of objects.nodes) await client.create(CLUSTER_NODES, node as never, options).catch(unlessThere);
   const labelled = { metadata: { labels: { [CLUSTER_NAMESPACE_LABEL]: namespace } } };
   for (const { metadata } of objects.nodes) await client.mergePatch(NODES, { name: metadata.name }, labelled, options);

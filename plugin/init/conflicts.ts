@@ -1,0 +1,28 @@
+/** Keeps `init` from changing a cluster that exists, in Kubernetes or only on the hosts. Pure. */
+import type { HostCheck } from "../../agent/check/index.ts";
+import { type Cluster, findCondition } from "../../crds/index.ts";
+
+/**
+ * Why the objects must not be created. Undefined also after an interrupted `init`, which is then completed.
+ * @param nodes the names of the namespace's ClusterNodes
+ */
+export function conflictOf(
+  namespace: string,
+  hosts: ReadonlyMap<string, HostCheck>,
+  cluster: Cluster | undefined,
+  nodes: readonly string[],
+): string | undefined {
+  const [configured, { clusterName } = {}] = [...hosts].find(([, host]) => host.clusterName !== undefined) ?? [];
+  if (cluster === undefined)
+    return (
+      configured &&
+      `${configured} is configured for the cluster "${clusterName}", and may have its guests; restore that cluster's objects (docs/disaster-recovery.md), or name other hosts`
+    );
+  // Readiness alone would not do: a cluster with a failed host is not ready either.
+  const hasFormed = configured !== undefined || cluster.status?.config?.version !== undefined;
+  const addsHosts = [...hosts.keys()].some((name) => !nodes.includes(name));
+  const isReady = findCondition(cluster, "Ready")?.status === "True";
+  return cluster.metadata.name !== namespace || isReady || (hasFormed && addsHosts)
+    ? `namespace ${namespace} has a Cluster already; to add a host, label it and create its ClusterNode`
+    : undefined;
+}
