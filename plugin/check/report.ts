@@ -80,7 +80,7 @@ function networkOf(address: string): string {
   return `${family.networkAddressFromCIDR(address)}/${address.split("/")[1]}`;
 }
 
-function addressesIn({ addresses }: HostCheck, network: string): string[] {
+export function addressesIn({ addresses }: Pick<HostCheck, "addresses">, network: string): string[] {
   const [base, bits] = ipaddr.parseCIDR(network);
   const own = addresses.map((address) => ipaddr.parseCIDR(address)[0]);
   return own.filter((address) => address.kind() === base.kind() && address.match(base, bits)).map(String);

@@ -54,7 +54,7 @@ export function addInit(top: Command): void {
     withConnection(async (connection, hosts: readonly string[], flags: Flags) => {
       if (flags.output !== undefined && !flags.dryRun) throw usageError("--output needs --dry-run");
       const { names, answers, proposal } = await inspect(connection, hosts, flags, top.opts<ConnectionFlags>());
-      const objects = objectsOf(connection.namespace, names, proposal);
+      const objects = objectsOf(connection.namespace, answers, proposal);
       const items = [objects.namespace, objects.cluster, ...objects.nodes];
       show(flags, { apiVersion: "v1", kind: "List", items }, () => items.map((item) => dump(item)).join("---\n"));
       for (const note of proposal.notes) printProblem(`note: ${note}`);
@@ -80,8 +80,8 @@ async function inspect(connection: Connection, hosts: readonly string[], choices
     if (missing.length > 0) throw new QuorateError("NodeNotReady", `nothing was created:\n${missing.join("\n")}`);
     return answers as Map<string, HostCheck>;
   };
-  const answers = await ask();
-  const names = [...answers.keys()].sort((a, b) => a.localeCompare(b, "en", { numeric: true }));
+  const answers = new Map([...(await ask())].sort(([a], [b]) => a.localeCompare(b, "en", { numeric: true })));
+  const names = [...answers.keys()];
   for (const name of names) {
     const { labels } = (await connection.client.get(NODES, { name }))?.metadata ?? {};
     const owner = labels?.[CLUSTER_NAMESPACE_LABEL] ?? connection.namespace;

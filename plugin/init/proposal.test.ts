@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { propose } from "./proposal.ts";
+import { objectsOf, propose } from "./proposal.ts";
 
 const hosts = (of) =>
   [1, 2, 3].map((n) => ({ findings: [], addresses: [`10.6.0.${n}/24`, `10.6.1.${n}/24`], ...of(n) }));
@@ -13,11 +13,11 @@ const storages = (found, choices = {}) =>
 test("the links are the networks in which each host has an address of its own", () => {
   const addresses = (n) => [`10.6.0.${n}/24`, "172.17.0.1/16", `10.244.${n}.1/24`, `fd00::${n}/64`];
   const { spec, notes } = propose(
-    hosts((n) => ({ addresses: addresses(n), bridges: ["br0", "docker0"] })),
+    hosts((n) => ({ addresses: addresses(n), bridges: ["br0", "br-lan", "docker0", "br-0123456789ab"] })),
     {},
   );
   assert.deepEqual(spec.links, [{ network: "10.6.0.0/24" }]);
-  assert.match(notes.join("\n"), /no redundancy.*bridges br0$/s);
+  assert.match(notes.join("\n"), /no redundancy.*bridges br0, br-lan$/s);
 });
 
 test("more than two networks need a choice", () => {
@@ -60,4 +60,15 @@ test("fast failover is proposed where every host has a hardware watchdog that al
   assert.deepEqual([timings(all), timings(some), timings(slow)], [fast, unset, unset]);
   assert.deepEqual([timings(all, { failover: "default" }), timings(some, { failover: "fast" })], [unset, fast]);
   assert.throws(() => timings(slow, { failover: "fast" }), /timeout of 5 s, .* at least 6 s/);
+});
+
+test("a host that holds a virtual address gets its fixed one, and two fixed ones are refused", () => {
+  const specs = (extra: string) => {
+    const found = hosts(() => ({}));
+    found[0].addresses.unshift(extra);
+    const named = new Map(found.map((host, i) => [`n${i + 1}`, host]));
+    return objectsOf("lab", named, propose(found, {})).nodes.map(({ spec }) => spec);
+  };
+  assert.deepEqual(specs("10.6.1.100/32"), [{ links: [{ number: 1, address: "10.6.1.1" }] }, undefined, undefined]);
+  assert.throws(() => specs("10.6.1.100/24"), /n1 has 10.6.1.100 and 10.6.1.1 in 10.6.1.0.24; .*--network/);
 });

@@ -2,7 +2,7 @@
 import { posix } from "node:path";
 import type { HostCheck } from "../../agent/check/index.ts";
 import { CLUSTER_NODES, CLUSTERS, type ClusterStorage, FAST_FAILOVER } from "../../crds/index.ts";
-import { sharedNetworks } from "../check/report.ts";
+import { addressesIn, sharedNetworks } from "../check/report.ts";
 import { usageError } from "../shared/failures.ts";
 
 export interface Choices {
@@ -27,7 +27,9 @@ export interface Proposal {
 export function propose(hosts: readonly HostCheck[], choices: Choices): Proposal {
   const links = (choices.network ?? networksOf(hosts)).map((network) => ({ network }));
   const storages = storagesOf(hosts, choices);
-  const bridges = common(hosts, ({ bridges }) => bridges).filter((name) => !/^(docker|cni|virbr|lxcbr|br-)/.test(name));
+  const bridges = common(hosts, ({ bridges }) => bridges).filter(
+    (name) => !/^(docker|cni|virbr|lxcbr|br-[0-9a-f]{12}$)/.test(name),
+  );
   const isFast = failsOverFast(hosts, choices);
   const notes = [
     isFast &&
@@ -40,13 +42,40 @@ export function propose(hosts: readonly HostCheck[], choices: Choices): Proposal
   return { spec: { links, storages, ...(isFast && FAST_FAILOVER) }, notes: notes.filter((note) => note !== false) };
 }
 
-export function objectsOf(namespace: string, hosts: readonly string[], { spec }: Proposal) {
+export function objectsOf(namespace: string, hosts: ReadonlyMap<string, HostCheck>, { spec }: Proposal) {
   const { apiVersion } = CLUSTERS;
   return {
     namespace: { apiVersion: "v1", kind: "Namespace", metadata: { name: namespace } },
     cluster: { apiVersion, kind: CLUSTERS.kind, metadata: { name: namespace, namespace }, spec },
-    nodes: hosts.map((name) => ({ apiVersion, kind: CLUSTER_NODES.kind, metadata: { name, namespace } })),
+    nodes: [...hosts].map(([name, host]) => {
+      const links = spec.links.flatMap(({ network }, number) => {
+        const address = explicitAddress(name, host, network);
+        return address === undefined ? [] : { number, address };
+      });
+      return {
+        apiVersion,
+        kind: CLUSTER_NODES.kind,
+        metadata: { name, namespace },
+        ...(links.length > 0 && { spec: { links } }),
+      };
+    }),
   };
+}
+
+/**
+ * A host with several addresses in a network joins only if its ClusterNode names one. kube-vip and keepalived add the
+ * control plane's virtual address with a host prefix.
+ * @throws QuorateError Usage
+ */
+function explicitAddress(name: string, host: HostCheck, network: string): string | undefined {
+  const all = new Set(addressesIn(host, network));
+  if (all.size <= 1) return undefined;
+  const addresses = host.addresses.filter((address) => !address.endsWith(address.includes(":") ? "/128" : "/32"));
+  const fixed = addressesIn({ addresses }, network);
+  if (fixed.length === 1) return fixed[0];
+  throw usageError(
+    `${name} has ${[...all].join(" and ")} in ${network}; choose another --network, or write the objects yourself, with spec.links of its ClusterNode`,
+  );
 }
 
 function failsOverFast(hosts: readonly HostCheck[], { failover }: Choices): boolean {
