@@ -55,6 +55,22 @@ describe("the package quorate-host", () => {
     assert.deepEqual([CONF, SWTPM, SYSCTL].map(host.read), [EXAMPLE, "/own r,\n", undefined]);
   });
 
+  it("can be installed again after a removal, and keeps a last rule that has no newline", async () => {
+    const host = hostWith({ [CONF]: EXAMPLE, "etc/apparmor.d/usr.bin.swtpm": "", [SWTPM]: "/own r," });
+    await host.dpkg("--install", deb);
+    await host.dpkg("--remove", "quorate-host");
+    assert.equal(host.read(SWTPM), "/own r,\n");
+    await host.dpkg("--install", deb);
+    assert.equal(host.read(CONF), undefined);
+  });
+
+  it("leaves a member's corosync alone even with the example, and warns of autoremove", async () => {
+    const host = hostWith({ [CONF]: EXAMPLE, "etc/corosync/authkey": "key" });
+    await host.dpkg("--install", deb);
+    assert.equal(host.read(CONF), EXAMPLE);
+    assert.match((await host.dpkg("--remove", "quorate-host")).stderr, /apt autoremove may remove corosync/);
+  });
+
   it("never touches a configured corosync, or one that Pacemaker may use", async () => {
     for (const files of [{ [CONF]: "of a cluster" }, { [CONF]: EXAMPLE, "usr/sbin/pacemakerd": "" }]) {
       const host = hostWith(files);
