@@ -1,5 +1,7 @@
 import type { Command } from "commander";
-import { CLUSTERS, type Cluster } from "../../crds/index.ts";
+import type { HostCheck } from "../../agent/check/index.ts";
+import { CLUSTER_NODES, CLUSTERS, type Cluster, GUESTS } from "../../crds/index.ts";
+import { ForbiddenError } from "../../kube/index.ts";
 import { listIfServed } from "../shared/cluster-view.ts";
 import { type Format, formatOption, show, withConnection } from "../shared/command-line.ts";
 import type { Connection, ConnectionFlags } from "../shared/connection.ts";
@@ -9,6 +11,7 @@ import { savedObjects } from "../shared/saved-objects.ts";
 import { objectNames } from "../shared/selection.ts";
 import { checkControlPlane } from "./control-plane.ts";
 import { askHosts } from "./hosts.ts";
+import { checkMachineTypes } from "./machine-types.ts";
 import { checkReport, showCheck } from "./report.ts";
 
 export function addCheck(top: Command): void {
@@ -23,11 +26,27 @@ export function addCheck(top: Command): void {
       withConnection(async (connection, hosts: readonly string[], options: Format & { filename?: string }) => {
         const spec = await plannedCluster(connection, options.filename);
         const answers = await askHosts(connection, hosts, spec, top.opts<ConnectionFlags>());
+        await addMachineTypes(connection, answers);
         const report = checkReport(answers, spec?.links, await checkControlPlane(connection, [...answers.keys()]));
         show(options, report, (_, style) => showCheck(report, style));
         if (report.hosts.some(({ ready }) => !ready)) process.exitCode = EXIT.failure;
       }),
     );
+}
+
+async function addMachineTypes({ client, namespace }: Connection, answers: Map<string, HostCheck | string>) {
+  try {
+    const guests = await listIfServed(client, GUESTS, namespace);
+    for (const node of await listIfServed(client, CLUSTER_NODES, namespace)) {
+      const { name } = node.metadata;
+      const answer = answers.get(name);
+      if (typeof answer === "object")
+        answers.set(name, { ...answer, findings: [...answer.findings, ...checkMachineTypes(node, guests)] });
+    }
+  } catch (error) {
+    // Hosts can be checked without access to a cluster's namespace.
+    if (!(error instanceof ForbiddenError)) throw error;
+  }
 }
 
 async function plannedCluster(
