@@ -12,6 +12,8 @@ interface Setup {
   readonly nodes: readonly string[];
   readonly qdevice?: true;
   readonly ops?: readonly Op[];
+  /** Further operations after the last outage has begun, each with its time. */
+  readonly later?: readonly (readonly [number, Op])[];
 }
 
 const THREE: Setup = { nodes: ["n1", "n2", "n3"] };
@@ -24,7 +26,7 @@ const BEGIN = 22;
  * @param outages of all links of n2, which has a guest: when each begins and ends.
  * @returns the events from the first one on
  */
-async function play({ nodes, qdevice, ops = [] }: Setup, outages: readonly number[][], seconds: number) {
+async function play({ nodes, qdevice, ops = [], later = [] }: Setup, outages: readonly number[][], seconds: number) {
   const times = outages.flat();
   const events = await simulate(
     parseScenario({
@@ -37,8 +39,12 @@ async function play({ nodes, qdevice, ops = [] }: Setup, outages: readonly numbe
         nodes: Object.fromEntries(nodes.map((name) => [name, { power: true, network: true }])),
         services: { db: { node: "n1" }, web: { node: "n2" } },
       },
-      steps: [ops, ...times.map((_, i) => [{ op: "node.network", node: "n2", up: i % 2 === 1 }])],
-      step_times: [BEGIN / 2, ...times],
+      steps: [
+        ops,
+        ...times.map((_, i) => [{ op: "node.network", node: "n2", up: i % 2 === 1 }]),
+        ...later.map(([, op]) => [op]),
+      ],
+      step_times: [BEGIN / 2, ...times, ...later.map(([at]) => at)],
       end_time: Math.max(...times) + seconds,
     }),
   );
@@ -65,6 +71,28 @@ describe("with the fast failover profile, the start elsewhere is ordered", () =>
       }
       t.diagnostic(delays.map((delay) => `${delay.toFixed(1)} s`).join(", "));
       assert.ok(Math.max(...delays) <= limit, delays.join());
+    });
+});
+
+describe("a lost host that takes the leader with it, and the API server for 4 s, restarts no proof", () => {
+  for (const [what, setup, limit] of [
+    ["three hosts", THREE, 11.4 + 3],
+    ["two hosts with a QDevice", TWO, 20.5 + 3],
+  ] as const)
+    it(`on ${what}`, async (t) => {
+      const api = { op: "api.reach", nodes: setup.nodes.filter((name) => name !== "n2"), controllers: true };
+      const later = [
+        [BEGIN + 0.01, { op: "leader.crash", seconds: 60 }],
+        [BEGIN + 0.02, { ...api, up: false }],
+        [BEGIN + 4, { ...api, up: true }],
+      ] as const;
+      const events = await play({ ...setup, later }, [[BEGIN]], limit);
+      const acts = events.filter(({ kind }) => /^(node\.self-fenced|(start|stop)\.begin)/.test(kind));
+      assert.deepEqual(
+        acts.map(({ kind }) => kind),
+        ["node.self-fenced", "start.begin"],
+      );
+      t.diagnostic(`${(acts[1].t - BEGIN).toFixed(1)} s`);
     });
 });
 

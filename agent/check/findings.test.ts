@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { WRITTEN_BY_QUORATE } from "../../corosync/conf/index.ts";
 import { FakeHost } from "../host/testing/fake-host.ts";
 import { checkHost } from "./findings.ts";
 
@@ -39,4 +40,12 @@ test("ZFS that syncs before it reports the holes of a file is a warning", async 
   assert.match(await withSync("1\n"), /^Warning: .*zfs_dmu_offset_next_sync=0/);
   assert.match(await withSync("0\n"), /^OK/);
   assert.equal(await finding("zfs", {}), undefined);
+});
+
+test("a host names the cluster that Quorate has configured it for", async () => {
+  using host = new FakeHost();
+  assert.equal((await checkHost(host, "n1", [])).clusterName, undefined);
+  const conf = `${WRITTEN_BY_QUORATE}\ntotem {\n  cluster_name: prod\n  config_version: 1\n}\n`;
+  await host.writeFileAtomic("/etc/corosync/corosync.conf", conf, { mode: 0o644 });
+  assert.equal((await checkHost(host, "n1", [])).clusterName, "prod");
 });

@@ -333,6 +333,10 @@ describe("the chart with helm", { skip }, () => {
     assert.deepEqual(agent, ["ClusterFirstWithHostNet", "kubernetes.default.svc"]);
   });
 
+  it("accepts the values that a parent chart passes", async () => {
+    assert.deepEqual(await template("--set=enabled=true,global.site=a"), await template());
+  });
+
   it("runs its parts only on nodes that fit the image", async () => {
     const made = await template("--set=image.architecture=arm64,qnetd.enabled=true,agent.nodeSelector.role=host");
     const fit = { "kubernetes.io/arch": "arm64", "kubernetes.io/os": "linux" };

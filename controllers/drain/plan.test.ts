@@ -5,6 +5,7 @@ import { findCondition } from "../../crds/index.ts";
 import { condition, labView } from "../../plugin/testing/lab.ts";
 import type { Work } from "../runtime/index.ts";
 import { planDrain } from "./plan.ts";
+import { podFor } from "./pod.ts";
 
 const flat = (work: Work): any[] => ("work" in work ? work.work.flatMap(flat) : [work]);
 
@@ -109,4 +110,9 @@ test("an empty host waits while etcd would have no majority without it", () => {
   assert.match(withEtcd({ n1: true, n2: true, n3: true }, ["n2"]), /^held, EtcdAtRisk: .* n2 is drained/);
   assert.match(withEtcd({ n2: true, n3: true, small: false }), /^released/, "it has no member");
   assert.match(withEtcd({ n1: true, n2: false }), /^released/, "it would wait for ever");
+});
+
+test("the pod asks deschedulers to spare it", () => {
+  const { annotations } = podFor({ metadata: { name: "n1" } }, "quorate-system", "image").metadata;
+  assert.equal(annotations["descheduler.alpha.kubernetes.io/prefer-no-eviction"], "true");
 });
