@@ -1,4 +1,5 @@
 /** Runs restic on the host against one repository, and gives its failures a reason. */
+import { availableParallelism } from "node:os";
 import { createInterface } from "node:readline";
 import { QuorateError, type Reason } from "../../lib/errors.ts";
 import type { Host } from "../host/index.ts";
@@ -48,6 +49,8 @@ const CONFINED = ["--inh-caps=-all", "--no-new-privs", "--pdeathsig=TERM", "nice
 const NAMED = ["--uts", "sh", "-c", 'hostname "$0" && exec "$@"'];
 /** Constant as well. */
 const MOUNTING = ["sh", "-c", 'mount --bind -o ro,nosuid,nodev -- "$0" "$1" && shift && exec "$@"'];
+/** restic takes about 15 MiB for each CPU that it uses, and shares the memory limit of the agent's pod. */
+const MAX_CPUS = 4;
 const FULL = /no space left|quota.*exceeded|exceeds? .*quota|insufficient storage|storage.*full|SSH_FX_NO_SPACE/i;
 const DENIED =
   /access denied|permission denied \(|\(40[13]\)|signature we calculated|access key id|host key verification/i;
@@ -141,6 +144,7 @@ export class Restic {
         // Each snapshot is another device. Without that feature, restic would store all folders anew.
         env: {
           ...env,
+          GOMAXPROCS: String(Math.min(MAX_CPUS, availableParallelism())),
           TZ: "UTC",
           RESTIC_PROGRESS_FPS: "0.5",
           ...(mounts.length > 0 && { RESTIC_FEATURES: "device-id-for-hardlinks" }),

@@ -68,7 +68,8 @@ agent:
   metricsAddress: ""
   resources:
     requests: { cpu: 20m, memory: 96Mi }
-    limits: { memory: 512Mi }
+    # It includes the agent's commands. restic needs the most, in proportion to the size of its store.
+    limits: { memory: 2Gi }
   # Which nodes are hosts of a cluster. An agent without a ClusterNode of its name does nothing.
   nodeSelector: {}
   tolerations:
