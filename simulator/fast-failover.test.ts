@@ -76,8 +76,9 @@ describe("with the fast failover profile, the start elsewhere is ordered", () =>
 
 describe("a lost host that takes the leader with it, and the API server for 4 s, restarts no proof", () => {
   for (const [what, setup, limit] of [
-    ["three hosts", THREE, 11.4 + 3],
-    ["two hosts with a QDevice", TWO, 20.5 + 3],
+    // The election decides here: the outage, a read's timeout with its pause, and the leader's whole Lease.
+    ["three hosts", THREE, 4 + 3 + 10],
+    ["two hosts with a QDevice", TWO, 20.5],
   ] as const)
     it(`on ${what}`, async (t) => {
       const api = { op: "api.reach", nodes: setup.nodes.filter((name) => name !== "n2"), controllers: true };

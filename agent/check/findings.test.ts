@@ -45,7 +45,22 @@ test("ZFS that syncs before it reports the holes of a file is a warning", async 
 test("a host names the cluster that Quorate has configured it for", async () => {
   using host = new FakeHost();
   assert.equal((await checkHost(host, "n1", [])).clusterName, undefined);
-  const conf = `${WRITTEN_BY_QUORATE}\ntotem {\n  cluster_name: prod\n  config_version: 1\n}\n`;
+  const conf = `${WRITTEN_BY_QUORATE}
+totem {
+  version: 2
+  cluster_name: prod
+  config_version: 1
+}
+quorum {
+  provider: corosync_votequorum
+}
+nodelist {
+  node {
+    nodeid: 1
+    ring0_addr: 10.6.0.1
+  }
+}
+`;
   await host.writeFileAtomic("/etc/corosync/corosync.conf", conf, { mode: 0o644 });
   assert.equal((await checkHost(host, "n1", [])).clusterName, "prod");
 });
