@@ -1,4 +1,4 @@
-/** A machine keeps its type for good, but QEMU deletes types after six years, and Ubuntu drops its own. Pure. */
+/** A machine keeps its type permanently, but QEMU deletes types after six years, and Ubuntu drops its own. Pure. */
 import type { Finding } from "../../agent/check/index.ts";
 import type { ClusterNode, Guest } from "../../crds/index.ts";
 
