@@ -27,6 +27,7 @@ import { simulateFaults } from "./simulate-faults.ts";
 import { simulateLarge } from "./simulate-large.ts";
 import { startLatency } from "./start-latency.ts";
 import { ui } from "./ui.ts";
+import { zfsHoles } from "./zfs-holes.ts";
 
 const USAGE = `usage: node bench/run.ts [BENCH ...]     (default: all)
 
@@ -51,6 +52,7 @@ const USAGE = `usage: node bench/run.ts [BENCH ...]     (default: all)
   live             live migration beside virsh and stop-and-move: seconds, downtime and bytes, in a lab (root; minutes)
       --runs N         medians of so many rounds [3]
       --links LIST     Mbit/s of the link, each with a table; 0 for no limit [1000,0]
+  zfs-holes        pool syncs and guest writes while a live migration mirrors a disk file, on kernel ZFS (root; minutes)
   containers       how long a container is silent in a move and in a failover, beside lxc-start and rsync, in a lab (root; minutes)
       --runs N         medians of so many [3]
   limits           what an emulated guest gets through a disk and a card that are limited to 10 MB/s (root; a minute)
@@ -193,6 +195,7 @@ const benches: Readonly<Record<string, () => Promise<void> | void>> = {
     console.log(`\ncontainers: not run: ${why}`);
   },
   limits,
+  "zfs-holes": zfsHoles,
   idle: () => {
     const why = whyNoLab();
     if (why === undefined) return idle({ seconds: count("seconds", 20) });
