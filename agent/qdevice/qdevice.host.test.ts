@@ -97,6 +97,7 @@ describe("an outside vote for two hosts", { skip: ringUnavailable() }, () => {
     await end(daemons.get("qnetd"));
     await until("its vote is gone", async () => (await votesOf(1)) === 2);
     assert.equal((await quorumOf(1))?.quorate, true);
+    await until("the daemon is alive without it", async () => (await quorumOf(1))?.members[0].qdevice === "A,NV,NMW");
     await startQnetd(server);
     await until("its vote is back", async () => (await votesOf(1)) === 3);
   });

@@ -495,15 +495,17 @@ describe("problems are named", () => {
     const qdevice = { host: "q", port: 5403, algorithm: "ffsplit", tieBreaker: "lowest", votes: 1 } as const;
     const published = { ...start.published, config: { ...start.published.config, qdevice } };
     const device = { host: "q", port: 5403, tieBreaker: "Lowest" as const, allowOddNodes: false };
-    const sound = (flags?: string) => {
+    const sound = (flags?: string, type = "TopologySound") => {
       const corosync = { running: true, configVersion: 1, ...(flags === undefined ? {} : { qdeviceFlags: flags }) };
       const nodes = [1, 2].map((n) => node(n, {}, { corosync }));
       const agents = new Map([1, 2].map((n) => [`n${n}`, alive(n, [1, 2])]));
       return found(
         planMembership({ ...start, nodes, agents, published, clusters: [cluster({ qdevice: device })] }),
-        "TopologySound",
+        type,
       );
     };
+    assert.match(sound("A,V,NMW", "QDeviceConnected") ?? "", /^True Connected/);
+    assert.match(sound("A,NV,NMW", "QDeviceConnected") ?? "", /^False Disconnected/);
     assert.match(sound("A,V,NMW") ?? "", /^True Sound/);
     for (const flags of [undefined, "NA,NV,NMW", "A,NV,NMW"])
       assert.match(sound(flags) ?? "", /^False TwoNodesNoQDevice: .*no member reports that the QDevice votes/, flags);

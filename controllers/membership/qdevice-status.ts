@@ -32,7 +32,7 @@ export function qdeviceStatus({
   }
   const { host, algorithm, tieBreaker, votes } = config.qdevice;
   const flags = memberFlags(config, agreement, nodes);
-  const connected = flags.every((one) => one.split(",")[0] === "A");
+  const connected = flags.every((one) => one.startsWith("A,V,"));
   return {
     state: flags.length === 0 ? "Unknown" : connected ? "Connected" : "Disconnected",
     host,
@@ -50,7 +50,7 @@ export function deviceVotes({ published, agreement, nodes }: QDeviceView): boole
   );
 }
 
-/** What the members say of the QDevice: `A` (it is reached), `V` (it votes), `NMW`. */
+/** The members' flags: `A` (the local daemon is alive, even without its server), `V` (the server votes), `NMW`. */
 function memberFlags(
   config: CorosyncConfig,
   agreement: Agreement | undefined,
@@ -84,7 +84,7 @@ export function qdeviceConnected(input: QDeviceView): Finding {
     return { type, status: "True", reason: "Connected", message: `${host} votes with every member` };
   if (state === "Disconnected") {
     const port = input.published?.config.qdevice?.port;
-    const message = `not every member reaches ${host}; check that corosync-qnetd runs there and TCP port ${port} is open`;
+    const message = `not every member has the vote of ${host}; check that corosync-qnetd runs there and TCP port ${port} is open`;
     return { type, status: "False", reason: "Disconnected", message };
   }
   const message =

@@ -49,10 +49,13 @@ describe("two hosts, and a third machine with an etcd member and the QDevice", {
   async function without(machine: LabHost, work: () => Promise<unknown>): Promise<void> {
     const { lab, installed } = scene();
     await pullPlug(machine);
-    await work();
-    await installed.untilCondition("ControlPlaneRedundant=False", 120_000);
-    await machine.heal();
-    await machine.powerOn();
+    try {
+      await work();
+      await installed.untilCondition("ControlPlaneRedundant=False", 120_000);
+    } finally {
+      await machine.heal();
+      await machine.powerOn();
+    }
     await untilRedundant();
     neverTwo(scene());
     assert.deepEqual(resets(lab), []);
