@@ -7,13 +7,13 @@ import {
   carry,
   made,
   replicationConformance,
-  retirementConformance,
   type StoragesUnderTest,
   snapshot,
   storageConformance,
 } from "../testing/conformance.ts";
 import { btrfsMissing, startBtrfsHost } from "../testing/index.ts";
 import { openStorage } from "../testing/open-storage.ts";
+import { retirementConformance } from "../testing/retirement-conformance.ts";
 
 const skip = btrfsMissing();
 

@@ -7,8 +7,9 @@ import { after, before, test } from "node:test";
 import { localHost } from "../../host/index.ts";
 import type { StorageDriver } from "../driver.ts";
 import type { VolumeId } from "../names.ts";
-import { retirementConformance, storageConformance } from "../testing/conformance.ts";
+import { storageConformance } from "../testing/conformance.ts";
 import { openStorage } from "../testing/open-storage.ts";
+import { retirementConformance } from "../testing/retirement-conformance.ts";
 
 const root: VolumeId = { vmid: 100, volume: "root" };
 const MIB = 1024 * 1024;

@@ -14,7 +14,7 @@ import {
   type Version,
 } from "../index.ts";
 
-const MIB = 1024 * 1024;
+export const MIB = 1024 * 1024;
 const TIMEOUT_MS = 60_000;
 
 export interface StoragesUnderTest {
@@ -32,14 +32,12 @@ export interface StoragesUnderTest {
  * What every storage driver has to do, and every one that can be replicated. To be called in a test file of the driver.
  */
 export const storageConformance = suite("a storage", volumes);
-/** For drivers with `branches`, also those without versions. */
-export const retirementConformance = suite("retired volumes of a storage", retirement);
 /** For what drivers with `replication` do beyond that. */
 export const replicationConformance = suite("replication of a storage", copies, keeping, lineage);
 /** For drivers with `branches`. */
 export const branchConformance = suite("kept branches of a storage", branches);
 
-function suite(what: string, ...parts: readonly ((on: () => StoragesUnderTest) => void)[]) {
+export function suite(what: string, ...parts: readonly ((on: () => StoragesUnderTest) => void)[]) {
   return (kind: string, open: () => Promise<StoragesUnderTest>, skip: string | false = false): void => {
     describe(`${what} of type ${kind}`, { skip }, () => {
       let on: StoragesUnderTest;
@@ -55,7 +53,7 @@ function suite(what: string, ...parts: readonly ((on: () => StoragesUnderTest) =
 const sh = async (host: Host, line: string) => (await host.run("sh", ["-c", line], { timeoutMs: TIMEOUT_MS })).stdout;
 const scribble = (host: Host, path: string, text: string) =>
   sh(host, `printf %s '${text}' | dd of='${path}' conv=notrunc,fsync status=none`);
-const read = (host: Host, path: string, bytes: number) => sh(host, `head -c ${bytes} '${path}'`);
+export const read = (host: Host, path: string, bytes: number) => sh(host, `head -c ${bytes} '${path}'`);
 const sizeOf = async (host: Host, path: string) => Number(await sh(host, `wc -c <'${path}'`));
 /** Writes behind the first MiB, where only a disk that has grown has room. */
 const scribbleBehind = (host: Host, path: string) =>
@@ -146,7 +144,7 @@ export async function made(
 }
 
 const replicationOf = ({ replication }: StorageDriver): ReplicationStorage => replication ?? assert.fail("it has none");
-const job = (vmid: number) => `${vmid}-0`;
+export const job = (vmid: number) => `${vmid}-0`;
 
 /** A new version with this number. */
 export async function snapshot(driver: StorageDriver, volume: GuestVolume, number: number): Promise<Version> {
@@ -460,56 +458,5 @@ function branches(on: () => StoragesUnderTest): void {
     for (const other of ["vm-132-root", `${name}/../vm-132-root`, ""])
       await assert.rejects(kept().destroy(other), { reason: "NotOurs" });
     assert.equal(await read(host, (await here.activate(root, root.guest)).path, 5), "other");
-  });
-}
-
-function retirement(on: () => StoragesUnderTest): void {
-  /** Retires the volume twice, and checks and destroys the one branch. */
-  const retire = async (driver: StorageDriver, root: GuestVolume) => {
-    const kept = driver.branches ?? assert.fail("it has none");
-    const keptOf = async () => (await kept.list()).filter(({ volume }) => volume.vmid === root.vmid);
-    for (const wallMs of [0, 5000]) await kept.retire(root, wallMs);
-    assert.equal((await driver.inspect([root]))[0]?.exists, false);
-    const [{ name, cause, guest, bytes, hasForeignData } = assert.fail("none"), ...more] = await keptOf();
-    assert.deepEqual([cause, guest, hasForeignData, more], ["Moved", root.guest, false, []]);
-    assert.ok(bytes > 0 && bytes < MIB, `${bytes} bytes`);
-    assert.equal(await read(on().host, (await kept.open(name)).path, 5), "first");
-    await kept.destroy(name);
-    assert.deepEqual(await keptOf(), []);
-  };
-
-  it("turns a disk and its copy into one branch each, whatever holds their versions", async () => {
-    const { here, there } = on();
-    const { root } = await made(on(), 151);
-    if (here.replication !== undefined) {
-      const to = await snapshot(here, root, 1);
-      await here.replication.hold(root, job(151), [to.name]);
-      await carry(on(), root, { to });
-      await retire(there, root);
-    }
-    await retire(here, root);
-  });
-
-  it("keeps two disks that are retired in one second", async () => {
-    const { here } = on();
-    for (const _ of [1, 2]) await here.branches?.retire((await made(on(), 152)).root, 0);
-    const kept = (await here.branches?.list())?.filter(({ volume }) => volume.vmid === 152);
-    assert.deepEqual(kept?.map(({ keptAt }) => keptAt).sort(), [0, 1000]);
-  });
-
-  it("retires a disk that a confined machine has closed, but still has mounted", async (t) => {
-    const { here, host } = on();
-    const { root, path } = await made(on(), 153);
-    // These have no mount of their own.
-    if (path.startsWith("/dev/") || here.type === "Directory") return retire(here, root);
-    // Of the storage, only the disk stays mounted there. A test host does not propagate its unmounts.
-    const view = `mounts=$(findmnt -rno TARGET -t zfs,fuse.zfs,btrfs | grep ^/run/ | sort -r); touch /run/bound; mount --bind $0 /run/bound
-umount -l $mounts; mount -m -t tmpfs tmpfs $(echo "$mounts" | grep -Fx -e /run/pool -e /run/here)
-mkdir -p $(dirname $0); touch $0; mount --move /run/bound $0; echo; read _`;
-    const machine = host.spawn("unshare", ["--mount", "sh", "-ec", view, path], { stdio: "pipe" });
-    t.after(() => void machine.stdin?.end());
-    await once(machine.stdout ?? assert.fail(), "readable");
-    assert.notEqual(machine.stdout?.read(), null, "the view was not made");
-    await retire(here, root);
   });
 }

@@ -1,10 +1,6 @@
-import {
-  branchConformance,
-  replicationConformance,
-  retirementConformance,
-  storageConformance,
-} from "../testing/conformance.ts";
+import { branchConformance, replicationConformance, storageConformance } from "../testing/conformance.ts";
 import { openStorage } from "../testing/open-storage.ts";
+import { retirementConformance } from "../testing/retirement-conformance.ts";
 import { anyZfs, underTest } from "../testing/under-test.ts";
 
 /** Two datasets of one pool, which know nothing of each other. */

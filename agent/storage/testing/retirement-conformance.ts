@@ -1,0 +1,59 @@
+import assert from "node:assert/strict";
+import { once } from "node:events";
+import { it } from "node:test";
+import type { GuestVolume, StorageDriver } from "../index.ts";
+import { carry, job, MIB, made, read, type StoragesUnderTest, snapshot, suite } from "./conformance.ts";
+
+/** For drivers with `branches`, also those without versions. */
+export const retirementConformance = suite("retired volumes of a storage", retirement);
+
+function retirement(on: () => StoragesUnderTest): void {
+  /** Retires the volume twice, and checks and destroys the one branch. */
+  const retire = async (driver: StorageDriver, root: GuestVolume) => {
+    const kept = driver.branches ?? assert.fail("it has none");
+    const keptOf = async () => (await kept.list()).filter(({ volume }) => volume.vmid === root.vmid);
+    for (const wallMs of [0, 5000]) await kept.retire(root, wallMs);
+    assert.equal((await driver.inspect([root]))[0]?.exists, false);
+    const [{ name, cause, guest, bytes, hasForeignData } = assert.fail("none"), ...more] = await keptOf();
+    assert.deepEqual([cause, guest, hasForeignData, more], ["Moved", root.guest, false, []]);
+    assert.ok(bytes > 0 && bytes < MIB, `${bytes} bytes`);
+    assert.equal(await read(on().host, (await kept.open(name)).path, 5), "first");
+    await kept.destroy(name);
+    assert.deepEqual(await keptOf(), []);
+  };
+
+  it("turns a disk and its copy into one branch each, whatever holds their versions", async () => {
+    const { here, there } = on();
+    const { root } = await made(on(), 151);
+    if (here.replication !== undefined) {
+      const to = await snapshot(here, root, 1);
+      await here.replication.hold(root, job(151), [to.name]);
+      await carry(on(), root, { to });
+      await retire(there, root);
+    }
+    await retire(here, root);
+  });
+
+  it("keeps two disks that are retired in one second", async () => {
+    const { here } = on();
+    for (const _ of [1, 2]) await here.branches?.retire((await made(on(), 152)).root, 0);
+    const kept = (await here.branches?.list())?.filter(({ volume }) => volume.vmid === 152);
+    assert.deepEqual(kept?.map(({ keptAt }) => keptAt).sort(), [0, 1000]);
+  });
+
+  it("retires a disk that a confined machine has closed, but still has mounted", async (t) => {
+    const { here, host } = on();
+    const { root, path } = await made(on(), 153);
+    // These have no mount of their own.
+    if (path.startsWith("/dev/") || here.type === "Directory") return retire(here, root);
+    // Of the storage, only the disk stays mounted there. A test host does not propagate its unmounts.
+    const view = `mounts=$(findmnt -rno TARGET -t zfs,fuse.zfs,btrfs | grep ^/run/ | sort -r); touch /run/bound; mount --bind $0 /run/bound
+umount -l $mounts; mount -m -t tmpfs tmpfs $(echo "$mounts" | grep -Fx -e /run/pool -e /run/here)
+mkdir -p $(dirname $0); touch $0; mount --move /run/bound $0; echo; read _`;
+    const machine = host.spawn("unshare", ["--mount", "sh", "-ec", view, path], { stdio: "pipe" });
+    t.after(() => void machine.stdin?.end());
+    await once(machine.stdout ?? assert.fail(), "readable");
+    assert.notEqual(machine.stdout?.read(), null, "the view was not made");
+    await retire(here, root);
+  });
+}
