@@ -306,3 +306,6 @@ export function classify(error: unknown): QuorateError {
   const message = error instanceof Error ? error.message : String(error);
   return new QuorateError("InternalError", message, { cause: error });
 }
+
+/** How programs report a full file system, pool or quota. They have no exit code for it. */
+export const NO_SPACE = /no space left|out of space|quota exceeded/i;

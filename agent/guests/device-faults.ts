@@ -1,10 +1,9 @@
 /** Why a device of a running guest differs from its spec. */
-import { classify } from "../../lib/errors.ts";
+import { classify, NO_SPACE } from "../../lib/errors.ts";
 import type { GuestFault } from "./driver.ts";
 
-/** The reasons of failures that a start would meet too. Storage tools report a full pool only in words. */
+/** The reasons of failures that a start would meet too. */
 const OUTLASTS_RESTART = /^(Storage|Image|BridgeMissing$|NoSpace$|StaleData$)/;
-const NO_SPACE = /No space left|out of space|quota exceeded/i;
 
 export function notChanged(cause: string): GuestFault {
   return { reason: "DeviceNotChanged", message: `${cause}. Correct that, or stop and start the guest`.slice(0, 2000) };

@@ -1,5 +1,5 @@
 import type { Clock } from "../../lib/clock.ts";
-import { classify, QuorateError } from "../../lib/errors.ts";
+import { classify, NO_SPACE, QuorateError } from "../../lib/errors.ts";
 import { type Disk, diskAt } from "../guests/index.ts";
 import { flushDisk, type Host, writeDifferences } from "../host/index.ts";
 import {
@@ -192,7 +192,7 @@ function describe(ref: GuestVolume): string {
 function failure({ to }: DiskPair, cause: unknown, signal: AbortSignal): unknown {
   if (signal.aborted) return signal.reason;
   const { reason, message } = classify(cause);
-  if (reason !== "NoSpace" && !/no space left|out of space|quota exceeded/i.test(message)) return cause;
+  if (reason !== "NoSpace" && !NO_SPACE.test(message)) return cause;
   const remedy = "free space there, or revert storageName";
   return new QuorateError("NoSpace", `${describe(to)} ran out of space during the copy; ${remedy}`, { cause });
 }

@@ -1,5 +1,5 @@
 import { setTimeout as delay } from "node:timers/promises";
-import { classify, QuorateError, type Reason } from "../../../lib/errors.ts";
+import { classify, NO_SPACE, QuorateError, type Reason } from "../../../lib/errors.ts";
 import { CommandError, type Host, type RunResult } from "../../host/index.ts";
 import type { Ability } from "../driver.ts";
 
@@ -326,7 +326,7 @@ interface Failure {
 
 const FAILURES: readonly Failure[] = [
   {
-    printed: /out of space|no space left|quota exceeded/i,
+    printed: NO_SPACE,
     reason: "NoSpace",
     next: "free space in the pool or enlarge it",
   },
