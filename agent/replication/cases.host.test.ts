@@ -245,21 +245,36 @@ test("a run costs the same number of commands, however many snapshots of others 
   assert.equal(await commands(), before);
 });
 
-test("a run of one volume starts a fixed number of commands on both nodes together", { skip }, async () => {
+test("a run of one volume starts a fixed number of commands on both nodes together", { skip }, async (t) => {
   await lab.n1.storage.replication?.stamp(root, stampOfRun(1, systemClock.wallMs()));
   for (const _ of ["full", "incremental"]) succeeded(await run());
   await scribble(lab.n1, root, { mib: 1 });
   // The consent must not cost another inspection.
-  const lines = await commandsOf([lab.n1, lab.n2], async () => succeeded(await runWith({ setAsideOnNodeName: "n2" })));
-  const most = { btrfs: 8, "zfs-fuse": 20, zfs: 21, zvol: 21 }[underTest.name];
-  // An emulated host reads files by commands; a real one starts no process for that.
-  const started = lines.filter((line) => !(underTest.name.match(/^(zfs|zvol)$/) && /^\S+ (cat|test -e) /.test(line)));
-  assert.ok(started.length <= most, started.join("\n"));
+  const { lines, chain } = await commandsOf([lab.n1, lab.n2], async () =>
+    succeeded(await runWith({ setAsideOnNodeName: "n2" })),
+  );
+  t.diagnostic(`${lines.length} commands, ${chain} in a row`);
+  assert.ok(lines.length <= (underTest.name === "btrfs" ? 8 : 16), lines.join("\n"));
+  // The nodes clean up side by side. A target that is scheduled late adds its two commands to the chain.
+  assert.ok(chain <= { btrfs: 5, "zfs-fuse": 12, zfs: 10, zvol: 10 }[underTest.name] + 2, `${chain} in a row`);
+});
+
+test("the listing that a receive leaves for the rest of its run equals a new one", anyZfs, async () => {
+  await lab.n1.storage.replication?.stamp(root, stampOfRun(1, systemClock.wallMs()));
+  succeeded(await run());
+  const record = async () => {
+    for (const { storage } of [lab.n1, lab.n2]) {
+      const [recent] = await storage.inspect([root], "Recent");
+      assert.deepEqual(recent?.versions, (await storage.inspect([root]))[0]?.versions);
+    }
+  };
+  const request = { job: `${vmid}-0`, source: "n1", target: "n2", volumes: [root] };
+  succeeded(await replicate(request, { ...lab.parts(lab.n1, lab.n2), record }));
 });
 
 /** How many commands a run takes on the source. */
 async function commands(): Promise<number> {
-  return (await commandsOf([lab.n1], async () => succeeded(await run()))).length;
+  return (await commandsOf([lab.n1], async () => succeeded(await run()))).lines.length;
 }
 
 function clockOf(): Clock {
@@ -313,7 +328,7 @@ test("a disk is unchanged across the snapshot of another job, unless that has ne
 
 test("idle guests share one observation of their storage in each interval, and a write ends that for its guest", {
   skip,
-}, async () => {
+}, async (t) => {
   const clock = new ManualClock();
   const jobs = new IntervalJobs(lab, clock, 5);
   const volumes = [root, volumeRef("root", ++vmid), volumeRef("root", ++vmid)];
@@ -330,9 +345,13 @@ test("idle guests share one observation of their storage in each interval, and a
   await lab.n1.storage.replication?.snapshot([root], snapshotName(`${root.vmid}-1`, 0, new Set()), `${root.vmid}-1`);
   await jobs.pass(10);
   const before = await Promise.all(volumes.map(copyOf));
-  const commands = await commandsOf([lab.n1], () => jobs.pass(5));
-  // ZFS must write its open transaction group before it is asked.
-  assert.equal(commands.length, underTest.name === "btrfs" ? 1 : 2, commands.join("\n"));
+  const { lines } = await commandsOf([lab.n1, lab.n2], () => jobs.pass(5));
+  const onSource = lines.filter((line) => line.startsWith("n1")).length;
+  t.diagnostic(`${onSource} commands on the source, ${lines.length - onSource} on the target`);
+  // Userland ZFS does not report its transaction groups.
+  assert.equal(onSource, underTest.name === "zfs-fuse" ? 2 : 1, lines.join("\n"));
+  // The size of the target's batches depends on timing.
+  assert.ok(lines.length - onSource <= 2 * volumes.length, lines.join("\n"));
   for (const [i, volume] of volumes.entries()) {
     const { name, stamp } = await copyOf(volume);
     assert.equal(name, before[i]?.name);

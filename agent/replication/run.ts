@@ -128,9 +128,10 @@ class Run {
 
   async #update(maySetAside: boolean): Promise<ReplicationSuccess> {
     const copies = await this.#parts.target.describe(this.#request.volumes);
-    const begun =
-      (await surveyedUnchanged(this.#source(), copies)) ??
-      (await this.#turns.take(() => this.#begin(copies, maySetAside)));
+    const idle = await surveyedUnchanged(this.#source(), copies);
+    // The copies may have changed during a wait.
+    if (idle === undefined && (await this.#parts.takeSlot?.()) === "Waited") return this.#update(maySetAside);
+    const begun = idle ?? (await this.#turns.take(() => this.#begin(copies, maySetAside)));
     if (begun.kind === "Unchanged") return this.#confirm(begun, copies);
     if (begun.kind === "Made") return this.#send(begun);
     await this.#setAside(begun);
@@ -296,7 +297,7 @@ class Run {
 
   /** Checks the target's own list of versions. An acknowledgement alone is not enough. */
   async #verify(volumes: readonly VolumeRun[]): Promise<VolumeState[]> {
-    const there = await this.#parts.target.describe(this.#request.volumes);
+    const there = await this.#parts.target.describe(this.#request.volumes, "Recent");
     for (const [i, volume] of volumes.entries()) volume.verify(there[i]);
     return there;
   }
@@ -305,7 +306,7 @@ class Run {
     const onTarget: Promise<void>[] = [];
     try {
       await this.#turns.take(async () => {
-        const here = await this.#inspect();
+        const here = await this.#inspect("Recent");
         for (const [i, volume] of volumes.entries()) {
           const [source, copy] = [here[i], there[i]];
           if (source === undefined || copy === undefined) continue;
@@ -337,8 +338,8 @@ class Run {
     return (this.#clock.elapsedMs() - this.#startedMs) / 1000;
   }
 
-  #inspect(): Promise<VolumeState[]> {
-    return inspectVolumes(this.#request.volumes, (ref) => this.#driver(ref));
+  #inspect(how?: "Recent"): Promise<VolumeState[]> {
+    return inspectVolumes(this.#request.volumes, (ref) => this.#driver(ref), how);
   }
 
   #driver({ storage, volume }: VolumeRef): StorageDriver {

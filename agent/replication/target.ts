@@ -29,8 +29,11 @@ export interface VolumeStream {
 export interface ReplicationTarget {
   /** Does work that makes several calls. They may share a connection. @param signal aborts each of them */
   session<T>(work: () => Promise<T>, signal?: AbortSignal): Promise<T>;
-  /** The target's states of these volumes, in their order. */
-  describe(volumes: readonly GuestVolume[]): Promise<VolumeState[]>;
+  /**
+   * The target's states of these volumes, in their order.
+   * @param how `Recent`: it has just received them. See `Inspection`
+   */
+  describe(volumes: readonly GuestVolume[], how?: "Recent"): Promise<VolumeState[]>;
   /** Receives one stream. Resolves with the number of bytes when the version is completely and durably stored. */
   receive(stream: VolumeStream): Promise<number>;
   /** Gives the newest version of a copy a later stamp, because nothing was written since. */

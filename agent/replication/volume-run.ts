@@ -284,6 +284,15 @@ export class VolumeRun {
 
   /** Also removes old marks, holds and cursors. */
   async tidySource(source: VolumeState, old: readonly VersionRef[]): Promise<void> {
+    // Both must have ended before the next run takes its turn.
+    const outcomes = await Promise.allSettled([
+      this.#removeOld(source, old),
+      this.#guarantee.moveCursor(source, this.#begun().newest, this.#context.request.jobs),
+    ]);
+    for (const outcome of outcomes) if (outcome.status === "rejected") throw outcome.reason;
+  }
+
+  async #removeOld(source: VolumeState, old: readonly VersionRef[]): Promise<void> {
     const { jobs } = this.#context.request;
     const { newest } = this.#begun();
     await this.#guarantee.release(source, this.#base);
@@ -296,7 +305,6 @@ export class VolumeRun {
     if (this.#isMarked) await this.#guarantee.arrived(left, newest);
     const ofOthers = source.versions.filter((version) => version.job === undefined && version.holds > 0);
     await this.#guarantee.releaseStale([...kept, ...ofOthers.map(({ name }) => name)], jobs);
-    await this.#guarantee.moveCursor(source, newest, jobs);
   }
 
   /**

@@ -39,6 +39,13 @@ export interface ExistingDisk {
   readonly pids: readonly number[];
 }
 
+/**
+ * How a driver may save the command of `inspect`. `Batched`: concurrent calls share one, which starts after each of
+ * them. `Recent`: the caller has just inspected or received the volumes, and needs to see only this agent's changes
+ * since then. `writtenBytes` may be out of date.
+ */
+export type Inspection = "Batched" | "Recent";
+
 export interface StorageDriver {
   readonly name: string;
   readonly type: string;
@@ -123,5 +130,5 @@ export interface StorageDriver {
   giveTo(id: VolumeId, from: readonly string[], to: string): Promise<boolean>;
 
   /** One state for each id, in that order, by one command in the ordinary case. */
-  inspect(ids: readonly VolumeId[]): Promise<VolumeState[]>;
+  inspect(ids: readonly VolumeId[], how?: Inspection): Promise<VolumeState[]>;
 }

@@ -10,7 +10,7 @@ import {
 import { named } from "../../lib/named.ts";
 import type { Host } from "../host/index.ts";
 import { type StorageChange, withChanges } from "./changes.ts";
-import type { StorageDriver, VolumeState } from "./driver.ts";
+import type { Inspection, StorageDriver, VolumeState } from "./driver.ts";
 import type { GuestVolume, VolumeRef } from "./names.ts";
 import { type OpenStorage, STORAGE_DRIVERS } from "./registry.ts";
 import { type InterruptReaders, withRewind } from "./rewind.ts";
@@ -89,8 +89,9 @@ export class Storages {
 export async function inspectVolumes(
   volumes: readonly VolumeRef[],
   driverOf: (volume: VolumeRef) => StorageDriver,
+  how?: Inspection,
 ): Promise<VolumeState[]> {
-  const states = await byStorage(volumes, (first, all) => driverOf(first).inspect(all));
+  const states = await byStorage(volumes, (first, all) => driverOf(first).inspect(all, how));
   return volumes.map((id, i) => states[i] ?? { id, exists: false, versions: [] });
 }
 

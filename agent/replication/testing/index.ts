@@ -205,26 +205,35 @@ export async function isUnchanged({ machine, storage }: TestNode, id: VolumeId, 
   return hasContentOf(source, observed ?? assert.fail("the storage observes nothing"), since);
 }
 
-/** The commands that the agents of these nodes start during the work, each as `NODE COMMAND ARGUMENTS`. */
-export async function commandsOf(nodes: readonly TestNode[], work: () => Promise<unknown>): Promise<string[]> {
+/**
+ * The commands that the agents of these nodes start during the work, each as `NODE COMMAND ARGUMENTS`.
+ * @returns also `chain`, the most commands of which each started after the one before it had ended
+ */
+export async function commandsOf(
+  nodes: readonly TestNode[],
+  work: () => Promise<unknown>,
+): Promise<{ lines: string[]; chain: number }> {
   const lines: string[] = [];
+  let chain = 0;
   using restore = new DisposableStack();
   for (const { name, machine } of nodes) {
     const { host } = machine;
     const { run, spawn } = host;
-    const note = (command: string, args: readonly string[]) => lines.push([name, command, ...args].join(" "));
-    host.run = (command, args, options) => {
-      note(command, args);
-      return run(command, args, options);
+    const started = (command: string, args: readonly string[]) => {
+      // An emulated host reads files by commands; a real one starts no process for that.
+      if (underTest.isKernelZfs && ["cat", "test"].includes(command)) return () => {};
+      lines.push([name, command, ...args].join(" "));
+      const position = chain + 1;
+      return () => {
+        chain = Math.max(chain, position);
+      };
     };
-    host.spawn = (command, args, options) => {
-      note(command, args);
-      return spawn(command, args, options);
-    };
+    host.run = (command, args, options) => run(command, args, options).finally(started(command, args));
+    host.spawn = (command, args, options) => spawn(command, args, options).once("exit", started(command, args));
     restore.defer(() => void Object.assign(host, { run, spawn }));
   }
   await work();
-  return lines;
+  return { lines, chain };
 }
 
 export function succeeded(result: ReplicationResult): Extract<ReplicationResult, { outcome: "Succeeded" }> {

@@ -8,7 +8,7 @@ import type { GuestVolume } from "../../storage/index.ts";
 import { JobRunner } from "../job-runner.ts";
 import type { TwoNodes } from "./index.ts";
 
-/** Jobs with one interval from n1 to n2, on real storages and a manual clock. One runs at a time. */
+/** Jobs with one interval from n1 to n2, on real storages and a manual clock. One sends at a time. */
 export class IntervalJobs {
   readonly #jobs = new Map<string, ReplicationJob>();
   readonly #volumes = new Map<string, GuestVolume>();

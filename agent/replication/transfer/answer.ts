@@ -83,7 +83,7 @@ export async function answer(
   options: ServedVolumes,
   { receives, plain }: Streams,
 ): Promise<Result> {
-  if (request.op === "describe") return describe(request.volumes, peer, options);
+  if (request.op === "describe") return describe(request, peer, options);
   const volume = located(request.volume, options);
   const job = checkedJob(request.job, volume.vmid);
   const storage = replicationOf(volume, options);
@@ -157,11 +157,15 @@ async function keep(
   return kept;
 }
 
-async function describe(asked: readonly WireVolume[], peer: string, options: ServedVolumes): Promise<Result> {
+async function describe(
+  { volumes: asked, recent }: Extract<Request, { op: "describe" }>,
+  peer: string,
+  options: ServedVolumes,
+): Promise<Result> {
   const volumes = asked.map((volume) => located(volume, options));
   for (const vmid of new Set(volumes.map((volume) => volume.vmid)))
     await requireAllowed(options.mayList, "list", vmid, peer);
-  const states = await inspectVolumes(volumes, (volume) => storageOf(volume, options));
+  const states = await inspectVolumes(volumes, (volume) => storageOf(volume, options), recent ? "Recent" : "Batched");
   return states.map(({ id: _, stamp: _own, ...state }) => state);
 }
 

@@ -95,8 +95,8 @@ export class TransferClient implements ReplicationTarget {
     }
   }
 
-  async describe(volumes: readonly GuestVolume[]): Promise<VolumeState[]> {
-    const states = await this.#ask({ op: "describe", volumes });
+  async describe(volumes: readonly GuestVolume[], how?: "Recent"): Promise<VolumeState[]> {
+    const states = await this.#ask({ op: "describe", volumes, ...(how && { recent: true }) });
     if (states.length === volumes.length)
       return volumes.flatMap((id, index) => states.slice(index, index + 1).map((state) => ({ ...state, id })));
     const message = `node "${this.#peer.node}" reported ${states.length} volumes, but ${volumes.length} were requested`;

@@ -45,7 +45,8 @@ const operation = record({ op: text });
 
 /** A connection carries one request at a time, and ends after one that failed. */
 const REQUESTS = {
-  describe: record({ volumes: list(volume) }),
+  /** With `recent`, see `ReplicationTarget.describe`. Earlier releases ignore it. */
+  describe: record({ volumes: list(volume), recent: optional(only(true)) }),
   receive: record({
     job: text,
     volume,

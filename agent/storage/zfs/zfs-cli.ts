@@ -1,11 +1,20 @@
 import { setTimeout as delay } from "node:timers/promises";
-import { classify, NO_SPACE, QuorateError, type Reason } from "../../../lib/errors.ts";
-import { CommandError, type Host, type RunResult } from "../../host/index.ts";
-import type { Ability } from "../driver.ts";
+import { systemClock } from "../../../lib/clock.ts";
+import { classify, QuorateError } from "../../../lib/errors.ts";
+import type { Host, RunResult } from "../../host/index.ts";
+import type { Ability, Inspection } from "../driver.ts";
+import { batched } from "./batched.ts";
+import { BUSY, zfsFailure } from "./zfs-failures.ts";
+import { readKstat } from "./zfs-kstat.ts";
+import { type Listing, ZfsListings } from "./zfs-listings.ts";
+import { type Properties, parseProperties } from "./zfs-properties.ts";
+
+export type { Properties };
 
 const QUERY_TIMEOUT_MS = 30_000;
 const CHANGE_TIMEOUT_MS = 60_000;
-const BUSY = /is busy/i;
+/** Without `-r`, these change only the datasets that they name. */
+const LOCAL_CHANGES = ["snapshot", "hold", "release", "set", "inherit", "bookmark", "destroy"];
 const BUSY_ATTEMPTS = 6;
 const BUSY_PAUSE_MS = 250;
 /** Some 800 bytes a snapshot, and a dataset may have 65,000 of them. */
@@ -56,19 +65,6 @@ export interface ZfsFeatures {
   readonly directIo: boolean;
 }
 
-interface Property {
-  readonly value: string;
-  /** It was set right there. */
-  readonly local: boolean;
-  /** It came there with a stream. */
-  readonly received?: boolean;
-  /** It is an option of the mount, and hides the stored value. Userland ZFS mounts a read-only clone this way. */
-  readonly temporary?: boolean;
-}
-
-/** The properties of one dataset or snapshot, by their names. */
-export type Properties = ReadonlyMap<string, Property>;
-
 /** Values for properties, by their names. */
 export type Settings = Readonly<Record<string, string>>;
 
@@ -77,22 +73,51 @@ export function asOptions(settings: Settings): string[] {
   return Object.entries(settings).flatMap(([name, value]) => ["-o", `${name}=${value}`]);
 }
 
+export function poolOf(dataset: string): string {
+  return dataset.split("/")[0] ?? "";
+}
+
 /** `zfs` of one host. Every failure is a QuorateError with a reason that says what to do. */
 export class ZfsCli {
-  static readonly #features = new WeakMap<Host, Promise<ZfsFeatures>>();
-  static readonly #abilities = new WeakMap<Host, Map<string, readonly Ability[]>>();
+  static readonly #all = new WeakMap<Host, ZfsCli>();
+  readonly listings = new ZfsListings(systemClock);
   readonly #host: Host;
+  /** By pool. */
+  readonly #abilities = new Map<string, readonly Ability[]>();
+  readonly #listBatched = batched((datasets: string[]) => this.list([...new Set(datasets)]));
+  #features: Promise<ZfsFeatures> | undefined;
 
-  constructor(host: Host) {
+  private constructor(host: Host) {
     this.#host = host;
   }
 
+  static of(host: Host): ZfsCli {
+    const zfs = ZfsCli.#all.get(host) ?? new ZfsCli(host);
+    ZfsCli.#all.set(host, zfs);
+    return zfs;
+  }
+
+  change(...args: string[]): Promise<void> {
+    const isLocal = LOCAL_CHANGES.includes(args[0] ?? "") && !args.includes("-r");
+    return this.listings.change(isLocal ? args : "All", () => this.#change(args));
+  }
+
+  /** Changes the snapshot that is the last argument. @param apply see `ZfsListings.change` */
+  changeListed(args: string[], apply: (listing: Listing) => void): Promise<void> {
+    return this.listings.change(args.slice(-1), () => this.#change(args), apply);
+  }
+
+  /** Runs a channel program, which must return the string `success`. OpenZFS only. */
+  async program(pool: string, source: string, args: readonly string[], success: string): Promise<void> {
+    const { stdout } = await this.#run(["program", "-j", pool, "-", ...args], CHANGE_TIMEOUT_MS, [0], "zfs", source);
+    if (!stdout.includes(JSON.stringify(success))) throw new QuorateError("CommandFailed", `zfs program: ${stdout}`);
+  }
+
   /**
-   * Changes something. Userland ZFS notices the end of a use only some moments after its process has ended, so there a
-   * busy dataset is tried again. So is an unmount everywhere, and the end of a dataset: udev opens each new device for
-   * a moment.
+   * Userland ZFS notices the end of a use only some moments after its process has ended, so there a busy dataset is
+   * tried again. So is an unmount everywhere, and the end of a dataset: udev opens each new device for a moment.
    */
-  async change(...args: string[]): Promise<void> {
+  async #change(args: string[]): Promise<void> {
     for (let attempt = 1; ; attempt++) {
       try {
         await this.#run(args, CHANGE_TIMEOUT_MS);
@@ -136,9 +161,8 @@ export class ZfsCli {
   /** What the pool of this dataset can do. Asked once: a pool never loses a feature. */
   async abilities(dataset: string): Promise<readonly Ability[]> {
     if (!(await this.features()).openZfs) return [];
-    const [pool = ""] = dataset.split("/");
-    const pools = ZfsCli.#abilities.get(this.#host) ?? new Map<string, readonly Ability[]>();
-    const known = pools.get(pool);
+    const pool = poolOf(dataset);
+    const known = this.#abilities.get(pool);
     if (known !== undefined) return known;
     const { stdout } = await this.#run(
       ["get", "-H", "-o", "property,value", "all", pool],
@@ -150,7 +174,7 @@ export class ZfsCli {
     const found = (Object.keys(POOL_FEATURES) as Ability[]).filter((ability) =>
       POOL_FEATURES[ability].every((feature) => enabled.includes(feature)),
     );
-    ZfsCli.#abilities.set(this.#host, pools.set(pool, found));
+    this.#abilities.set(pool, found);
     return found;
   }
 
@@ -166,14 +190,11 @@ export class ZfsCli {
 
   /** Determined once for each host. A failure (the daemon is down) is not cached. */
   features(): Promise<ZfsFeatures> {
-    const known = ZfsCli.#features.get(this.#host);
-    if (known !== undefined) return known;
-    const asked = this.#detect().catch((error: unknown) => {
-      ZfsCli.#features.delete(this.#host);
+    this.#features ??= this.#detect().catch((error: unknown) => {
+      this.#features = undefined;
       throw error;
     });
-    ZfsCli.#features.set(this.#host, asked);
-    return asked;
+    return this.#features;
   }
 
   /** The datasets at most `depth` below `dataset`, itself included, without snapshots. */
@@ -201,6 +222,16 @@ export class ZfsCli {
    */
   properties(datasets: readonly string[], more: readonly string[] = []): Promise<Map<string, Properties>> {
     return this.#get(["-r", "-d", "1"], datasets, more);
+  }
+
+  /** As `properties`, for volumes of one storage. The result is kept in `listings`, and may have other volumes too. */
+  async list(datasets: readonly string[], how?: Inspection): Promise<Listing> {
+    const recent = how === "Recent" ? datasets.flatMap((dataset) => this.listings.recent(dataset) ?? []) : [];
+    if (recent.length === datasets.length) return new Map(recent.flatMap((listing) => [...listing]));
+    // One damaged volume must not fail the others of its batch.
+    if (how === "Batched")
+      return this.#listBatched(poolOf(datasets[0] ?? ""), datasets).catch(() => this.list(datasets));
+    return this.listings.record(datasets, () => this.properties(datasets));
   }
 
   /** As `properties`, of these datasets or snapshots alone. That costs the same however many snapshots there are. */
@@ -250,24 +281,19 @@ export class ZfsCli {
 
   /** The state of the pool that the dataset is in, such as ONLINE, DEGRADED or SUSPENDED. */
   async poolHealth(dataset: string): Promise<string> {
-    const [pool = ""] = dataset.split("/");
-    // The kernel module tells it without a process.
-    const file = (await this.features()).openZfs
-      ? await this.#host.readFile(`/proc/spl/kstat/zfs/${pool}/state`).catch(() => undefined)
-      : undefined;
-    if (String(file).trim() === "ONLINE") return "ONLINE";
+    const pool = poolOf(dataset);
+    if ((await this.features()).openZfs && (await readKstat(this.#host, pool, "state")) === "ONLINE") return "ONLINE";
     return (await this.#run(["list", "-H", "-o", "health", pool], QUERY_TIMEOUT_MS, [0], "zpool")).stdout.trim();
   }
 
   /** Returns when all writes to the dataset's pool are on its disks. OpenZFS only. */
   async syncPool(dataset: string): Promise<void> {
-    await this.#run(["sync", dataset.split("/")[0] ?? ""], QUERY_TIMEOUT_MS, [0], "zpool");
+    await this.#run(["sync", poolOf(dataset)], QUERY_TIMEOUT_MS, [0], "zpool");
   }
 
   /** Used and free bytes of the pool that the dataset is in. */
   async poolBytes(dataset: string): Promise<number> {
-    const [pool = ""] = dataset.split("/");
-    return (await this.numbers(pool, "used", "available")).reduce((sum, bytes) => sum + bytes, 0);
+    return (await this.numbers(poolOf(dataset), "used", "available")).reduce((sum, bytes) => sum + bytes, 0);
   }
 
   /** Where the values of these properties come from, in their order: `default`, `local`, `inherited from …`. */
@@ -297,111 +323,17 @@ export class ZfsCli {
     timeoutMs: number,
     exitCodes: readonly number[] = [0],
     program = "zfs",
+    input?: string,
   ): Promise<RunResult> {
     try {
-      return await this.#host.run(program, args, { timeoutMs, exitCodes, maxOutput: MAX_OUTPUT });
+      return await this.#host.run(program, args, {
+        timeoutMs,
+        exitCodes,
+        maxOutput: MAX_OUTPUT,
+        ...(input && { input }),
+      });
     } catch (error) {
       throw zfsFailure(error);
     }
   }
-}
-
-function parseProperties(output: string): Map<string, Properties> {
-  const all = new Map<string, Map<string, Property>>();
-  for (const line of output.split("\n")) {
-    const [name, property, value, source] = line.split("\t");
-    if (name === undefined || property === undefined || value === undefined) continue;
-    const properties = all.get(name) ?? new Map<string, Property>();
-    const [local, received, temporary] = [source === "local", source === "received", source === "temporary"];
-    all.set(name, properties.set(property, { value, local, received, temporary }));
-  }
-  return all;
-}
-
-interface Failure {
-  readonly printed: RegExp;
-  readonly reason: Reason;
-  readonly next: string;
-}
-
-const FAILURES: readonly Failure[] = [
-  {
-    printed: NO_SPACE,
-    reason: "NoSpace",
-    next: "free space in the pool or enlarge it",
-  },
-  {
-    printed: /key (is )?not loaded|key must be loaded|key load error|key material|passphrase too/i,
-    reason: "KeyNotLoaded",
-    next: "put the same passphrase into the storage's keyFile on each host, or load the key with zfs load-key",
-  },
-  {
-    printed: /stream requires -L|destination contains large blocks/i,
-    reason: "NoCommonBase",
-    next: "the copy has large blocks, which were split on their way to the source; name the target in spec.setAsideOnNodeName to send everything again",
-  },
-  {
-    printed: /has been modified/i,
-    reason: "TargetModified",
-    next: "the copy was written to after the last replication; nothing of it is overwritten",
-  },
-  {
-    printed: /does not match incremental source/i,
-    reason: "Diverged",
-    next: "the copy's newest snapshot is not the base of this difference",
-  },
-  {
-    printed: /destination .* exists|dataset already exists/i,
-    reason: "NameTaken",
-    next: "a dataset of that name is there already; rename it or remove it by hand",
-  },
-  { printed: /bookmark exists/i, reason: "NameTaken", next: "it is a bookmark of another snapshot, and is left alone" },
-  {
-    printed: /has dependent clones/i,
-    reason: "Locked",
-    next: "a branch that was kept depends on it; destroy or promote that first",
-  },
-  { printed: /being held/i, reason: "Locked", next: "somebody else has a hold on it" },
-  {
-    printed: BUSY,
-    reason: "Locked",
-    next: "something on this host has it open or holds it",
-  },
-  {
-    printed: /dataset does not exist|no such pool/i,
-    reason: "StorageMissing",
-    next: "create the dataset or correct the storage in the Cluster",
-  },
-  {
-    printed: /zfs-fuse daemon|ZFS modules|ZFS library|\/dev\/zfs|no such command/i,
-    reason: "StorageMissing",
-    next: "install and start ZFS on this host",
-  },
-  {
-    printed: /invalid backup stream|incomplete stream|checksum mismatch|stream is corrupt/i,
-    reason: "StreamBroken",
-    next: "the stream ended early; the next run sends again",
-  },
-  {
-    printed: /I\/O is currently suspended/i,
-    reason: "StorageFailed",
-    next: "the pool has lost disks; see zpool status, and run zpool clear when they are back",
-  },
-  {
-    // The second is how the C library words a checksum error of ZFS.
-    printed: /input\/output error|invalid exchange|I\/O error/i,
-    reason: "StorageFailed",
-    next: "the pool cannot read or write some data; zpool status -v names them",
-  },
-];
-
-/** Translates the output of ZFS into an error with one of our reasons. */
-export function zfsFailure(error: unknown): QuorateError {
-  const known = classify(error);
-  const printed = (error instanceof CommandError ? error.stderr : known.message).replaceAll(/[\s|]+/g, " ");
-  const failure = FAILURES.find(
-    (candidate) => candidate.printed.test(printed) || candidate.printed.test(known.message),
-  );
-  if (failure === undefined) return known;
-  return new QuorateError(failure.reason, `${known.message}; ${failure.next}`, { cause: error });
 }

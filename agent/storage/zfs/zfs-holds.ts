@@ -1,6 +1,7 @@
 import { classify } from "../../../lib/errors.ts";
 import { type JobId, snapshotJob } from "../names.ts";
 import type { ZfsCli } from "./zfs-cli.ts";
+import { editListing, type Listing } from "./zfs-listings.ts";
 
 /**
  * The holds of replication jobs on snapshots, by the snapshots' full names. Holds of different jobs on one snapshot are
@@ -14,7 +15,9 @@ export class ZfsHolds {
   }
 
   async hold(job: JobId, snapshot: string): Promise<void> {
-    await unless("tag already exists", this.#zfs.change("hold", tagOf(job), snapshot));
+    const count = (listing: Listing) =>
+      editListing(listing, snapshot, "userrefs", String(Number(listing.get(snapshot)?.get("userrefs")?.value) + 1));
+    await unless("tag already exists", this.#zfs.changeListed(["hold", tagOf(job), snapshot], count));
   }
 
   async release(job: JobId, snapshot: string): Promise<void> {

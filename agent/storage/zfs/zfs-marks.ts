@@ -2,6 +2,7 @@ import { marked } from "../guarantee.ts";
 import type { Stamp } from "../stamp.ts";
 import type { CopyMark, Version } from "../version.ts";
 import { NEWEST_ON_PROPERTY, type Properties, type Settings, STAMP_PROPERTY } from "./zfs-cli.ts";
+import type { Label } from "./zfs-labels.ts";
 
 /** The nodes whose newest copy the snapshot with these properties is. */
 export function markedNodes(properties: Properties): string[] {
@@ -17,11 +18,15 @@ export function markSetting(nodes: readonly string[]): Settings {
   return nodes.length === 0 ? {} : { [NEWEST_ON_PROPERTY]: nodes.join(",") };
 }
 
-/** The commands, in their order, that make the marks true on the snapshots of a dataset. */
-export function markCommands(dataset: string, versions: readonly Version[], marks: readonly CopyMark[]): string[][] {
-  return marked(versions, marks).map(({ version: { name }, newestOn }) =>
-    newestOn.length === 0
-      ? ["inherit", NEWEST_ON_PROPERTY, `${dataset}@${name}`]
-      : ["set", `${NEWEST_ON_PROPERTY}=${newestOn.join(",")}`, `${dataset}@${name}`],
-  );
+export function stampLabel(snapshot: string, stamp: Stamp | undefined): Label {
+  return { snapshot, property: STAMP_PROPERTY, value: stampSetting(stamp)[STAMP_PROPERTY] };
+}
+
+/** The labels, in their order, that make the marks true on the snapshots of a dataset. */
+export function markLabels(dataset: string, versions: readonly Version[], marks: readonly CopyMark[]): Label[] {
+  return marked(versions, marks).map(({ version: { name }, newestOn }) => ({
+    snapshot: `${dataset}@${name}`,
+    property: NEWEST_ON_PROPERTY,
+    value: markSetting(newestOn)[NEWEST_ON_PROPERTY],
+  }));
 }

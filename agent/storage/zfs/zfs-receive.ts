@@ -1,17 +1,16 @@
 import { classify, QuorateError } from "../../../lib/errors.ts";
-import { marked } from "../guarantee.ts";
 import { checkedJob, checkedMaker, checkedUid, type VolumeId } from "../names.ts";
 import type { Arrival, Receiving, StreamOf } from "../replication-storage.ts";
-import type { Version } from "../version.ts";
 import type { ZfsBranches } from "./zfs-branches.ts";
 import { AUTO_SNAPSHOT_PROPERTY, asOptions, GUEST_PROPERTY, type Properties, REPLICA_PROPERTY } from "./zfs-cli.ts";
 import { isFileSystem } from "./zfs-file-system.ts";
 import type { ZfsFormat } from "./zfs-formats.ts";
-import { markCommands, markSetting, stampSetting } from "./zfs-marks.ts";
+import { storeLabels } from "./zfs-labels.ts";
+import { markLabels, stampLabel } from "./zfs-marks.ts";
 import { datasetOf, stagedOf } from "./zfs-names.ts";
 import type { ZfsParts } from "./zfs-parts.ts";
 import { dropPartial, partialOf } from "./zfs-resume.ts";
-import { versionsOf } from "./zfs-state.ts";
+import { localOf, versionsOf } from "./zfs-state.ts";
 import { requireNothingOfItsOwn, requireStreamOf, requireType, STREAM_HEAD_BYTES } from "./zfs-stream.ts";
 
 /**
@@ -39,6 +38,7 @@ export class ZfsReceiver {
     const format = this.#parts.formatOf(undefined, stream.isFileSystem);
     const into = isWhole ? await this.#prepareWhole(id, stream) : await this.#prepareDifference(id, stream, format);
     const target = stream.name === undefined ? into : `${into}@${stream.name}`;
+    zfs.listings.forget(into);
     return {
       command: { command: "zfs", args: ["receive", ...(await this.#flags(isWhole, format)), target] },
       headBytes: STREAM_HEAD_BYTES,
@@ -52,6 +52,7 @@ export class ZfsReceiver {
         await keys.load(await zfs.own(this.#of(id)));
       },
       discard: async () => {
+        zfs.listings.forget(into);
         if (isWhole && partialOf(await zfs.own(into)) === undefined) await this.discard(id);
       },
     };
@@ -75,7 +76,9 @@ export class ZfsReceiver {
   async #prepareDifference(id: VolumeId, stream: StreamOf, format: ZfsFormat): Promise<string> {
     const { zfs, keys } = this.#parts;
     const dataset = this.#of(id);
-    const own = await zfs.own(dataset);
+    // Only this agent changes a copy. If somebody else has, `zfs receive` refuses the stream.
+    const listed = zfs.listings.recent(dataset)?.get(dataset);
+    const own = listed && localOf(listed, REPLICA_PROPERTY) !== undefined ? listed : await zfs.own(dataset);
     if (own === undefined)
       throw new QuorateError("DataMissing", `${dataset} is not here any more; the next run sends all of it`);
     if (format.isFileSystem) requireType(dataset, own, format.type);
@@ -122,10 +125,10 @@ export class ZfsReceiver {
 
   /** Turns the received dataset into the job's copy. */
   async #finish(id: VolumeId, dataset: string, to: string, arrival: Arrival, format: ZfsFormat): Promise<void> {
-    const { job, guest } = arrival;
+    const { job, guest, stamp, marks = [] } = arrival;
     const { zfs, holds } = this.#parts;
     checkedJob(job, id.vmid);
-    const properties = await zfs.properties([dataset]);
+    const properties = await zfs.list([dataset]);
     const versions = versionsOf(id, dataset, properties);
     const received = versions.find((version) => version.id === to);
     if (received === undefined) {
@@ -135,12 +138,13 @@ export class ZfsReceiver {
     requireNothingOfItsOwn(dataset, properties);
     const own = properties.get(dataset);
     requireType(dataset, own, format.type);
+    const snapshot = `${dataset}@${received.name}`;
     // Side by side, they can share a transaction group.
     const outcomes = await Promise.allSettled([
-      this.#label(dataset, versions, received, arrival),
+      storeLabels(zfs, [...(stamp ? [stampLabel(snapshot, stamp)] : []), ...markLabels(dataset, versions, marks)]),
       // Uses the hold of the job that made the snapshot. Any job that later removes the snapshot also releases that
       // hold.
-      received.job !== undefined && holds.hold(received.job, `${dataset}@${received.name}`),
+      received.job !== undefined && holds.hold(received.job, snapshot),
     ]);
     for (const outcome of outcomes) if (outcome.status === "rejected") throw outcome.reason;
     // A difference has found its file system closed.
@@ -151,17 +155,6 @@ export class ZfsReceiver {
       [REPLICA_PROPERTY]: job,
       ...(guest === undefined ? {} : { [GUEST_PROPERTY]: checkedUid(guest) }),
     });
-  }
-
-  /** Stores the stamp together with the marks of the received version, and only then moves other marks. */
-  async #label(dataset: string, versions: readonly Version[], received: Version, { marks = [], stamp }: Arrival) {
-    const { zfs } = this.#parts;
-    const { newestOn = [] } = marked(versions, marks).find(({ version }) => version === received) ?? {};
-    await zfs.set(`${dataset}@${received.name}`, undefined, { ...stampSetting(stamp), ...markSetting(newestOn) });
-    const now = versions.map((version) =>
-      version === received && newestOn.length > 0 ? { ...version, newestOn } : version,
-    );
-    for (const command of markCommands(dataset, now, marks)) await zfs.change(...command);
   }
 
   #of(id: VolumeId): string {

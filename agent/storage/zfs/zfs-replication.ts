@@ -12,11 +12,12 @@ import {
   REPLICA_PROPERTY,
   STAMP_PROPERTY,
   type ZfsCli,
-  zfsFailure,
 } from "./zfs-cli.ts";
+import { zfsFailure } from "./zfs-failures.ts";
 import { flushPages } from "./zfs-file-system.ts";
 import type { ZfsHolds } from "./zfs-holds.ts";
-import { markCommands, markSetting, stampSetting } from "./zfs-marks.ts";
+import { storeLabelBatched, storeLabels } from "./zfs-labels.ts";
+import { markLabels, markSetting, stampLabel, stampSetting } from "./zfs-marks.ts";
 import { datasetOf, stagedOf } from "./zfs-names.ts";
 import type { ZfsParts } from "./zfs-parts.ts";
 import { ZfsReceiver } from "./zfs-receive.ts";
@@ -74,14 +75,15 @@ export class ZfsReplication implements ReplicationStorage {
     const name = version === undefined ? this.#of(id) : `${this.#of(id)}@${checkedSnapshot(version.name)}`;
     if (version !== undefined && (await this.#named(id, [version.name]))[0]?.id !== version.id)
       throw new QuorateError("DataMissing", `there is no ${name} with GUID ${version.id}`);
-    if (stamp === undefined) await this.#zfs.change("inherit", STAMP_PROPERTY, name);
+    if (version !== undefined) await storeLabelBatched(this.#zfs, stampLabel(name, stamp));
+    else if (stamp === undefined) await this.#zfs.change("inherit", STAMP_PROPERTY, name);
     else await this.#zfs.set(name, undefined, stampSetting(stamp));
   }
 
   async observe(ids: readonly VolumeId[]): Promise<Observed[]> {
     await this.#flush(ids);
     const datasets = ids.map((id) => this.#of(id));
-    const { known, unchanged } = await readChanges(this.#zfs, this.#dataset, datasets);
+    const { known, unchanged } = await readChanges(this.#host, this.#zfs, this.#dataset, datasets);
     return ids.map((id) => {
       const state = stateOf(id, this.#of(id), known);
       return { state, isUnchanged: state.versions.length > 0 && unchanged.has(this.#of(id)) };
@@ -134,7 +136,7 @@ export class ZfsReplication implements ReplicationStorage {
 
   async mark(id: VolumeId, marks: readonly CopyMark[], known?: readonly Version[]): Promise<void> {
     const versions = known ?? (await this.#inspect(id)).versions;
-    for (const command of markCommands(this.#of(id), versions, marks)) await this.#zfs.change(...command);
+    await storeLabels(this.#zfs, markLabels(this.#of(id), versions, marks));
   }
 
   async moveCursor(id: VolumeId, to: VersionRef | undefined, old: readonly VersionRef[]): Promise<void> {
@@ -280,6 +282,11 @@ export class ZfsReplication implements ReplicationStorage {
   /** Those of the versions that are there. */
   async #named(id: VolumeId, names: readonly string[]): Promise<Version[]> {
     const dataset = this.#of(id);
+    // A held snapshot cannot be destroyed, so its name still has the GUID that was just listed.
+    const held = versionsOf(id, dataset, this.#zfs.listings.recent(dataset) ?? new Map()).filter(
+      ({ name, holds }) => holds > 0 && names.includes(name),
+    );
+    if (held.length === names.length) return held;
     return versionsOf(id, dataset, await this.#zfs.propertiesOnlyOf(names.map((name) => `${dataset}@${name}`)));
   }
 

@@ -5,7 +5,7 @@ import { ZfsKeys } from "./zfs-keys.ts";
 
 /** A dataset for temporary files, encrypted like the storage's volumes. */
 export function zfsScratch(host: Host, parent: string, name: string, keyFile: string | undefined) {
-  const zfs = new ZfsCli(host);
+  const zfs = ZfsCli.of(host);
   const dataset = `${parent}/${name}`;
   return {
     async make(mountpoint: string): Promise<void> {

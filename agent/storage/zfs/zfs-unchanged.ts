@@ -1,6 +1,7 @@
 /** Finds out that nothing was written. Any doubt or failure counts as a change. */
 import type { Host } from "../../host/index.ts";
-import type { Properties, ZfsCli } from "./zfs-cli.ts";
+import { type Properties, poolOf, type ZfsCli } from "./zfs-cli.ts";
+import { areEmptyAfter, committedGroups } from "./zfs-kstat.ts";
 
 /** Any size would do. A snapshot needs as much free space. */
 const RESERVED_BYTES = 1024;
@@ -12,14 +13,26 @@ interface Changes {
   readonly unchanged: ReadonlySet<string>;
 }
 
+/** By host and storage: properties that were read after the transaction group with this id was committed. */
+const lastRead = new WeakMap<Host, Map<string, Pick<Changes, "known"> & { readonly group: string | undefined }>>();
+
 /**
- * Two commands for any number of datasets below `storage`. The first writes the open transaction group, which ZFS does
- * not count yet.
+ * For any number of datasets below `storage`. One command writes the open transaction group, which ZFS does not count
+ * yet. A second reads the datasets, unless the pool has written nothing since they were last read.
  */
-export async function readChanges(zfs: ZfsCli, storage: string, datasets: readonly string[]): Promise<Changes> {
+export async function readChanges(
+  host: Host,
+  zfs: ZfsCli,
+  storage: string,
+  datasets: readonly string[],
+): Promise<Changes> {
   if (!(await zfs.features()).openZfs) return readReservations(zfs, storage, datasets);
   await zfs.syncPool(storage);
-  const known = await zfs.properties(datasets);
+  const groups = await committedGroups(host, poolOf(storage));
+  const last = lastRead.get(host)?.get(storage);
+  const valid = last !== undefined && areEmptyAfter(groups, last.group) ? last.known : new Map<string, Properties>();
+  const known = new Map([...valid, ...(await zfs.properties(datasets.filter((name) => !valid.has(name))))]);
+  lastRead.set(host, (lastRead.get(host) ?? new Map()).set(storage, { known, group: groups.at(-1)?.id }));
   return { known, unchanged: new Set(datasets.filter((name) => known.get(name)?.get("written")?.value === "0")) };
 }
 

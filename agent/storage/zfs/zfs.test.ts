@@ -338,28 +338,6 @@ test("kernel ZFS observes any number of disks with one sync of the pool, and one
   );
 });
 
-test("kernel ZFS stores the stamp and the mark of a received snapshot in one command, before the old mark ends", async () => {
-  const dataset = "tank/guests/vm-100-root";
-  const [old, received] = [0, 1].map((second) => `${dataset}@quorate-100-0-20261121T00000${second}Z`);
-  const said = [
-    `${dataset}\ttype\tfilesystem\t-`,
-    `${old}\tguid\t7\t-`,
-    `${old}\tdev.quorate:newest-on\tn1\tlocal`,
-    `${received}\tguid\t8\t-`,
-  ];
-  using host = openZfs().on(["zfs", "get"], said.join("\n"));
-  const stamp = { run: 1, sequence: 1, dataTime: "2026-11-21T00:00:01Z" };
-  const receiving = await storageOn(host).receive(root, { from: "7", to: "8" });
-  await receiving.commit({ job: "100-0", stamp, marks: [{ node: "n1", id: "8" }] });
-  assert.deepEqual(
-    host.commands.filter((line) => /^zfs (set|inherit) .*@/.test(line)),
-    [
-      `zfs set dev.quorate:stamp=${JSON.stringify(stamp)} dev.quorate:newest-on=n1 ${received}`,
-      `zfs inherit dev.quorate:newest-on ${old}`,
-    ],
-  );
-});
-
 test("kernel ZFS needs one command for the health of a pool that is online, and asks zpool about any other", async () => {
   using host = openZfs().on(["zfs", "get"], "1000000000\n").on(["zpool", "list"], "SUSPENDED\n");
   const storage = openStorage(host, { name: "tank", type: "ZFS", dataset: "tank/guests" });

@@ -4,7 +4,15 @@ import { classify, QuorateError } from "../../../lib/errors.ts";
 import type { PoolSpace } from "../../../relay/index.ts";
 import type { Host } from "../../host/index.ts";
 import { DISK_FILE, ensureDiskFile, fileSize, isWritable, requireFit } from "../disk-file.ts";
-import type { ActiveVolume, ExistingDisk, FoundVolume, NewVolume, StorageDriver, VolumeState } from "../driver.ts";
+import type {
+  ActiveVolume,
+  ExistingDisk,
+  FoundVolume,
+  Inspection,
+  NewVolume,
+  StorageDriver,
+  VolumeState,
+} from "../driver.ts";
 import type { FileSystem } from "../file-system.ts";
 import { marksOfTakeOver } from "../guarantee.ts";
 import { otherGuest, requireGuest } from "../guest-mark.ts";
@@ -31,7 +39,8 @@ import { cloneImage, removeUnusedImages } from "./zfs-images.ts";
 import { ZfsIncoming } from "./zfs-incoming.ts";
 import { ZfsKept } from "./zfs-kept.ts";
 import { ZfsKeys } from "./zfs-keys.ts";
-import { markCommands } from "./zfs-marks.ts";
+import { storeLabels } from "./zfs-labels.ts";
+import { markLabels } from "./zfs-marks.ts";
 import { datasetOf, stagedOf } from "./zfs-names.ts";
 import type { ZfsParts } from "./zfs-parts.ts";
 import { ZfsReplication } from "./zfs-replication.ts";
@@ -71,7 +80,7 @@ export class ZfsStorage implements StorageDriver {
       );
     }
     this.#host = host;
-    this.#zfs = new ZfsCli(host);
+    this.#zfs = ZfsCli.of(host);
     this.#dataset = config.dataset;
     this.name = config.name;
     const [zfs, { dataset, keyFile, volumeFormat }] = [this.#zfs, config];
@@ -216,8 +225,7 @@ export class ZfsStorage implements StorageDriver {
       const versions = versionsOf(id, dataset, known);
       const newest = versions.at(-1);
       if (newest !== undefined) {
-        const marks = marksOfTakeOver(versions);
-        for (const command of markCommands(dataset, versions, marks)) await this.#zfs.change(...command);
+        await storeLabels(this.#zfs, markLabels(dataset, versions, marksOfTakeOver(versions)));
         await this.#zfs.change("set", `${TOOK_OVER_PROPERTY}=${newest.order}`, dataset);
       }
       await this.#zfs.change("inherit", AUTO_SNAPSHOT_PROPERTY, dataset);
@@ -280,8 +288,11 @@ export class ZfsStorage implements StorageDriver {
     return zfsSpace(this.#zfs, this.#dataset);
   }
 
-  async inspect(ids: readonly VolumeId[]): Promise<VolumeState[]> {
-    const known = await this.#zfs.properties(ids.map((id) => this.#of(id)));
+  async inspect(ids: readonly VolumeId[], how?: Inspection): Promise<VolumeState[]> {
+    const known = await this.#zfs.list(
+      ids.map((id) => this.#of(id)),
+      how,
+    );
     const missing = ids.filter((id) => !known.has(this.#of(id)));
     // A pool that is not imported must not look like volumes that were never made.
     if (missing.length > 0) await this.#requireStorage();
