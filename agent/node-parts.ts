@@ -258,6 +258,7 @@ export function guestParts(given: PartsOptions & Replaced, host: HostParts): Gue
     ...parts,
     // Branches are made when a copy is received, and when a guest starts from copies.
     news: () => [replication.branchesKept, snapshots.restores(), guests.here()],
+    hasNoBranches: (storage) => inventory.hasNoBranches(storage),
     standbys: () => mirrors?.standbyUids() ?? [],
     retainedMs: (vmid) => mirrors?.retainedMs(vmid) ?? 0,
   });

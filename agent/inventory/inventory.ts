@@ -87,6 +87,11 @@ export class Inventory {
     return this.#disks.filter(({ vmid, role }) => vmid === status?.vmid && role !== "Branch");
   }
 
+  /** Whether a local storage is known to have no branch, without a new read. */
+  hasNoBranches(storage: string): boolean {
+    return this.#observers.get(storage)?.hasNoBranches === true;
+  }
+
   /** Reports what is due, and removes what a person wants removed. Called about once a second. */
   async reconcile(): Promise<void> {
     const { caches, clock, members } = this.#options;
@@ -134,6 +139,7 @@ export class Inventory {
   }
 
   async close(): Promise<void> {
+    for (const observer of this.#observers.values()) observer.close();
     await this.#object.stop();
   }
 
@@ -193,6 +199,7 @@ export class Inventory {
       else storageFree.remove(labels);
       if (isLocal) storageAvailable.set(labels, state === "Available" ? 1 : 0);
       else {
+        this.#observers.get(storage)?.close();
         this.#observers.delete(storage);
         storageAvailable.remove(labels);
       }

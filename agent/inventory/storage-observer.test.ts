@@ -82,3 +82,20 @@ test("the time of a failure is since when the pool has answered with its present
   await read();
   assert.deepEqual(observer.report, { name: "tank", state, failureTime });
 });
+
+test("the periodic listing is skipped while the revision stays, unless that is unknown or a part has failed", async () => {
+  let [revision, branches]: [string | undefined, string] = ["1", "[]"];
+  const { asked, clock, observer, read } = pool({
+    revision: async () => revision,
+    branches: { list: async () => JSON.parse(branches) },
+  });
+  const listings = async () => {
+    for (const _ of [1, 2, 3]) await clock.advance(120_000).then(read);
+    return [asked.splice(0).length, observer.hasNoBranches];
+  };
+  for (revision of ["1", "2"]) assert.deepEqual(await listings(), [1, true]);
+  revision = undefined;
+  assert.deepEqual(await listings(), [3, false]);
+  [revision, branches] = ["3", "{"];
+  assert.deepEqual(await listings(), [3, false]);
+});

@@ -36,6 +36,9 @@ export class StorageObserver {
   #answer: { readonly state: StorageState; readonly time: string } | undefined;
   #checkedAt = -Infinity;
   #listedAt = -Infinity;
+  /** `StorageDriver.revision` before the last full listing, unless a part of that or of a later one failed. */
+  #revision: string | undefined;
+  readonly #closed = new AbortController();
   #reading: Promise<void> | undefined;
 
   constructor(name: string, clock: Clock) {
@@ -46,6 +49,10 @@ export class StorageObserver {
   /** It worked when it was last read, so `volumes` are true. */
   get isWell(): boolean {
     return this.#found === "Available" && this.#isListed;
+  }
+
+  get hasNoBranches(): boolean {
+    return this.isWell && this.#revision !== undefined && !this.#areBranchesStale && this.branches.length === 0;
   }
 
   /** As it is reported. */
@@ -74,6 +81,10 @@ export class StorageObserver {
     this.#areBranchesStale = true;
   }
 
+  close(): void {
+    this.#closed.abort();
+  }
+
   /** Reads all changes that were told before this call. Never throws, and does not wait for a storage that hangs. */
   async read(driver: StorageDriver, checksHealth: boolean): Promise<void> {
     const over = new AbortController();
@@ -100,7 +111,8 @@ export class StorageObserver {
 
   async #read(driver: StorageDriver, checksHealth: boolean): Promise<void> {
     const began = this.#clock.elapsedMs();
-    const stale = began - this.#listedAt >= LIST_EVERY_MS || !this.isWell ? "All" : this.#stale;
+    const isListDue = began - this.#listedAt >= LIST_EVERY_MS;
+    let stale = !this.isWell ? "All" : this.#stale;
     this.#stale = new Set();
     const noteFree = (bytes: number) => {
       this.freeBytes = bytes;
@@ -110,6 +122,12 @@ export class StorageObserver {
       if (checksHealth) this.#checkedAt = began;
       if (checksHealth && this.#answer?.state !== state) this.#answer = { state, time: rfc3339(this.#clock.wallMs()) };
       if (state === "Missing" || state === "Suspended") return this.#isFound(state, began);
+      if (isListDue || stale === "All") {
+        const revision = await driver.revision?.(this.#closed.signal).catch(() => undefined);
+        if (revision === undefined || revision !== this.#revision) stale = "All";
+        this.#revision = revision;
+        this.#listedAt = began;
+      }
       try {
         if (stale === "All" || stale.size > 0) await this.#list(driver, stale);
         this.#isListed = true;
@@ -119,7 +137,6 @@ export class StorageObserver {
         if (driver.health === undefined || classify(error).reason === "StorageMissing") throw error;
         this.#isListed = false;
       }
-      if (stale === "All") this.#listedAt = began;
       this.#isFound(state, began);
     } catch (error) {
       this.#answer = undefined;
@@ -131,11 +148,14 @@ export class StorageObserver {
   async #list(driver: StorageDriver, stale: Set<number> | "All"): Promise<void> {
     const isStale = (vmid: number) => stale === "All" || stale.has(vmid);
     const found = (await driver.list()).filter(({ id }) => isStale(id.vmid));
-    const states = found.length === 0 ? [] : await inspectAll(driver, found);
+    const listAgain = (): undefined => {
+      this.#revision = undefined;
+    };
+    const states = found.length === 0 ? [] : await inspectAll(driver, found, listAgain);
     const listsBranches = stale === "All" || this.#areBranchesStale;
     this.#areBranchesStale = false;
     // No guest starts from a branch, so a damaged one says nothing about the pool.
-    const branches = listsBranches ? await driver.branches?.list().catch(() => undefined) : undefined;
+    const branches = listsBranches ? await driver.branches?.list().catch(listAgain) : undefined;
     const owned = states.map((state, i) => ({ ...found[i], ...state })).filter(({ exists }) => exists);
     const kept = [...this.volumes].filter(([vmid]) => !isStale(vmid));
     this.volumes = new Map([...kept, ...Map.groupBy(owned, ({ id }) => id.vmid)]);
@@ -156,14 +176,19 @@ export class StorageObserver {
  * One damaged volume is no failure of its pool, which would end all guests on it. It is reported without a lineage, so
  * no start is chosen for it.
  */
-async function inspectAll(driver: StorageDriver, found: readonly FoundVolume[]): Promise<VolumeState[]> {
+async function inspectAll(
+  driver: StorageDriver,
+  found: readonly FoundVolume[],
+  onDamage: () => void,
+): Promise<VolumeState[]> {
   try {
     return await driver.inspect(found.map(({ id }) => id));
   } catch (error) {
     if (!["StorageFailed", "UnreadableGuid"].includes(classify(error).reason)) throw error;
+    onDamage();
     if (found.length === 1) return found.map(({ id }) => ({ id, exists: true, versions: [] }));
     const states: VolumeState[] = [];
-    for (const volume of found) states.push(...(await inspectAll(driver, [volume])));
+    for (const volume of found) states.push(...(await inspectAll(driver, [volume], onDamage)));
     return states;
   }
 }

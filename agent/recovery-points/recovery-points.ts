@@ -40,6 +40,8 @@ export interface RecoveryPointsOptions extends PromoteParts {
   readonly caches: Pick<NodeCaches, "cluster" | "continues" | "guests" | "jobs" | "readable" | "self">;
   /** Anything that is different when a branch may have been made. */
   readonly news: () => unknown;
+  /** Whether the periodic check can skip a storage [false]. */
+  readonly hasNoBranches?: (storage: string) => boolean;
   /** The uids on the volumes of standby copies whose peer is the primary [none]. */
   readonly standbys?: () => readonly string[];
   /** How long the points of a mirrored guest stay at least [0]. */
@@ -75,6 +77,7 @@ export class RecoveryPoints {
    * notice.
    */
   readonly #warned = new Map<string | undefined, { readonly elapsedMs: number; readonly wallMs: number }>();
+  #checked: string | undefined;
   #retryAt = Number.POSITIVE_INFINITY;
 
   constructor(options: RecoveryPointsOptions) {
@@ -104,12 +107,14 @@ export class RecoveryPoints {
       this.#options.standbys?.(),
     ]);
     if (!caches.readable || (!this.#again.isDue(what) && clock.elapsedMs() < this.#retryAt)) return;
+    const isIdle = what === this.#checked && requests.length + asked.length === 0;
+    this.#checked = what;
     this.#again.confirm(what);
     this.#retryAt = Number.POSITIVE_INFINITY;
     for (const { name } of spec.storages ?? []) {
       try {
         const storage = storages.of(name);
-        if (storage?.branches === undefined) continue;
+        if (storage?.branches === undefined || (isIdle && this.#options.hasNoBranches?.(name))) continue;
         for (const inspection of asked) await showCopies(storage as KeepingStorage, inspection);
         await this.#reconcileStorage(storage as KeepingStorage, self, spec.recoveryPoints, signal);
       } catch (error) {

@@ -2,11 +2,13 @@
 import assert from "node:assert/strict";
 import { after, before, beforeEach, describe, test } from "node:test";
 import type { GuestVolume } from "../storage/index.ts";
+import { until } from "../storage/testing/index.ts";
 import { kernelZfs, underTest } from "../storage/testing/under-test.ts";
 import type { ReplicationParts } from "./request.ts";
 import { replicate } from "./run.ts";
 import {
   checksum,
+  commandsOf,
   configure,
   diskOf,
   failed,
@@ -255,5 +257,33 @@ describe("an encrypted volume", kernelZfs, () => {
     await lab.n2.machine.zfs("snapshot", `${dataset()}@hourly`);
     succeeded(await run());
     await same();
+  });
+});
+
+describe("the revision of a storage", kernelZfs, () => {
+  test("stays while a guest writes, costs no command, and follows the changes of an administrator", async (t) => {
+    const ended = new AbortController();
+    t.after(() => ended.abort());
+    const revision = async () => lab.n1.storage.revision?.(ended.signal);
+    await makeVolume();
+    let last = await revision();
+    await until("the buffered events", async () => (await revision()) !== last);
+    const other = `${dataset()}2`;
+    const changes = [
+      `create ${other}`,
+      `set dev.quorate:guest=u1 ${other}`,
+      `rename ${other} ${other}3`,
+      `destroy ${other}3`,
+    ];
+    for (const change of changes) {
+      await until("a write without an event", async () => {
+        last = await revision();
+        await scribble(lab.n1, root, { mib: 1 });
+        return (await revision()) === last;
+      });
+      await shell(lab.n1, `zfs ${change}`);
+      await until(change, async () => (await revision()) !== last);
+    }
+    assert.deepEqual((await commandsOf([lab.n1], revision)).lines, []);
   });
 });

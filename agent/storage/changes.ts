@@ -31,7 +31,7 @@ const ofVolume = ({ vmid }: VolumeId): Change => ({ vmid });
 const DRIVER: Effects<StorageDriver> = {
   ...all(ofVolume, "ensureVolume", "activate", "destroy", "giveTo"),
   ...all(null, "liftQuota", "name", "type", "shared", "replication", "branches", "incoming", "snapshots"),
-  ...all(null, "inspect", "examine", "list", "health", "space", "requireGuest", "grow", "deactivate"),
+  ...all(null, "inspect", "examine", "list", "health", "revision", "space", "requireGuest", "grow", "deactivate"),
 };
 const REPLICATION: Effects<ReplicationStorage> = {
   snapshot: ([id]) => ({ vmid: id?.vmid, snapshots: {} }),

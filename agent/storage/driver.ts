@@ -110,6 +110,13 @@ export interface StorageDriver {
    */
   health?(noteFree?: (bytes: number) => void): Promise<StorageState>;
 
+  /**
+   * A value that changes when anyone adds, removes or relabels a volume, version or branch. Repeated calls start no
+   * process. Absent or undefined: only a listing shows such changes.
+   * @param signal the same with each call. It ends what follows the changes
+   */
+  revision?(signal: AbortSignal): Promise<string | undefined>;
+
   /** What uses the storage. It starts commands, changes nothing and takes no lock. Absent: it cannot tell. */
   space?(): Promise<PoolSpace>;
 

@@ -1,5 +1,4 @@
 import { dirname, relative } from "node:path";
-import type { StorageState } from "../../../crds/index.ts";
 import { classify, QuorateError, type Reason } from "../../../lib/errors.ts";
 import {
   FILE_SYSTEM_TYPES,
@@ -11,7 +10,6 @@ import {
   type Subvolume,
 } from "../../host/index.ts";
 import { DISK_FILE } from "../disk-file.ts";
-import { FULL_BELOW_BYTES } from "../health.ts";
 
 /** A snapshot waits until all that was written to its subvolume is on the disk. */
 const TIMEOUT_MS = 300_000;
@@ -32,17 +30,6 @@ export class BtrfsCli {
     const use = await fileSystemUse(this.host, path).catch(() => undefined);
     if (use?.type === FILE_SYSTEM_TYPES.btrfs) return use.bytes;
     throw new QuorateError("StorageMissing", `${path} is not a folder in a btrfs on this host; create or mount it`);
-  }
-
-  /** See `StorageDriver.health`. */
-  async health(path: string, noteFree?: (bytes: number) => void): Promise<StorageState> {
-    const use = await fileSystemUse(this.host, path).catch(() => "Suspended" as const);
-    if (use === "Suspended") return use;
-    if (use?.type !== FILE_SYSTEM_TYPES.btrfs) return "Missing";
-    noteFree?.(use.freeBytes);
-    // Btrfs turns read-only after an error.
-    if (!use.isWritable) return "Suspended";
-    return use.freeBytes < FULL_BELOW_BYTES ? "Full" : "Available";
   }
 
   async create(path: string): Promise<void> {

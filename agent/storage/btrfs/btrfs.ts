@@ -1,12 +1,13 @@
 import type { StorageState } from "../../../crds/index.ts";
 import { QuorateError } from "../../../lib/errors.ts";
 import type { PoolSpace } from "../../../relay/index.ts";
-import type { Host } from "../../host/index.ts";
+import { FILE_SYSTEM_TYPES, type Host } from "../../host/index.ts";
 import { DISK_FILE, ensureDiskFile, growDiskFile, isWritable, requireSize } from "../disk-file.ts";
 import type { ActiveVolume, FoundVolume, NewVolume, StorageDriver, VolumeState } from "../driver.ts";
 import type { FileSystem } from "../file-system.ts";
 import { marksOfTakeOver } from "../guarantee.ts";
 import { requireGuest } from "../guest-mark.ts";
+import { localHealth } from "../health.ts";
 import { checkedPath, checkedUid, type VolumeId } from "../names.ts";
 import { BtrfsCli } from "./btrfs-cli.ts";
 import { makeFileSystem, removeUnusedImages } from "./btrfs-images.ts";
@@ -136,7 +137,7 @@ export class BtrfsStorage implements StorageDriver {
   }
 
   health(noteFree?: (bytes: number) => void): Promise<StorageState> {
-    return this.#btrfs.health(this.#path, noteFree);
+    return localHealth(this.#btrfs.host, this.#path, noteFree, FILE_SYSTEM_TYPES.btrfs);
   }
 
   space(): Promise<PoolSpace> {

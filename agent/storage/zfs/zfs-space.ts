@@ -1,6 +1,8 @@
 import { QuorateError } from "../../../lib/errors.ts";
 import type { PoolSpace } from "../../../relay/index.ts";
+import { FILE_SYSTEM_TYPES, fileSystemUse, type Host } from "../../host/index.ts";
 import { parseBranchName } from "../kept-branches.ts";
+import { isWithin, mountsOf } from "../mounts.ts";
 import { volumeOf } from "../names.ts";
 import { REPLICA_PROPERTY, type ZfsCli } from "./zfs-cli.ts";
 import { localOf } from "./zfs-state.ts";
@@ -25,4 +27,15 @@ export async function zfsSpace(zfs: ZfsCli, dataset: string): Promise<PoolSpace>
     volumes.push({ vmid, isCopy, bytes: bytes(name, "used") - bytes(name, "usedbysnapshots") });
   }
   return { used: bytes(dataset, "used"), free: bytes(dataset, "available"), volumes, snapshots, recoveryPoints };
+}
+
+/** The property `available`, without a command where kernel ZFS has the dataset mounted. Not for a suspended pool. */
+export async function availableBytes(host: Host, zfs: ZfsCli, dataset: string): Promise<number> {
+  const mounts = await mountsOf(host);
+  const at = mounts.findIndex(({ source, type }) => source === dataset && type === "zfs");
+  const path = mounts[at]?.path;
+  const isVisible = path !== undefined && !mounts.slice(at + 1).some((later) => isWithin(later.path, path));
+  const use = isVisible ? await fileSystemUse(host, path).catch(() => undefined) : undefined;
+  if (use?.type === FILE_SYSTEM_TYPES.zfs) return use.freeBytes;
+  return (await zfs.numbers(dataset, "available"))[0] ?? Infinity;
 }

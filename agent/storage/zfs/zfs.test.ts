@@ -338,7 +338,7 @@ test("kernel ZFS observes any number of disks with one sync of the pool, and one
   );
 });
 
-test("kernel ZFS needs one command for the health of a pool that is online, and asks zpool about any other", async () => {
+test("kernel ZFS needs one command for the health of an unmounted storage, and asks zpool unless the pool is online", async () => {
   using host = openZfs().on(["zfs", "get"], "1000000000\n").on(["zpool", "list"], "SUSPENDED\n");
   const storage = openStorage(host, { name: "tank", type: "ZFS", dataset: "tank/guests" });
   assert.equal(await storage.health?.(), "Suspended");

@@ -27,10 +27,12 @@ import {
   FILE_SYSTEM_PROPERTY,
   GUEST_PROPERTY,
   type Properties,
+  poolOf,
   REPLICA_PROPERTY,
   TOOK_OVER_PROPERTY,
   ZfsCli,
 } from "./zfs-cli.ts";
+import { poolRevision } from "./zfs-events.ts";
 import { examineVolume } from "./zfs-existing.ts";
 import { fileSystemFormat, isFileSystem, liftQuota, makeFileSystem, requireNoDisk } from "./zfs-file-system.ts";
 import { blockFormat, fileFormat, fillZvol, type ZfsFormat, ZVOL_BLOCK_BYTES } from "./zfs-formats.ts";
@@ -46,7 +48,7 @@ import type { ZfsParts } from "./zfs-parts.ts";
 import { ZfsReplication } from "./zfs-replication.ts";
 import { dropPartial, partialOf } from "./zfs-resume.ts";
 import { ZfsSnapshots } from "./zfs-snapshots.ts";
-import { zfsSpace } from "./zfs-space.ts";
+import { availableBytes, zfsSpace } from "./zfs-space.ts";
 import { ZfsStaging } from "./zfs-staging.ts";
 import { localOf, stateOf, versionsOf } from "./zfs-state.ts";
 import { requireMountpointOfThisHost, requireNothingOfItsOwn, requireType } from "./zfs-stream.ts";
@@ -275,13 +277,18 @@ export class ZfsStorage implements StorageDriver {
   async health(noteFree?: (bytes: number) => void): Promise<StorageState> {
     try {
       if (!["ONLINE", "DEGRADED"].includes(await this.#zfs.poolHealth(this.#dataset))) return "Suspended";
-      const [available = Infinity] = await this.#zfs.numbers(this.#dataset, "available");
+      const available = await availableBytes(this.#host, this.#zfs, this.#dataset);
       noteFree?.(available);
       return available < FULL_BELOW_BYTES ? "Full" : "Available";
     } catch (error) {
       if (classify(error).reason === "StorageMissing") return "Missing";
       throw error;
     }
+  }
+
+  async revision(signal: AbortSignal): Promise<string | undefined> {
+    if (!(await this.#zfs.features()).openZfs) return undefined;
+    return `${this.#dataset} ${poolRevision(this.#host, poolOf(this.#dataset), signal)}`;
   }
 
   space(): Promise<PoolSpace> {
