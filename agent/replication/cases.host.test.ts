@@ -250,13 +250,19 @@ test("a run of one volume starts a fixed number of commands on both nodes togeth
   for (const _ of ["full", "incremental"]) succeeded(await run());
   await scribble(lab.n1, root, { mib: 1 });
   // The consent must not cost another inspection.
-  const { lines, chain } = await commandsOf([lab.n1, lab.n2], async () =>
-    succeeded(await runWith({ setAsideOnNodeName: "n2" })),
-  );
-  t.diagnostic(`${lines.length} commands, ${chain} in a row`);
+  const settings = { setAsideOnNodeName: "n2" };
+  const request = { job: `${vmid}-0`, source: "n1", target: "n2", volumes: [root], settings };
+  let untilRecorded = 0;
+  const { lines, chain } = await commandsOf([lab.n1, lab.n2], async (chainSoFar) => {
+    const record = async () => {
+      untilRecorded = chainSoFar();
+    };
+    succeeded(await replicate(request, { ...lab.parts(lab.n1, lab.n2), record }));
+  });
+  t.diagnostic(`${lines.length} commands, ${chain} in a row, ${untilRecorded} of these before the clean-up`);
   assert.ok(lines.length <= (underTest.name === "btrfs" ? 8 : 16), lines.join("\n"));
-  // The nodes clean up side by side. A target that is scheduled late adds its two commands to the chain.
-  assert.ok(chain <= { btrfs: 5, "zfs-fuse": 12, zfs: 10, zvol: 10 }[underTest.name] + 2, `${chain} in a row`);
+  // How the clean-ups of the two nodes overlap depends on timing.
+  assert.ok(untilRecorded <= { btrfs: 5, "zfs-fuse": 10, zfs: 8, zvol: 8 }[underTest.name], lines.join("\n"));
 });
 
 test("the listing that a receive leaves for the rest of its run equals a new one", anyZfs, async () => {

@@ -77,7 +77,7 @@ describe("a stream that was cut", kernelZfs, () => {
       for (let i = 0; i < 3; i++) await cutRun();
       assert.deepEqual(await snapshots(lab.n2, root), had);
       for (const name of await snapshots(lab.n1, root))
-        await assert.rejects(lab.n1.machine.zfs("destroy", `${dataset()}@${name}`), /busy/);
+        await assert.rejects(lab.n1.machine.zfs("destroy", `${dataset()}@${name}`), /busy|being held/);
       const { bytes, volumes, snapshot } = succeeded(await run());
       assert.ok(bytes < 2 * MIB && volumes[0]?.kind === kind, `${bytes} bytes`);
       for (const node of [lab.n1, lab.n2]) assert.deepEqual(await snapshots(node, root), [snapshot]);

@@ -211,7 +211,7 @@ export async function isUnchanged({ machine, storage }: TestNode, id: VolumeId, 
  */
 export async function commandsOf(
   nodes: readonly TestNode[],
-  work: () => Promise<unknown>,
+  work: (chainSoFar: () => number) => Promise<unknown>,
 ): Promise<{ lines: string[]; chain: number }> {
   const lines: string[] = [];
   let chain = 0;
@@ -232,7 +232,7 @@ export async function commandsOf(
     host.spawn = (command, args, options) => spawn(command, args, options).once("exit", started(command, args));
     restore.defer(() => void Object.assign(host, { run, spawn }));
   }
-  await work();
+  await work(() => chain);
   return { lines, chain };
 }
 
