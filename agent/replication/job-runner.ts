@@ -38,7 +38,6 @@ import { type RemovalOptions, Removals } from "./removal.ts";
 import type { ReplicationParts, ReplicationRequest, ReplicationResult } from "./request.ts";
 import { replicate } from "./run.ts";
 import { RunDisplay } from "./run-display.ts";
-import { type RunSlot, RunSlots } from "./run-slots.ts";
 import type { ReplicationTarget } from "./target.ts";
 
 export interface JobRunnerOptions extends RemovalOptions {
@@ -76,7 +75,6 @@ interface How {
   /** The guest has just ended here. */
   readonly isLast: boolean;
   readonly skipsUnchanged: boolean;
-  readonly slot: RunSlot;
   readonly onRecorded: (() => void) | undefined;
 }
 
@@ -97,7 +95,6 @@ export class JobRunner {
   /** The `nextSyncTime` at which each job last began here. */
   readonly #usedTimes = new Map<string, string | undefined>();
   readonly #pace: Pace;
-  readonly #slots: RunSlots;
   readonly #removals: Removals;
   readonly #firstCopies: FirstCopies;
   /** The last tick, if jobs had to wait. `at`: on the clock's elapsedMs. */
@@ -118,7 +115,6 @@ export class JobRunner {
       },
     });
     this.#pace = new Pace(options.clock);
-    this.#slots = new RunSlots(options.slots);
     this.#firstCopies = new FirstCopies(options, (sender, signal) => this.#sendFirst(sender, signal));
     this.#removals = new Removals(
       options,
@@ -218,16 +214,16 @@ export class JobRunner {
   }
 
   #start(job: ReplicationJob, guest: Guest, lock: GuestLock, kind: TransferKind, onRecorded?: () => void) {
-    const slot = this.#slots.begin(kind, this.#pace.isIdle(job) && !isAskedFor(job));
+    const slot = this.#options.slots.tryTake(kind);
     const isLast = kind === "Final";
     // The schedule promises a snapshot, for the retention. Other runs only keep the copy current.
     const skipsUnchanged =
       !isAskedFor(job) && (isLast || job.spec.intervalSeconds !== undefined || !this.#isOnTime(job));
     this.#usedTimes.set(job.metadata.name, job.status?.nextSyncTime);
-    const how = { isLast, skipsUnchanged, slot, onRecorded };
+    const how = { isLast, skipsUnchanged, onRecorded };
     const run = (stop: AbortSignal) =>
       this.#run(job, guest, AbortSignal.any([lock.signal, stop]), how).finally(lock.release);
-    return this.#tasks.start(job.metadata.name, "", run).done.then(slot.release);
+    return this.#tasks.start(job.metadata.name, "", run).done.then(() => slot?.release());
   }
 
   /** Resolves when no run is under way; to be called after the signal aborted. */
@@ -365,7 +361,6 @@ export class JobRunner {
           ...parts,
           clock,
           survey,
-          takeSlot: () => how.slot.take(signal),
           record: async (success, lines) => {
             await display.end();
             if (isQuiet && !display.wasShown) return;
@@ -404,10 +399,7 @@ export class JobRunner {
     if (!isDeepStrictEqual(outcome, written)) await this.#write(job, outcome);
   }
 
-  #requestOf(
-    { job, guest, volumes }: Sender,
-    { isLast, skipsUnchanged }: Pick<How, "isLast" | "skipsUnchanged">,
-  ): ReplicationRequest {
+  #requestOf({ job, guest, volumes }: Sender, { isLast, skipsUnchanged }: Omit<How, "onRecorded">): ReplicationRequest {
     const { bandwidth, intervalSeconds } = job.spec;
     return {
       job: job.status?.jobId ?? "",

@@ -63,11 +63,6 @@ export class Pace {
     return this.#clock.wallMs() - (this.#clock.elapsedMs() - last.beganAt) + spec.intervalSeconds * 1000;
   }
 
-  /** Its last run had nothing to send. */
-  isIdle({ metadata }: ReplicationJob): boolean {
-    return this.#last.get(metadata.uid)?.idle !== undefined;
-  }
-
   /** A run begins. @returns whether nobody needs to hear of its success, and the survey that it may use */
   begins(
     { metadata, spec }: ReplicationJob,

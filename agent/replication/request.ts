@@ -60,8 +60,6 @@ export interface ReplicationParts {
   readonly isMigrating?: () => boolean;
   /** With `skipsUnchanged`: it is asked before the run observes the disks itself. */
   readonly survey?: Survey | undefined;
-  /** Called before the run does more than confirm the survey. Absent: it has a transfer slot, or needs none. */
-  readonly takeSlot?: () => Promise<"Waited" | undefined>;
   /** Records the success in the status, with the log so far. Nothing old is removed before this has resolved. */
   readonly record: (success: ReplicationSuccess, log: readonly string[]) => Promise<void>;
   /** Called every two seconds at most. */

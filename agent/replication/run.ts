@@ -128,10 +128,9 @@ class Run {
 
   async #update(maySetAside: boolean): Promise<ReplicationSuccess> {
     const copies = await this.#parts.target.describe(this.#request.volumes);
-    const idle = await surveyedUnchanged(this.#source(), copies);
-    // The copies may have changed during a wait.
-    if (idle === undefined && (await this.#parts.takeSlot?.()) === "Waited") return this.#update(maySetAside);
-    const begun = idle ?? (await this.#turns.take(() => this.#begin(copies, maySetAside)));
+    const begun =
+      (await surveyedUnchanged(this.#source(), copies)) ??
+      (await this.#turns.take(() => this.#begin(copies, maySetAside)));
     if (begun.kind === "Unchanged") return this.#confirm(begun, copies);
     if (begun.kind === "Made") return this.#send(begun);
     await this.#setAside(begun);

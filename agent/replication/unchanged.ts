@@ -52,7 +52,7 @@ export async function observedUnchanged(
   const stamp = request.skipsUnchanged ? await source.stamp(disks) : undefined;
   const current = stamp && confirmable(request, disks, copies, stamp);
   if (stamp === undefined || current === undefined) return undefined;
-  const observed = await byStorage(request.volumes, (first, all) => storage(first)?.observe?.(all));
+  const observed = await byStorage(request.volumes, (first, all) => storage(first)?.observe?.(all, "Fresh"));
   return (await areCurrent(source, current, observed)) ? { kind: "Unchanged", disks, current, stamp } : undefined;
 }
 

@@ -1,6 +1,5 @@
 import type { StorageState } from "../../crds/index.ts";
 import { fileSystemUse, type Host } from "../host/index.ts";
-import { isLocalFolder } from "./mounts.ts";
 
 /** With less than this, a guest's next writes fail, and so does a snapshot. */
 export const FULL_BELOW_BYTES = 8 * 1024 * 1024;
@@ -22,13 +21,12 @@ export async function localHealth(
   return use.freeBytes < FULL_BELOW_BYTES ? "Full" : "Available";
 }
 
-/** `StorageDriver.health` of any folder. Programs check a share, because a system call on a hung one never returns. */
+/** `StorageDriver.health` of any folder. Programs ask, because a system call on a hung file system never returns. */
 export async function folderHealth(
   host: Host,
   path: string,
   noteFree?: (bytes: number) => void,
 ): Promise<StorageState> {
-  if (await isLocalFolder(host, path)) return localHealth(host, path, noteFree);
   const ask = async (command: string, ...args: string[]) =>
     host.run(command, args, { timeoutMs: TIMEOUT_MS, exitCodes: [0, 1] });
   const { stdout, stderr, exitCode } = await ask("stat", "-f", "-c", "%a %S", "--", path);

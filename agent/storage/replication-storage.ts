@@ -110,8 +110,9 @@ export interface ReplicationStorage {
   /**
    * One answer for each of the guests' own disks, with all that was written until this call. The number of commands
    * does not grow with the number of disks. Absent: no disk is ever known to be unchanged.
+   * @param how `Fresh`: no earlier answer is reused, because this one may make a copy final
    */
-  observe?(ids: readonly VolumeId[]): Promise<Observed[]>;
+  observe?(ids: readonly VolumeId[], how?: "Fresh"): Promise<Observed[]>;
 
   /** Whether two versions are known to have the same content. `later` was made after `earlier`. Absent: never known. */
   isSame?(id: VolumeId, earlier: VersionRef, later: VersionRef): Promise<boolean>;

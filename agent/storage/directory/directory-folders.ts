@@ -1,8 +1,7 @@
-/** The folders of volumes and branches. On a share, only programs touch them: see `DirectoryStorage`. */
+/** The folders of volumes and branches. Only programs touch them: see `DirectoryStorage`. */
 import { QuorateError } from "../../../lib/errors.ts";
 import type { Host } from "../../host/index.ts";
 import { askAboutFile, COPY_TIMEOUT_MS, DISK_FILE } from "../disk-file.ts";
-import { isLocalFolder } from "../mounts.ts";
 
 /** In a volume's directory: the uid of the Guest object whose volume it is. */
 export const GUEST_FILE = "guest.uid";
@@ -24,17 +23,4 @@ export async function guestIn(host: Host, folder: string): Promise<string | unde
 export async function removeFolder(host: Host, folder: string): Promise<void> {
   for (const path of [`${folder}/${DISK_FILE}`, folder])
     await host.run("rm", ["-rf", "--one-file-system", "--", path], { timeoutMs: COPY_TIMEOUT_MS });
-}
-
-/** See `StorageDriver.revision`. Writes to a disk change the time of neither its folder nor its uid. */
-export async function revisionOf(host: Host, path: string): Promise<string | undefined> {
-  if (!(await isLocalFolder(host, path))) return undefined;
-  const folders = (await host.folders.list(path)).filter((name) => /^(vm|kept)-/.test(name));
-  const times: string[] = [];
-  for (const file of [path, ...folders.flatMap((name) => [`${path}/${name}`, `${path}/${name}/${GUEST_FILE}`])]) {
-    // A link may lead to a share.
-    if ((await host.folders.linkTarget(file)) !== undefined) return undefined;
-    times.push(`${file} ${await host.folders.changedAt(file)}`);
-  }
-  return times.join();
 }

@@ -5,11 +5,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
 import { localHost } from "../../host/index.ts";
-import { FakeHost } from "../../host/testing/fake-host.ts";
 import type { StorageDriver } from "../driver.ts";
 import type { VolumeId } from "../names.ts";
 import { storageConformance } from "../testing/conformance.ts";
-import { until } from "../testing/index.ts";
 import { openStorage } from "../testing/open-storage.ts";
 import { retirementConformance } from "../testing/retirement-conformance.ts";
 
@@ -156,32 +154,4 @@ test("O_DIRECT is used where a direct read works, except on btrfs and ZFS", asyn
   const reads = spawnSync("dd", [`if=${path}`, "of=/dev/null", "count=0", "iflag=direct"]).status === 0;
   const type = spawnSync("stat", ["-f", "-c", "%T", path], { encoding: "utf8" }).stdout.trim();
   assert.equal((await storage.activate(id)).direct, reads && !["btrfs", "zfs"].includes(type));
-});
-
-test("a local folder is checked without a process, and a share only by programs", async () => {
-  using host = new FakeHost().on(["stat"], "100000 4096").on(["test"], "");
-  const mount = (line: string) => host.writeFileAtomic("/proc/1/mounts", `rpool / zfs\n${line}\n`, { mode: 0o644 });
-  const at = (path: string) => openStorage(host, { name: "local", type: "Directory", path });
-  const revision = async (path = "/srv/guests") => at(path).revision?.(new AbortController().signal);
-  const write = (name: string) => writeFileSync(host.path(`/srv/guests/vm-100-root/${name}`), "x");
-  await mount("/dev/sdb /srv ext4\nnas:/ /srv/guests2 nfs4");
-  assert.equal(await at("/srv/guests").health?.(), "Missing");
-  await host.folders.make("/srv/guests/vm-100-root", 0o700);
-  for (const name of ["disk.raw", "guest.uid"]) write(name);
-  const first = await revision();
-  write("disk.raw");
-  assert.equal(await revision(), first ?? assert.fail());
-  await until("another revision", async () => {
-    write("guest.uid");
-    return (await revision()) !== first;
-  });
-  assert.deepEqual([await at("/srv/guests").health?.(), host.commands], ["Available", []]);
-
-  await host.folders.addLink("/link", "/srv");
-  assert.equal(await revision("/link/guests"), undefined);
-  for (const path of ["/srv", "/srv/guests", "/srv/guests/vm-100-root"]) {
-    await mount(`nas:/ ${path} nfs4`);
-    await at("/srv/guests").health?.();
-    assert.deepEqual([await revision(), host.commands.splice(0).length], [undefined, 2]);
-  }
 });

@@ -8,7 +8,7 @@ import { otherGuest, requireGuest } from "../guest-mark.ts";
 import { folderHealth } from "../health.ts";
 import { checkedPath, checkedUid, type VolumeId, volumeName, volumeOf } from "../names.ts";
 import { folderSpace } from "../space.ts";
-import { foldersIn, GUEST_FILE, guestIn, removeFolder, revisionOf } from "./directory-folders.ts";
+import { foldersIn, GUEST_FILE, guestIn, removeFolder } from "./directory-folders.ts";
 import { DirectoryKept } from "./directory-kept.ts";
 
 const TIMEOUT_MS = 30_000;
@@ -18,8 +18,7 @@ const TIMEOUT_MS = 30_000;
  * nodes share, or for guests that may stay where they are.
  *
  * A system call on a share whose server is gone never returns, and would stop the agent. So each operation begins with
- * a program, which can be ended at a timeout. The agent itself touches only what such a program has just reached, or
- * what is on no share.
+ * a program, which can be ended at a timeout. The agent itself touches only what such a program has just reached.
  */
 export class DirectoryStorage implements StorageDriver {
   readonly type = "Directory";
@@ -92,10 +91,6 @@ export class DirectoryStorage implements StorageDriver {
 
   health(noteFree?: (bytes: number) => void): Promise<StorageState> {
     return folderHealth(this.#host, this.#path, noteFree);
-  }
-
-  revision(): Promise<string | undefined> {
-    return revisionOf(this.#host, this.#path);
   }
 
   async space(): Promise<PoolSpace> {

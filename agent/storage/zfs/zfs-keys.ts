@@ -41,6 +41,9 @@ export class ZfsKeys {
     const root = own.get("encryptionroot")?.value ?? "";
     if (this.#location === undefined)
       throw new QuorateError("KeyNotLoaded", `the key of ${root} is not loaded: zfs load-key ${root}`);
-    await this.#zfs.change("load-key", "-L", this.#location, root);
+    await this.#zfs.change("load-key", "-L", this.#location, root).catch(async (error: unknown) => {
+      // Volumes that share an encryption root are activated concurrently.
+      if ((await this.#zfs.own(root))?.get("keystatus")?.value !== "available") throw error;
+    });
   }
 }

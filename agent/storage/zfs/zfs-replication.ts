@@ -80,10 +80,10 @@ export class ZfsReplication implements ReplicationStorage {
     else await this.#zfs.set(name, undefined, stampSetting(stamp));
   }
 
-  async observe(ids: readonly VolumeId[]): Promise<Observed[]> {
+  async observe(ids: readonly VolumeId[], how?: "Fresh"): Promise<Observed[]> {
     await this.#flush(ids);
     const datasets = ids.map((id) => this.#of(id));
-    const { known, unchanged } = await readChanges(this.#host, this.#zfs, this.#dataset, datasets);
+    const { known, unchanged } = await readChanges(this.#host, this.#zfs, this.#dataset, datasets, how);
     return ids.map((id) => {
       const state = stateOf(id, this.#of(id), known);
       return { state, isUnchanged: state.versions.length > 0 && unchanged.has(this.#of(id)) };

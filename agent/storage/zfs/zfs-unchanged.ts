@@ -25,11 +25,12 @@ export async function readChanges(
   zfs: ZfsCli,
   storage: string,
   datasets: readonly string[],
+  how?: "Fresh",
 ): Promise<Changes> {
   if (!(await zfs.features()).openZfs) return readReservations(zfs, storage, datasets);
   await zfs.syncPool(storage);
   const groups = await committedGroups(host, poolOf(storage));
-  const last = lastRead.get(host)?.get(storage);
+  const last = how === "Fresh" ? undefined : lastRead.get(host)?.get(storage);
   const valid = last !== undefined && areEmptyAfter(groups, last.group) ? last.known : new Map<string, Properties>();
   const known = new Map([...valid, ...(await zfs.properties(datasets.filter((name) => !valid.has(name))))]);
   lastRead.set(host, (lastRead.get(host) ?? new Map()).set(storage, { known, group: groups.at(-1)?.id }));
