@@ -175,6 +175,9 @@ export function atTarget(migration: Migration, record: GuestRecord): MigrationVe
       "MoveFailed",
       `${lost} failed before the move ended. HA has recovered "${guest}" on ${target}, where it may lack its last writes; see status.lastFailover of its HAResource`,
     );
+  // Failback may begin in the round after a handover, before the target's agent has answered.
+  if (migration.status?.mode === "Live" && record.target !== undefined && record.triedNodes.at(-1) !== target)
+    return arrived(`"${guest}" arrived on ${target}, and HA is moving it to ${record.target}`);
   switch (record.state) {
     case "Started":
       if (isDone(record)) return arrived(`"${guest}" runs on ${target}`);

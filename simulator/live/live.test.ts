@@ -14,6 +14,7 @@ const service = "m101";
 const FAULTS = liveFaults(service);
 const move = (target, more = {}) => ({ op: "service.move", service, target, mode: "live", ...more });
 const WITHOUT_HA = { run_strategy: "Always" };
+const preferred = { groups: { g: { nodes: { node1: 2, node2: 1 } } } };
 
 function play(steps, { until, guest = {}, setup = {}, defect = undefined, settles = false }) {
   const node = { power: true, network: true };
@@ -94,6 +95,15 @@ test("a machine without HA moves live for a Migration, for maintenance and back,
   const [{ state, mode, progress, downtimeMilliseconds }] = ended(events);
   assert.deepEqual([state, mode, progress.bytes], ["Succeeded", "Live", 3 * 2 ** 20]);
   assert.ok(downtimeMilliseconds > 0);
+});
+
+test("a Migration has succeeded when HA moves its machine back right after the handover", async () => {
+  const events = await play({ 15: move("node2") }, { until: 45, guest: { group: "g" }, setup: preferred });
+  assert.deepEqual(violations(events), []);
+  assert.deepEqual(places(events), ["node2", "node1"]);
+  const [{ state, conditions }] = ended(events);
+  assert.deepEqual([state, conditions[0].reason], ["Succeeded", "Arrived"]);
+  assert.match(conditions[0].message, /HA is moving it to node1/);
 });
 
 const ON_DEMAND = { run_strategy: "Manual" };
@@ -281,7 +291,6 @@ for (const defect of LONG ? Object.keys(LIVE_DEFECTS) : []) {
 }
 
 if (LONG) {
-  const preferred = { groups: { g: { nodes: { node1: 2, node2: 1 } } } };
   const away = { 15: { op: "node.reboot", node: "node1" } };
   for (const [name, steps, more] of [
     [
