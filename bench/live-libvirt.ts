@@ -2,15 +2,17 @@
 import type { LabHost } from "../lab/index.ts";
 import { waitFor } from "../lab/index.ts";
 
-export const LIBVIRT_PACKAGES = ["libvirt-daemon", "libvirt-daemon-driver-qemu", "libvirt-clients"];
-
 const FOLDER = "/srv/btrfs/libvirt";
 const IMAGES = "/var/lib/quorate/images";
 const PATIENT = { timeoutMs: 300_000 };
 
-/** A container has no control groups to give away, and the lab's network is closed. */
+/**
+ * Replaces the daemon that Debian 13 starts. A container has no control groups to give away, and the lab's network is
+ * closed.
+ */
 const START = `
-useradd --system --user-group libvirt-qemu
+systemctl stop 'libvirtd*'
+id libvirt-qemu >/dev/null 2>&1 || useradd --system --user-group libvirt-qemu
 mkdir -p /etc/libvirt ${FOLDER}
 printf '%s\\n' 'user="root"' 'group="root"' 'security_driver="none"' 'cgroup_controllers=[]' 'namespaces=[]' \\
   'stdio_handler="file"' 'remember_owner=0' >/etc/libvirt/qemu.conf

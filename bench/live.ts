@@ -1,4 +1,5 @@
 /** One machine with a half full disk is moved by Quorate and by libvirt, between the same two hosts of a lab. */
+import { LIBVIRT_PACKAGES } from "../agent/guests/libvirt/testing/index.ts";
 import { findCondition, type MigrationSpec } from "../crds/index.ts";
 import { Pings, RecordClient } from "../e2e/scenarios/live-clients.ts";
 import {
@@ -12,7 +13,7 @@ import { stop } from "../e2e/scenarios/web1.ts";
 import { type LabHost, labUp } from "../lab/index.ts";
 import type { Installed } from "../lab/installed/index.ts";
 import { systemClock as clock } from "../lib/clock.ts";
-import { endDomain, LIBVIRT_PACKAGES, migrateDomain, startDomain, startLibvirt } from "./live-libvirt.ts";
+import { endDomain, migrateDomain, startDomain, startLibvirt } from "./live-libvirt.ts";
 import { median } from "./statistics.ts";
 import { machine, number, printTable } from "./table.ts";
 
