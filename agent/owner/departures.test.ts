@@ -30,6 +30,32 @@ test("a guest is mirrored while it waits for its lock or a slot, and while its b
   assert.ok(mirrors(), "the migration has failed");
 });
 
+for (const [name, runMs, holder, expected] of [
+  ["is its final sync if it is quick", 2_000, undefined, ["start", "run", "exclusive"]],
+  ["lets jobs continue if it is slow", 4_000, undefined, ["start", "run", "stop", "shared"]],
+  ["does not abort a job that is running", 2_000, "Replication", ["run", "shared"]],
+] as const)
+  test(`the first run of a live migration ${name}`, async () => {
+    const { clock, locks, departures, mirrors } = node();
+    const job = holder && locks.tryAcquire("web1", { operation: holder, target: "n3" });
+    const seen: string[] = [];
+    const tracking = { start: async () => seen.push("start"), stop: async () => void seen.push("stop") };
+    const run = async () => {
+      seen.push("run");
+      await clock.sleep(runMs);
+      seen.push(mirrors() ? "shared" : "exclusive");
+      assert.ok(!job?.signal.aborted);
+      job?.release();
+    };
+    const begun = departures.begin("web1", "n2", signal, run, tracking);
+    await setImmediate();
+    await clock.advance(runMs);
+    const cutover = await begun;
+    assert.deepEqual([seen, mirrors()], [expected, false]);
+    cutover.release();
+    assert.deepEqual(locks.guests(), []);
+  });
+
 test("no snapshot is taken after the final sync, until the migration is taken back", async () => {
   const { record, locks, departures, mirrors } = node();
   const cutover = await departures.begin("web1", "n2", signal, undefined);

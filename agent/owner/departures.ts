@@ -6,6 +6,14 @@ import type { GuestLock, GuestLocks, LockRequest, TransferSlots } from "../runti
 const SLOT_WITHIN_MS = 30_000;
 /** Most migrations end within this time after their last snapshot, and leave nothing to roll back on other copies. */
 const RUNS_WAIT_MS = 10_000;
+/** If the first run of a live migration takes longer, jobs continue, and another run is its final sync. */
+const ONLY_RUN_WITHIN_MS = 3_000;
+
+/** The tracking of a machine's writes, which must begin before the snapshot of its final sync. */
+interface WriteTracking {
+  readonly start: () => Promise<unknown>;
+  readonly stop: () => Promise<void>;
+}
 
 export interface DeparturesOptions {
   readonly node: string;
@@ -39,6 +47,7 @@ export class Departures {
   /**
    * Sends the bulk of a guest's data while its jobs and mirror keep running, and then stops those.
    * @param bulk undefined if nothing can be sent before the final sync
+   * @param tracking of a live migration. If it was started and not stopped, `bulk` was the final sync already
    * @returns the exclusive lock for the final sync. It also holds the transfer slot
    */
   async begin(
@@ -46,6 +55,7 @@ export class Departures {
     target: string,
     signal: AbortSignal,
     bulk: ((signal: AbortSignal) => Promise<void>) | undefined,
+    tracking?: WriteTracking,
   ): Promise<GuestLock> {
     const { locks } = this.#options;
     const name = `to ${target}`;
@@ -53,12 +63,36 @@ export class Departures {
     using held = new DisposableStack();
     held.use(bulk && (await this.#takeSlot(signal)));
     using transfer = await locks.acquire(guest, { operation: "MigrationTransfer", name, target }, signal);
-    await bulk?.(transfer.signal);
+    const request = { operation: "MigrationCutover", name } as const;
+    const send = async () => bulk?.(transfer.signal);
+    const early = held.use(bulk && tracking && locks.tryAcquire(guest, request, signal));
+    const kept = await (early && tracking ? this.#tryAsFinal(early, tracking, send) : send().then(() => undefined));
     transfer.signal.throwIfAborted();
-    const cutover = held.use(await locks.acquire(guest, { operation: "MigrationCutover", name }, signal));
+    const cutover = kept ?? held.use(await locks.acquire(guest, request, signal));
     const both = held.move();
     const release = () => both.dispose();
     return { ...cutover, release, [Symbol.dispose]: release };
+  }
+
+  /** @returns the lock if the run was quick. Otherwise the lock is released while the run continues */
+  async #tryAsFinal(
+    cutover: GuestLock,
+    tracking: WriteTracking,
+    send: () => Promise<void>,
+  ): Promise<GuestLock | undefined> {
+    await tracking.start();
+    const timer = new AbortController();
+    const sent = send();
+    const isQuick = await Promise.race([
+      sent.then(() => true),
+      this.#options.clock.sleep(ONLY_RUN_WITHIN_MS, timer.signal),
+    ]).finally(() => timer.abort());
+    if (isQuick) return cutover;
+    // The next start, or the end of the migration, removes what a failure leaves.
+    await tracking.stop().catch(() => {});
+    cutover.release();
+    await sent;
+    return undefined;
   }
 
   /**

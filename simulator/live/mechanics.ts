@@ -125,15 +125,21 @@ export class MemoryMechanics implements Mechanics {
   async send(move: Move, guest: Guest, { signal, prepare, onProgress }: SendOptions): Promise<Sent> {
     const { node, departures, replication } = this.#options;
     const { agent, guests, disks } = this.#world;
-    const run = (stop: AbortSignal) =>
-      replication.sendRunning(guest, move.target, stop, { way: {}, onBytes: () => undefined });
+    let [snapshotAt, isTracked] = [agent.elapsedMs(), false];
+    const run = (stop: AbortSignal) => {
+      snapshotAt = agent.elapsedMs();
+      return replication.sendRunning(guest, move.target, stop, { way: {}, onBytes: () => undefined });
+    };
+    const track = (isOn: boolean) => async () => {
+      isTracked = isOn;
+    };
+    const tracking = { start: track(true), stop: track(false) };
     const hasDisks = disks.writers.has(move.guest);
     await this.#step("disks", move);
     onProgress({ phase: "Disks", bytes: 0, total: MEMORY_ROUNDS * ROUND_BYTES });
-    const cutover = await departures.begin(move.guest, move.target, signal, hasDisks ? run : undefined);
+    const cutover = await departures.begin(move.guest, move.target, signal, hasDisks ? run : undefined, tracking);
     this.#cutovers.set(move.guest, cutover.release);
-    const snapshotAt = agent.elapsedMs();
-    if (hasDisks) await run(signal);
+    if (hasDisks && !isTracked) await run(signal);
     const versions = this.#volumes(move).map(({ id, snapshots }) => [id.volume, snapshots.at(-1)?.id]);
     this.#sent.set(move.guest, { guest, versions: Object.fromEntries(versions) });
     const endRuns = departures.shareDuringMemory(cutover, move.target);

@@ -24,7 +24,7 @@ export {
 } from "./migration/mirrors.ts";
 export { MigrationMonitor } from "./migration/monitor.ts";
 export { type DiskNode, presentNodes, processFacts, type RunningMachine, sizesOf } from "./migration/running.ts";
-export type { Relay } from "./migration/source.ts";
+export type { MigrationSource, Relay } from "./migration/source.ts";
 export type { MigrationTarget } from "./migration/target.ts";
 export { mitigationsIn } from "./mitigations.ts";
 export { type Line, MonitorAccess } from "./monitors.ts";

@@ -6,6 +6,7 @@ import { chmodSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "nod
 import { open } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { after, afterEach, before, describe, test } from "node:test";
+import { ManualClock } from "../../../kube/testing/index.ts";
 import { systemClock } from "../../../lib/clock.ts";
 import { processLog } from "../../../lib/log.ts";
 import { Seeds } from "../../cloud-init/index.ts";
@@ -159,12 +160,15 @@ async function agentOn(machine, { node, nodes, cluster, guest, identity }) {
     assert.equal(result.outcome, "Succeeded", result.log.join("\n"));
     return result;
   };
+  // Only `runMs` decides whether a run counts as quick.
+  const departureClock = new ManualClock();
   const replication = {
     clientFor,
     abortReceives: server.abortReceives,
     arrivedLive() {},
     beforeRunBack: () => false,
     sendRunning: async (_, to, signal, how) => {
+      await departureClock.advance(self.runMs ?? 0);
       self.runs = [...(self.runs ?? []), await run(to, how, signal)];
     },
     serveChannels: (handler) => {
@@ -185,7 +189,7 @@ async function agentOn(machine, { node, nodes, cluster, guest, identity }) {
   const parts = {
     departures: new Departures({
       node,
-      clock: systemClock,
+      clock: departureClock,
       locks,
       slots: new TransferSlots(() => 1),
       record: () => undefined,
@@ -368,9 +372,11 @@ for (const kind of KINDS)
       await n1.media.seeds.put("web1", seed);
 
       const phases = new Set();
+      n1.runMs = 4_000;
       const { run } = await migrate(t, n1, n2, { compares: true, onProgress: ({ phase }) => phases.add(phase) });
       assert.deepEqual([...phases], ["Disks", "Memory", "Switchover"]);
-      assert.deepEqual([n1.runs[0], n1.runs.at(-1)].map(kindsOf), [["full"], ["incremental"]]);
+      assert.deepEqual(n1.runs.map(kindsOf).slice(0, 2), [["full"], ["incremental"]]);
+      n1.runMs = 0;
       await assertUnharmed(n2);
       assert.deepEqual(await n2.media.seeds.read("web1"), seed);
       assert.deepEqual((await n2.drivers.reconcile(definition())).pendingChanges, [
@@ -384,7 +390,7 @@ for (const kind of KINDS)
 
       assert.deepEqual(kindsOf(await n2.run("n1")), ["incremental"]);
       await migrate(t, n2, n1, { compares: true, limits: { type: "Insecure" } });
-      assert.deepEqual(kindsOf(n2.runs[0]), ["incremental"]);
+      assert.deepEqual(n2.runs.map(kindsOf), [["incremental"]], "a quick run is the only one");
       await assertUnharmed(n1);
       for (const node of [n1, n2]) assert.deepEqual(await node.storage("tank").branches.list(), []);
     });

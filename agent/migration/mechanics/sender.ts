@@ -1,7 +1,7 @@
 import { gzipSync } from "node:zlib";
 import type { Guest } from "../../../crds/index.ts";
 import { QuorateError } from "../../../lib/errors.ts";
-import type { Relay, RunningMachine } from "../../guests/index.ts";
+import type { MigrationSource, Relay, RunningMachine } from "../../guests/index.ts";
 import { RateLimit } from "../../peer/index.ts";
 import type { GuestLock } from "../../runtime/index.ts";
 import { inspectVolumes, type VolumeRef } from "../../storage/index.ts";
@@ -30,6 +30,8 @@ export class Sender {
   #cutover: GuestLock | undefined;
   readonly #bytes = { run: 0, mirrors: 0, memory: 0 };
   readonly #afterMs: Record<string, number> = {};
+  /** While the machine's writes are tracked. */
+  #source: MigrationSource | undefined;
   #snapshotAt = 0;
   #pausedAt: number | undefined;
 
@@ -54,6 +56,7 @@ export class Sender {
       this.#ended.abort(error);
       throw this.#ended.signal.reason;
     } finally {
+      this.#source?.[Symbol.dispose]();
       outer.removeEventListener("abort", cancel);
     }
   }
@@ -82,19 +85,10 @@ export class Sender {
     const reached = (step: string) => {
       this.#afterMs[step] = Math.round(clock.elapsedMs() - beganAt);
     };
-    const carried = (machine: RunningMachine) => carriedVolumes(this.#parts, this.guest, machine);
-    const before = await drivers.live.describe(key);
-    this.copied = carried(before).copied;
-    const bulk = this.copied.length === 0 ? undefined : (stop: AbortSignal) => this.#sendBulk(before, stop);
-    this.#cutover = await departures.begin(key.name, this.#move.target, signal, bulk);
-    reached("locked");
-    using source = await drivers.live.begin(key, carried, signal);
+    const { source, cutover } = await this.#syncDisks(signal, () => reached("locked"));
     const { machine } = source;
-    this.copied = carried(machine).copied;
-    this.#snapshotAt = clock.elapsedMs();
-    this.versions = await this.#replicate(machine, signal);
     reached("replicated");
-    const endRuns = departures.shareDuringMemory(this.#cutover, this.#move.target);
+    const endRuns = departures.shareDuringMemory(cutover, this.#move.target);
     await drivers.live.reserve(key);
     const seed = machine.sizes.seed === undefined ? undefined : await media.seeds.read(key.name);
     const setup: Setup = { machine, versions: this.versions, seed: seed && gzipSync(seed).toString("base64") };
@@ -125,6 +119,33 @@ export class Sender {
     reached("sent");
   }
 
+  /** Afterwards the target has a snapshot that was taken under the cutover's lock, and after the tracking began. */
+  async #syncDisks(signal: AbortSignal, onLocked: () => void) {
+    const { namespace, departures, drivers } = this.#parts;
+    const key = { namespace, name: this.#move.guest };
+    const carried = (machine: RunningMachine) => carriedVolumes(this.#parts, this.guest, machine);
+    const start = async () => {
+      onLocked();
+      this.#source = await drivers.live.begin(key, carried, signal);
+      this.copied = carried(this.#source.machine).copied;
+      return this.#source;
+    };
+    const stop = () => {
+      this.#source?.[Symbol.dispose]();
+      this.#source = undefined;
+      return drivers.live.abort(key);
+    };
+    const before = await drivers.live.describe(key);
+    this.copied = carried(before).copied;
+    const bulk = this.copied.length === 0 ? undefined : (ended: AbortSignal) => this.#sendBulk(before, ended);
+    const cutover = await departures.begin(key.name, this.#move.target, signal, bulk, { start, stop });
+    this.#cutover = cutover;
+    if (this.#source !== undefined) return { source: this.#source, cutover };
+    const source = await start();
+    await this.#replicate(source.machine, signal);
+    return { source, cutover };
+  }
+
   /** Jobs and mirrors wait for the final sync, so it must be short: a long run is followed by a shorter one. */
   async #sendBulk(machine: RunningMachine, signal: AbortSignal): Promise<void> {
     const { clock } = this.#parts;
@@ -135,8 +156,9 @@ export class Sender {
     }
   }
 
-  /** An ordinary run. @returns the snapshots that it has made, by volume */
-  async #replicate({ memoryBytes }: RunningMachine, signal: AbortSignal): Promise<Record<string, string>> {
+  /** An ordinary run. Its snapshots become `versions`. */
+  async #replicate({ memoryBytes }: RunningMachine, signal: AbortSignal): Promise<void> {
+    this.#snapshotAt = this.#parts.clock.elapsedMs();
     const { limits } = this.#options;
     const newest = async () => {
       const states = await inspectVolumes(this.copied, (ref) => storageOf(this.#parts, ref));
@@ -164,7 +186,7 @@ export class Sender {
       if (id !== undefined && id !== before[i]) return [volume, id] as const;
       throw new QuorateError("SnapshotGone", `volume "${volume}" got no snapshot for the migration; try again`);
     });
-    return Object.fromEntries(versions);
+    this.versions = Object.fromEntries(versions);
   }
 
   /** For the progress. The size of a difference is not known beforehand. */
