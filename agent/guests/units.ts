@@ -130,6 +130,7 @@ export class HostUnits {
 
   /** A failed transient unit stays loaded, and leaves the host degraded. */
   async resetFailed(unit: string): Promise<void> {
+    if ((await this.#host.systemd?.list(unit))?.length === 0) return;
     await this.#host.run("systemctl", ["reset-failed", "--", unit], { timeoutMs: TIMEOUT_MS, exitCodes: [0, 1, 5] });
   }
 

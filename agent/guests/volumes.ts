@@ -1,5 +1,6 @@
 import { QuorateError } from "../../lib/errors.ts";
 import type { Host } from "../host/index.ts";
+import { sideBySide } from "../runtime/index.ts";
 import type { ActiveVolume, StorageDriver, VolumeRef } from "../storage/index.ts";
 import type { DeviceNumber, Disk, GuestDefinition } from "./driver.ts";
 import { invalid } from "./names.ts";
@@ -18,8 +19,7 @@ export function storageOf(guest: GuestDefinition, ref: VolumeRef, find: FindStor
  * Errors: `StorageMissing`, and those of `StorageDriver.activate`.
  */
 export async function activateVolumes(host: Host, guest: GuestDefinition, find: FindStorage): Promise<Disk[]> {
-  const disks: Disk[] = [];
-  for (const ref of guest.volumes) {
+  return sideBySide(guest.volumes, async (ref) => {
     const storage = storageOf(guest, ref, find);
     const active = await storage.activate(ref, guest.uid, ref.fileSystem);
     if (active.isFileSystem === true && ref.fileSystem === undefined)
@@ -28,9 +28,8 @@ export async function activateVolumes(host: Host, guest: GuestDefinition, find: 
       );
     // A volume that cannot grow must not keep its guest from starting; the driver reports it.
     if (ref.isState !== true) await storage.grow(ref, ref.sizeBytes).catch(() => false);
-    disks.push(await diskAt(host, ref.volume, active));
-  }
-  return disks;
+    return diskAt(host, ref.volume, active);
+  });
 }
 
 export async function diskAt(host: Host, volume: string, { path, direct }: ActiveVolume): Promise<Disk> {

@@ -2,6 +2,7 @@
 import { currentRun, type DiskReport, type Guest, isNewestOn } from "../../crds/index.ts";
 import type { Clock } from "../../lib/clock.ts";
 import { QuorateError } from "../../lib/errors.ts";
+import { sideBySide } from "../runtime/index.ts";
 import {
   type GuestVolume,
   type JobId,
@@ -26,7 +27,9 @@ export async function stampRun(
 ): Promise<void> {
   if (run === undefined) return;
   const stamp = stampOfRun(run, clock.wallMs());
-  for (const volume of volumes) await storages.of(volume.storage)?.replication?.stamp(volume, stamp);
+  await sideBySide(volumes, async (volume) => {
+    await storages.of(volume.storage)?.replication?.stamp(volume, stamp);
+  });
 }
 
 /**

@@ -20,6 +20,7 @@ import type { Logger } from "../../lib/log.ts";
 import { type Guests, guestDefinition, vmidOf } from "../guests/index.ts";
 import type { Host } from "../host/index.ts";
 import { newestCompleteSet, recoverHandover } from "../replication/index.ts";
+import { sideBySide } from "../runtime/index.ts";
 import type { GuestVolume, Storages, VolumeState } from "../storage/index.ts";
 import { rollBackCopies } from "./common-snapshot.ts";
 import { turnIntoCopy } from "./lineage.ts";
@@ -151,9 +152,10 @@ export async function takeOver(guest: Guest, options: StartDisksOptions, isChose
   const storageOf = (state: VolumeState) => storages.of(refOf(state)[0]?.storage ?? "");
   await rollBackCopies(set, job, storageOf, { clock, log, guest: name });
   const taken = set.ahead.length === 0 ? replicas : await fromElsewhere(guest, options);
-  for (const state of taken)
+  await sideBySide(taken, async (state) => {
     for (const ref of refOf(state))
       await storages.of(ref.storage)?.replication?.stamp(ref, state.versions.at(-1)?.stamp);
+  });
   await writeTakeOver(host, namespace, takeOverOf(guest, set.name, taken));
   return true;
 }

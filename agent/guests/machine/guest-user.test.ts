@@ -39,7 +39,9 @@ test("a guest's user gets its files, and no group but those its devices are lent
     "chgrp -h -- 2010000100 /tank/vm-100-root",
     "chmod g+x -- /tank/vm-100-root",
   ]);
-  for (const tried of [`<>"$1") || exit 1 sh ${DISK}`, '<>"$1") || exit 1 sh /dev/kvm', ' <"$1") || exit 1 sh /boot/k'])
+  const probe = (how, ...paths) => ` ${how}"$f") || exit 1; done sh ${paths.join(" ")}`;
+  assert.equal(host.commands.filter((line) => line.startsWith("setpriv")).length, 3);
+  for (const tried of [probe("<>", DISK), probe("<>", ...devices), probe("<", "/boot/k")])
     assert.ok(
       host.commands.some((line) => line.startsWith("setpriv") && line.includes(tried)),
       tried,

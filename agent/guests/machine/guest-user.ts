@@ -92,18 +92,17 @@ export class GuestUsers {
       await this.#give(user, opens);
       const prefix = asUser(user, await this.#groups(opens.devices));
       const nodes = new Map<string, string>();
-      for (const device of opens.devices) {
-        if (await this.#canOpen(prefix, "write", device)) continue;
+      for (const device of await this.#closedOf(prefix, "write", opens.devices)) {
         const node = await opens.ownNode?.(device);
         if (node === undefined) throw closed("write", device);
         await this.#giveFiles(user, [node]);
         nodes.set(device, node);
       }
-      const writes = [...opens.disks, ...nodes.values()].map((path) => ["write", path] as const);
-      const probes = [...writes, ...opens.reads.map((path) => ["read", path] as const)];
-      const areOpen = await sideBySide(probes, ([how, path]) => this.#canOpen(prefix, how, path));
-      const refused = probes.find((_, i) => !areOpen[i]);
-      if (refused !== undefined) throw closed(refused[0], refused[1]);
+      const paths = { write: [...opens.disks, ...nodes.values()], read: opens.reads };
+      await sideBySide(["write", "read"] as const, async (how) => {
+        const [refused] = await this.#closedOf(prefix, how, paths[how]);
+        if (refused !== undefined) throw closed(how, refused);
+      });
       return { user, prefix, ...(nodes.size === 0 ? {} : { nodes }) };
     } catch (error) {
       return { prefix: [], problem: classify(error).message.slice(0, 300) };
@@ -172,13 +171,20 @@ export class GuestUsers {
     return [...new Set(groups)].filter((group) => group > 0);
   }
 
+  /** The paths that the user cannot open. Usually there are none, which one process finds out. */
+  async #closedOf(prefix: readonly string[], how: "read" | "write", paths: readonly string[]): Promise<string[]> {
+    if (paths.length > 1 && (await this.#canOpen(prefix, how, paths))) return [];
+    const areOpen = await sideBySide(paths, (path) => this.#canOpen(prefix, how, [path]));
+    return paths.filter((_, i) => !areOpen[i]);
+  }
+
   /**
-   * Really opens it, and changes nothing. Some implementations of `test -w` only compare mode bits, and some of `dd`
+   * Really opens them, and changes nothing. Some implementations of `test -w` only compare mode bits, and some of `dd`
    * seek in a device.
    */
-  async #canOpen(prefix: readonly string[], how: "read" | "write", path: string): Promise<boolean> {
-    const script = `test -e "$1" && (true ${how === "read" ? "<" : "<>"}"$1") || exit 1`;
-    const [command = "", ...args] = [...prefix, "sh", "-c", script, "sh", path];
+  async #canOpen(prefix: readonly string[], how: "read" | "write", paths: readonly string[]): Promise<boolean> {
+    const script = `for f; do test -e "$f" && (true ${how === "read" ? "<" : "<>"}"$f") || exit 1; done`;
+    const [command = "", ...args] = [...prefix, "sh", "-c", script, "sh", ...paths];
     return (await this.#host.run(command, args, { timeoutMs: TIMEOUT_MS, exitCodes: [0, 1] })).exitCode === 0;
   }
 

@@ -59,7 +59,8 @@ export async function plug(host: Host, taps: readonly Tap[], user: number): Prom
 
 export async function unplug(host: Host, taps: readonly Pick<Tap, "device">[]): Promise<void> {
   for (const { device } of taps) {
-    await host.run("ip", ["link", "delete", "dev", device], { timeoutMs: TIMEOUT_MS, exitCodes: [0, 1] });
+    if (await host.folders.isThere(`${NET}/${device}`))
+      await host.run("ip", ["link", "delete", "dev", device], { timeoutMs: TIMEOUT_MS, exitCodes: [0, 1] });
     await removeShaper(host, device);
   }
 }
@@ -111,12 +112,11 @@ async function join(host: Host, tap: Tap): Promise<void> {
     await run(host, "ip", "link", "set", "dev", bridge, "address", own);
   const high = `${tap.macAddress.startsWith("fe") ? "fa" : "fe"}${tap.macAddress.slice(2)}`;
   await run(host, "ip", "link", "set", "dev", device, "down", "address", high, "mtu", String(mtu));
+  if (vlan === undefined) return run(host, "ip", "link", "set", "dev", device, "master", bridge, "up");
   await run(host, "ip", "link", "set", "dev", device, "master", bridge);
-  if (vlan !== undefined) {
-    const untagged = (await attribute(host, bridge, "bridge/default_pvid")) ?? "0";
-    if (untagged !== "0") await run(host, "bridge", "vlan", "del", "dev", device, "vid", untagged);
-    await run(host, "bridge", "vlan", "add", "dev", device, "vid", String(vlan), "pvid", "untagged");
-  }
+  const untagged = (await attribute(host, bridge, "bridge/default_pvid")) ?? "0";
+  if (untagged !== "0") await run(host, "bridge", "vlan", "del", "dev", device, "vid", untagged);
+  await run(host, "bridge", "vlan", "add", "dev", device, "vid", String(vlan), "pvid", "untagged");
   await run(host, "ip", "link", "set", "dev", device, "up");
 }
 

@@ -1,7 +1,7 @@
 import type { Guest } from "../../../crds/index.ts";
 import { classify, QuorateError } from "../../../lib/errors.ts";
 import type { Channel } from "../../peer/index.ts";
-import { KeyedMutex } from "../../runtime/index.ts";
+import { KeyedMutex, sideBySide } from "../../runtime/index.ts";
 import { stampOfRun, stampOfSalvaged, type VolumeRef } from "../../storage/index.ts";
 import type { Answer, Mechanics, Move, Needs, Offer, Request, Route, SendOptions, Sent } from "../types.ts";
 import { ArrivingDisks } from "./arriving-disks.ts";
@@ -126,13 +126,14 @@ export class HostMechanics implements Mechanics {
   }
 
   async #becomeCopies({ guest }: Move, sending: Sending | undefined): Promise<void> {
-    for (const ref of sending?.unwanted ?? [])
+    await sideBySide(sending?.unwanted ?? [], async (ref) => {
       try {
         await incomingOf(this.#options, ref).leave(ref, sending?.sender.versions[ref.volume] ?? "");
       } catch (error) {
         const why = classify(error).message;
         this.#options.log.warn({ guest, volume: ref.volume }, `the old disk is no copy until the next run: ${why}`);
       }
+    });
   }
 
   async receive(move: Move, guest: Guest, setup: unknown): Promise<void> {

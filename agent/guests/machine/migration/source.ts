@@ -2,6 +2,7 @@ import type { Socket } from "node:net";
 import type { Clock } from "../../../../lib/clock.ts";
 import { classify, QuorateError } from "../../../../lib/errors.ts";
 import { acceptNoFollow, type Host } from "../../../host/index.ts";
+import { sideBySide } from "../../../runtime/index.ts";
 import { areWritesLimited, limitWrites } from "../write-limits.ts";
 import { allAre, bytesLeft, connectMirror, dropMirrors, finishMirrors } from "./mirrors.ts";
 import type { MigrationInfo, MigrationMonitor } from "./monitor.ts";
@@ -68,8 +69,9 @@ export class MigrationSource implements Disposable {
     const qmp = this.#qmp;
     const { held, whole } = this.#disks;
     const disks = [...held, ...whole];
-    for (const disk of disks)
-      await this.#through(relay, disk.node, (socket) => connectMirror(qmp, disk.node, socket, held.includes(disk)));
+    // The target's ends are opened first: QEMU stands still during the handshake of NBD.
+    for (const [disk, carry] of await sideBySide(disks, async (each) => [each, await relay.open(each.node)] as const))
+      await this.#through(carry, (socket) => connectMirror(qmp, disk.node, socket, held.includes(disk)));
     const { memoryBytes } = this.machine;
     await qmp.until(async () => (await this.#steer("Disks", memoryBytes, options)) && allAre(qmp, "ready"), signal);
 
@@ -83,7 +85,7 @@ export class MigrationSource implements Disposable {
     await qmp.enable("events", "pause-before-switchover", "auto-converge");
     let limit = memoryDowntimeMs(downtimeMs, 0);
     await qmp.run("migrate-set-parameters", { "downtime-limit": limit, "max-bandwidth": UNLIMITED });
-    await this.#through(relay, "memory", (socket) => {
+    await this.#through(await relay.open("memory"), (socket) => {
       // A small memory may be sent before the first look.
       options.onProgress("Memory", memoryBytes);
       return qmp.run("migrate", { uri: `unix:${socket}` });
@@ -109,10 +111,9 @@ export class MigrationSource implements Disposable {
     this.#qmp[Symbol.dispose]();
   }
 
-  /** The target's end is opened first: QEMU stands still during the handshake of NBD. */
-  async #through(relay: Relay, stream: string, connect: (socket: string) => Promise<unknown>): Promise<void> {
+  async #through(carry: (socket: Socket) => void, connect: (socket: string) => Promise<unknown>): Promise<void> {
     const invite = (name: string) => connect(this.#qmp.pathOf(name));
-    await acceptNoFollow(this.#host.path(this.#qmp.folder), invite, await relay.open(stream));
+    await acceptNoFollow(this.#host.path(this.#qmp.folder), invite, carry);
   }
 
   /** @returns whether the disks are close enough for the switch-over */
