@@ -106,11 +106,15 @@ export class ContainerDriver implements GuestDriver<ContainerSpec> {
   /** It waits for no turn: nothing may keep a guest from being stopped. */
   async stop(guest: GuestProcess, { timeoutSeconds, signal }: StopOptions): Promise<void> {
     const gone = () => this.#isGone(guest);
-    const deadline = this.#clock.elapsedMs() + timeoutSeconds * 1000;
+    const beganAt = this.#clock.elapsedMs();
+    const deadline = beganAt + timeoutSeconds * 1000;
+    // Most containers end within seconds, and the delay until that is noticed adds to the downtime of a move.
+    const pauseMs = () => (this.#clock.elapsedMs() - beganAt < ASK_AGAIN_MS ? 25 : 200);
     // Repeated, because an init that is starting misses the first signal.
     while (this.#clock.elapsedMs() < deadline && !(await gone())) {
       await lxc(this.#host, "stop", guest, "--nowait").catch(() => {});
-      await pollUntil(this.#clock, gone, Math.min(ASK_AGAIN_MS, deadline - this.#clock.elapsedMs()), signal);
+      const withinMs = Math.min(ASK_AGAIN_MS, deadline - this.#clock.elapsedMs());
+      if (await pollUntil(this.#clock, gone, withinMs, signal, pauseMs)) return;
     }
     if (await gone()) return;
     // LXC also thaws it, and cleans up behind it. But an LXC that does not answer must not delay the end.

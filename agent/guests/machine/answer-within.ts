@@ -28,12 +28,13 @@ export async function pollUntil(
   holds: () => Promise<boolean>,
   withinMs: number,
   signal?: AbortSignal,
+  pauseMs = pollPauseMs,
 ): Promise<boolean> {
   const began = clock.elapsedMs();
   while (!(await holds())) {
     const waitedMs = clock.elapsedMs() - began;
     if (waitedMs >= withinMs) return false;
-    await clock.sleep(pollPauseMs(waitedMs), signal);
+    await clock.sleep(pauseMs(waitedMs), signal);
   }
   return true;
 }
