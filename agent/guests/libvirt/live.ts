@@ -27,6 +27,7 @@ export function eitherLive(host: Host, qemu: Live, libvirt: Live): Live {
     begin: async (key, ...rest) => (await of(key)).begin(key, ...rest),
     holdWrites: async (key) => (await of(key)).holdWrites(key),
     reserve: async (key) => (await of(key)).reserve(key),
+    stopTracking: async (key) => (await of(key)).stopTracking(key),
     abort: async (key) => (await of(key)).abort(key),
     finish: async (key, then) => (await of(key)).finish(key, then),
     receive: (machine, ...rest) => (machine.definition.driver === "Libvirt" ? libvirt : qemu).receive(machine, ...rest),

@@ -506,6 +506,17 @@ for (const kind of KINDS)
       await assert.rejects(release(), { reason: "SnapshotsTooSlow" });
     });
 
+    test("the end of write tracking does not release the writes that a snapshot holds", async () => {
+      await start();
+      const release = await n1.drivers.live.holdWrites(definition());
+      const stopped = n1.drivers.live.stopTracking(definition());
+      for (let i = 0; i < 20; i++) assert.ok((await qmp(n1, "query-block")).some(({ inserted }) => inserted?.bps_wr));
+      // On a busy host, the one write that QEMU admits may complete late.
+      await release().catch(() => {});
+      await stopped;
+      await assertUnharmed(n1);
+    });
+
     test("on shared storage only the memory moves", async (t) => {
       await start({}, { storageName: "share" });
       await migrate(t, n1, n2);

@@ -133,7 +133,7 @@ export class Sender {
     const stop = () => {
       this.#source?.[Symbol.dispose]();
       this.#source = undefined;
-      return drivers.live.abort(key);
+      return drivers.live.stopTracking(key);
     };
     const before = await drivers.live.describe(key);
     this.copied = carried(before).copied;

@@ -82,6 +82,11 @@ export class LiveMachines {
     }
   }
 
+  /** Undoes `begin` during a run. It waits for the run's snapshots, because it would release their held writes. */
+  stopTracking(key: GuestKey): Promise<void> {
+    return this.#parts.holds.afterHolds(key, () => this.abort(key));
+  }
+
   /** See `SnapshotHolds.holdWrites`. */
   holdWrites(key: GuestKey): Promise<ReleaseHold> {
     return this.#parts.holds.holdWrites(key);
