@@ -137,6 +137,9 @@ export function writeWrapper(folder: string): void {
 const WRAPPER = `#!/bin/sh
 # Runs Quorate with the Node beside it. The folder may lie anywhere and be reached through a symbolic link.
 bin=$(dirname "$(readlink -f "$0")")
+if [ "\${1-}" = plugin ] && [ -O "\${HOME-}" ]; then
+  export NODE_COMPILE_CACHE="\${NODE_COMPILE_CACHE:-\${XDG_CACHE_HOME:-$HOME/.cache}/quorate/compiled}"
+fi
 # New objects get at most 2 x 4 MB. Node would let them have 64 MB, which the controllers of a few hundred guests never give back.
 # No other flags for a smaller heap: --optimize-for-size takes 7 MB of 76 from an idle agent and costs it a tenth more of the processor
 # (measured side by side); --single-threaded-gc and a larger --min-semi-space-size change nothing.

@@ -1,0 +1,75 @@
+/** Fills the cache from which plugin.cjs runs the plugin. */
+import { hash } from "node:crypto";
+import { accessSync, constants, mkdirSync, readdirSync, readFileSync, rmSync, statSync } from "node:fs";
+import { dirname, join } from "node:path";
+import { pathToFileURL } from "node:url";
+import { build, type Plugin } from "esbuild";
+import { standInFor } from "../kube/index.ts";
+
+const root = dirname(import.meta.dirname);
+/** The libraries that most commands load. Others would only make the bundle slower to read. */
+const BUNDLED = /^(@kubernetes\/client-node|cli-table3|commander|js-yaml|picocolors|pino|prom-client)(\/|$)/;
+
+interface Cache {
+  readonly folder: string;
+  readonly store: (name: string, data: string) => void;
+  readonly stampOf: (files: readonly string[]) => string;
+}
+
+export async function bundlePlugin({ folder, store, stampOf }: Cache): Promise<void> {
+  mkdirSync(folder, { recursive: true, mode: 0o700 });
+  accessSync(folder, constants.W_OK);
+  const began = Date.now();
+  const { outputFiles, metafile } = await build({
+    entryPoints: ["plugin/main.ts"],
+    absWorkingDir: root,
+    bundle: true,
+    format: "cjs",
+    platform: "node",
+    target: "node24",
+    supported: { "dynamic-import": false },
+    minifyWhitespace: true,
+    lineLimit: 200,
+    plugins: [inPlace],
+    metafile: true,
+    write: false,
+    logLevel: "silent",
+  });
+  // npm replaces a library as a whole.
+  const inputs = Object.keys(metafile.inputs).map((file) =>
+    join(root, file.replace(/(.*node_modules\/(@[^/]+\/)?[^/]+)\/.*/, "$1/package.json")),
+  );
+  const files = [...new Set(inputs), import.meta.filename];
+  const stamp = stampOf(files);
+  if (files.some((file) => statSync(file).ctimeMs >= began)) return;
+  const code = `(function (module, require) {"use strict";${outputFiles[0]?.text}\n})`;
+  // V8 checks only the length of the source that bytecode was made from, so the names tell bundles apart.
+  const id = hash("sha256", code);
+  store(`${id}.js`, code);
+  store("index.json", JSON.stringify({ id, files, stamp }));
+  for (const name of readdirSync(folder))
+    if (/\.(js|bin)$/.test(name) && !name.startsWith(id)) rmSync(join(folder, name), { force: true });
+}
+
+/** kube/kubeconfig.ts without its hook, which `inPlace` replaces. */
+const KUBECONFIG = `import { createRequire } from "node:module";
+import { loadWith } from "./kubeconfig-stand-ins.ts";
+loadWith(createRequire(${JSON.stringify(import.meta.resolve("@kubernetes/client-node/dist/config.js"))}));
+export { KubeConfig } from "@kubernetes/client-node/dist/config.js";`;
+
+/** Lets the bundled modules find the same files and libraries as their sources do. */
+const inPlace: Plugin = {
+  name: "in-place",
+  setup({ onResolve, onLoad }) {
+    onResolve({ filter: /^[^.]|\.js$/ }, ({ path, importer }) => {
+      const standIn = standInFor(path, importer);
+      if (standIn !== undefined) return { path: join(root, "kube", standIn) };
+      return importer.endsWith(".ts") && !BUNDLED.test(path) ? { external: true } : undefined;
+    });
+    onLoad({ filter: /\.ts$/ }, ({ path }) => {
+      if (path === join(root, "kube/kubeconfig.ts")) return { contents: KUBECONFIG };
+      const meta = JSON.stringify({ url: pathToFileURL(path), dirname: dirname(path), filename: path });
+      return { contents: readFileSync(path, "utf8").replaceAll("import.meta.", () => `(${meta}).`), loader: "ts" };
+    });
+  },
+};
