@@ -4,6 +4,7 @@ import type { Agent } from "node:http";
 import https from "node:https";
 import { homedir } from "node:os";
 import { delimiter, dirname, resolve } from "node:path";
+import { createSecureContext } from "node:tls";
 import { load } from "js-yaml";
 import type { Clock } from "../lib/clock.ts";
 import { QuorateError } from "../lib/errors.ts";
@@ -133,10 +134,13 @@ export class Credentials {
     };
     const material = JSON.stringify([server, tls]);
     if (this.#target !== undefined && material === this.#material) return this.#target.agent;
+    // Otherwise each connection parses the keys again, and each request makes the name of its pool from them.
+    const { ca, cert, key, passphrase, ...checks } = tls;
+    const secureContext = server.startsWith("http:") ? undefined : createSecureContext({ ca, cert, key, passphrase });
     if (this.#target !== undefined) dropIdle(this.#target.agent);
     this.#material = material;
     const pooling = { keepAlive: true, keepAliveMsecs: 10_000, scheduling: "lifo" as const };
-    return server.startsWith("http:") ? new http.Agent(pooling) : new https.Agent({ ...pooling, ...tls });
+    return secureContext ? new https.Agent({ ...pooling, ...checks, secureContext }) : new http.Agent(pooling);
   }
 }
 
