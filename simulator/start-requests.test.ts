@@ -47,9 +47,9 @@ const ADD = NAMES.map((service) => ({ op: "service.add", service, node: "n1" }))
 
 describe(`each of ${NAMES.length} simultaneous starts on one host`, () => {
   for (const [what, services, ops, most] of [
-    ["a stopped service", declared({}), START, { requests: 15, writes: 5 }],
-    ["a stopped machine with a disk", declared({ machine: true, volumes: 1 }), START, { requests: 19, writes: 5 }],
-    ["a new service", {}, ADD, { requests: 18, writes: 6 }],
+    ["a stopped service", declared({}), START, { requests: 13, writes: 5 }],
+    ["a stopped machine with a disk", declared({ machine: true, volumes: 1 }), START, { requests: 15, writes: 5 }],
+    ["a new service", {}, ADD, { requests: 15, writes: 6 }],
   ] as const)
     it(`of ${what} takes at most ${most.requests} requests and ${most.writes} status writes`, async (t) => {
       const [all, idle] = [await requestsOf(services, ops), await requestsOf(services, [])];

@@ -129,6 +129,7 @@ const ISOLATED_ROUND_MS = 500;
 const WOKEN = "woken";
 /** Steps within one round: acquire, arm and start follow each other at once. */
 const STEPS_A_ROUND = 8;
+const RESULTS_AT_ONCE = 4;
 
 /**
  * The shell around `lrmStep`. It gathers the input, makes the step and carries out its effects. While that changes
@@ -142,6 +143,8 @@ export class Lrm {
   #lastRound = Number.NEGATIVE_INFINITY;
   #lastBeat = Number.NEGATIVE_INFINITY;
   #lastReport = "";
+  /** The report of a renewal that is under way. It needs no second one. */
+  #pendingReport: string | undefined;
   #membership = "";
   /** When its report of the membership last changed. A later change may be no change of members, so several count. */
   #changedAt: readonly number[] = [];
@@ -478,13 +481,14 @@ export class Lrm {
 
   /** A result that can't be written now is kept and written later, because the step reports it only once. */
   async #reportResults(): Promise<void> {
-    for (const [guest, result] of this.#unreported) {
-      await this.#attempt(`report the result of "${guest}"`, async () => {
+    const write = ([guest, result]: [string, CommandResult]) =>
+      this.#attempt(`report the result of "${guest}"`, async () => {
         await this.#options.report(guest, result);
         if (this.#unreported.get(guest) === result) this.#unreported.delete(guest);
         return false;
       });
-    }
+    const results = [...this.#unreported];
+    while (results.length > 0) await Promise.all(results.splice(0, RESULTS_AT_ONCE).map(write));
   }
 
   /**
@@ -533,7 +537,8 @@ export class Lrm {
     // Without quorum, the host lives by these renewals alone.
     const usual = around.quorate ? renewIntervalMs : renewIntervalMs / 2;
     const interval = this.#isClosing() ? CLOSING_RENEWAL_MS : usual;
-    if (this.#reportOf(around) === this.#lastReport && now - this.#lastBeat < interval) return;
+    const isReported = this.#reportOf(around) === (this.#pendingReport ?? this.#lastReport);
+    if (isReported && now - this.#lastBeat < interval) return;
     await this.#attempt("renew the node's Lease", async () => {
       await keeper.renewing(async () => {
         const { renewedAt } = lease.observation;
@@ -554,7 +559,12 @@ export class Lrm {
   async #renew(signal: AbortSignal): Promise<Observed> {
     const around = await this.#observe();
     const report = this.#reportOf(around);
-    await this.#options.lease.beat({ ...this.#beat(around), onlyIfFree: !this.#mayRenew(around) }, signal);
+    this.#pendingReport = report;
+    try {
+      await this.#options.lease.beat({ ...this.#beat(around), onlyIfFree: !this.#mayRenew(around) }, signal);
+    } finally {
+      this.#pendingReport = undefined;
+    }
     this.#lastReport = report;
     return around;
   }

@@ -10,6 +10,7 @@ import type { GuestOwner, StartPermit } from "../owner/index.ts";
 import { patchStatus, sharedCall, writeStatus } from "../runtime/index.ts";
 import type { KeeperSupervisor } from "../watchdog/index.ts";
 import { BootFile } from "./boot-file.ts";
+import { gathering } from "./gathering.ts";
 import { commanded, knownResults } from "./guests.ts";
 import { LeaseFile } from "./lease-file.ts";
 import { type CommandResult, Lrm, type LrmOptions, type LrmSurroundings } from "./lrm.ts";
@@ -52,10 +53,13 @@ export class NodeLrm {
    */
   readonly permit: StartPermit;
   readonly #lease: NodeLease;
+  readonly #options: NodeLrmOptions;
+  #last: LrmSurroundings | undefined;
 
   /** Call this when the caches are filled: earlier results are read from them. */
   constructor(options: NodeLrmOptions) {
     const { client, clock, node, namespace, log, bootId, caches, keeper, guests, moves, observe, onMode } = options;
+    this.#options = options;
     this.#shutdowns = new SelfShutdowns(options.host, node);
     this.#work = new WorkTable(operationsOf(options, this.#shutdowns), clock, log, (hasStarted) => {
       const poke = () => this.poke();
@@ -77,7 +81,7 @@ export class NodeLrm {
     });
     this.#lease = lease;
     const gate = new StartGate({ client, namespace, node, lease, clock, members: options.members, leaseMs });
-    this.permit = this.#permitOf(gate, guests);
+    this.permit = this.#permitOf(gate, options);
     const strays = straySupervisor(options, lease);
     this.#strays = strays;
     const back = storeReturn(options);
@@ -124,16 +128,20 @@ export class NodeLrm {
 
   /** Does not wait: the LRM's input must be of one moment. */
   #observed(around: LrmSurroundings): LrmSurroundings {
+    this.#last = around;
     void this.#shutdowns.observe(around.guests);
     return around;
   }
 
-  #permitOf(gate: StartGate, guests: GuestWatch): StartPermit {
+  #permitOf(gate: StartGate, { guests, clock, caches }: NodeLrmOptions): StartPermit {
+    // A single start does not wait. Where there are two, more usually follow.
+    const gather = gathering(clock, () => (this.#work.starts < 2 ? 1 : parametersOf(caches.cluster()).maxWorkers));
     // The signals of all starts abort together, when the agent stops.
     const renew = sharedCall((signal: AbortSignal) => this.#lrm.sayNow(signal));
     return {
-      confirm: (guest, command, before) => gate.confirm(guest, command, before),
+      confirm: (...asked) => gather().then(() => gate.confirm(...asked)),
       announce: async (guest, signal) => {
+        await gather();
         guests.expect(guest);
         await renew(signal).catch((error: unknown) => {
           const { reason, message } = classify(error);
@@ -152,9 +160,17 @@ export class NodeLrm {
     return this.#lrm.sayNow(signal);
   }
 
-  /** Something changed: look at once. */
-  poke(): void {
-    this.#lrm.poke();
+  /** Begins a round at once. @param guest whose objects changed. One of another node waits for the periodic round. */
+  poke(guest?: string): void {
+    if (guest === undefined || this.#concerns(guest)) this.#lrm.poke();
+  }
+
+  #concerns(guest: string): boolean {
+    const { caches, node } = this.#options;
+    const { nodeName, targetNodeName } = caches.record(guest) ?? {};
+    const { guests = {}, processes } = this.#last ?? {};
+    const wasHere = Object.hasOwn(guests, guest) || processes?.has(guest) === true;
+    return wasHere || [nodeName, targetNodeName, caches.guest(guest)?.status?.nodeName].includes(node);
   }
 
   /**

@@ -84,16 +84,17 @@ export class StartGate {
    * Reads with quorum everything that a start of this guest depends on.
    * @param command uid of the command that asks for it
    * @param before the Guest that an earlier call in the same start returned. It must still be the same one.
+   * @param assumed replaces the read of the Guest. The caller must then prove it current by a compare-and-swap.
    * @returns the Guest as it is
    * @throws StartRefused with a reason of `mayStart`, or PresentUnknown when it could not be read
    */
-  async confirm(guest: string, command: string, before?: Guest): Promise<Guest> {
+  async confirm(guest: string, command: string, before?: Guest, assumed?: Guest): Promise<Guest> {
     const { client, namespace, node, lease } = this.#options;
     const { own } = lease;
     const key = { namespace, name: guest };
     const [leases, object, resource] = await Promise.all([
       this.#readLeases(),
-      client.get(GUESTS, key),
+      assumed ?? client.get(GUESTS, key),
       client.get(HA_RESOURCES, key),
     ]).catch(unreadable(guest));
     if (!lease.isHeld)

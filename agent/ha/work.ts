@@ -48,6 +48,11 @@ export class WorkTable {
     return Object.fromEntries(this.#entries);
   }
 
+  /** How many starts are under way. */
+  get starts(): number {
+    return [...this.#entries.values()].filter(({ action, outcome }) => action === "start" && !outcome).length;
+  }
+
   begin(
     guest: string,
     uid: string,

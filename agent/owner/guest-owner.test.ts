@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { Guest, VmidTwins } from "../../crds/index.ts";
+import { ConflictError } from "../../kube/index.ts";
 import { systemClock } from "../../lib/clock.ts";
 import { QuorateError } from "../../lib/errors.ts";
 import { processLog } from "../../lib/log.ts";
@@ -551,6 +552,31 @@ describe("a start", () => {
     };
     await made.start("web1", "u1", abort);
     assert.deepEqual(guests.object.status?.volumes, [{ name: "root" }]);
+  });
+
+  it("reads the Guest again if its write conflicts, and is refused if the guest was rebound", async () => {
+    for (const boundTo of ["n2", "n3"]) {
+      using host = new FakeHost();
+      const guests = new Announced(guest({ lastOn: "n2" }));
+      const log: string[] = [];
+      const real = guests.permit("n2");
+      let isAssumed = false;
+      guests.permit = () => ({
+        ...real,
+        confirm: async (name, command, _before, assumed) => {
+          isAssumed = assumed !== undefined;
+          return assumed ?? real.confirm(name, command);
+        },
+        intend: async (object) => {
+          if (!isAssumed) return real.intend(object);
+          guests.bind(boundTo);
+          throw new StartRefused("IntentNotWritten", "changed", { cause: new ConflictError("Conflict", 409, "") });
+        },
+      });
+      const start = withVolume(guests.owner("n2", host, log), { snapshots: [] }).start("web1", "u1", abort);
+      await (boundTo === "n2" ? start : assert.rejects(start, { reason: "WrongNode" }));
+      assert.deepEqual(log, boundTo === "n2" ? ["started on n2"] : []);
+    }
   });
 
   it("is not made when it can't be announced or written", async () => {

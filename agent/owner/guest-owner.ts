@@ -8,6 +8,7 @@ import {
   type VmidTwins,
   vmidNotUnique,
 } from "../../crds/index.ts";
+import { ConflictError } from "../../kube/index.ts";
 import { classify, QuorateError } from "../../lib/errors.ts";
 import { activateVolumes, type Guests, guestDefinition, type Media, StartRefused, vmidOf } from "../guests/index.ts";
 import type { GuestVolume } from "../storage/index.ts";
@@ -55,14 +56,15 @@ export interface StartPermit {
   /**
    * Reads the present state with quorum.
    * @param before as returned earlier in this start.
+   * @param assumed replaces the read of the Guest. Only for a call that `intend` follows.
    * @returns the Guest as it is
    */
-  confirm(guest: string, command: string, before?: Guest): Promise<Guest>;
+  confirm(guest: string, command: string, before?: Guest, assumed?: Guest): Promise<Guest>;
   /** This node's Lease names the guest from now on. */
   announce(guest: string, signal: AbortSignal): Promise<void>;
   /**
    * Writes into Guest.status that the guest runs here, since when and with which volumes. Fails if the Guest object has
-   * been replaced.
+   * changed.
    * @returns the number of the run
    */
   intend(guest: Guest): Promise<number | undefined>;
@@ -127,15 +129,19 @@ export class GuestOwner {
     await data?.verify();
     if (await prepareDisks(known, this.#options, data)) await memory.hardware.endGeneration(guest);
     const definition = guestDefinition(await memory.complete(guest, false), namespace);
+    let lastRead = guest;
+    const intend = async (hardware?: GuestHardware, assumed?: Guest) => {
+      const now = await permit.confirm(name, command, guest, assumed);
+      // A volume that was added to the spec meanwhile has no disk yet.
+      return permit.intend({ ...now, spec: guest.spec, status: { ...now.status, ...(hardware && { hardware }) } });
+    };
     // The guest counts as having run here only once it has a process. If the process can't be started, the newest data
     // are still on the previous node.
     const launch = async (hardware?: GuestHardware) => {
-      const now = await permit.confirm(name, command, guest);
-      // A volume that was added to the spec meanwhile has no disk yet.
-      const run = await permit.intend({
-        ...now,
-        spec: guest.spec,
-        status: { ...now.status, ...(hardware && { hardware }) },
+      // The write is a compare-and-swap, so the Guest is read again only if it has changed.
+      const run = await intend(hardware, lastRead).catch((error: unknown) => {
+        if (error instanceof StartRefused && error.cause instanceof ConflictError) return intend(hardware);
+        throw error;
       });
       await stampRun(storages.localVolumes(this.#options.guest(name) ?? known), run, this.#options);
       this.#requireAdopted(name);
@@ -143,7 +149,7 @@ export class GuestOwner {
     };
     try {
       await permit.announce(name, signal);
-      if (definition.volumes.length > 0) await permit.confirm(name, command, guest);
+      if (definition.volumes.length > 0) lastRead = await permit.confirm(name, command, guest);
       const disks = await activateVolumes(host, definition, storage);
       await drivers.start(definition, { disks, media, signal, launch });
     } finally {
