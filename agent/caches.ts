@@ -17,7 +17,14 @@ import {
   type VmidTwins,
   vmidTwins,
 } from "../crds/index.ts";
-import { CONFIG_MAPS, type ConfigMap, type KubeObject, type ResourceType, type WatchCache } from "../kube/index.ts";
+import {
+  CONFIG_MAPS,
+  type ConfigMap,
+  type KubeObject,
+  parseKey,
+  type ResourceType,
+  type WatchCache,
+} from "../kube/index.ts";
 import type { NodeAgentOptions } from "./options.ts";
 import { watchOf } from "./runtime/index.ts";
 
@@ -49,16 +56,18 @@ export class NodeCaches {
   constructor(
     options: Pick<NodeAgentOptions, "node" | "namespace" | "client" | "clock" | "log" | "random">,
     onChange: () => void,
+    onGuestChange: (guest: string) => void,
   ) {
     const { namespace, node } = options;
     this.#node = node;
     this.#namespace = namespace;
     const cache = <T extends KubeObject>(type: ResourceType<T>, selector: { fieldSelector?: string } = {}) =>
       watchOf(options, type, { onChange, ...selector });
+    const ofGuest = { onChange: (key: string) => onGuestChange(parseKey(key).name) };
     this.#clusters = cache(CLUSTERS);
     this.#nodes = cache(CLUSTER_NODES);
-    this.#guests = cache(GUESTS);
-    this.#resources = cache(HA_RESOURCES);
+    this.#guests = watchOf(options, GUESTS, ofGuest);
+    this.#resources = watchOf(options, HA_RESOURCES, ofGuest);
     this.#jobs = cache(REPLICATION_JOBS);
     this.#config = cache(CONFIG_MAPS, { fieldSelector: `metadata.name=${COROSYNC_CONFIG}` });
   }

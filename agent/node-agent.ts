@@ -45,13 +45,8 @@ export class NodeAgent {
     this.#parts = makeParts({
       ...options,
       log,
-      onChange: () => {
-        if (this.#lrm === undefined) return;
-        this.#lrm.poke();
-        this.#parts.locks.refresh();
-        this.#parts.moves?.poke();
-        this.#parts.fencing.reconcile();
-      },
+      onChange: () => this.#changed(),
+      onGuestChange: (guest) => this.#changed(guest),
       announce: () => this.#announceWatchdog(),
       renewedAt: () => this.#lrm?.renewedAt,
       sayNow: async (signal) => {
@@ -63,6 +58,14 @@ export class NodeAgent {
         return this.#lrm.permit;
       },
     });
+  }
+
+  #changed(guest?: string): void {
+    if (this.#lrm === undefined) return;
+    this.#lrm.poke(guest);
+    this.#parts.locks.refresh();
+    this.#parts.moves?.poke();
+    this.#parts.fencing.reconcile();
   }
 
   /** When the LRM last made a round, on the clock's elapsedMs. The liveness probe checks its age. */
@@ -234,7 +237,8 @@ export class NodeAgent {
 
   async #measureLoad(): Promise<void> {
     const { caches, guests, history, load } = this.#parts;
-    const running = caches.guests().filter(({ metadata }) => guests.running(metadata.name) === true);
+    const isFresh = guests.isFresh();
+    const running = caches.guests().filter(({ metadata }) => guests.running(metadata.name, isFresh) === true);
     const reading = await load.measure(running);
     // The scheduler's load must not wait for the graphs.
     void history?.record(reading, running);

@@ -47,6 +47,8 @@ import { KeeperSupervisor, programOnHost } from "./watchdog/index.ts";
 export interface PartsOptions extends NodeAgentOptions {
   /** Something changed: the LRM looks at once. */
   readonly onChange: () => void;
+  /** Replaces `onChange` where only the Guest or HAResource of this name has changed. */
+  readonly onGuestChange: (guest: string) => void;
   /** See `KeeperCareOptions.announce`. */
   readonly announce: () => Promise<number | undefined>;
   /** See `SleepWatchOptions.renewedAt`. */
@@ -98,7 +100,7 @@ function hostParts({ announce, onChange, ...options }: PartsOptions) {
   const { client, clock, host, log, node, release } = options;
   const events = new EventRecorder({ client, controller: "quorate.dev/agent", instance: node, clock, log });
   const reset = new ResetWatch(host);
-  const caches = new NodeCaches(options, onChange);
+  const caches = new NodeCaches(options, onChange, options.onGuestChange);
   const corosync = new CorosyncObserver({ host, clock, log, onChange });
   const shutdown = new ShutdownWatch({ host, clock, log, onRequest: onChange });
   const goesDown = () => shutdown.requested;

@@ -101,16 +101,16 @@ export class GuestWatch {
   }
 
   /** Whether the guest runs here; "unknown" when the host did not answer lately. */
-  running(guest: string): boolean | "unknown" {
-    if (!this.#isFresh()) return "unknown";
+  running(guest: string, isFresh = this.isFresh()): boolean | "unknown" {
+    if (!isFresh) return "unknown";
     const state = this.#states.get(guest);
     if (state === "Unknown") return "unknown";
     return state !== undefined && state !== "Stopped";
   }
 
   /** For the failure policy of HA. Empty around a start, when the host's last answer may be about the run before. */
-  lastRun(guest: string): { failure?: string; isStable?: boolean } {
-    const told = this.#isFresh() && !this.#expected.has(guest) ? this.#told.get(guest) : undefined;
+  lastRun(guest: string, isFresh = this.isFresh()): { failure?: string; isStable?: boolean } {
+    const told = isFresh && !this.#expected.has(guest) ? this.#told.get(guest) : undefined;
     if (told === undefined) return {};
     const { state, fault, startedAt } = told;
     if (fault !== undefined && (state === "Stopped" || fault.reason === CRASH_LOOP))
@@ -119,7 +119,8 @@ export class GuestWatch {
     return ranMs >= STABLE_AFTER_MS ? { isStable: true } : {};
   }
 
-  #isFresh(): boolean {
+  /** Whether the host has answered lately. Reading the clock is a system call, so ask once for many guests. */
+  isFresh(): boolean {
     return this.#options.clock.elapsedMs() - this.#askedAt <= FRESH_MS;
   }
 
@@ -152,8 +153,8 @@ export class GuestWatch {
   latest(guest: Guest): Guest {
     const own = this.#own.get(guest.metadata.name);
     if (own === undefined || own.guest.metadata.uid !== guest.metadata.uid) return guest;
-    if (this.#options.clock.elapsedMs() - own.at > OWN_WRITE_MS) return guest;
-    return isEarlierVersion(guest.metadata.resourceVersion, own.guest.metadata.resourceVersion) ? own.guest : guest;
+    const isNewer = isEarlierVersion(guest.metadata.resourceVersion, own.guest.metadata.resourceVersion);
+    return isNewer && this.#options.clock.elapsedMs() - own.at <= OWN_WRITE_MS ? own.guest : guest;
   }
 
   /**
@@ -312,12 +313,13 @@ export class GuestWatch {
    */
   async report(): Promise<void> {
     const { guests, node, clock } = this.#options;
-    const isAnswered = this.#isFresh();
-    for (const [name, { at }] of this.#own) if (clock.elapsedMs() - at > OWN_WRITE_MS) this.#own.delete(name);
+    const isAnswered = this.isFresh();
+    const now = clock.elapsedMs();
+    for (const [name, { at }] of this.#own) if (now - at > OWN_WRITE_MS) this.#own.delete(name);
     for (const cached of guests()) {
-      if (isAnswered && !this.#isFresh()) return;
       const { name } = cached.metadata;
       if (this.latest(cached).status?.nodeName === node) {
+        if (isAnswered && !this.isFresh()) return;
         await this.#reporting.run(name, () => this.#report(this.latest(cached)));
         continue;
       }
@@ -369,18 +371,19 @@ export class GuestWatch {
    */
   #wasWithdrawn(guest: Guest): boolean {
     const renewedAt = this.#options.renewedAt() ?? Number.NEGATIVE_INFINITY;
-    const isHeard = this.#options.clock.elapsedMs() - renewedAt < FRESH_MS;
+    const isHeard = () => this.#options.clock.elapsedMs() - renewedAt < FRESH_MS;
     const { reason } = findCondition(guest, "Ready") ?? {};
-    return reason === NODE_CHANGED || (isHeard && reason === NOT_CONFIRMED);
+    return reason === NODE_CHANGED || (reason === NOT_CONFIRMED && isHeard());
   }
 
   async #status(guest: Guest, seen: GuestState | undefined, wall: string): Promise<GuestStatus> {
     const { node, drivers, health } = this.#options;
     const { name, generation = 0 } = guest.metadata;
-    const state = this.#isFresh() ? (seen ?? "Stopped") : "Unknown";
+    const isFresh = this.isFresh();
+    const state = isFresh ? (seen ?? "Stopped") : "Unknown";
     const running = state === "Running";
     const startedAt = (running ? this.#startedAt.get(name) : undefined) ?? guest.status?.startTime;
-    const told = this.#isFresh() ? this.#told.get(name) : undefined;
+    const told = isFresh ? this.#told.get(name) : undefined;
     const isPaused = this.#askedAt - (this.#pausedAt.get(name) ?? Infinity) > PAUSED_MS;
     const facts = {
       node,

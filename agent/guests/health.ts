@@ -69,11 +69,12 @@ export class GuestHealth {
     const { clock, log } = this.#options;
     const names = new Set(guests.map(({ metadata }) => metadata.name));
     for (const name of this.#runs.keys()) if (!names.has(name)) this.#runs.delete(name);
+    const now = clock.elapsedMs();
     for (const guest of guests) {
       const run = this.#runOf(guest);
-      if (run.isChecked || clock.elapsedMs() - run.checkedAt < RECONCILE_MS) continue;
+      if (run.isChecked || now - run.checkedAt < RECONCILE_MS) continue;
       run.isChecked = true;
-      run.checkedAt = clock.elapsedMs();
+      run.checkedAt = now;
       this.#check(guest, run)
         .catch((error: unknown) => log.debug({ guest: guest.metadata.name }, `not checked: ${classify(error).message}`))
         .finally(() => {

@@ -16,7 +16,8 @@ export interface UnitProcesses {
   readonly folder?: string | undefined;
 }
 
-const PROPERTIES = ["Id", "MainPID", "ControlGroup", "CPUUsageNSec"];
+const PROPERTIES = ["Id", "MainPID", "ControlGroup"];
+const COUNTERS = ["CPUUsageNSec"];
 const TIMEOUT_MS = 15_000;
 /** USER_HZ, the same on all that Linux runs on today. */
 const TICK_MS = 10;
@@ -26,7 +27,7 @@ const HIERARCHIES = ["/sys/fs/cgroup", "/sys/fs/cgroup/unified", "/sys/fs/cgroup
 /** The loads of running units, by name. Units without readable data are left out. */
 export async function unitLoads(host: Host, units: readonly string[]): Promise<Map<string, UnitLoad>> {
   if (units.length === 0) return new Map();
-  const told = (await host.systemd?.show(units, PROPERTIES)) ?? (await show(host, units));
+  const told = (await host.systemd?.watch(units, PROPERTIES, COUNTERS)) ?? (await show(host, units));
   const loads = new Map<string, UnitLoad>();
   for (const properties of told) {
     const value = (name: string) => properties.get(name) ?? "";
@@ -49,7 +50,7 @@ export async function unitLoads(host: Host, units: readonly string[]): Promise<M
 }
 
 async function show(host: Host, units: readonly string[]): Promise<Map<string, string>[]> {
-  const command = ["show", `--property=${PROPERTIES.join()}`, "--", ...units];
+  const command = ["show", `--property=${[...PROPERTIES, ...COUNTERS].join()}`, "--", ...units];
   return unitBlocks((await host.run("systemctl", command, { timeoutMs: TIMEOUT_MS })).stdout);
 }
 

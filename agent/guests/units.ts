@@ -70,14 +70,18 @@ export class HostUnits {
   async statuses(units: readonly string[]): Promise<Map<string, UnitStatus>> {
     const asked = [...new Set(units)];
     if (asked.length === 0) return new Map();
-    // The bus leaves lists out. It is asked for each unit by itself, so an answer is of that name.
     const told = await this.#host.systemd?.watch(asked, PROPERTIES);
-    const blocks = told?.map((block, i) => new Map(block).set("Names", asked[i] ?? "")) ?? (await this.#show(asked));
+    const blocks = told ?? (await this.#show(asked));
     if (blocks.length !== asked.length)
       throw unknown(asked.join(", "), new Error(`systemctl show reported ${blocks.length} units`));
     return new Map(
       asked.flatMap((unit, i) => {
-        const status = statusOf(blocks[i], unit);
+        const block = blocks[i];
+        // The bus is asked for each unit by itself, so its answer is of that name.
+        const isOfUnit = told || block?.get("Id") === unit || block?.get("Names")?.split(" ").includes(unit);
+        if (block === undefined || !isOfUnit) return [];
+        const status = parsed.get(block) ?? statusOf(block, unit);
+        parsed.set(block, status);
         return status === undefined ? [] : [[unit, status] as const];
       }),
     );
@@ -142,7 +146,10 @@ export class HostUnits {
 
   /** Starts or stops a unit the host has. */
   async change(verb: "start" | "stop", unit: string, timeoutMs: number): Promise<void> {
-    await this.#host.run("systemctl", ["--no-ask-password", verb, "--", unit], { timeoutMs });
+    const result = verb === "start" ? await this.#host.systemd?.start(unit, timeoutMs) : undefined;
+    if (result === undefined) await this.#host.run("systemctl", ["--no-ask-password", verb, "--", unit], { timeoutMs });
+    else if (result !== "done" && result !== "skipped")
+      throw new QuorateError("StartFailed", `the start of ${unit} ended with "${result}"; see journalctl -u ${unit}`);
   }
 
   async kill(unit: string, signal: "SIGTERM" | "SIGKILL"): Promise<void> {
@@ -185,19 +192,20 @@ export class HostUnits {
   }
 }
 
-function statusOf(value: Map<string, string> | undefined, unit: string): UnitStatus | undefined {
-  if (value === undefined) return undefined;
+/** The bus returns the same properties while a unit is unchanged. */
+const parsed = new WeakMap<object, UnitStatus | undefined>();
+
+function statusOf(value: ReadonlyMap<string, string>, unit: string): UnitStatus | undefined {
   const active = value.get("ActiveState");
   const id = value.get("Id");
   if (active === undefined || id === undefined) return undefined;
-  if (id !== unit && !value.get("Names")?.split(" ").includes(unit)) return undefined;
   const hasFailed = value.get("SubState") === "auto-restart" && value.get("Result") !== "success";
   const since = /^@([0-9]+)/.exec(value.get("ActiveEnterTimestamp") ?? "")?.[1];
   return {
     active: KNOWN.find((known) => known === active) ?? "other",
     loaded: value.get("LoadState") !== "not-found",
     mainPid: Number(value.get("MainPID") ?? 0),
-    result: `${value.get("Result")} ${value.get("ExecMainStatus")}`,
+    result: `${value.get("Result") ?? "success"} ${value.get("ExecMainStatus") ?? 0}`,
     ...(id === unit ? {} : { aliasOf: id }),
     ...(value.get("UnitFileState") === "enabled" ? { isEnabled: true } : {}),
     ...(hasFailed ? { failedRun: Number(value.get("NRestarts") ?? 0) } : {}),

@@ -37,8 +37,9 @@ export function surroundings(parts: SurroundingsParts): LrmSurroundings {
   const self = caches.self();
   const { status: watchdog } = keeper;
   const armed = findCondition(cluster, ARMED);
+  const isFresh = guests.isFresh();
   const running = (name: string) =>
-    guests.running(name) && (moves?.isUnsettled(name) ? "unknown" : guests.running(name));
+    guests.running(name, isFresh) && (moves?.isUnsettled(name) ? "unknown" : guests.running(name, isFresh));
   const isUnderHa = (name: string) => caches.resource(name) !== undefined;
   const incoming = moves?.incoming() ?? [];
   const here = guestsHere(
@@ -47,7 +48,7 @@ export function surroundings(parts: SurroundingsParts): LrmSurroundings {
     new Map(caches.guests().map((guest) => [guest.metadata.name, guest])),
     running,
     guests.here(),
-    (name) => guests.lastRun(name),
+    (name) => guests.lastRun(name, isFresh),
   );
   return {
     quorate: corosync.quorate(),

@@ -26,6 +26,7 @@ export interface DbusCall {
 
 const CALL = 1;
 export const SIGNAL = 4;
+export const JOB_REMOVED = "JobRemoved";
 const MAX_BYTES = 128 * 1024 * 1024;
 /** Bytes of the fixed part, with the length of the header's fields at its end. */
 const FIXED = 16;
@@ -71,7 +72,7 @@ export function readMessage(bytes: Buffer): { message: DbusMessage; length: numb
   const signature = String(fields.get(FIELD.signature) ?? "");
   const reply = fields.get(FIELD.reply);
   const text = (field: number) => (fields.has(field) ? String(fields.get(field)) : undefined);
-  const isSignal = bytes[1] === SIGNAL;
+  const isSkipped = bytes[1] === SIGNAL && text(FIELD.member) !== JOB_REMOVED;
   return {
     length,
     message: {
@@ -81,52 +82,53 @@ export function readMessage(bytes: Buffer): { message: DbusMessage; length: numb
       member: text(FIELD.member),
       errorName: text(FIELD.error),
       // Systemd sends large signals for each change of any unit, and only their subject matters.
-      body: isSignal ? [] : typesOf(signature).map((type) => body.value(type)),
+      body: isSkipped ? [] : typesOf(signature).map((type) => body.value(type)),
     },
   };
 }
 
 class Writer {
-  readonly #parts: Buffer[] = [];
-  length = 0;
+  /** One character for each byte. */
+  #text = "";
 
-  #add(part: Buffer): this {
-    this.#parts.push(part);
-    this.length += part.length;
+  get length(): number {
+    return this.#text.length;
+  }
+
+  #add(part: string): this {
+    this.#text += part;
     return this;
   }
 
   align(to: number): this {
-    return this.#add(Buffer.alloc(aligned(this.length, to) - this.length));
+    return this.#add("\0".repeat(aligned(this.length, to) - this.length));
   }
 
   bytes(...values: number[]): this {
-    return this.#add(Buffer.from(values));
+    return this.#add(String.fromCharCode(...values));
   }
 
   uint32(value: number): this {
-    const part = Buffer.alloc(4);
-    part.writeUInt32LE(value);
-    return this.align(4).#add(part);
+    return this.align(4).bytes(value & 255, (value >>> 8) & 255, (value >>> 16) & 255, value >>> 24);
   }
 
   string(value: string): this {
-    const text = Buffer.from(value);
+    const text = /^[ -~]*$/.test(value) ? value : Buffer.from(value).toString("latin1");
     return this.uint32(text.length).#add(text).bytes(0);
   }
 
   signature(value: string): this {
-    return this.bytes(value.length).#add(Buffer.from(value)).bytes(0);
+    return this.bytes(value.length).#add(value).bytes(0);
   }
 
   array(values: readonly string[]): this {
     const inner = new Writer();
     for (const value of values) inner.string(value);
-    return this.uint32(inner.length).#add(inner.done());
+    return this.uint32(inner.length).#add(inner.#text);
   }
 
   done(): Buffer {
-    return Buffer.concat(this.#parts);
+    return Buffer.from(this.#text, "latin1");
   }
 }
 
@@ -143,31 +145,31 @@ class Reader {
   value(type: string): DbusValue {
     switch (type[0]) {
       case "y":
-        return this.#take(1).readUInt8();
+        return this.#bytes.readUInt8(this.#take(1));
       case "b":
-        return this.#take(4).readUInt32LE() === 1;
+        return this.#bytes.readUInt32LE(this.#take(4)) === 1;
       case "n":
-        return this.#take(2).readInt16LE();
+        return this.#bytes.readInt16LE(this.#take(2));
       case "q":
-        return this.#take(2).readUInt16LE();
+        return this.#bytes.readUInt16LE(this.#take(2));
       case "i":
-        return this.#take(4).readInt32LE();
+        return this.#bytes.readInt32LE(this.#take(4));
       case "u":
       case "h":
-        return this.#take(4).readUInt32LE();
+        return this.#bytes.readUInt32LE(this.#take(4));
       case "x":
-        return this.#take(8).readBigInt64LE();
+        return this.#bytes.readBigInt64LE(this.#take(8));
       case "t":
-        return this.#take(8).readBigUInt64LE();
+        return this.#bytes.readBigUInt64LE(this.#take(8));
       case "d":
-        return this.#take(8).readDoubleLE();
+        return this.#bytes.readDoubleLE(this.#take(8));
       case "s":
       case "o":
-        return this.#text(this.#take(4).readUInt32LE());
+        return this.#text(this.#bytes.readUInt32LE(this.#take(4)));
       case "g":
-        return this.#text(this.#take(1).readUInt8());
+        return this.#text(this.#bytes.readUInt8(this.#take(1)));
       case "v":
-        return this.value(this.#text(this.#take(1).readUInt8()));
+        return this.value(this.#text(this.#bytes.readUInt8(this.#take(1))));
       case "a":
         return this.#array(type.slice(1));
       case "(":
@@ -180,7 +182,7 @@ class Reader {
   }
 
   #array(member: string): readonly DbusValue[] {
-    const length = this.#take(4).readUInt32LE();
+    const length = this.#bytes.readUInt32LE(this.#take(4));
     this.#align(alignmentOf(member));
     const end = this.#at + length;
     const values: DbusValue[] = [];
@@ -192,13 +194,12 @@ class Reader {
     this.#at = aligned(this.#at, to);
   }
 
-  /** A number of n bytes is aligned to n bytes. */
-  #take(size: number): Buffer {
+  /** A number of n bytes is aligned to n bytes. @returns its offset */
+  #take(size: number): number {
     this.#align(size);
-    const part = this.#bytes.subarray(this.#at, this.#at + size);
-    if (part.length < size) throw new Error("a D-Bus message that ends too early");
+    if (this.#at + size > this.#bytes.length) throw new Error("a D-Bus message that ends too early");
     this.#at += size;
-    return part;
+    return this.#at - size;
   }
 
   #text(length: number): string {
@@ -214,20 +215,10 @@ function aligned(at: number, to: number): number {
   return Math.ceil(at / to) * to;
 }
 
-function alignmentOf(type: string): number {
-  const alignments: Readonly<Record<string, number>> = {
-    y: 1,
-    g: 1,
-    v: 1,
-    n: 2,
-    q: 2,
-    x: 8,
-    t: 8,
-    d: 8,
-    "(": 8,
-    "{": 8,
-  };
-  return alignments[type[0] ?? ""] ?? 4;
+function alignmentOf([letter = ""]: string): number {
+  if ("ygv".includes(letter)) return 1;
+  if ("nq".includes(letter)) return 2;
+  return "xtd({".includes(letter) ? 8 : 4;
 }
 
 /** Takes a signature apart into complete types. */

@@ -1,5 +1,14 @@
 import { randomBytes } from "node:crypto";
-import { chmodSync, lstatSync, mkdirSync, readlinkSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import {
+  chmodSync,
+  lstatSync,
+  mkdirSync,
+  readFileSync,
+  readlinkSync,
+  renameSync,
+  rmSync,
+  writeFileSync,
+} from "node:fs";
 import { link, mkdir, open, readFile, rename, rm } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { QuorateError } from "../../lib/errors.ts";
@@ -110,11 +119,15 @@ async function keepBackup(path: string, backup: string): Promise<void> {
   await syncFolder(dirname(backup));
 }
 
+/** Small files of the kernel that are read for each guest. An asynchronous read wakes a thread six times. */
+const NEVER_BLOCKS = /^(\/proc\/\d+\/root)?\/(proc\/\d+\/status|sys\/fs\/cgroup\/.*\/cgroup\.procs)$/;
+
 /** See Host.readFile. */
 export async function readWholeFile(path: string, maxBytes: number): Promise<Buffer | undefined> {
   try {
     // Most files that are polled do not exist. A failed asynchronous open would wake two threads each time.
     if (lstatSync(path, { throwIfNoEntry: false }) === undefined) return undefined;
+    if (NEVER_BLOCKS.test(path)) return readFileSync(path);
     const file = await open(path, "r");
     try {
       const { size } = await file.stat();

@@ -1,6 +1,10 @@
+import { readdirSync, statSync } from "node:fs";
 import { cp, mkdir, readdir, readlink, rename, rm, stat, symlink } from "node:fs/promises";
 import { basename, dirname, join } from "node:path";
 import type { Folders } from "./host.ts";
+
+/** Folders that are polled. Most are missing or in memory, and then no thread needs to be woken. */
+const AGENT_STATE = /^\/(run|var\/lib)\/quorate\/[^/]+$/;
 
 /** The real folders of a host. @param path where this process reaches a path of the host, see `Host.path` */
 export function foldersBehind(path: (hostPath: string) => string): Folders {
@@ -10,11 +14,17 @@ export function foldersBehind(path: (hostPath: string) => string): Folders {
    */
   const entry = (hostPath: string) => join(path(dirname(hostPath)), basename(hostPath));
   return {
-    list: async (folder) =>
-      readdir(path(folder)).catch((error: NodeJS.ErrnoException) => {
-        if (error.code === "ENOENT") return [];
+    list: async (folder) => {
+      try {
+        const found = path(folder);
+        if (!AGENT_STATE.test(folder)) return await readdir(found);
+        if (statSync(found, { throwIfNoEntry: false }) === undefined) return [];
+        return folder.startsWith("/run/") ? readdirSync(found) : await readdir(found);
+      } catch (error) {
+        if ((error as NodeJS.ErrnoException).code === "ENOENT") return [];
         throw error;
-      }),
+      }
+    },
     make: async (folder, mode) => {
       await mkdir(path(folder), { recursive: true, mode });
     },

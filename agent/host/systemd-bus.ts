@@ -1,5 +1,5 @@
 import { connect, type Socket } from "node:net";
-import { type DbusMessage, type DbusValue, readMessage, SIGNAL, writeCall } from "./dbus-wire.ts";
+import { type DbusMessage, type DbusValue, JOB_REMOVED, readMessage, SIGNAL, writeCall } from "./dbus-wire.ts";
 
 /** Systemd's own socket, which `systemctl` of root uses too. */
 export const SYSTEMD_SOCKET = "/run/systemd/private";
@@ -40,24 +40,48 @@ export class SystemdBus {
   }
 
   /**
-   * As `show`, for units that are asked about every second, always with the same properties. A unit has hundreds of
-   * them, so only its state is read each time. The rest is read again when systemd signals a change.
+   * As `show`, for units that are asked about often. A unit has hundreds of properties, so only its state is read each
+   * time. The rest is read again when systemd signals a change, and not at all for an inactive unit.
+   * @param counters further properties of services, which change without a signal
    */
-  async watch(units: readonly string[], properties: readonly string[]): Promise<Map<string, string>[] | undefined> {
+  async watch(
+    units: readonly string[],
+    properties: readonly string[],
+    counters: readonly string[] = [],
+  ): Promise<ReadonlyMap<string, string>[] | undefined> {
     return this.#tried(async (connection) => {
       const [listed] = await connection.call(ROOT, `${NAME}.Manager`, "ListUnitsByNames", [units]);
-      const states = new Map((listed as readonly (readonly string[])[]).map(([name, , , ...state]) => [name, state]));
+      const rows = new Map((listed as readonly (readonly string[])[]).map((row) => [row[0], row]));
       const read = async (unit: string) => {
-        const [active, sub] = states.get(unit) ?? [];
-        const known = active === "active" ? await connection.unchanged.get(pathOf(unit)) : undefined;
-        if (known?.get("ActiveState") === "active" && known.get("SubState") === sub) return known;
-        const fresh = propertiesOf(connection, unit, properties);
+        const [, , LoadState = "", ActiveState, SubState = ""] = rows.get(unit) ?? [];
+        const path = pathOf(unit);
+        if (ActiveState !== "active") connection.unchanged.delete(path);
+        if (ActiveState === "inactive") return new Map(Object.entries({ Id: unit, LoadState, ActiveState, SubState }));
+        const unchanged = connection.unchanged.get(path) ?? new WeakMap<object, Promise<Map<string, string>>>();
+        connection.unchanged.set(path, unchanged);
+        const known = await unchanged.get(properties);
+        if (known?.get("ActiveState") === "active" && known.get("SubState") === SubState) {
+          if (counters.length === 0) return known;
+          if (unit.endsWith(".service")) return new Map([...known, ...(await countersOf(connection, path, counters))]);
+        }
+        const fresh = propertiesOf(connection, unit, [...properties, ...counters, "ActiveState", "SubState"]);
         // Before the answer, so that no signal after it is missed.
-        connection.unchanged.set(pathOf(unit), fresh);
+        unchanged.set(properties, fresh);
         return fresh;
       };
       return Promise.all(units.map(read));
     });
+  }
+
+  /**
+   * As `systemctl start`, over a connection that a query has opened.
+   * @returns the result of the job, such as `done`, `failed` or `timeout`. Undefined if systemd has refused it or was
+   * not reached: then `systemctl` can try, and says why.
+   */
+  async start(unit: string, timeoutMs: number): Promise<string | undefined> {
+    const connection = this.#connection;
+    if (connection === undefined || connection.isClosed) return undefined;
+    return connection.job("StartUnit", unit, timeoutMs);
   }
 
   /** Units that systemd has in memory, whatever their state. @param pattern as for `systemctl list-units --all` */
@@ -107,12 +131,22 @@ async function propertiesOf(
   return new Map(properties.flatMap((name) => written(name, known.get(name))));
 }
 
+async function countersOf(connection: Connection, path: string, names: readonly string[]) {
+  const get = async (name: string) => {
+    const [value] = await connection.call(path, "org.freedesktop.DBus.Properties", "Get", [`${NAME}.Service`, name]);
+    return written(name, value);
+  };
+  return (await Promise.all(names.map(get))).flat();
+}
+
 class Connection {
   /**
-   * By object path: properties of units that systemd has signalled no change of. On its own socket it signals without
-   * being asked.
+   * By object path and list of names: properties of units that systemd has signalled no change of. On its own socket it
+   * signals without being asked.
    */
-  readonly unchanged = new Map<string, Promise<Map<string, string>>>();
+  readonly unchanged = new Map<string, WeakMap<object, Promise<Map<string, string>>>>();
+  /** Each gets the body of every `JobRemoved`, and nothing when the connection ends. */
+  readonly #jobs = new Set<(removed?: readonly DbusValue[]) => void>();
   readonly #socket: Socket;
   readonly #timeoutMs: number;
   readonly #waiting = new Map<number, PromiseWithResolvers<readonly DbusValue[]>>();
@@ -150,6 +184,25 @@ class Connection {
     this.#greeted.reject(why);
     for (const { reject } of this.#waiting.values()) reject(why);
     this.#waiting.clear();
+    for (const listener of this.#jobs) listener();
+  }
+
+  /** See `SystemdBus.start`. */
+  async job(method: string, unit: string, timeoutMs: number): Promise<string | undefined> {
+    const { promise, resolve } = Promise.withResolvers<string | undefined>();
+    const queued = this.call(ROOT, `${NAME}.Manager`, method, [unit, "replace"]).catch(() => resolve(undefined));
+    // The signal may come in one chunk with the reply that names the job.
+    const listener = async (removed?: readonly DbusValue[]) => {
+      const [job] = (await queued) ?? [];
+      if (removed === undefined) resolve(undefined);
+      else if (removed[1] === job) resolve(String(removed[3]));
+    };
+    const timer = setTimeout(resolve, timeoutMs, "timeout");
+    this.#jobs.add(listener);
+    return promise.finally(() => {
+      clearTimeout(timer);
+      this.#jobs.delete(listener);
+    });
   }
 
   async call(
@@ -163,6 +216,9 @@ class Connection {
     this.#waiting.set(this.#serial, answer);
     const timer = setTimeout(() => this.close(new Error("systemd does not answer")), this.#timeoutMs);
     this.#socket.ref();
+    // The calls of one moment take one system call.
+    this.#socket.cork();
+    process.nextTick(() => this.#socket.uncork());
     try {
       this.#socket.write(
         writeCall({ serial: this.#serial, destination: NAME, path, interface: face, member, arguments: args }),
@@ -204,6 +260,7 @@ class Connection {
 
   #settle({ type, replyTo, path = "", member, errorName, body }: DbusMessage): void {
     if (type === SIGNAL) this.unchanged.delete(path);
+    if (member === JOB_REMOVED) for (const listener of this.#jobs) listener(body);
     if (member === "Reloading" || member === "UnitFilesChanged") this.unchanged.clear();
     const answer = replyTo === undefined ? undefined : this.#waiting.get(replyTo);
     if (replyTo === undefined || answer === undefined) return;

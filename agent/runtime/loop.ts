@@ -31,8 +31,22 @@ export async function loop(
         );
       last = failure.message;
     }
-    await clock.sleep(untilTick(clock.elapsedMs(), pauseMs), signal).catch(() => undefined);
+    await nextTick(clock, pauseMs, signal);
   }
+}
+
+/** The timers that the loops of one signal share, by their end. */
+const timers = new WeakMap<AbortSignal, Map<number, Promise<unknown>>>();
+
+function nextTick(clock: Clock, pauseMs: number, signal: AbortSignal): Promise<unknown> {
+  const now = clock.elapsedMs();
+  const left = untilTick(now, pauseMs);
+  const end = Math.round(now + left);
+  const shared = timers.get(signal) ?? new Map<number, Promise<unknown>>();
+  const forget = () => shared.delete(end);
+  const timer = shared.get(end) ?? clock.sleep(left, signal).then(forget, forget);
+  timers.set(signal, shared.set(end, timer));
+  return timer;
 }
 
 function untilTick(now: number, pauseMs: number): number {

@@ -191,7 +191,7 @@ export class ServiceDriver implements GuestDriver {
     const unit = serviceUnit(guest);
     const whose = `${guest.namespace}/${guest.name}`;
     if (this.#marked.get(unit) === whose) return;
-    await this.#host.writeFileAtomic(`${PATHS.services}/${unit}`, whose, { mode: 0o600 });
+    await this.#host.writeFileAtomic(`${PATHS.services}/${unit}`, whose, { mode: 0o600, untilReset: true });
     this.#marked.set(unit, whose);
   }
 }

@@ -21,7 +21,7 @@ AssertPathExists=|!${FILE}
 export class StartBar {
   readonly #host: Host;
   /** The units that `lift` has last written. */
-  #lifted: string | undefined;
+  #lifted: readonly string[] | undefined;
 
   constructor(host: Host) {
     this.#host = host;
@@ -36,19 +36,21 @@ export class StartBar {
 
   /** Lets all units start in this boot, and bars the given ones in the next. */
   async lift(units: readonly string[]): Promise<void> {
-    if (this.#lifted === units.join()) return;
+    if (this.#lifted?.join() === units.join()) return;
+    const inPlace = this.#lifted;
+    this.#lifted = undefined;
     if (units.length > 0) await this.#host.writeFileAtomic(LIFTED, "", { mode: 0o644, untilReset: true });
-    await this.#cover(units);
-    this.#lifted = units.join();
+    await this.#cover(units, inPlace);
+    this.#lifted = units;
   }
 
-  async #cover(given: readonly string[]): Promise<void> {
+  async #cover(given: readonly string[], inPlace: readonly string[] = []): Promise<void> {
     const host = this.#host;
     const units = [...new Set(given)].filter((unit) => UNIT.test(unit));
     for (const unit of await this.#covered()) if (!units.includes(unit)) await host.removeFile(dropInOf(unit));
     if (units.length === 0) return host.removeFile(FILE);
     await host.writeFileAtomic(FILE, `${units.join("\n")}\n`, { mode: 0o644 });
-    for (const unit of units) {
+    for (const unit of units.filter((each) => !inPlace.includes(each))) {
       const present = (await host.readFile(dropInOf(unit)))?.toString();
       if (present === undefined) await host.writeFileAtomic(dropInOf(unit), DROP_IN, { mode: 0o644 });
       // systemd may have loaded that of an earlier release, which bars the unit for as long as the list exists.
