@@ -61,4 +61,4 @@ async function compile() {
   return attempt(load) ?? import("../plugin/main.ts");
 }
 
-Promise.resolve(attempt(load) ?? compile()).then(({ main }) => main(args));
+void Promise.resolve(attempt(load) ?? compile()).then(({ main }) => main(args));

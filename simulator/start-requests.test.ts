@@ -7,8 +7,8 @@ import { type Op, parseScenario } from "./scenario.ts";
 import { World } from "./world.ts";
 
 const NAMES = Array.from({ length: 12 }, (_, i) => `vm${101 + i}`);
-/** Seconds. Nothing else happens from then on, and no cache lists its kind again before the end. */
-const [BEGIN, END] = [18, 29];
+/** Seconds. By then, the quick renewals that follow the cluster's formation are over. They would hide others. */
+const [BEGIN, END] = [38, 49];
 const VERBS = ["get", "list", "create", "replace", "delete", "apply", "applyStatus", "mergePatch"] as const;
 
 /** @returns the requests of controllers and agents after these operations, as `verb kind` */
@@ -47,7 +47,7 @@ const ADD = NAMES.map((service) => ({ op: "service.add", service, node: "n1" }))
 
 describe(`each of ${NAMES.length} simultaneous starts on one host`, () => {
   for (const [what, services, ops, most] of [
-    ["a stopped service", declared({}), START, { requests: 13, writes: 5 }],
+    ["a stopped service", declared({}), START, { requests: 12, writes: 5 }],
     ["a stopped machine with a disk", declared({ machine: true, volumes: 1 }), START, { requests: 15, writes: 5 }],
     ["a new service", {}, ADD, { requests: 15, writes: 6 }],
   ] as const)

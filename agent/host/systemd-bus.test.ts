@@ -63,6 +63,23 @@ function properties(entries: Record<string, string | bigint | string[]>): Buffer
   return bytes;
 }
 
+/** Strings and numbers of 32 bits, one after the other. */
+function values(...all: (string | number)[]): Buffer {
+  const parts = all.map((one) => (typeof one === "number" ? [u32(one)] : [u32(one.length), Buffer.from(`${one}\0`)]));
+  return parts.reduce((bytes, part) => Buffer.concat([bytes, Buffer.alloc(-bytes.length & 3), ...part]), Buffer.of());
+}
+
+function signal(path: string, member: string, signature = "", body: Buffer = Buffer.of()): Buffer {
+  const field = (code: number, type: string, value: Buffer) => {
+    const bytes = Buffer.concat([Buffer.from([code, 1, type.charCodeAt(0), 0]), value]);
+    return Buffer.concat([bytes, Buffer.alloc(-bytes.length & 7)]);
+  };
+  const named = Buffer.concat([field(1, "o", values(path)), field(3, "s", values(member))]);
+  const plain = reply(0, signature, body);
+  const bytes = Buffer.concat([plain.subarray(0, 12), u32(plain.readUInt32LE(12) + named.length), named]);
+  return Buffer.concat([bytes.fill(4, 1, 2), plain.subarray(16)]);
+}
+
 describe("systemd's socket", () => {
   let folder = "";
   let path = "";
@@ -131,6 +148,45 @@ describe("systemd's socket", () => {
         CPUUsageNSec: "[not set]",
       })),
     );
+  });
+
+  test("reads all properties only of an active unit that has changed", { skip: !isRoot }, async () => {
+    let [state, reads, changes] = ["inactive", 0, false];
+    await systemd((serial, call) => {
+      if (call.includes("GetAll"))
+        return reply(serial, "a{sv}", properties({ ActiveState: state, SubState: "sub", MainPID: BigInt(++reads) }));
+      const row = values("a.service", "", "loaded", state, "sub");
+      const list = reply(serial, "a(sssss)", Buffer.concat([values(row.length, 0), row]));
+      const changed = signal("/org/freedesktop/systemd1/unit/a_2eservice", "PropertiesChanged");
+      return changes ? Buffer.concat([changed, list]) : list;
+    });
+    const [one, names] = [bus(), ["MainPID"]];
+    const seen: string[] = [];
+    for (const step of ["inactive", "active", "active", "changed", "inactive", "active"]) {
+      [state, changes] = [step.replace("changed", "active"), step === "changed"];
+      const [told] = (await one.watch(["a.service"], names)) ?? [];
+      seen.push(`${told?.get("ActiveState")} ${told?.get("MainPID") ?? 0}`);
+    }
+    assert.deepEqual(seen, ["inactive 0", "active 1", "active 1", "active 2", "inactive 0", "active 3"]);
+  });
+
+  test("a start ends with its own job, or leaves the unit to systemctl", { skip: !isRoot }, async () => {
+    const removed = (job: string, result: string) => signal("/", "JobRemoved", "uoss", values(1, job, "a", result));
+    await systemd((serial, call) => {
+      const [, how] = /(\w+)\.service/.exec(call) ?? [];
+      const queued = reply(serial, "o", values("/job/2"));
+      if (how === "close") return how;
+      if (how === "refused") return queued.fill(3, 1, 2);
+      if (how === undefined || how === "slow") return queued;
+      return Buffer.concat([queued, removed("/job/1", "canceled"), removed("/job/2", how)]);
+    }, 1000);
+    const one = bus();
+    await one.state();
+    for (const how of ["done", "failed"]) assert.equal(await one.start(`${how}.service`, 60_000), how);
+    assert.equal(await one.start("slow.service", 1), "timeout");
+    assert.equal(await one.start("refused.service", 60_000), undefined);
+    const cut = [one.start("slow.service", 60_000), one.start("close.service", 60_000)];
+    assert.deepEqual(await Promise.all(cut), [undefined, undefined]);
   });
 
   test("is queried again after systemd has restarted", { skip: !isRoot }, async () => {

@@ -146,7 +146,7 @@ class Connection {
    */
   readonly unchanged = new Map<string, WeakMap<object, Promise<Map<string, string>>>>();
   /** Each gets the body of every `JobRemoved`, and nothing when the connection ends. */
-  readonly #jobs = new Set<(removed?: readonly DbusValue[]) => void>();
+  readonly #jobs = new Set<(removed?: readonly DbusValue[]) => Promise<void>>();
   readonly #socket: Socket;
   readonly #timeoutMs: number;
   readonly #waiting = new Map<number, PromiseWithResolvers<readonly DbusValue[]>>();
@@ -184,7 +184,7 @@ class Connection {
     this.#greeted.reject(why);
     for (const { reject } of this.#waiting.values()) reject(why);
     this.#waiting.clear();
-    for (const listener of this.#jobs) listener();
+    for (const listener of this.#jobs) void listener();
   }
 
   /** See `SystemdBus.start`. */
@@ -260,7 +260,7 @@ class Connection {
 
   #settle({ type, replyTo, path = "", member, errorName, body }: DbusMessage): void {
     if (type === SIGNAL) this.unchanged.delete(path);
-    if (member === JOB_REMOVED) for (const listener of this.#jobs) listener(body);
+    if (member === JOB_REMOVED) for (const listener of this.#jobs) void listener(body);
     if (member === "Reloading" || member === "UnitFilesChanged") this.unchanged.clear();
     const answer = replyTo === undefined ? undefined : this.#waiting.get(replyTo);
     if (replyTo === undefined || answer === undefined) return;
