@@ -8,7 +8,7 @@ import { standInFor } from "../kube/index.ts";
 
 const root = dirname(import.meta.dirname);
 /** The libraries that most commands load. Others would only make the bundle slower to read. */
-const BUNDLED = /^(@kubernetes\/client-node|cli-table3|commander|js-yaml|picocolors|pino|prom-client)(\/|$)/;
+const BUNDLED = /^(@kubernetes\/client-node|commander|js-yaml|picocolors|pino|prom-client|string-width)(\/|$)/;
 
 interface Cache {
   readonly folder: string;

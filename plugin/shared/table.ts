@@ -1,27 +1,10 @@
-import CliTable from "cli-table3";
+import stringWidth from "string-width";
 import type { Style } from "./palette.ts";
 
 /** A cell: its text, and how it is painted, kept apart so that colour does not count as width. */
 export type Cell = string | { readonly text: string; readonly paint: (text: string) => string };
 
 const GAP = 3;
-const NO_LINES = {
-  top: "",
-  "top-mid": "",
-  "top-left": "",
-  "top-right": "",
-  bottom: "",
-  "bottom-mid": "",
-  "bottom-left": "",
-  "bottom-right": "",
-  left: "",
-  "left-mid": "",
-  mid: "",
-  "mid-mid": "",
-  right: "",
-  "right-mid": "",
-  middle: " ".repeat(GAP),
-};
 
 /**
  * Columns without lines, as kubectl prints them. Empty cells are shown as `-`, and the last column is cut to fit.
@@ -35,17 +18,19 @@ export function table(all: readonly string[], rows: readonly (readonly Cell[])[]
     rows.map((row) => row.filter(isShown)),
     style.width,
   );
-  const drawn = new CliTable({
-    chars: NO_LINES,
-    style: { "padding-left": 0, "padding-right": 0, head: [], border: [] },
-  });
-  drawn.push(headings.map((heading) => style.colours.dim(heading)));
-  for (const row of fitted) drawn.push(row.map((cell) => (typeof cell === "string" ? cell : cell.paint(cell.text))));
-  return drawn
-    .toString()
-    .split("\n")
-    .map((line) => line.trimEnd())
-    .join("\n");
+  const lines = [
+    headings.map((heading) => style.colours.dim(heading)),
+    ...fitted.map((row) => row.map((cell) => (typeof cell === "string" ? cell : cell.paint(cell.text)))),
+  ];
+  const widths = headings.map((_, column) => Math.max(1, ...lines.map((line) => widthOf(line[column] ?? ""))));
+  const padded = (text: string, column: number) =>
+    text + " ".repeat(Math.max(0, (widths[column] ?? 0) - widthOf(text)) + GAP);
+  return lines.map((line) => line.map(padded).join("").trimEnd()).join("\n");
+}
+
+/** Most cells are plain ASCII, for which the library is slow. */
+function widthOf(text: string): number {
+  return /^[ -~]*$/.test(text) ? text.length : stringWidth(text);
 }
 
 function fit(headings: readonly string[], rows: readonly (readonly Cell[])[], width: number | undefined): Cell[][] {

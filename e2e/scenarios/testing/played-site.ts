@@ -144,7 +144,7 @@ export class PlayedHost {
 
   #parts(options: PartsOptions): NodeParts {
     const { client, log, node, onChange } = options;
-    const caches = Object.assign(new LoopbackCaches(options, onChange), { prefix: this.#site.prefix });
+    const caches = Object.assign(new LoopbackCaches(options, onChange, onChange), { prefix: this.#site.prefix });
     const idOf = (name: string) => caches.node(name)?.status?.nodeId ?? 0;
     const members = () => this.#site.hosts.filter(({ isOn }) => isOn).map(({ name }) => idOf(name));
     const ring = () => ({ ringId: `1.${members().join("")}`, quorate: true, nodeId: idOf(node) });
