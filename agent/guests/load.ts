@@ -34,12 +34,13 @@ export async function unitLoads(host: Host, units: readonly string[]): Promise<M
     const mainPid = Number(value("MainPID"));
     if (!(mainPid > 0)) continue;
     const { pids, folder } = await processes(host, value("ControlGroup"), mainPid);
-    const used = (await Promise.all(pids.map((pid) => processLoad(host, pid)))).filter((load) => load !== undefined);
+    // Systemd's count includes processes that have ended. Without accounting it says "not set", or the highest number.
+    const counted = /^[0-9]{1,18}$/.test(value("CPUUsageNSec")) ? Number(value("CPUUsageNSec")) / 1e6 : undefined;
+    const all = await Promise.all(pids.map((pid) => processLoad(host, pid, counted === undefined)));
+    const used = all.filter((load) => load !== undefined);
     if (used.length === 0) continue;
     const isContainer = value("Id").endsWith(".container.service");
     const below = isContainer ? await groupMemory(host, value("ControlGroup")) : undefined;
-    // Systemd's count includes processes that have ended. Without accounting it says "not set", or the highest number.
-    const counted = /^[0-9]{1,18}$/.test(value("CPUUsageNSec")) ? Number(value("CPUUsageNSec")) / 1e6 : undefined;
     loads.set(value("Id"), {
       cpuMilliseconds: counted ?? used.reduce((sum, load) => sum + load.cpuMilliseconds, 0),
       memoryBytes: below ?? used.reduce((sum, load) => sum + load.memoryBytes, 0),
@@ -77,15 +78,15 @@ async function groupMemory(host: Host, group: string): Promise<number | undefine
   return undefined;
 }
 
-export async function processLoad(host: Host, pid: number): Promise<UnitLoad | undefined> {
+export async function processLoad(host: Host, pid: number, withCpu = true): Promise<UnitLoad | undefined> {
   const read = async (name: string) => (await host.readFile(`/proc/${pid}/${name}`).catch(() => undefined))?.toString();
-  const [stat, status] = [await read("stat"), await read("status")];
+  const [stat, status] = [withCpu ? await read("stat") : "", await read("status")];
   if (stat === undefined || status === undefined) return undefined;
   // The name of the program, in brackets, may hold anything.
   const fields = stat.slice(stat.lastIndexOf(")") + 2).split(" ");
   const kibibytes = (name: string) => Number(new RegExp(`^${name}:\\s+([0-9]+) kB$`, "m").exec(status)?.[1] ?? 0);
   return {
-    cpuMilliseconds: (Number(fields[11]) + Number(fields[12])) * TICK_MS,
+    cpuMilliseconds: (Number(fields[11] ?? 0) + Number(fields[12] ?? 0)) * TICK_MS,
     memoryBytes: (kibibytes("RssAnon") + kibibytes("RssShmem")) * 1024,
     processes: { mainPid: pid, pids: [pid] },
   };

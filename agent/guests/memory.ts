@@ -84,12 +84,16 @@ export async function remembered(host: Host, namespace: string): Promise<GuestMe
   return found;
 }
 
+const unedited = (volumes: readonly GuestVolumeStatus[]) => volumes;
+
 /** The memory of one host, as an agent uses it all the time. Each file is read once. */
 export class HostMemory {
   readonly hardware: HardwareRecords;
   readonly #host: Host;
   readonly #namespace: string;
   readonly #known = new Map<string, GuestMemory | undefined>();
+  /** The record that `keepRunning` has left for a revision of a Guest. */
+  readonly #kept = new WeakMap<Guest, GuestMemory | undefined>();
   readonly #turns = new KeyedMutex();
 
   constructor(host: Host, namespace: string) {
@@ -110,10 +114,14 @@ export class HostMemory {
   }
 
   /** The guest runs here, so its status follows this record. Calls take turns, so that none undoes an edit. */
-  keepRunning(guest: Guest, edit = (volumes: readonly GuestVolumeStatus[]) => volumes): Promise<void> {
-    return this.#turns.run(guest.metadata.name, async () => {
+  async keepRunning(guest: Guest, edit = unedited): Promise<void> {
+    const { name } = guest.metadata;
+    const isKept = this.#kept.has(guest) && this.#kept.get(guest) === this.#known.get(name);
+    if (isKept && edit === unedited && !this.#turns.isTaken(name)) return;
+    return this.#turns.run(name, async () => {
       const known = await this.complete(guest, true);
       await this.keep({ ...known, status: { ...known.status, volumes: [...edit(known.status?.volumes ?? [])] } });
+      if (edit === unedited) this.#kept.set(guest, this.#known.get(name));
     });
   }
 

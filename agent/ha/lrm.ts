@@ -275,7 +275,8 @@ export class Lrm {
       let again = false;
       for (const effect of result.effects) again = (await this.#apply(effect, around, signal)) || again;
       if (this.#end.hasBegun) await this.#runPending(around, signal);
-      await this.#beatIfDue(signal);
+      const isQuiet = result.effects.every(({ type }) => type === "renewLease");
+      await this.#beatIfDue(signal, isQuiet ? around : undefined);
       await this.#reportResults();
       await this.#attempt("keep the order of starts", async () => {
         await this.#options.bootOrder.keep(this.#state.boot);
@@ -525,10 +526,13 @@ export class Lrm {
     };
   }
 
-  /** Sends the heartbeat. It reports the state right before it is sent: the round may have begun long ago. */
-  async #beatIfDue(signal: AbortSignal): Promise<void> {
-    const around = await this.#observe();
+  /**
+   * Sends the heartbeat. It reports the state right before it is sent: the round may have begun long ago.
+   * @param known of a step that did nothing. If no time has passed, it decides whether one is due.
+   */
+  async #beatIfDue(signal: AbortSignal, known?: Observed): Promise<void> {
     const now = this.#options.clock.elapsedMs();
+    const around = known?.observedAt === now ? known : await this.#observe();
     const membership = reportWithoutAge(around.membership);
     if (membership !== this.#membership) this.#changedAt = [...this.#changedAt.slice(-2), now];
     this.#silentSince = silencesIn(around.membership).map((silentMs) => now - silentMs);
