@@ -4,7 +4,7 @@ import { basename, dirname, join } from "node:path";
 import type { Folders } from "./host.ts";
 
 /** Folders that are polled. Most are missing or in memory, and then no thread needs to be woken. */
-const AGENT_STATE = /^\/(run|var\/lib)\/quorate\/[^/]+$/;
+const POLLED = /^\/(run\/libvirt|run\/quorate|var\/lib\/quorate)\/[^/]+$/;
 
 /** The real folders of a host. @param path where this process reaches a path of the host, see `Host.path` */
 export function foldersBehind(path: (hostPath: string) => string): Folders {
@@ -17,7 +17,7 @@ export function foldersBehind(path: (hostPath: string) => string): Folders {
     list: async (folder) => {
       try {
         const found = path(folder);
-        if (!AGENT_STATE.test(folder)) return await readdir(found);
+        if (!POLLED.test(folder)) return await readdir(found);
         if (statSync(found, { throwIfNoEntry: false }) === undefined) return [];
         return folder.startsWith("/run/") ? readdirSync(found) : await readdir(found);
       } catch (error) {

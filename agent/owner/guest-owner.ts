@@ -326,7 +326,7 @@ export class GuestOwner {
 
   /** Stores the virtual hardware of all these guests on this host, wherever they run. */
   async keepHardware(guests: readonly Guest[]): Promise<void> {
-    for (const guest of guests) await this.#options.memory.hardware.keep(guest);
+    for (const guest of guests) if (guest.status?.hardware) await this.#options.memory.hardware.keep(guest);
   }
 
   #requireAdopted(name: string): void {

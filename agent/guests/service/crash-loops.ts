@@ -28,6 +28,7 @@ export class CrashLoops {
 
   /** Takes note of the unit's state. There is no fault while the unit is up: this run may be a good one. */
   see(unit: string, { active, failedRun, result }: UnitStatus): GuestFault | undefined {
+    if (failedRun === undefined && !this.#failures.has(unit)) return undefined;
     const now = this.#clock.elapsedMs();
     let known = this.#failures.get(unit);
     if (known !== undefined && now - known.seenAt >= STABLE_AFTER_MS) known = undefined;

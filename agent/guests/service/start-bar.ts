@@ -1,11 +1,12 @@
 import { type Host, installDropIn } from "../../host/index.ts";
-import { PATHS } from "../../runtime/index.ts";
+import { PATHS, sideBySide } from "../../runtime/index.ts";
 import { UNIT } from "./shape.ts";
 
 /** Lists the units that need the agent. Without it, all start. */
 const FILE = PATHS.startBar;
 /** Exists from the agent's return until the shutdown or reset of the host. */
 const LIFTED = PATHS.startBarLifted;
+const WRITES_AT_ONCE = 16;
 const DROP_IN_NAME = "quorate-waiting-for-agent";
 const DROP_IN = `# Written by Quorate. After a reboot this guest may run on another host, until the agent is back.
 [Unit]
@@ -50,12 +51,15 @@ export class StartBar {
     for (const unit of await this.#covered()) if (!units.includes(unit)) await host.removeFile(dropInOf(unit));
     if (units.length === 0) return host.removeFile(FILE);
     await host.writeFileAtomic(FILE, `${units.join("\n")}\n`, { mode: 0o644 });
-    for (const unit of units.filter((each) => !inPlace.includes(each))) {
+    const install = async (unit: string) => {
       const present = (await host.readFile(dropInOf(unit)))?.toString();
       if (present === undefined) await host.writeFileAtomic(dropInOf(unit), DROP_IN, { mode: 0o644 });
       // systemd may have loaded that of an earlier release, which bars the unit for as long as the list exists.
       else if (present !== DROP_IN) await installDropIn(host, unit, DROP_IN_NAME, DROP_IN);
-    }
+    };
+    // The LRM's round waits for this, and each file takes two syncs.
+    const added = units.filter((unit) => !inPlace.includes(unit));
+    while (added.length > 0) await sideBySide(added.splice(0, WRITES_AT_ONCE), install);
   }
 
   async #covered(): Promise<string[]> {
