@@ -186,7 +186,7 @@ describe("systemd's socket", () => {
     assert.equal(await one.start("slow.service", 1), "timeout");
     assert.equal(await one.start("refused.service", 60_000), undefined);
     const cut = [one.start("slow.service", 60_000), one.start("close.service", 60_000)];
-    assert.deepEqual(await Promise.all(cut), [undefined, undefined]);
+    assert.deepEqual(await Promise.all(cut), ["disconnected", "disconnected"]);
   });
 
   test("is queried again after systemd has restarted", { skip: !isRoot }, async () => {

@@ -5,6 +5,8 @@ import { type DbusMessage, type DbusValue, JOB_REMOVED, readMessage, SIGNAL, wri
 export const SYSTEMD_SOCKET = "/run/systemd/private";
 const TIMEOUT_MS = 10_000;
 const ERROR = 3;
+/** The job may have run. Another start must pass the start gate again. */
+const DISCONNECTED = "disconnected";
 const NAME = "org.freedesktop.systemd1";
 const ROOT = "/org/freedesktop/systemd1";
 /** A number that is not set. */
@@ -190,11 +192,13 @@ class Connection {
   /** See `SystemdBus.start`. */
   async job(method: string, unit: string, timeoutMs: number): Promise<string | undefined> {
     const { promise, resolve } = Promise.withResolvers<string | undefined>();
-    const queued = this.call(ROOT, `${NAME}.Manager`, method, [unit, "replace"]).catch(() => resolve(undefined));
+    const queued = this.call(ROOT, `${NAME}.Manager`, method, [unit, "replace"]).catch(() =>
+      resolve(this.isClosed ? DISCONNECTED : undefined),
+    );
     // The signal may come in one chunk with the reply that names the job.
     const listener = async (removed?: readonly DbusValue[]) => {
       const [job] = (await queued) ?? [];
-      if (removed === undefined) resolve(undefined);
+      if (removed === undefined) resolve(DISCONNECTED);
       else if (removed[1] === job) resolve(String(removed[3]));
     };
     const timer = setTimeout(resolve, timeoutMs, "timeout");
