@@ -4,7 +4,7 @@ import { accessSync, constants, mkdirSync, readdirSync, readFileSync, rmSync, st
 import { dirname, join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { build, type Plugin } from "esbuild";
-import { standInFor } from "../kube/index.ts";
+import { CONFIG_MODULE, standInFor } from "../kube/index.ts";
 
 const root = dirname(import.meta.dirname);
 /** The libraries that most commands load. Others would only make the bundle slower to read. */
@@ -54,8 +54,8 @@ export async function bundlePlugin({ folder, store, stampOf }: Cache): Promise<v
 /** kube/kubeconfig.ts without its hook, which `inPlace` replaces. */
 const KUBECONFIG = `import { createRequire } from "node:module";
 import { loadWith } from "./kubeconfig-stand-ins.ts";
-loadWith(createRequire(${JSON.stringify(import.meta.resolve("@kubernetes/client-node/dist/config.js"))}));
-export { KubeConfig } from "@kubernetes/client-node/dist/config.js";`;
+loadWith(createRequire(${JSON.stringify(import.meta.resolve(CONFIG_MODULE.slice(1)))}));
+export { KubeConfig } from "${CONFIG_MODULE.slice(1)}";`;
 
 /** Lets the bundled modules find the same files and libraries as their sources do. */
 const inPlace: Plugin = {

@@ -35,12 +35,17 @@ function store(name, data) {
   }
 }
 
+/** Each flag before the command has a value. */
+function isCommand(word, index) {
+  return /^[a-z_][a-z_-]*$/.test(word) && !/^(-n|--[^=]+)$/.test(args[index - 1] ?? "");
+}
+
 /** The cached bundle's exports, unless a source has changed. */
 function load() {
   const { id, files, stamp } = JSON.parse(readFileSync(join(folder, "index.json"), "utf8"));
   if (stampOf(files) !== stamp) return undefined;
   const filename = join(folder, `${id}.js`);
-  const bytecode = `${id}.${args.find((word) => /^[a-z_][a-z_-]*$/.test(word)) ?? "help"}.bin`;
+  const bytecode = `${id}.${args.find(isCommand) ?? "help"}.bin`;
   const cachedData = attempt(() => readFileSync(join(folder, bytecode)));
   const script = new Script(readFileSync(filename).toString(), { filename, cachedData });
   // At the end, it includes the functions that were compiled at their first call.

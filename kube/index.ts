@@ -39,7 +39,7 @@ export {
 export type { ClientCertificate } from "./credentials.ts";
 export { LeaderElection } from "./election.ts";
 export { type EventInput, EventRecorder } from "./events.ts";
-export { standInFor } from "./kubeconfig-stand-ins.ts";
+export { CONFIG_MODULE, standInFor } from "./kubeconfig-stand-ins.ts";
 export {
   createLease,
   leaseEpoch,

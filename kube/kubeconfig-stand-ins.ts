@@ -1,11 +1,13 @@
 /** What client-node's config.js imports in place of the modules that kubeconfig.ts leaves out, or loads on demand. */
 
+/** Below node_modules. */
+export const CONFIG_MODULE = "/@kubernetes/client-node/dist/config.js";
 const LEFT_OUT = ["undici", "socks", "./gen/index.js"];
 const ON_DEMAND = ["socks-proxy-agent", "./azure_auth.js", "./gcp_auth.js", "./oidc_auth.js"];
 
 /** The file of this folder that replaces an import, if any does. */
 export function standInFor(specifier: string, importer: string): string | undefined {
-  if (!importer.endsWith("/@kubernetes/client-node/dist/config.js")) return undefined;
+  if (!importer.endsWith(CONFIG_MODULE)) return undefined;
   if (specifier === "node:http") return "node-http.ts";
   return [...LEFT_OUT, ...ON_DEMAND].includes(specifier) ? "kubeconfig-stand-ins.ts" : undefined;
 }

@@ -156,6 +156,6 @@ describe("the files of a release", { skip: whyNoControlPlane() ?? false, timeout
       assert.ok(names.includes(name), name);
     const licenseOf = (wanted: string) => components.find(({ name }) => name === wanted)?.licenses[0].license.id;
     assert.deepEqual(["preact", "@xterm/xterm", "@novnc/novnc"].map(licenseOf), ["MIT", "MIT", "MPL-2.0"]);
-    assert.equal(names.includes("typescript"), false);
+    assert.equal(names.includes("esbuild"), false);
   });
 });

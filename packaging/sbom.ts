@@ -4,6 +4,12 @@ import { execa } from "execa";
 import { programVersion, resolvePackages } from "../image/index.ts";
 import { RESTIC_VERSION } from "../tools/index.ts";
 
+/** esbuild only compiles the plugin where npm installs it. No file of a release contains it. */
+function withoutBundler(_key: string, value: unknown): unknown {
+  if (!Array.isArray(value)) return value;
+  return value.filter((each) => !/^@?esbuild[@/]/.test(each["bom-ref"] ?? each.ref ?? each));
+}
+
 /**
  * CycloneDX: the npm packages of the program, Node among them, restic, and the Debian packages of the image.
  * @returns the name of the file in `out`
@@ -11,7 +17,10 @@ import { RESTIC_VERSION } from "../tools/index.ts";
 export async function writeSbom(repository: string, out: string): Promise<string> {
   const args = ["sbom", "--sbom-format=cyclonedx", "--sbom-type=application", "--omit=dev", "--package-lock-only"];
   const { stdout } = await execa("npm", args, { cwd: repository, timeout: 300_000 });
-  const sbom = JSON.parse(stdout) as { metadata: { component: { name: string } }; components: object[] };
+  const sbom = JSON.parse(stdout, withoutBundler) as {
+    metadata: { component: { name: string } };
+    components: object[];
+  };
   // npm names it after the folder of the checkout.
   sbom.metadata.component.name = "quorate";
   const vendor = /^ID=(\w+)$/m.exec(readFileSync("/etc/os-release", "utf8"))?.[1] ?? "debian";
