@@ -64,7 +64,7 @@ function quorate(timings: object): Contender {
 
 const PACEMAKER: Contender = {
   name: "Pacemaker and SBD",
-  lab: { agent: "SystemdUnit", packages: PACEMAKER_PACKAGES },
+  lab: { agent: "SystemdUnit", packages: PACEMAKER_PACKAGES, debian: 12 },
   install: (lab, instances) => startPacemaker(lab, Object.fromEntries(instances.map((id) => [id, `many@${id}`])), LOST),
 };
 

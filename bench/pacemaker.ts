@@ -33,6 +33,7 @@ export async function failoverOfPacemaker(options: {
     agent: "SystemdUnit",
     onReset: { reboot: false, delaySeconds: 0 },
     packages: PACEMAKER_PACKAGES,
+    debian: 12,
     progress,
   });
   try {
