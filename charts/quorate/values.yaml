@@ -39,7 +39,7 @@ controllers:
   hostNetwork: false
   metricsPort: 8080
   resources:
-    requests: { cpu: 50m, memory: 128Mi }
+    requests: { cpu: 100m, memory: 128Mi }
     limits: { memory: 512Mi }
   nodeSelector: {}
   # A replica on a lost node is replaced at once instead of after five minutes.
@@ -67,7 +67,8 @@ agent:
   # Empty: the address of the Kubernetes node. 127.0.0.1: local access only. 0.0.0.0: on all networks of the host, those of the cluster too.
   metricsAddress: ""
   resources:
-    requests: { cpu: 20m, memory: 96Mi }
+    # On a busy host, pods get CPU in proportion to their requests. This is that of kubeadm's API server.
+    requests: { cpu: 250m, memory: 96Mi }
     # It includes the agent's commands. restic needs the most, in proportion to the size of its store.
     limits: { memory: 2Gi }
   # Which nodes are hosts of a cluster. An agent without a ClusterNode of its name does nothing.
