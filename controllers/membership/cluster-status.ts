@@ -279,7 +279,7 @@ function ready({ cluster, nodes, alive }: ClusterStatusInput, findings: readonly
   if (storages?.status === "True") return { type, status: "False", reason: storages.reason, message: storages.message };
   if (online < nodes.length) {
     const silent = nodes.filter(({ metadata }) => !alive.has(metadata.name)).map(({ metadata }) => metadata.name);
-    const whose = silent.length > 0 ? `; the agents of ${silent.join(", ")} are silent` : "";
+    const whose = silent.length > 0 ? `; no agent responds on ${silent.join(", ")}` : "";
     return {
       type,
       status: "False",

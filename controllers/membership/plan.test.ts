@@ -185,7 +185,7 @@ describe("agents", () => {
     assert.match(found(plan, "Member", "n3") ?? "", /^True/);
     assert.match(
       found(plan, "Ready") ?? "",
-      /^False NodesMissing: 2 of 3 nodes are online; the agents of n3 are silent/,
+      /^False NodesMissing: 2 of 3 nodes are online; no agent responds on n3/,
     );
     assert.equal(plan.decision.publish, undefined);
   });

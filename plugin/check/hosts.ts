@@ -56,6 +56,7 @@ async function askPod(
     return JSON.parse(stdout) as HostCheck;
   } catch {
     if (stderr.includes('no part "check"')) return "its agent is older than this command; upgrade the chart";
-    return `it could not be asked: ${failure ?? "its answer is not JSON"}`;
+    const remedy = `try again, or see kubectl describe pod ${pod.metadata.name} -n ${pod.metadata.namespace}`;
+    return `it could not be asked: ${failure ?? "its answer is not JSON"}; ${remedy}`;
   }
 }

@@ -53,6 +53,7 @@ export function addInit(top: Command): void {
   addWaitFlags(command, "ByDefault", "the cluster has quorum", "5m").action(
     withConnection(async (connection, hosts: readonly string[], flags: Flags) => {
       if (flags.output !== undefined && !flags.dryRun) throw usageError("--output needs --dry-run");
+      printProblem("checking the hosts");
       const { names, answers, proposal } = await inspect(connection, hosts, flags, top.opts<ConnectionFlags>());
       const objects = objectsOf(connection.namespace, answers, proposal);
       const items = [objects.namespace, objects.cluster, ...objects.nodes];
@@ -127,7 +128,9 @@ function waitForQuorum(connection: Connection, flags: WaitFlags): Promise<true> 
   return waitForObject(connection, goal, waiterOf(flags), (cluster, report) => {
     const { status, message } = findCondition(cluster, "Ready") ?? {};
     if (status === "True") return true;
-    report(message ?? "waiting for the controllers");
+    // The advice for a lost quorum would be dangerous for a cluster that is only forming.
+    if (findCondition(cluster, "Quorate")?.status === "False") report("waiting for corosync to reach quorum");
+    else report(message ?? "waiting for the controllers");
     return undefined;
   });
 }

@@ -14,7 +14,7 @@ test("an interrupted init is completed, but no host is added to a cluster that h
   const degraded = cluster("False", { version: 1 });
   assert.equal(conflictOf("lab", hosts({ clusterName: "lab" }), degraded, ["n1", "n2"]), undefined);
   assert.match(conflictOf("lab", hosts(), degraded, ["n1"]), /has a Cluster already/);
-  assert.match(conflictOf("lab", hosts(), cluster("True"), ["n1", "n2"]), /has a Cluster already/);
+  assert.match(conflictOf("lab", hosts(), cluster("True"), ["n1", "n2"]), /has a Cluster already, and it is ready/);
 });
 
 test("hosts whose cluster has lost its objects get no new ones", () => {

@@ -21,8 +21,10 @@ export function conflictOf(
   // Readiness alone would not do: a cluster with a failed host is not ready either.
   const hasFormed = configured !== undefined || cluster.status?.config?.version !== undefined;
   const addsHosts = [...hosts.keys()].some((name) => !nodes.includes(name));
-  const isReady = findCondition(cluster, "Ready")?.status === "True";
-  return cluster.metadata.name !== namespace || isReady || (hasFormed && addsHosts)
-    ? `namespace ${namespace} has a Cluster already; to add a host, label it and create its ClusterNode`
+  const exists = `namespace ${namespace} has a Cluster already`;
+  if (cluster.metadata.name !== namespace || (hasFormed && addsHosts))
+    return `${exists}; to add a host, label it and create its ClusterNode`;
+  return findCondition(cluster, "Ready")?.status === "True"
+    ? `${exists}, and it is ready; see kubectl quorate status -n ${namespace}`
     : undefined;
 }

@@ -17,7 +17,7 @@ test("the links are the networks in which each host has an address of its own", 
     {},
   );
   assert.deepEqual(spec.links, [{ network: "10.6.0.0/24" }]);
-  assert.match(notes.join("\n"), /no redundancy.*bridges br0, br-lan$/s);
+  assert.match(notes.join("\n"), /no redundancy.*bridges on all hosts: br0, br-lan$/s);
 });
 
 test("more than two networks need a choice", () => {

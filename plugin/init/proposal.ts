@@ -37,7 +37,7 @@ export function propose(hosts: readonly HostCheck[], choices: Choices): Proposal
     hosts.length === 2 && "two hosts fail over only with a third vote: set spec.qdevice",
     links.length === 1 && "one network has no redundancy: add a link over another switch",
     storages.length === 0 && "the hosts share no ZFS pool and no btrfs, so guests get no disks",
-    bridges.length === 0 ? "the hosts share no bridge for guests" : `guests can use the bridges ${bridges.join(", ")}`,
+    bridges.length === 0 ? "the hosts share no bridge for guests" : `bridges on all hosts: ${bridges.join(", ")}`,
   ];
   return { spec: { links, storages, ...(isFast && FAST_FAILOVER) }, notes: notes.filter((note) => note !== false) };
 }
@@ -97,7 +97,7 @@ function networksOf(hosts: readonly HostCheck[]): string[] {
   if (networks.length === 0)
     throw usageError("the hosts share no network; write the objects yourself, with spec.links of each ClusterNode");
   if (networks.length <= 2) return networks;
-  throw usageError(`the hosts share the networks ${all.join(", ")}; choose two with --network, the best first`);
+  throw usageError(`the hosts share the networks ${all.join(", ")}; choose two with --network: first the one that corosync should prefer, and if possible not that of the guests`);
 }
 
 function storagesOf(hosts: readonly HostCheck[], { dataset, btrfs }: Choices): Storage[] {
