@@ -18,8 +18,8 @@ test("only a watchdog that names another driver than softdog counts as hardware"
   assert.deepEqual(await hardwareWatchdog({ identity: "wdat_wdt", min_timeout: "30" }), { minTimeoutSeconds: 30 });
 });
 
-async function finding(check: string, files: Record<string, string>) {
-  using host = new FakeHost();
+async function finding(check: string, files: Record<string, string>, memoryMax = "infinity") {
+  using host = new FakeHost().on(["systemctl", "show", "--property=MemoryMax"], memoryMax);
   for (const [path, text] of Object.entries(files)) await host.writeFileAtomic(path, text, { mode: 0o444 });
   const found = (await checkHost(host, "n1", [])).findings.find((each) => each.check === check);
   return found && `${found.result}: ${found.message}`;
@@ -33,6 +33,12 @@ test("an ARC that may take most of the memory is a warning, and the kubelet's re
     });
   assert.match(await withArc(63), /^Warning: .*zfs_arc_max=8589934592.*systemReserved.memory to 61440Mi$/);
   assert.match(await withArc(8), /^OK: .*systemReserved.memory to 61440Mi$/);
+});
+
+test("guests without a memory limit are a warning, with the command that sets one", async () => {
+  const files = { "/proc/meminfo": `MemTotal: ${64 * 2 ** 20} kB\nMemAvailable: 1000 kB\n` };
+  assert.match(await finding("guest memory", files), /^Warning: .*quorate.slice MemoryMax=61440M"$/);
+  assert.equal(await finding("guest memory", files, String(2 ** 35)), "OK: limited to 32768Mi");
 });
 
 test("ZFS that syncs before it reports the holes of a file is a warning", async () => {

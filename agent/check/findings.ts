@@ -59,6 +59,7 @@ export async function checkHost(
     ["watchdog", () => watchdog(host)],
     ["clock", () => clock(host)],
     ["memory", () => memory(host)],
+    ["guest memory", () => guestMemory(host)],
     ...here.map((each) => [`storage ${each.name}`, () => storage(host, node, each)] as const),
     ...(storages.length > 0 ? [] : [["storage", async () => anyStorage(resources)] as const]),
     ...(await zfsSettings(host)),
@@ -163,13 +164,28 @@ async function clock(host: Host): Promise<Verdict> {
 async function memory(host: Host): Promise<Verdict> {
   const { totalBytes = 0, arcLimitBytes = 0 } = (await memoryUse(host)) ?? {};
   const mib = (bytes: number) => `${Math.floor(bytes / 2 ** 20)}Mi`;
-  // The guests and the ARC get the rest.
-  const forPods = Math.min(POD_BYTES, totalBytes / 2);
-  const reserve = `to leave ${mib(forPods)} to pods, set the kubelet's systemReserved.memory to ${mib(totalBytes - forPods)}`;
+  const reserve = `to leave ${mib(totalBytes - forGuests(totalBytes))} to pods, set the kubelet's systemReserved.memory to ${mib(forGuests(totalBytes))}`;
   if (arcLimitBytes < totalBytes * LARGE_ARC) return ["OK", `${mib(totalBytes)}; ${reserve}`];
   const limit = `options zfs zfs_arc_max=${Math.floor(totalBytes / 8)}`;
   const message = `the ZFS ARC may take ${mib(arcLimitBytes)} of ${mib(totalBytes)}; put "${limit}" into /etc/modprobe.d/zfs.conf`;
   return ["Warning", `${message}; ${reserve}`];
+}
+
+/** For the guests and the ARC. */
+function forGuests(totalBytes: number): number {
+  return totalBytes - Math.min(POD_BYTES, totalBytes / 2);
+}
+
+/**
+ * Before the kernel kills a guest on a full host, it evicts the code of all programs, which stalls them for many
+ * seconds. The agent sets no limit itself, because one below the present use would kill guests.
+ */
+async function guestMemory(host: Host): Promise<Verdict> {
+  const { totalBytes = 0 } = (await memoryUse(host)) ?? {};
+  const limit = Number(await output(host, "systemctl", "show", "--property=MemoryMax", "--value", "quorate.slice"));
+  if (limit > 0 && limit < totalBytes) return ["OK", `limited to ${Math.floor(limit / 2 ** 20)}Mi`];
+  const command = `systemctl set-property quorate.slice MemoryMax=${Math.floor(forGuests(totalBytes) / 2 ** 20)}M`;
+  return ["Warning", `guests can exhaust the memory and get the host fenced; while they use less, run "${command}"`];
 }
 
 /** Nothing without ZFS in the kernel. */

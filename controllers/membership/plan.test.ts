@@ -183,10 +183,7 @@ describe("agents", () => {
     const plan = silent({ state: "Silent", forSeconds: 10 });
     assert.match(found(plan, "Ready", "n3") ?? "", /^False AgentLost: .*10 s or more; guests keep running/);
     assert.match(found(plan, "Member", "n3") ?? "", /^True/);
-    assert.match(
-      found(plan, "Ready") ?? "",
-      /^False NodesMissing: 2 of 3 nodes are online; no agent responds on n3/,
-    );
+    assert.match(found(plan, "Ready") ?? "", /^False NodesMissing: 2 of 3 nodes are online; no agent responds on n3/);
     assert.equal(plan.decision.publish, undefined);
   });
   test("of one whose host is no member, nobody says that its guests run on", () => {

@@ -7,8 +7,10 @@ import { availableParallelism } from "node:os";
 import { type Lab, type LabHost, limitMemory } from "../../lab/index.ts";
 
 const FILE = "/var/tmp/load";
-/** More than any process of Kubernetes has: in a container, those cannot lower their OOM score. */
-const FREE_BYTES = 2 ** 30;
+/** The limit of the guests' slice, which `check` asks for. */
+const GUEST_BYTES = 2 ** 30;
+/** The host keeps as much again for its page cache. */
+const FREE_BYTES = 2 * GUEST_BYTES;
 
 const LOADS = {
   cpu: `for i in $(seq ${2 * availableParallelism()}); do sha256sum /dev/zero & done; wait`,
@@ -25,7 +27,7 @@ export async function saturated(lab: Lab, work: () => Promise<void>): Promise<vo
     await work();
     for (const host of lab.hosts) {
       const log = await host.output("journalctl", ["--unit=load-memory", "--output=cat"], { timeoutMs: 120_000 });
-      assert.match(log, /status=9\/KILL/, `${host.name} never ran out of memory`);
+      assert.match(log, /status=9\/KILL/, `the guests of ${host.name} never ran out of memory`);
     }
   } finally {
     for (const host of lab.hosts.filter((each) => each.isOn())) {
@@ -37,8 +39,9 @@ export async function saturated(lab: Lab, work: () => Promise<void>): Promise<vo
 }
 
 async function startLoads(host: LabHost): Promise<void> {
+  await host.run("systemctl", ["set-property", "quorate.slice", `MemoryMax=${GUEST_BYTES}`], { timeoutMs: 120_000 });
   // The address space is limited in case the host's limit fails: the memory is this machine's.
-  const properties = ["Restart=always", "RestartSec=10", `LimitAS=${4 * FREE_BYTES}`];
+  const properties = ["Restart=always", "RestartSec=10", `LimitAS=${2 * FREE_BYTES}`];
   for (const [name, script] of Object.entries(LOADS)) {
     const unit = [`--unit=load-${name}`, "--collect", "--slice=quorate-guests.slice"];
     const settings = properties.map((property) => `--property=${property}`);

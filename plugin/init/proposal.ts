@@ -97,7 +97,9 @@ function networksOf(hosts: readonly HostCheck[]): string[] {
   if (networks.length === 0)
     throw usageError("the hosts share no network; write the objects yourself, with spec.links of each ClusterNode");
   if (networks.length <= 2) return networks;
-  throw usageError(`the hosts share the networks ${all.join(", ")}; choose two with --network: first the one that corosync should prefer, and if possible not that of the guests`);
+  throw usageError(
+    `the hosts share the networks ${all.join(", ")}; choose two with --network: first the one that corosync should prefer, and if possible not that of the guests`,
+  );
 }
 
 function storagesOf(hosts: readonly HostCheck[], { dataset, btrfs }: Choices): Storage[] {
