@@ -35,6 +35,11 @@ const PROBES = { baseMs: 1_000, maxMs: 16_000 };
 /** After this, the other servers are asked too. The present one stays in use if it still answers first. */
 const PATIENCE_MS = 1_000;
 const PROBE_TIMEOUT_MS = 3_000;
+/**
+ * A switch ends all requests and watches, which adds to the load when every server is slow. So each recent switch after
+ * the second doubles both times. The first two are those of a start and of a lost host.
+ */
+const SWITCHES = { recentMs: 60_000, free: 2, maxFactor: 8 };
 
 /**
  * Where there are several API servers, connects to one of them directly, and leaves it when it stops being ready. A
@@ -77,32 +82,37 @@ export class ApiServers {
 
   async #supervise(signal: AbortSignal): Promise<void> {
     const { transport, clock, log } = this.#options;
+    let switchedAt: number[] = [];
     // A firewall may allow only the configured address, so attempts to leave it back off.
     for (let attempts = 0; ; await clock.sleep(backoffMs(attempts + 1, PROBES), signal)) {
       if (this.#origins.length < 2 && transport.server === undefined) continue;
-      const { server } = await this.#choose(signal).catch(() => transport);
+      switchedAt = switchedAt.filter((at) => clock.elapsedMs() - at < SWITCHES.recentMs);
+      const factor = Math.min(SWITCHES.maxFactor, 2 ** Math.max(0, switchedAt.length - SWITCHES.free));
+      const { server } = await this.#choose(factor, signal).catch(() => transport);
       attempts = server === undefined ? attempts + 1 : 0;
       if (server === transport.server || signal.aborted) continue;
+      switchedAt.push(clock.elapsedMs());
       log.info({ from: transport.server, to: server ?? "the configured address" }, "using another API server");
       await transport.useServer(server).catch(() => undefined);
     }
   }
 
   /** The first server that is ready, with a head start for the present one. Rejects if no server is ready. */
-  async #choose(stop: AbortSignal): Promise<{ server: string | undefined }> {
+  async #choose(factor: number, stop: AbortSignal): Promise<{ server: string | undefined }> {
     const { transport, clock } = this.#options;
     const chosen = new AbortController();
     const { signal } = chosen;
     const abort = () => chosen.abort(stop.reason);
+    const readiness = get("/readyz", factor * PROBE_TIMEOUT_MS);
     const probe = (server: string | undefined) =>
-      transport.text({ ...get("/readyz", PROBE_TIMEOUT_MS), signal, via: { server } }).then(() => ({ server }));
+      transport.text({ ...readiness, signal, via: { server } }).then(() => ({ server }));
     const present = transport.server === undefined ? [] : [probe(transport.server)];
     const askOthers = async () => {
       // Success ends the race, so only a failure or the time lets this continue.
       const failed = Promise.any(present)
         .then(() => new Promise(() => {}))
         .catch(() => undefined);
-      await Promise.race([failed, clock.sleep(PATIENCE_MS, signal)]);
+      await Promise.race([failed, clock.sleep(factor * PATIENCE_MS, signal)]);
       return Promise.any(this.#origins.filter((origin) => origin !== transport.server).map(probe));
     };
     stop.addEventListener("abort", abort);
