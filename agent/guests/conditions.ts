@@ -67,11 +67,11 @@ function ready(guest: Guest, facts: GuestFacts): Finding {
   }
   if (state === "Stopped" && facts.startProblem !== undefined)
     return not(facts.startProblem.reason, `is not started on ${node}: ${facts.startProblem.message}`);
+  const where = `${state === "Unknown" ? "has an unknown state" : `is ${state.toLowerCase()}`} on ${node}`;
   // A failure counts only if it ended the guest's last run.
-  if (own !== undefined && guest.status?.lastNodeName === node)
-    return not(own.reason, `is ${state.toLowerCase()} on ${node}: ${own.message}`);
+  if (own !== undefined && guest.status?.lastNodeName === node) return not(own.reason, `${where}: ${own.message}`);
   const more = state === "Unknown" && facts.message !== undefined ? `: ${facts.message}` : "";
-  return not(state, `is ${state.toLowerCase()} on ${node}${more}${remark}`);
+  return not(state, `${where}${more}${remark}`);
 }
 
 function notReplicated({ spec }: Guest): string {
