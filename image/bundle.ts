@@ -51,7 +51,7 @@ const checkoutParts: Plugin = {
     });
     onLoad({ filter: /.*/, namespace: "checkout" }, () => ({
       contents: `export async function main() {
-        process.stderr.write("quorate: this part is for development and only in a checkout of the sources\\n");
+        process.stderr.write("quorate: this command exists only in a checkout; run bin/quorate there\\n");
         process.exitCode = 64;
       }`,
     }));

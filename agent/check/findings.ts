@@ -185,7 +185,10 @@ async function guestMemory(host: Host): Promise<Verdict> {
   const limit = Number(await output(host, "systemctl", "show", "--property=MemoryMax", "--value", "quorate.slice"));
   if (limit > 0 && limit < totalBytes) return ["OK", `limited to ${Math.floor(limit / 2 ** 20)}Mi`];
   const command = `systemctl set-property quorate.slice MemoryMax=${Math.floor(forGuests(totalBytes) / 2 ** 20)}M`;
-  return ["Warning", `guests can exhaust the memory and get the host fenced; while they use less, run "${command}"`];
+  return [
+    "Warning",
+    `guests can exhaust the memory and get the host fenced; if they use less than this limit, run "${command}"`,
+  ];
 }
 
 /** Nothing without ZFS in the kernel. */

@@ -209,7 +209,7 @@ describe("blocks", kernelZfs, () => {
     configure(lab.n2, { dataset: "old" });
     await makeVolume();
     await cutRun();
-    assert.match(succeeded(await run()).log.join(), /do without resume, compressed sends/);
+    assert.match(succeeded(await run()).log.join(), /do not support resume, compressed sends/);
   });
 
   test("of an image are the first content of a volume, and its holes take no space", async () => {

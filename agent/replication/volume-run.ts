@@ -96,7 +96,7 @@ export class VolumeRun {
     const { source, target } = this.#planned;
     const base = this.#base;
     this.#say(
-      `${base === undefined ? "the whole volume" : `the difference from ${base.name}`} goes to ${request.target}`,
+      `sending ${base === undefined ? "the whole volume" : `the changes since ${base.name}`} to ${request.target}`,
     );
     const isHeld = base?.job === request.job && base.holds > 0;
     if (base !== undefined && !base.isCursor && !isHeld) await this.#guarantee.restsOn(base.name);
@@ -250,7 +250,7 @@ export class VolumeRun {
       ...(bothCan("Cursors", source) ? [] : ["bookmarks"]),
       ...(bothCan("Compressed", source, target) ? [] : ["compressed sends"]),
     ];
-    return lacking.length === 0 ? "" : ` (these pools do without ${lacking.join(", ")})`;
+    return lacking.length === 0 ? "" : ` (these pools do not support ${lacking.join(", ")})`;
   }
 
   /** @throws QuorateError NotVerified when the target's own list does not show what was sent */

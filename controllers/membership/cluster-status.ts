@@ -207,7 +207,7 @@ function quorate(input: ClusterStatusInput): Finding {
     return { type, status: "False", reason: "NotQuorate", message };
   }
   if (!agreement.byMajority) {
-    const message = `corosync is quorate as ${agreement.reporters} agents report, but they are no majority; check the other agents`;
+    const message = `waiting for a majority of agents to report quorum (${agreement.reporters} so far); if this lasts, check the other agents`;
     return { type, status: "Unknown", reason: "ReportsInMinority", message };
   }
   return { type, status: "True", reason: "Quorate", message: votes };

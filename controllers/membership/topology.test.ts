@@ -55,13 +55,10 @@ describe("the shape of a cluster", () => {
     const nodes = [host("n1", "a", far(2, 5)), host("n2", "b", far(1, 5)), host("n3", "c", far(1, 9))];
     assert.match(
       judge(shape(["a", "b", "c"], { nodes })),
-      /^False SlowNetwork: n1 and n3, at the sites "a" and "c", answer each other in 9 ms over link 1, .*3 ms at most/,
+      /^False SlowNetwork: n1 and n3, at the sites "a" and "c", have a latency of 9 ms over link 1, .*3 ms at most/,
     );
     const here = [host("n1", "", far(2, 5)), host("n2", ""), host("n3", "")];
-    assert.match(
-      judge(shape(["", "", ""], { nodes: here })),
-      /^False SlowNetwork: n1 and n2 answer each other in 5 ms/,
-    );
+    assert.match(judge(shape(["", "", ""], { nodes: here })), /^False SlowNetwork: n1 and n2 have a latency of 5 ms/);
   });
 
   test("is too large when corosync was not made for it, or takes longer than the reset of a lost host", () => {

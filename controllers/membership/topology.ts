@@ -119,7 +119,7 @@ function slowPeers(shape: Shape): Weakness[] {
   if (slowest === undefined) return [];
   const sites = sitesOf(shape).filter((site) => slowest.names.some((name) => site.nodes.includes(name)));
   const where = sites.length === 2 ? `, at the sites ${sites.map(({ name }) => `"${name}"`).join(" and ")},` : "";
-  const message = `${slowest.names.join(" and ")}${where} answer each other in ${slowest.milliseconds} ms over link ${slowest.number}, and corosync is made for 3 ms at most; check their CPU load, use a faster network, or set spec.tokenMilliseconds higher`;
+  const message = `${slowest.names.join(" and ")}${where} have a latency of ${slowest.milliseconds} ms over link ${slowest.number}, but corosync needs 3 ms at most; check their CPU load, use a faster network, or set spec.tokenMilliseconds higher`;
   return [{ reason: "SlowNetwork", message }];
 }
 

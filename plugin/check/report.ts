@@ -97,9 +97,13 @@ export function showCheck({ hosts, controlPlane }: CheckReport, { colours }: Sty
     return [colours.strong(name), ...lines].join("\n");
   });
   const unready = hosts.filter(({ ready }) => !ready).map(({ name }) => name);
+  const hasWarnings = subjects.some(({ findings }) => findings.some(({ result }) => result === "Warning"));
+  const complete = hasWarnings
+    ? colours.warn("Nothing is missing, but see the warnings.")
+    : colours.good("Nothing is missing.");
   const verdict =
     unready.length === 0
-      ? `${colours.good("Nothing is missing.")} Ports and packet sizes are checked when a host joins.`
+      ? `${complete} Ports and packet sizes are checked when a host joins.`
       : colours.bad(`Something is missing on ${unready.join(", ")}.`);
   return `${[...blocks, verdict].join("\n\n")}\n`;
 }

@@ -165,7 +165,7 @@ function lackOf(verdict: Verdict | undefined, data: NodeData | undefined): strin
   if (data?.is === "NoStorage") return `; without storage ${data.volume.storageName} it cannot start there`;
   if (data?.is === "NoCopy")
     return data.volume.replicate
-      ? "; without a copy of its data it cannot start there"
+      ? "; needs a copy of its data first"
       : `; volume ${data.volume.name} is not replicated, so it cannot start there`;
   if (verdict === "DataTooOld") return "; its copy is older than maxDataAgeSeconds, so only with your consent";
   return verdict === "OlderData" ? "; a recovery takes a newer copy first" : undefined;

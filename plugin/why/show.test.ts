@@ -59,7 +59,7 @@ NODES
 NAME   STATE    PRIORITY   DATA      VERDICT
 n1     Online   2          here      it is here
 n2     Online   1          41s old   possible when no node of priority 2 can take it
-n3     Online   -          none      only when no node of group first-two can take it; without a copy of its data it cannot start there
+n3     Online   -          none      only when no node of group first-two can take it; needs a copy of its data first
 `,
     );
   });
@@ -176,7 +176,7 @@ n3     Online   -          none      only when no node of group first-two can ta
     assert.match(text, /^near +only on n3 +no +GuestInTwoNodeRules: web1 is in rule far too$/m);
     assert.match(text, /^- rule near is not in force: web1 is in rule far too$/m);
     assert.match(text, /^n2 .* rule apart keeps it apart from web2$/m);
-    assert.match(text, /^n3 +Online +- +none +only when no node of group first-two can take it; without a copy/m);
+    assert.match(text, /^n3 +Online +- +none +only when no node of group first-two can take it; needs a copy/m);
   });
 
   it("says of a node that its copy is too old, or lacks a volume", () => {
@@ -209,7 +209,7 @@ n3     Online   -          none      only when no node of group first-two can ta
     ]);
     const text = why(view);
     assert.match(text, /^n2 +Online +- +41s old +rule near allows its own nodes only$/m);
-    assert.match(text, /^n3 +Online +0 +none +possible; without a copy of its data it cannot start there$/m);
+    assert.match(text, /^n3 +Online +0 +none +possible; needs a copy of its data first$/m);
   });
 
   it("explains what holds the whole cluster", () => {

@@ -107,7 +107,7 @@ function failoverLine({ lastFailover }: HAFacts): string {
     ageOfDataSeconds,
   } = lastFailover;
   const facts = [
-    cutTime === undefined ? undefined : `last seen ${cutTime}`,
+    cutTime === undefined ? undefined : `may have written until ${cutTime}`,
     fenceTime === undefined ? undefined : `proven off ${fenceTime}`,
     startTime === undefined ? undefined : `running again ${startTime}`,
     ageOfDataSeconds === undefined ? undefined : `data ${ageOfDataSeconds}s old`,
