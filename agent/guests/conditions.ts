@@ -24,6 +24,7 @@ export interface GuestFacts extends Health {
 }
 
 const FAULTS: ReadonlySet<string> = new Set([
+  "WaitingForCopy",
   ...["NoSpace", "IOError", "Panicked", "WatchdogFired", "EmulatorError", "NetworkLost", "TPMLost", "NotConfigured"],
   ...[CRASH_LOOP, UNIT_IS_ALIAS, UNRESPONSIVE, HUNG],
 ]);

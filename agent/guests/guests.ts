@@ -132,6 +132,12 @@ export class Guests {
     return this.#live;
   }
 
+  get sync(): QemuDriver["sync"] {
+    const sync = this.#drivers.find((driver) => driver instanceof QemuDriver)?.sync;
+    if (sync === undefined) throw invalid("this host has no driver QEMU");
+    return sync;
+  }
+
   get #libvirt(): LibvirtDriver | undefined {
     return this.#drivers.find((driver) => driver instanceof LibvirtDriver);
   }

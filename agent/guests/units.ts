@@ -45,8 +45,8 @@ export interface TransientUnit {
   readonly name: string;
   readonly description: string;
   readonly folder: string;
-  /** A file in the folder for what it prints. */
-  readonly log: string;
+  /** A file in the folder for what it prints. Default: the journal. */
+  readonly log?: string;
   /** Further settings of the unit, as systemd names them. */
   readonly properties: readonly string[];
   readonly command: readonly string[];
@@ -121,7 +121,7 @@ export class HostUnits {
         ...[
           "--property=StandardInput=null",
           "--property=StandardOutput=null",
-          `--property=StandardError=append:${folder}/${log}`,
+          `--property=StandardError=${log === undefined ? "journal" : `append:${folder}/${log}`}`,
         ],
         ...properties.map((property) => `--property=${property}`),
         "--",

@@ -27,7 +27,7 @@ export { PieceReader, pourPieces, writePlaceholders } from "./pieces.ts";
 export { podHost } from "./pod-host.ts";
 export { programsRevision } from "./programs.ts";
 export { proxyVariables } from "./proxies.ts";
-export { sendDisk } from "./send-disk.ts";
+export { sendDisk, sendOpenDescriptor } from "./send-disk.ts";
 export type { Echo, PortEnds, SharedPort } from "./shared-port.ts";
 export { withShortPath } from "./short-path.ts";
 export {

@@ -7,7 +7,10 @@ import type { Host } from "./host.ts";
  * `sendDescriptor`.
  */
 export async function sendDisk(host: Host, socket: Socket, disk: { path: string; direct: boolean }): Promise<void> {
-  const { sendDescriptor } = await import("./descriptors.ts");
   await using file = await open(host.path(disk.path), constants.O_RDWR | (disk.direct ? constants.O_DIRECT : 0));
-  sendDescriptor(socket, file.fd);
+  await sendOpenDescriptor(socket, file.fd);
+}
+
+export async function sendOpenDescriptor(socket: Socket, descriptor: number): Promise<void> {
+  (await import("./descriptors.ts")).sendDescriptor(socket, descriptor);
 }

@@ -6,9 +6,12 @@ import type { Host } from "./host.ts";
 const BLOCK_BYTES = 16 * 1024;
 const READ_BYTES = 1024 * 1024;
 
+type Range = readonly [offset: number, length: number];
+
 /**
  * Gives a file or device of the host the content of another, and writes only the blocks that differ. It keeps its size:
  * what lies beyond the end of the source becomes zeros. Errors: `NoSpace`, `FileNotWritten`.
+ * @param ranges the two are known to be equal outside of these
  */
 export async function writeDifferences(
   host: Host,
@@ -16,17 +19,19 @@ export async function writeDifferences(
   to: string,
   signal: AbortSignal,
   onProgress?: (comparedBytes: number) => void,
+  ranges: readonly Range[] = [[0, Infinity]],
 ): Promise<void> {
   try {
     await using source = await open(host.path(from));
     await using target = await open(host.path(to), "r+");
     const [wanted, present] = [Buffer.alloc(READ_BYTES), Buffer.alloc(READ_BYTES)];
-    for (let position = 0; ; position += READ_BYTES) {
+    for (const piece of piecesOf(ranges)) {
       signal.throwIfAborted();
-      const [a, b] = await Promise.all([source.read(wanted, { position }), target.read(present, { position })]);
+      const { position } = piece;
+      const [a, b] = await Promise.all([source.read(wanted, piece), target.read(present, piece)]);
       const length = Math.max(a.bytesRead, b.bytesRead);
       if (length === 0) break;
-      wanted.fill(0, a.bytesRead);
+      wanted.fill(0, a.bytesRead, length);
       for (let at = 0; at < length; at += BLOCK_BYTES) {
         const end = Math.min(at + BLOCK_BYTES, length);
         if (end <= b.bytesRead && wanted.compare(present, at, end, at, end) === 0) continue;
@@ -42,4 +47,15 @@ export async function writeDifferences(
     const message = `${to}: ${classify(cause).message}${isFull ? "; free space in the pool or enlarge it" : ""}`;
     throw new QuorateError(isFull ? "NoSpace" : "FileNotWritten", message, { cause });
   }
+}
+
+/** In ascending order, and without overlaps. */
+function* piecesOf(ranges: readonly Range[]): Generator<{ position: number; length: number }> {
+  let position = 0;
+  for (const [offset, bytes] of ranges.toSorted(([a], [b]) => a - b))
+    for (position = Math.max(position, offset); position < offset + bytes; ) {
+      const length = Math.min(READ_BYTES, offset + bytes - position);
+      yield { position, length };
+      position += length;
+    }
 }

@@ -26,6 +26,7 @@ export const PATHS = {
   snapshots: `${STATE}/snapshots`,
   sources: `${STATE}/sources`,
   startBar: `${STATE}/waiting-for-agent`,
+  syncTargets: `${STATE}/sync`,
   takeovers: `${STATE}/takeover`,
   volumeMoves: `${STATE}/volume-moves`,
   volumeSources: `${STATE}/volume-sources`,
@@ -56,4 +57,6 @@ export const PATHS = {
   started: `${RUN}/started`,
   startPermits: `${RUN}/starting`,
   switching: `${RUN}/switching`,
+  syncPauses: `${RUN}/sync-paused`,
+  syncSources: `${RUN}/sync`,
 } as const;

@@ -1,3 +1,6 @@
+import type { Host } from "../host/index.ts";
+import type { Command } from "./replication-storage.ts";
+
 export type ByteRange = readonly [offset: number, length: number];
 
 /**
@@ -34,6 +37,21 @@ export async function parseChanges(parser: ChangeParser, stream: AsyncIterable<B
     if (step.done === true) return step.value;
   }
   return undefined;
+}
+
+/** Parses the stream of a command. Streams have an end mark, so one that was cut gives no answer. */
+export async function changesFrom(
+  host: Host,
+  { command, args }: Command,
+  parser: ChangeParser,
+  signal: AbortSignal,
+): Promise<Changes | undefined> {
+  const child = host.spawn(command, args, { stdio: ["ignore", "pipe", "ignore"], signal });
+  const ended = new Promise((resolve) => child.on("error", resolve).on("close", resolve));
+  const changes = child.stdout && (await parseChanges(parser, child.stdout));
+  await ended;
+  signal.throwIfAborted();
+  return changes ?? undefined;
 }
 
 /** Joins it to the last one where they touch, as most do. */

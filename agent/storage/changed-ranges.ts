@@ -1,6 +1,6 @@
 import type { Host } from "../host/index.ts";
 import { btrfsChanges } from "./btrfs/index.ts";
-import { type Changes, parseChanges } from "./change-stream.ts";
+import { type Changes, changesFrom } from "./change-stream.ts";
 import type { StorageDriver } from "./driver.ts";
 import type { VolumeId } from "./names.ts";
 import { zfsChanges } from "./zfs/index.ts";
@@ -24,14 +24,6 @@ export async function changesBetween(
   const isBtrfs = storage.type === "Btrfs";
   if (!isBtrfs && storage.type !== "ZFS") return undefined;
   const { command, args } = storage.replication.send(volume, { from: older, to: newer });
-  const child = host.spawn(command, isBtrfs ? args.toSpliced(1, 0, "--no-data") : args, {
-    stdio: ["ignore", "pipe", "ignore"],
-    signal,
-  });
-  const ended = new Promise((resolve) => child.on("error", resolve).on("close", resolve));
-  // Both streams have an end mark, so one that was cut gives no answer.
-  const changes = child.stdout && (await parseChanges(isBtrfs ? btrfsChanges() : zfsChanges(), child.stdout));
-  await ended;
-  signal.throwIfAborted();
-  return changes ?? undefined;
+  const send = { command, args: isBtrfs ? args.toSpliced(1, 0, "--no-data") : args };
+  return changesFrom(host, send, isBtrfs ? btrfsChanges() : zfsChanges(), signal);
 }

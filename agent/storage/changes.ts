@@ -30,7 +30,7 @@ const ofVolume = ({ vmid }: VolumeId): Change => ({ vmid });
 
 const DRIVER: Effects<StorageDriver> = {
   ...all(ofVolume, "ensureVolume", "activate", "destroy", "giveTo"),
-  ...all(null, "liftQuota", "name", "type", "shared", "replication", "branches", "incoming", "snapshots"),
+  ...all(null, "liftQuota", "name", "type", "shared", "replication", "branches", "incoming", "clones", "snapshots"),
   ...all(null, "inspect", "examine", "list", "health", "revision", "space", "requireGuest", "grow", "deactivate"),
 };
 const REPLICATION: Effects<ReplicationStorage> = {

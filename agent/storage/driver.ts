@@ -1,5 +1,6 @@
 import type { StorageState } from "../../crds/index.ts";
 import type { PoolSpace } from "../../relay/index.ts";
+import type { SyncClones } from "./clones.ts";
 import type { FileSystem } from "./file-system.ts";
 import type { ActiveVolume, IncomingCopies } from "./incoming.ts";
 import type { KeptBranches } from "./kept-branches.ts";
@@ -57,6 +58,8 @@ export interface StorageDriver {
   readonly branches?: KeptBranches;
   /** Absent: a running guest cannot take its volumes along, unless the storage is shared. */
   readonly incoming?: IncomingCopies;
+  /** Absent: it holds no synchronous copies. */
+  readonly clones?: SyncClones;
   /** Absent: its guests have no GuestSnapshots, clones and drills. */
   readonly snapshots?: SnapshotAccess;
 

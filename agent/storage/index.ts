@@ -2,6 +2,7 @@
 
 export { type ByteRange, type Changes, changesBetween } from "./changed-ranges.ts";
 export type { StorageChange } from "./changes.ts";
+export { newestOfCopy } from "./clones.ts";
 export { diskSize, overwriteDisk } from "./disk-file.ts";
 export type { Ability, ActiveVolume, FoundVolume, StorageDriver, VolumeState } from "./driver.ts";
 export { discardDuplicates, seemsDuplicated } from "./duplicates.ts";

@@ -193,6 +193,10 @@ export const TOPICS: Readonly<Record<string, Topic>> = {
     about: "live moves between two real QEMUs, on btrfs, zfs-fuse and shared storage",
     only: ["agent/migration/mechanics/mechanics.host.test.ts"],
   },
+  "sync-mechanics": {
+    about: "synchronous replication of a real QEMU, on btrfs and zfs-fuse",
+    only: ["agent/sync/mechanics/mechanics.host.test.ts"],
+  },
   machines: {
     about: "QEMU guests with every kind of hardware, and their guest agent",
     only: labs("real-machine"),

@@ -1,6 +1,7 @@
 /** What all virtual machines share, whether Quorate or libvirt starts their QEMU. */
 export { usable } from "./addresses.ts";
 export { pollUntil } from "./answer-within.ts";
+export { diskNode, fileNode } from "./block-nodes.ts";
 export { HostConfinement } from "./confinement.ts";
 export { checkDefinition, paddedMemory, pendingChanges } from "./definition.ts";
 export type { Uefi } from "./firmware.ts";
@@ -34,6 +35,8 @@ export { logTail, makeRuntimeFolder } from "./runtime-folder.ts";
 export * from "./shape.ts";
 export { removeIdleShapers } from "./shaping.ts";
 export { MachineSupport } from "./support.ts";
+export { hasSyncSession, requireNoSyncSession, syncPauseFile } from "./sync/marks.ts";
+export { SyncMachines } from "./sync/sync-machines.ts";
 export { isJoined, listBridges, plug, release, replug, requireBridge, type Tap, tapsOf, unplug } from "./taps.ts";
 export { TPM_SOCKET, Tpms } from "./tpm.ts";
 export { limitVolumes, type Qmp } from "./write-limits.ts";

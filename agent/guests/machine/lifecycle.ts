@@ -30,6 +30,7 @@ import { cutConsoleLog } from "./runtime-folder.ts";
 import { bootVolumes, type LaunchOptions, type MachineSpec } from "./shape.ts";
 import { SnapshotHolds } from "./snapshot-holds.ts";
 import { MachineSupport, type SupportOptions } from "./support.ts";
+import type { SyncMachines } from "./sync/sync-machines.ts";
 import { Tpms } from "./tpm.ts";
 
 export interface MachineOptions extends SupportOptions {
@@ -55,6 +56,8 @@ export abstract class MachineLifecycle<Spec extends MachineSpec, Monitors extend
   readonly quiesce: SnapshotHolds;
   console: ConsoleAccess;
   readonly live: LiveMachines;
+  /** Absent: the driver cannot replicate synchronously. */
+  readonly sync?: SyncMachines;
   protected readonly host: Host;
   protected readonly clock: Clock;
   /** What a launch needs. */
@@ -77,6 +80,7 @@ export abstract class MachineLifecycle<Spec extends MachineSpec, Monitors extend
     const tpms = new Tpms(host, clock);
     const heard: OnEvent = (key, event) => {
       this.faults.heard(key, event);
+      this.sync?.heard(key, event);
       if (EVENTS.has(event.event)) onEvent?.();
     };
     const monitors = new monitorsClass(host, onEvent && heard);
@@ -87,7 +91,8 @@ export abstract class MachineLifecycle<Spec extends MachineSpec, Monitors extend
     this.console = machineConsole(host);
     this.monitors = monitors;
     this.faults = new Faults(host, clock, monitors);
-    this.runStates = new RunStates({ host, clock, monitors, faults: this.faults });
+    const whyHeld = async (key: GuestKey) => this.sync?.whyHeld(key);
+    this.runStates = new RunStates({ host, clock, monitors, faults: this.faults, whyHeld });
     this.quiesce = new SnapshotHolds({ ...shared, withQmp: (key, work) => monitors.with(key, work) }, (key) =>
       monitors.agent(key),
     );
@@ -193,7 +198,9 @@ export abstract class MachineLifecycle<Spec extends MachineSpec, Monitors extend
         : this.faults.endIfFailed(guest, found, () => this.stop(guest, { timeoutSeconds: 0 }));
     });
     if (runState !== undefined && runState !== "running")
-      await this.quiesce.whenFree(guest, () => this.faults.resume(guest, runState));
+      await this.quiesce.whenFree(guest, async () => {
+        if ((await this.sync?.whyHeld(guest)) === undefined) await this.faults.resume(guest, runState);
+      });
     const changes = runState === "running" ? await this.change?.(guest, options) : {};
     const inspection = runState === undefined ? undefined : await this.inspect(guest);
     if (inspection === undefined) return { pendingChanges: [], addresses: [] };
@@ -220,6 +227,7 @@ export abstract class MachineLifecycle<Spec extends MachineSpec, Monitors extend
 
   close(): void {
     this.monitors.close();
+    this.sync?.close();
   }
 
   async #cleanUp(guest: GuestProcess): Promise<void> {

@@ -1,6 +1,6 @@
 import { connect, type Socket } from "node:net";
 import { QuorateError } from "../../../lib/errors.ts";
-import { type Host, sendDisk, withShortPath } from "../../host/index.ts";
+import { type Host, sendDisk, sendOpenDescriptor, withShortPath } from "../../host/index.ts";
 import type { Disk } from "../driver.ts";
 
 const TIMEOUT_MS = 5_000;
@@ -90,6 +90,12 @@ export class QmpClient implements Disposable {
     } finally {
       await this.command("remove-fd", { "fdset-id": id });
     }
+  }
+
+  /** Gives QEMU a copy of a descriptor, under this name. */
+  async giveDescriptor(fdname: string, descriptor: number): Promise<void> {
+    await sendOpenDescriptor(this.#socket, descriptor);
+    await this.command("getfd", { fdname });
   }
 
   get isClosed(): boolean {

@@ -9,6 +9,7 @@ import { migrationEnd } from "./migration-marks.ts";
 import type { MonitorAccess } from "./monitors.ts";
 import { type BlockNodes, diskVolumes, type Machine } from "./shape.ts";
 import type { SnapshotHolds } from "./snapshot-holds.ts";
+import { hasSyncSession } from "./sync/marks.ts";
 import type { Tpms } from "./tpm.ts";
 
 const AGENT_WITHIN_MS = 3_000;
@@ -78,6 +79,7 @@ export class Reconciler {
   ): Promise<{ isPending?: boolean; fault?: GuestFault }> {
     const wanted = JSON.stringify(diskVolumes(guest).map(({ volume, sizeBytes }) => [volume, sizeBytes]));
     if (this.#reached.get(guestId(guest)) === wanted) return {};
+    if (await hasSyncSession(this.#parts.host, guest)) return {};
     const nodes = await blockNodes();
     let isPending = false;
     for (const volume of diskVolumes(guest)) {

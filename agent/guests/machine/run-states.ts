@@ -30,6 +30,8 @@ interface RunStatesParts {
   readonly clock: Clock;
   readonly monitors: MonitorAccess;
   readonly faults: Faults;
+  /** See `SyncMachines.whyHeld`. */
+  readonly whyHeld: (key: GuestKey) => Promise<string | undefined>;
 }
 
 /** Queries the states of machines that have a process. */
@@ -64,6 +66,12 @@ export class RunStates {
     // With all of its state, it still is not the guest until it has been handed over.
     if (runState !== "running" && (await migrationEnd(this.#parts.host, key)) === "Target")
       return { state: "Starting" };
+    const held = runState === "io-error" || runState === "paused" ? await this.#parts.whyHeld(key) : undefined;
+    if (held !== undefined)
+      return {
+        state: "Paused",
+        fault: { reason: "WaitingForCopy", message: `it is paused for synchronous replication: ${held}` },
+      };
     const fault = await this.#parts.faults.of(key, runState);
     const state = STATES[runState] ?? (fault && "Paused");
     if (state === undefined) return { state: "Unknown", message: `QEMU says: ${runState}` };
@@ -89,7 +97,7 @@ export class RunStates {
       const unknown: GuestStatus = { state: "Unknown", message: classify(error).message };
       if (clock.elapsedMs() - (this.#silentSince.get(id) ?? Infinity) < UNRESPONSIVE_AFTER_MS) return unknown;
       const waits = await pidOf()
-        .then((pid) => !pid || waitsForHost(host, pid))
+        .then(async (pid) => !pid || (await this.#parts.whyHeld(key)) !== undefined || waitsForHost(host, pid))
         .catch(() => true);
       return { ...unknown, unresponsive: waits ? "Waits" : "Hangs" };
     }

@@ -157,6 +157,14 @@ export class SnapshotHolds implements Quiescer<MachineSpec> {
     });
   }
 
+  /** As `afterHolds`, but without the thaw: a guest whose writes wait cannot answer. */
+  betweenHolds<T>(key: GuestKey, work: () => Promise<T>): Promise<T> {
+    return this.#turns.run(guestId(key), async () => {
+      await this.#pauses.resumeForgotten(key);
+      return work();
+    });
+  }
+
   /**
    * Does work that no snapshot may meet: it uses the guest agent, or resumes the machine. Does nothing during a hold or
    * a migration.

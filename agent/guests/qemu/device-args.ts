@@ -2,7 +2,7 @@
 import type { GuestDevice, GuestHardware, MachineAccelerator } from "../../../crds/index.ts";
 import type { Disk, Media } from "../driver.ts";
 import type { Tap } from "../machine/index.ts";
-import { AGENT_SOCKET, bootVolumes, type Machine, nodeName } from "../machine/index.ts";
+import { AGENT_SOCKET, bootVolumes, diskNode, fileNode, type Machine, nodeName } from "../machine/index.ts";
 import { invalid } from "../names.ts";
 import { SATA_PORTS } from "./hardware.ts";
 
@@ -64,23 +64,6 @@ export function deviceArguments(guest: Machine, backends: Backends): string[] {
 
 export function json(option: string, value: object): string[] {
   return [option, JSON.stringify(value)];
-}
-
-/** The protocol node of a disk. Flushes of the guest always reach the disk. */
-export function fileNode({ path, direct, device }: Disk, ioUring: boolean): object {
-  return {
-    driver: device === undefined ? "file" : "host_device",
-    filename: path,
-    // Native I/O needs O_DIRECT. io_uring hands buffered I/O to threads as well.
-    aio: !direct ? "threads" : ioUring ? "io_uring" : "native",
-    discard: "unmap",
-    cache: { direct, "no-flush": false },
-  };
-}
-
-/** @param file its protocol node, or the name of one */
-export function diskNode(name: string, file: object | string): Record<string, unknown> {
-  return { driver: "raw", "node-name": name, discard: "unmap", "detect-zeroes": "unmap", file };
 }
 
 export function readOnlyNode(name: string, filename: string): string[] {

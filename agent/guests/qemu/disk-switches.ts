@@ -10,8 +10,10 @@ import type { Disk, DiskMirrors, DiskSwitcher, GuestKey } from "../driver.ts";
 import {
   allAre,
   type DiskNode,
+  diskNode,
   drainMirrors,
   dropMirrors,
+  fileNode,
   finishMirrors,
   holdMirrors,
   linkOf,
@@ -20,11 +22,11 @@ import {
   mirrorToLink,
   presentNodes,
   progressOf,
+  requireNoSyncSession,
   retainFiles,
   UEFI_VARIABLES_NODE,
 } from "../machine/index.ts";
 import { guestId, invalid } from "../names.ts";
-import { diskNode, fileNode } from "./device-args.ts";
 import type { Monitors } from "./monitors.ts";
 import { readStarted, writeStarted } from "./started.ts";
 
@@ -48,11 +50,12 @@ export class DiskSwitches implements DiskSwitcher {
   }
 
   async volumes(key: GuestKey): Promise<ReadonlyMap<string, number>> {
-    return new Map([...(await this.#nodes(key))].map(([volume, { size }]) => [volume, size]));
+    return new Map([...(await this.nodes(key))].map(([volume, { size }]) => [volume, size]));
   }
 
   async open(key: GuestKey, id: string): Promise<DiskMirrors> {
-    const nodes = await this.#nodes(key);
+    await requireNoSyncSession(this.#parts.host, key);
+    const nodes = await this.nodes(key);
     return new Mirrors(this.#parts, key, id, nodes, await this.#connect(key));
   }
 
@@ -80,7 +83,7 @@ export class DiskSwitches implements DiskSwitcher {
   }
 
   /** By volume. */
-  async #nodes(key: GuestKey): Promise<Map<string, DiskNode>> {
+  async nodes(key: GuestKey): Promise<Map<string, DiskNode>> {
     const { host, monitors } = this.#parts;
     const definition = await readStarted(host, key);
     const nodes = definition && (await presentNodes((name, args) => monitors.command(key, name, args), { definition }));
@@ -139,7 +142,7 @@ class Mirrors implements DiskMirrors {
 
   async progress(): ReturnType<DiskMirrors["progress"]> {
     const all = await progressOf(this.#qmp, this.#disks());
-    return new Map(all.map((progress, i) => [this.#volumes[i] ?? "", progress]));
+    return new Map(all.map(({ leftBytes, totalBytes }, i) => [this.#volumes[i] ?? "", { leftBytes, totalBytes }]));
   }
 
   drain(signal: AbortSignal): Promise<void> {

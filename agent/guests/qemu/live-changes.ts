@@ -7,6 +7,7 @@ import type { Disk, GuestFault, GuestKey, GuestProcess, HotPlug, ReconcileOption
 import {
   type Changes,
   HostLimits,
+  hasSyncSession,
   limitNotApplied,
   limitVolumes,
   type Machine,
@@ -106,6 +107,7 @@ export class LiveChanges implements HotPlug<MachineSpec> {
 
   #change(guest: Machine, work: (machine: Running) => Promise<void>): Promise<void> {
     return this.#parts.whenUndisturbed(guest, async () => {
+      if (await hasSyncSession(this.#parts.host, guest)) return;
       const record = await readStarted(this.#parts.host, guest);
       if (record !== undefined && hasHotPlug(record)) await work(this.#running(guest, record));
     });

@@ -2,6 +2,7 @@ import { stateVolumes } from "../../../crds/index.ts";
 import type { Uefi } from "../machine/index.ts";
 import {
   checkDefinition,
+  fileNode,
   type Machine,
   type MachineSpec,
   mitigationsIn,
@@ -9,7 +10,7 @@ import {
   UEFI_VARIABLES_NODE,
 } from "../machine/index.ts";
 import { guestId, imageFile, invalid } from "../names.ts";
-import { type Backends, deviceArguments, fileNode, json, readOnlyNode } from "./device-args.ts";
+import { type Backends, deviceArguments, json, readOnlyNode } from "./device-args.ts";
 import { HELD_MONITOR, MIGRATION_MONITOR, SHARED_MONITOR } from "./monitors.ts";
 
 /** All that a machine is started with beside its definition. */

@@ -15,6 +15,8 @@ import {
   machineProcess,
   pollUntil,
   type RunningMachine,
+  SyncMachines,
+  syncPauseFile,
   tapsOf,
   unplug,
 } from "../machine/index.ts";
@@ -42,6 +44,7 @@ export class QemuDriver extends MachineLifecycle<MachineSpec, Monitors> implemen
   readonly name = "QEMU";
   readonly hotPlug: LiveChanges;
   readonly switcher: DiskSwitches;
+  override readonly sync: SyncMachines;
   readonly #units: HostUnits;
   readonly #parts: LaunchParts;
 
@@ -61,6 +64,16 @@ export class QemuDriver extends MachineLifecycle<MachineSpec, Monitors> implemen
       monitors: this.monitors,
       isStopped: (key) => this.isGone(machineProcess(key)),
       afterHolds: (key, work) => this.quiesce.afterHolds(key, work),
+    });
+    this.sync = new SyncMachines({
+      ...this.parts,
+      monitors: this.monitors,
+      holds: this.quiesce,
+      disksOf: (key) => this.switcher.nodes(key),
+      stateVolumesOf: async (key) => {
+        const { volumes = [], uid: guest } = (await readStarted(host, key)) ?? {};
+        return volumes.filter(({ isState }) => isState).map((ref) => ({ ...ref, ...(guest && { guest }) }));
+      },
     });
   }
 
@@ -157,6 +170,7 @@ export class QemuDriver extends MachineLifecycle<MachineSpec, Monitors> implemen
     await this.#units.resetFailed(guest.unit);
     if (started.spec.tpm === "Enabled") await this.parts.tpms.stop(guest);
     await unplug(this.host, tapsOf(started));
+    await this.host.removeFile(syncPauseFile(guest));
     await removeStarted(this.host, guest);
   }
 

@@ -28,7 +28,9 @@ export function withPlayedSystemd(
     if (args.includes("--wait")) return;
     const unit = option("unit");
     if (isActive(units.get(unit))) throw failed(`Unit ${unit} was already loaded`);
-    const log = option("property=StandardError").replace("append:", "");
+    const log = option("property=StandardError")
+      .replace("append:", "")
+      .replace(/^journal$/, "/run/journal.log");
     const words = args.slice(end + 1).map((word) => word.replaceAll("$$", "$"));
     // Who becomes another user is forgotten to end with this process.
     const command = words[0] === "setpriv" ? ["setpriv", "--pdeathsig=KILL", ...words.slice(1)] : words;

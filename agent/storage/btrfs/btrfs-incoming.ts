@@ -17,14 +17,15 @@ export class BtrfsIncoming implements IncomingCopies {
     this.#path = path;
   }
 
-  async open(id: VolumeId, version: string): Promise<ActiveVolume> {
+  /** @param content a subvolume to begin with, in place of that snapshot */
+  async open(id: VolumeId, version: string, content?: string): Promise<ActiveVolume> {
     const { volume, incoming } = this.#of(id);
     await volume.change(async (record) => {
       const newest = record.versions.at(-1);
       if (record.replicaOf === undefined || newest?.id !== version)
         throw new QuorateError("StaleData", `${volume.path} is no copy that ends with snapshot ${version}`);
       await this.#btrfs.destroy(incoming);
-      await this.#btrfs.snapshot(volume.version(newest.name), incoming, "Writable");
+      await this.#btrfs.snapshot(content ?? volume.version(newest.name), incoming, "Writable");
       return { ...record, incomingFrom: version };
     });
     // The machine's own user has to pass this folder.

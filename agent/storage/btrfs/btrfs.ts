@@ -10,6 +10,7 @@ import { requireGuest } from "../guest-mark.ts";
 import { localHealth } from "../health.ts";
 import { checkedPath, checkedUid, type VolumeId } from "../names.ts";
 import { BtrfsCli } from "./btrfs-cli.ts";
+import { BtrfsClones } from "./btrfs-clones.ts";
 import { makeFileSystem, removeUnusedImages } from "./btrfs-images.ts";
 import { BtrfsIncoming } from "./btrfs-incoming.ts";
 import { BtrfsKept } from "./btrfs-kept.ts";
@@ -34,6 +35,7 @@ export class BtrfsStorage implements StorageDriver {
   readonly replication: BtrfsReplication;
   readonly branches: BtrfsKept;
   readonly incoming: BtrfsIncoming;
+  readonly clones: BtrfsClones;
   readonly snapshots: BtrfsSnapshots;
   readonly #btrfs: BtrfsCli;
   readonly #path: string;
@@ -43,6 +45,7 @@ export class BtrfsStorage implements StorageDriver {
     this.#path = checkedPath(config.name, config.path);
     this.#btrfs = new BtrfsCli(host);
     this.incoming = new BtrfsIncoming(this.#btrfs, this.#path);
+    this.clones = new BtrfsClones(this.#btrfs, this.#path, this.incoming);
     this.branches = new BtrfsKept(this.#btrfs, this.#path);
     this.snapshots = new BtrfsSnapshots(this.#btrfs, this.#path, this.branches);
     this.replication = new BtrfsReplication(this.#btrfs, this.#path, this.branches);

@@ -104,7 +104,7 @@ export class ZfsIncoming implements IncomingCopies {
     const known = await this.#parts.zfs.properties([dataset], [INCOMING_PROPERTY]);
     const [own, state] = [known.get(dataset), stateOf(id, dataset, known)];
     const mark = own && state.replicaOf !== undefined ? localOf(own, INCOMING_PROPERTY) : undefined;
-    const newest = state.versions.findLast(({ job }) => job !== undefined);
-    return { dataset, known, own, state, base: mark !== undefined && newest?.id === mark ? newest : undefined };
+    const sinceLastRun = state.versions.slice(state.versions.findLastIndex(({ job }) => job !== undefined));
+    return { dataset, known, own, state, base: sinceLastRun.find((version) => version.id === mark) };
   }
 }

@@ -32,6 +32,7 @@ import {
   TOOK_OVER_PROPERTY,
   ZfsCli,
 } from "./zfs-cli.ts";
+import { ZfsClones } from "./zfs-clones.ts";
 import { poolRevision } from "./zfs-events.ts";
 import { examineVolume } from "./zfs-existing.ts";
 import { fileSystemFormat, isFileSystem, liftQuota, makeFileSystem, requireNoDisk } from "./zfs-file-system.ts";
@@ -64,6 +65,7 @@ export class ZfsStorage implements StorageDriver {
   readonly replication: ReplicationStorage;
   readonly branches: KeptBranches;
   readonly incoming: ZfsIncoming;
+  readonly clones: ZfsClones;
   readonly snapshots: ZfsSnapshots;
   readonly #host: Host;
   readonly #zfs: ZfsCli;
@@ -102,6 +104,7 @@ export class ZfsStorage implements StorageDriver {
     const branches = new ZfsBranches(this.#parts);
     this.#branches = branches;
     this.incoming = new ZfsIncoming(this.#parts, branches, (id, guest) => this.#activate(id, guest, true));
+    this.clones = new ZfsClones(this.#parts, this.incoming);
     this.branches = new ZfsKept(this.#parts, branches);
     this.snapshots = new ZfsSnapshots(this.#parts);
     this.replication = new ZfsReplication(this.#parts, branches);

@@ -58,8 +58,17 @@ export interface SyncSource {
   join(session: Session, options: JoinOptions): Promise<void>;
   /** All sessions of this host. It waits for neither QEMU nor the target. Call it about twice a second. */
   observe(): Promise<SourceStatus[]>;
-  /** The guest continues alone. It ends a running `join`, and needs no target. Does nothing for another session. */
-  leave(session: Session): Promise<void>;
+  /**
+   * The guest continues alone. It ends a running `join`, and needs no target. It touches no other session, and no later
+   * process. With `hold`, the process stays paused until `release`, also through runs and joins.
+   */
+  leave(session: Session, options?: { readonly hold?: boolean }): Promise<void>;
+  /** The guests that wait for `release`. */
+  held(): Promise<string[]>;
+  /** @throws QuorateError Locked until an interrupted `leave` is repeated */
+  release(guest: string): Promise<void>;
+  /** Changes with the UEFI variables and the TPM state. Empty without them, or without a session. */
+  stateFingerprint(guest: string): Promise<string>;
   /** The agent ends. Sessions continue. */
   close(): void;
 }

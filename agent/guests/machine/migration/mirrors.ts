@@ -3,7 +3,9 @@
  * writes. When the snapshot is on the target, the placeholder is swapped for NBD, and the job sends only that. Unlike a
  * backup job, it never makes the guest wait for the link.
  */
+
 import { QuorateError } from "../../../../lib/errors.ts";
+import { filesBelow } from "../block-nodes.ts";
 import type { MigrationMonitor } from "./monitor.ts";
 import type { DiskNode } from "./running.ts";
 
@@ -88,8 +90,12 @@ export function linkOf(node: string): string {
 }
 
 /** As `connectMirror`, when the link exists. */
-export async function mirrorToLink(qmp: MigrationMonitor, node: string, isHeld: boolean): Promise<void> {
-  const link = linkOf(node);
+export async function mirrorToLink(
+  qmp: MigrationMonitor,
+  node: string,
+  isHeld: boolean,
+  link = linkOf(node),
+): Promise<void> {
   if (!isHeld) return startMirror(qmp, node, link, "full");
   await qmp.run("blockdev-reopen", { options: [out(node, link)] });
   await qmp.run("blockdev-del", { "node-name": named("null", node) });
@@ -112,7 +118,8 @@ export async function progressOf(qmp: MigrationMonitor, disks: readonly DiskNode
     if (job === undefined) throw mirrorFailed(undefined);
     const totalBytes = job["total-progress"] || (job.status === "ready" ? 0 : size);
     const dirty = dirtyBytes(all.filter((each) => each["node-name"] === node));
-    return { leftBytes: Math.max(dirty, totalBytes - job["current-progress"]), totalBytes };
+    const sentBytes = job["current-progress"];
+    return { leftBytes: Math.max(dirty, totalBytes - sentBytes), totalBytes, sentBytes };
   });
 }
 
@@ -167,12 +174,9 @@ export async function finishMirrors(
  * I/O thread.
  */
 export async function retainFiles(qmp: MigrationMonitor, disks: readonly DiskNode[]): Promise<void> {
-  type Statistics = { "node-name"?: string; parent?: Statistics };
-  const all = await qmp.run<Statistics[]>("query-blockstats", { "query-nodes": true });
-  for (const { node } of disks) {
-    const file = all.find((each) => each["node-name"] === node)?.parent?.["node-name"];
-    await qmp.run("blockdev-add", { driver: "raw", "node-name": named("old", node), file });
-  }
+  const files = await filesBelow(qmp);
+  for (const { node } of disks)
+    await qmp.run("blockdev-add", { driver: "raw", "node-name": named("old", node), file: files.get(node) });
 }
 
 /**

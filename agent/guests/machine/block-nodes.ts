@@ -1,0 +1,26 @@
+import type { Disk } from "../driver.ts";
+import type { MigrationMonitor } from "./migration/monitor.ts";
+
+/** The protocol node of a disk. Flushes of the guest always reach the disk. */
+export function fileNode({ path, direct, device }: Disk, ioUring: boolean): object {
+  return {
+    driver: device === undefined ? "file" : "host_device",
+    filename: path,
+    // Native I/O needs O_DIRECT. io_uring hands buffered I/O to threads as well.
+    aio: !direct ? "threads" : ioUring ? "io_uring" : "native",
+    discard: "unmap",
+    cache: { direct, "no-flush": false },
+  };
+}
+
+/** @param file its protocol node, or the name of one */
+export function diskNode(name: string, file: object | string): Record<string, unknown> {
+  return { driver: "raw", "node-name": name, discard: "unmap", "detect-zeroes": "unmap", file };
+}
+
+/** The names of all block nodes, each with that of its child `file`. */
+export async function filesBelow(qmp: MigrationMonitor): Promise<Map<string | undefined, string | undefined>> {
+  type Statistics = { "node-name"?: string; parent?: Statistics };
+  const all = await qmp.run<Statistics[]>("query-blockstats", { "query-nodes": true });
+  return new Map(all.map((each) => [each["node-name"], each.parent?.["node-name"]]));
+}

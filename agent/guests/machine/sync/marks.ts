@@ -1,0 +1,52 @@
+/** Which machines have a session of synchronous replication. */
+import { QuorateError } from "../../../../lib/errors.ts";
+import type { Host } from "../../../host/index.ts";
+import type { NbdEndpoint } from "../../../peer/index.ts";
+import { count, list, PATHS, record, StateFile, text } from "../../../runtime/index.ts";
+import type { GuestKey } from "../../driver.ts";
+import { guestId } from "../../names.ts";
+import type { DiskNode } from "../migration/running.ts";
+
+export interface SyncDisk extends DiskNode {
+  readonly volume: string;
+}
+
+export interface SyncMark extends GuestKey {
+  readonly id: string;
+  /** Of the machine. A later process is not joined. */
+  readonly pid: number;
+  readonly disks: readonly SyncDisk[];
+  readonly phase: "Joining" | "Joined" | "Leaving";
+  readonly endpoint?: NbdEndpoint;
+  /** The session may have paused the machine, and must resume it. */
+  readonly resumes?: boolean;
+}
+
+export const SYNC_MARK = new StateFile<SyncMark>(
+  record({ id: text, pid: count, phase: text, disks: list(record({ volume: text, node: text })) }),
+  { remedy: "Stop the guest, then remove the file" },
+);
+
+export function syncMarkFile(key: GuestKey): string {
+  return `${PATHS.syncSources}/${guestId(key)}.json`;
+}
+
+/** A process that stays paused while it is not joined. */
+export const SYNC_PAUSE = new StateFile<GuestKey & { readonly pid: number }>(record({ name: text, pid: count }), {
+  remedy: "Stop the guest, then remove the file",
+});
+
+export function syncPauseFile(key: GuestKey): string {
+  return `${PATHS.syncPauses}/${guestId(key)}.json`;
+}
+
+/** Meanwhile its disks must stay as they are. */
+export async function hasSyncSession(host: Host, key: GuestKey): Promise<boolean> {
+  return (await host.readFile(syncMarkFile(key))) !== undefined;
+}
+
+/** @throws QuorateError Locked */
+export async function requireNoSyncSession(host: Host, key: GuestKey): Promise<void> {
+  if (await hasSyncSession(host, key))
+    throw new QuorateError("Locked", `guest "${key.name}" is still joined to its synchronous copy; try again`);
+}

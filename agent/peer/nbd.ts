@@ -1,0 +1,120 @@
+/**
+ * The agents' part of the NBD connections between two QEMUs. These use TLS with a key of their session, which the
+ * agents exchange over their own connection.
+ */
+import { once } from "node:events";
+import { connect, createServer, isIP, type Socket } from "node:net";
+import { connect as connectTls } from "node:tls";
+import { classify, QuorateError } from "../../lib/errors.ts";
+import { count, type Of, record, textThat } from "../runtime/index.ts";
+import { TLS_SETTINGS } from "./identity.ts";
+
+export const PSK_USER = "quorate";
+const PORTS = { first: 8480, last: 8607 };
+const SILENCE_MS = 10_000;
+const [OPTION_EXPORT_NAME, OPTION_STARTTLS] = [1, 5];
+const FIXED_NEWSTYLE_NO_ZEROES = Buffer.from("00000003", "hex");
+const FLUSH = Buffer.from("2560951300000003".padEnd(56, "0"), "hex");
+const SUCCESS = Buffer.from("67446698".padEnd(32, "0"), "hex");
+
+export const nbdEndpoint = record({
+  address: textThat((address) => isIP(address) !== 0 && !address.includes("%")),
+  port: count,
+  key: textThat((key) => /^[0-9a-f]{64}$/.test(key)),
+});
+export type NbdEndpoint = Of<typeof nbdEndpoint>;
+
+/** Opens a listening socket for another process. @returns its port */
+export async function listenForNbd(address: string, give: (descriptor: number) => Promise<void>): Promise<number> {
+  if (isIP(address) === 0) throw new QuorateError("NetworkUnreachable", `"${address}" is no address to listen on`);
+  for (let port = PORTS.first; port <= PORTS.last; port++) {
+    const server = createServer((socket) => socket.destroy());
+    try {
+      await once(server.listen({ host: address, port }), "listening");
+      const handle = (server as unknown as { _handle: { fd: number; setNoDelay(on: boolean): void } })._handle;
+      // Connections inherit it. QEMU 7.2 does not set it, and would delay answers by 40 ms.
+      handle.setNoDelay(true);
+      await give(handle.fd);
+      return port;
+    } catch (error) {
+      if ((error as NodeJS.ErrnoException).code !== "EADDRINUSE") throw error;
+    } finally {
+      server.close();
+    }
+  }
+  throw new QuorateError("PortNotOpened", `TCP ${PORTS.first} to ${PORTS.last} of ${address} are all in use`);
+}
+
+/** A second client of an export. Its flush waits for the network, the server and the storage, as the guest's does. */
+export class NbdProbe {
+  readonly #endpoint: NbdEndpoint;
+  readonly #name: string;
+  #socket: Socket | undefined;
+  #pending: Promise<number> | undefined;
+  #size = 0;
+
+  constructor(endpoint: NbdEndpoint, name: string) {
+    this.#endpoint = endpoint;
+    this.#name = name;
+  }
+
+  /** Concurrent calls share one request. @returns the size of the export */
+  flush(): Promise<number> {
+    this.#pending ??= this.#flush().finally(() => {
+      this.#pending = undefined;
+    });
+    return this.#pending;
+  }
+
+  close(): void {
+    this.#socket?.destroy();
+  }
+
+  async #flush(): Promise<number> {
+    try {
+      const socket = this.#socket?.destroyed === false ? this.#socket : await this.#connect();
+      if (!(await exchange(socket, FLUSH, SUCCESS.length)).equals(SUCCESS)) throw new Error("its flush failed");
+      return this.#size;
+    } catch (cause) {
+      this.close();
+      const where = `the export on TCP ${this.#endpoint.port} of ${this.#endpoint.address}`;
+      const message = `${where}: ${classify(cause).message}; check the target and its firewall`;
+      throw new QuorateError("ConnectionLost", message, { cause });
+    }
+  }
+
+  async #connect(): Promise<Socket> {
+    const { address: host, port, key } = this.#endpoint;
+    const plain = this.#use(connect({ host, port, noDelay: true }));
+    await exchange(plain, Buffer.alloc(0), 18);
+    await exchange(plain, Buffer.concat([FIXED_NEWSTYLE_NO_ZEROES, option(OPTION_STARTTLS)]), 20);
+    const pskCallback = () => ({ identity: PSK_USER, psk: Buffer.from(key, "hex") });
+    // No certificate is trusted, so only the key authenticates the server.
+    const trust = { ca: [], pskCallback, checkServerIdentity: () => undefined };
+    const socket = this.#use(connectTls({ socket: plain.setTimeout(0), ...TLS_SETTINGS, ...trust }));
+    this.#size = Number((await exchange(socket, option(OPTION_EXPORT_NAME, this.#name), 10)).readBigUInt64BE());
+    return socket;
+  }
+
+  #use(socket: Socket): Socket {
+    this.#socket = socket.on("error", () => {}).setTimeout(SILENCE_MS, () => socket.destroy(new Error("no answer")));
+    return socket;
+  }
+}
+
+function option(code: number, data = ""): Buffer {
+  const bytes = Buffer.from(`IHAVEOPT${"\0".repeat(8)}${data}`);
+  bytes.writeUInt32BE(code, 8);
+  bytes.writeUInt32BE(bytes.length - 16, 12);
+  return bytes;
+}
+
+async function exchange(socket: Socket, request: Buffer, answerBytes: number): Promise<Buffer> {
+  socket.write(request);
+  let answer = Buffer.alloc(0);
+  for await (const piece of socket.iterator({ destroyOnReturn: false })) {
+    answer = Buffer.concat([answer, piece]);
+    if (answer.length >= answerBytes) return answer;
+  }
+  throw new Error("it closed the connection");
+}

@@ -1,0 +1,87 @@
+import { flushDisk, writeDifferences } from "../../host/index.ts";
+import { type ByteRange, changesFrom } from "../change-stream.ts";
+import { cloneMissing, newestOfCopy, type SyncClones } from "../clones.ts";
+import { type VolumeId, volumeName } from "../names.ts";
+import { zfsChanges } from "./zfs-changes.ts";
+import { AUTO_SNAPSHOT_PROPERTY, asOptions } from "./zfs-cli.ts";
+import type { ZfsIncoming } from "./zfs-incoming.ts";
+import { datasetOf } from "./zfs-names.ts";
+import type { ZfsParts } from "./zfs-parts.ts";
+import { stateOf } from "./zfs-state.ts";
+
+/**
+ * A clone never takes its copy's place: the volume would lose all later snapshots, with those of users and the bases
+ * for other nodes. Instead, the ranges that changed in either are written to the copy.
+ */
+export class ZfsClones implements SyncClones {
+  readonly #parts: ZfsParts;
+  readonly #incoming: ZfsIncoming;
+
+  constructor(parts: ZfsParts, incoming: ZfsIncoming) {
+    this.#parts = parts;
+    this.#incoming = incoming;
+  }
+
+  async create(id: VolumeId): ReturnType<SyncClones["create"]> {
+    const { zfs, format, keys } = this.#parts;
+    const { own, newest, snapshot } = await this.#copy(id);
+    await this.remove(id);
+    await keys.load(own);
+    const settings = { ...format.atRest, readonly: "off", [AUTO_SNAPSHOT_PROPERTY]: "false" };
+    await zfs.change("clone", ...asOptions(settings), snapshot, this.#of(id));
+    return { path: await this.#open(id), direct: format.type === "volume", version: newest.id };
+  }
+
+  async stage(id: VolumeId): Promise<void> {
+    const { host, zfs, dataset: parent } = this.#parts;
+    const { signal } = new AbortController();
+    await this.#incoming.drop(id);
+    const { state, newest, snapshot } = await this.#copy(id);
+    const disk = await this.#open(id);
+    await flushDisk(host, disk);
+    const last = `${this.#of(id)}@closed`;
+    if ((await zfs.own(last)) === undefined) await zfs.change("snapshot", last);
+    const origin = (await zfs.origins(parent)).get(this.#of(id));
+    const ranges = origin && !state.writtenBytes ? await this.#changed(origin, [last, snapshot], signal) : undefined;
+    const { path } = await this.#incoming.open(id, newest.id);
+    await writeDifferences(host, disk, path, signal, undefined, ranges);
+  }
+
+  async remove(id: VolumeId): Promise<void> {
+    const { zfs, dataset: parent } = this.#parts;
+    if ((await zfs.datasets(parent, 1)).has(this.#of(id))) await zfs.change("destroy", "-r", this.#of(id));
+  }
+
+  /** Undefined if they are not known. */
+  async #changed(origin: string, snapshots: readonly string[], signal: AbortSignal): Promise<ByteRange[] | undefined> {
+    let ranges: ByteRange[] = [];
+    for (const snapshot of snapshots.filter((each) => each !== origin)) {
+      const send = { command: "zfs", args: ["send", "-i", origin, snapshot] };
+      const changes = await changesFrom(this.#parts.host, send, zfsChanges(), signal);
+      if (changes === undefined) return undefined;
+      ranges = ranges.concat(changes.written, changes.freed);
+    }
+    return ranges;
+  }
+
+  /** After a crash, this replays the intent log. */
+  async #open(id: VolumeId): Promise<string> {
+    const { zfs, format, keys } = this.#parts;
+    const own = await zfs.own(this.#of(id));
+    if (own === undefined) throw cloneMissing(this.#of(id));
+    await keys.load(own);
+    return format.open(this.#of(id), own, "Writable");
+  }
+
+  async #copy(id: VolumeId) {
+    const dataset = datasetOf(this.#parts.dataset, id);
+    const known = await this.#parts.zfs.properties([dataset]);
+    const state = stateOf(id, dataset, known);
+    const newest = newestOfCopy(state);
+    return { own: known.get(dataset), state, newest, snapshot: `${dataset}@${newest.name}` };
+  }
+
+  #of(id: VolumeId): string {
+    return `${this.#parts.dataset}/sync-${volumeName(id)}`;
+  }
+}

@@ -1,0 +1,81 @@
+/** Both ends of synchronous replication for the guest lab/web1. Only systemd and the protocol are played. */
+import assert from "node:assert/strict";
+import { randomUUID } from "node:crypto";
+import { processLog } from "../../../../lib/log.ts";
+import { type GuestDefinition, Guests, MachineSupport } from "../../../guests/index.ts";
+import type { Host } from "../../../host/index.ts";
+import { replicate } from "../../../replication/index.ts";
+import { startTransferServer, TransferClient } from "../../../replication/transfer/index.ts";
+import { testAuthority } from "../../../replication/transfer/testing/index.ts";
+import type { StorageDriver } from "../../../storage/index.ts";
+import { HostSyncSource, HostSyncTarget, type JoinOptions, type Session } from "../index.ts";
+
+const address = "127.0.0.1";
+const authority = testAuthority();
+
+export type SyncNode = Awaited<ReturnType<typeof syncNode>>;
+
+export async function syncNode(name: string, host: Host, pool: StorageDriver, guest: () => GuestDefinition) {
+  const identity = await (await authority).identity(name);
+  const storage = () => pool;
+  const allow = async () => ({ allowed: true }) as const;
+  const server = await startTransferServer({
+    host,
+    storage,
+    identity,
+    log: Object.assign(processLog(name), { level: "error" }),
+    listen: { address, port: 0 },
+    isMember: () => true,
+    vmidOf: () => guest().vmid,
+    mayList: allow,
+    mayReceive: allow,
+  });
+  const support = new MachineSupport({ host, accelerator: "TCG" });
+  const agent = () => {
+    const drivers = new Guests({ host, storage, support, translationBufferMiB: 64, onEvent: () => {} });
+    const parts = { host, namespace: "lab", storages: { of: storage }, drivers };
+    return { drivers, source: new HostSyncSource(parts), target: new HostSyncTarget(parts) };
+  };
+  const node = {
+    ...{ name, host, pool, storage, guest, identity, port: server.port },
+    ...agent(),
+    restartAgent(): void {
+      node.drivers.close();
+      Object.assign(node, agent());
+    },
+    sh: async (line: string, input: Buffer | string = "") =>
+      (await host.run("sh", ["-ec", line], { timeoutMs: 120_000, input })).stdout.trim(),
+    async [Symbol.asyncDispose](): Promise<void> {
+      node.drivers.close();
+      await server.close();
+    },
+  };
+  return node;
+}
+
+/** An ordinary run. @returns for each volume, whether it was full or incremental */
+export async function run(from: SyncNode, to: SyncNode): Promise<string[]> {
+  const [{ host, storage, identity }, guest] = [from, from.guest()];
+  const target = new TransferClient({ node: to.name, addresses: [address], port: to.port, identity });
+  const result = await replicate(
+    { job: `${guest.vmid}-1`, source: from.name, target: to.name, volumes: guest.volumes },
+    { host, storage, target, quiesce: (level) => from.drivers.quiesce(guest, level), record: async () => {} },
+  );
+  assert.ok(result.outcome === "Succeeded", result.log.join("\n"));
+  return result.volumes.map(({ kind }) => kind);
+}
+
+export function newSession(): Session {
+  return { guest: "web1", id: randomUUID() };
+}
+
+export function joinOptions(from: SyncNode, to: SyncNode, session: Session): JoinOptions {
+  const { volumes } = from.guest();
+  const [disks, others] = [volumes.filter(({ isState }) => !isState), volumes.filter(({ isState }) => isState)];
+  return {
+    disks,
+    replicate: async () => void (await run(from, to)),
+    prepare: () => to.target.prepare(session, { disks, others, address }),
+    signal: new AbortController().signal,
+  };
+}
