@@ -26,6 +26,7 @@ import { replication } from "./replication/index.ts";
 import { simulateFaults } from "./simulate-faults.ts";
 import { simulateLarge } from "./simulate-large.ts";
 import { startLatency } from "./start-latency.ts";
+import { synchronous } from "./synchronous.ts";
 import { ui } from "./ui.ts";
 import { zfsHoles } from "./zfs-holes.ts";
 
@@ -56,6 +57,8 @@ const USAGE = `usage: node bench/run.ts [BENCH ...]     (default: all)
   containers       how long a container is silent in a move and in a failover, beside lxc-start and rsync, in a lab (root; minutes)
       --runs N         medians of so many [3]
   limits           what an emulated guest gets through a disk and a card that are limited to 10 MB/s (root; a minute)
+  synchronous      flushed writes and reads in a guest: local, with a run every 5 s, and synchronous, in TMPDIR (root; minutes)
+      --runs N         medians of so many rounds [5 here]
   idle             what three hosts without guests cost: processor, memory, processes started (root; minutes)
       --seconds N      measured for so long, several times [20]
   intervals        20 guests that are replicated every 5 seconds, idle and writing: processor, pauses, API writes (root; minutes)
@@ -195,6 +198,7 @@ const benches: Readonly<Record<string, () => Promise<void> | void>> = {
     console.log(`\ncontainers: not run: ${why}`);
   },
   limits,
+  synchronous: () => synchronous({ runs: count("runs", 5) }),
   "zfs-holes": zfsHoles,
   idle: () => {
     const why = whyNoLab();

@@ -54,9 +54,14 @@ export class DiskSwitches implements DiskSwitcher {
   }
 
   async open(key: GuestKey, id: string): Promise<DiskMirrors> {
-    await requireNoSyncSession(this.#parts.host, key);
     const nodes = await this.nodes(key);
-    return new Mirrors(this.#parts, key, id, nodes, await this.#connect(key));
+    const qmp = await this.#connect(key);
+    // A join needs the same monitor, so none can begin after this check.
+    await requireNoSyncSession(this.#parts.host, key).catch((error: unknown) => {
+      qmp[Symbol.dispose]();
+      throw error;
+    });
+    return new Mirrors(this.#parts, key, id, nodes, qmp);
   }
 
   async settle(key: GuestKey, id: string): Promise<boolean> {

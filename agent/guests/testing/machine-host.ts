@@ -13,8 +13,9 @@ import { withPlayedSystemd } from "./index.ts";
 import { testMachine } from "./machines.ts";
 
 const SETUP = `mount -t tmpfs tmpfs /run; mount -t sysfs sysfs /sys; mount -m -t tmpfs -o mode=755 pool /run/pool
-mount -m -t tmpfs -o mode=755 images /var/lib/quorate/images; mknod -m 666 /run/tun c 10 200; mount --bind /run/tun /dev/net/tun
-for bridge in br0 br1; do ip link add $bridge up type bridge; done; exec sleep infinity`;
+mount -m -t tmpfs -o mode=755 state /var/lib/quorate; mkdir -m 755 /var/lib/quorate/images`;
+const NETWORK = `mknod -m 666 /run/tun c 10 200; mount --bind /run/tun /dev/net/tun
+for bridge in br0 br1; do ip link add $bridge up type bridge; done`;
 const WITHIN_MS = 300_000;
 
 /** The folder of the lab's tiny Linux guest, if it is built. */
@@ -36,9 +37,12 @@ export function tinyMachine(spec: Machine["spec"] = {}): Machine {
 /**
  * A private host for the machine lab/web1, with the bridges br0 and br1, the storage `pool`, and the files of this
  * folder as images.
+ * @param network `Shared`: that of this process, without the bridges
  */
-export async function machineHost(images?: string) {
-  const unshare = ["unshare", "--mount", "--net", "--propagation", "private", "sh", "-ec", SETUP];
+export async function machineHost(images?: string, network: "Private" | "Shared" = "Private") {
+  const [options, setUp] = network === "Private" ? [["--net"], [SETUP, NETWORK]] : [[], [SETUP]];
+  const script = [...setUp, "exec sleep infinity"].join("\n");
+  const unshare = ["unshare", "--mount", ...options, "--propagation", "private", "sh", "-ec", script];
   const holder = spawn("setpriv", ["--pdeathsig", "KILL", "--", ...unshare], { stdio: "ignore" });
   await until("the namespaces", () => readFileSync(`/proc/${holder.pid}/comm`, "utf8").trim() === "sleep", WITHIN_MS);
   const host = withPlayedSystemd(podHost(Number(holder.pid)));

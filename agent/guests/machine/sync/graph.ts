@@ -8,7 +8,7 @@ import type { MigrationMonitor } from "../migration/monitor.ts";
 import type { DiskNode } from "../migration/running.ts";
 
 /** In the order in which they can be deleted. */
-const ROLES = ["both", "here", "null", "link"] as const;
+const ROLES = ["root", "both", "here", "null", "link"] as const;
 
 const named = (role: (typeof ROLES)[number] | "job", node: string) => `sync-${role}-${node}`;
 const here = (node: string, file: string | undefined) => ({
@@ -56,6 +56,9 @@ export async function removeQuorums(
   for (const { node, size } of disks.filter(({ node }) => files.get(node) === named("both", node))) {
     const standIn = named("null", node);
     if (!files.has(standIn)) await qmp.run("blockdev-add", { driver: "null-co", "node-name": standIn, size });
+    // A mirror begins at a root node, and replaces only what is below filters.
+    const root = { driver: "copy-on-read", "node-name": named("root", node), file: syncLinkOf(node) };
+    if (!files.has(root["node-name"])) await qmp.run("blockdev-add", root);
     await replaceLink(qmp, node, signal);
     const file = files.get(named("here", node)) ?? "";
     await qmp.run("blockdev-reopen", { options: [diskNode(node, file), here(node, standIn)] });
@@ -74,8 +77,9 @@ export async function removeQuorums(
  */
 async function replaceLink(qmp: MigrationMonitor, node: string, signal: AbortSignal): Promise<void> {
   const id = named("job", node);
-  const mirror = { "job-id": id, device: syncLinkOf(node), target: named("null", node), sync: "none" };
-  if ((await jobOf(qmp, node)) === undefined) await qmp.run("blockdev-mirror", { ...mirror, "auto-dismiss": false });
+  const mirror = { "job-id": id, device: named("root", node), target: named("null", node), replaces: syncLinkOf(node) };
+  if ((await jobOf(qmp, node)) === undefined)
+    await qmp.run("blockdev-mirror", { ...mirror, sync: "none", "auto-dismiss": false });
   let isCompleting = false;
   await qmp.until(async () => {
     const { status, error } = (await jobOf(qmp, node)) ?? {};

@@ -64,7 +64,7 @@ export class SyncMachines {
     const { stdout } = await host.run(offer.emulator, ["-drive", "format=help"], { timeoutMs: TIMEOUT_MS });
     // The second line lists those that are allowed read-only.
     const allowed = stdout.split("\n")[0]?.split(" ") ?? [];
-    const lacking = ["quorum", "nbd", "null-co"].find((driver) => !allowed.includes(driver));
+    const lacking = ["quorum", "nbd", "null-co", "copy-on-read"].find((driver) => !allowed.includes(driver));
     return lacking && `the QEMU of this host lacks the block driver ${lacking}`;
   }
 

@@ -57,8 +57,9 @@ export async function syncNode(name: string, host: Host, pool: StorageDriver, gu
 export async function run(from: SyncNode, to: SyncNode): Promise<string[]> {
   const [{ host, storage, identity }, guest] = [from, from.guest()];
   const target = new TransferClient({ node: to.name, addresses: [address], port: to.port, identity });
+  const volumes = guest.volumes.map((ref) => ({ ...ref, guest: guest.uid ?? "" }));
   const result = await replicate(
-    { job: `${guest.vmid}-1`, source: from.name, target: to.name, volumes: guest.volumes },
+    { job: `${guest.vmid}-1`, source: from.name, target: to.name, volumes },
     { host, storage, target, quiesce: (level) => from.drivers.quiesce(guest, level), record: async () => {} },
   );
   assert.ok(result.outcome === "Succeeded", result.log.join("\n"));
