@@ -15,6 +15,10 @@ const SILENCE_MS = 10_000;
 const [OPTION_EXPORT_NAME, OPTION_STARTTLS] = [1, 5];
 const FIXED_NEWSTYLE_NO_ZEROES = Buffer.from("00000003", "hex");
 const FLUSH = Buffer.from("2560951300000003".padEnd(56, "0"), "hex");
+const WRITE = Buffer.concat([
+  Buffer.from(`${"2560951300000001".padEnd(48, "0")}00001000`, "hex"),
+  Buffer.alloc(4096, 1),
+]);
 const SUCCESS = Buffer.from("67446698".padEnd(32, "0"), "hex");
 
 export const nbdEndpoint = record({
@@ -45,22 +49,52 @@ export async function listenForNbd(address: string, give: (descriptor: number) =
   throw new QuorateError("PortNotOpened", `TCP ${PORTS.first} to ${PORTS.last} of ${address} are all in use`);
 }
 
-/** A second client of an export. Its flush waits for the network, the server and the storage, as the guest's does. */
+export function scratchExportOf(volume: string): string {
+  return `${volume}.scratch`;
+}
+
+/**
+ * Requests that wait for the network, the server and the storage, as the guest's do. A flush of the disk returns at once
+ * while writes hang, so a scratch disk beside it also gets a write.
+ */
 export class NbdProbe {
+  readonly #flush: NbdRequest;
+  readonly #write: NbdRequest;
+
+  constructor(endpoint: NbdEndpoint, volume: string) {
+    this.#flush = new NbdRequest(endpoint, volume, FLUSH);
+    this.#write = new NbdRequest(endpoint, scratchExportOf(volume), WRITE);
+  }
+
+  /** @returns the size of the disk */
+  async check(): Promise<number> {
+    return (await Promise.all([this.#flush.send(), this.#write.send()]))[0];
+  }
+
+  close(): void {
+    this.#flush.close();
+    this.#write.close();
+  }
+}
+
+/** A connection that repeats one request. */
+class NbdRequest {
+  readonly #request: Buffer;
   readonly #endpoint: NbdEndpoint;
   readonly #name: string;
   #socket: Socket | undefined;
   #pending: Promise<number> | undefined;
   #size = 0;
 
-  constructor(endpoint: NbdEndpoint, name: string) {
+  constructor(endpoint: NbdEndpoint, name: string, request: Buffer) {
+    this.#request = request;
     this.#endpoint = endpoint;
     this.#name = name;
   }
 
   /** Concurrent calls share one request. @returns the size of the export */
-  flush(): Promise<number> {
-    this.#pending ??= this.#flush().finally(() => {
+  send(): Promise<number> {
+    this.#pending ??= this.#send().finally(() => {
       this.#pending = undefined;
     });
     return this.#pending;
@@ -70,10 +104,11 @@ export class NbdProbe {
     this.#socket?.destroy();
   }
 
-  async #flush(): Promise<number> {
+  async #send(): Promise<number> {
     try {
       const socket = this.#socket?.destroyed === false ? this.#socket : await this.#connect();
-      if (!(await exchange(socket, FLUSH, SUCCESS.length)).equals(SUCCESS)) throw new Error("its flush failed");
+      if (!(await exchange(socket, this.#request, SUCCESS.length)).equals(SUCCESS))
+        throw new Error("its storage has failed or is full");
       return this.#size;
     } catch (cause) {
       this.close();

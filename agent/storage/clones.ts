@@ -11,9 +11,9 @@ import type { VolumeState } from "./volume-state.ts";
 export interface SyncClones {
   /**
    * Replaces the clone with a durable one of the copy's newest snapshot. Errors: `StaleData`
-   * @returns it, and the id of that snapshot
+   * @returns it, the id of that snapshot, and the path of a second clone for test writes
    */
-  create(id: VolumeId): Promise<ActiveVolume & { readonly version: string }>;
+  create(id: VolumeId): Promise<ActiveVolume & { readonly version: string; readonly scratch: string }>;
   /**
    * As `IncomingCopies.open`, but the disk durably has the clone's content. Nothing may write to the clone. Errors:
    * `DataMissing`, `StaleData`

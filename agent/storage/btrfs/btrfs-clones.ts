@@ -19,11 +19,11 @@ export class BtrfsClones implements SyncClones {
   }
 
   async create(id: VolumeId): ReturnType<SyncClones["create"]> {
-    const { volume, clone, disk } = this.#of(id);
+    const { volume, clone, scratch, disk } = this.#of(id);
     const newest = newestOfCopy(await volume.state());
     await this.remove(id);
-    await this.#btrfs.snapshot(volume.version(newest.name), clone, "Writable");
-    return { path: disk, direct: false, version: newest.id };
+    for (const each of [clone, scratch]) await this.#btrfs.snapshot(volume.version(newest.name), each, "Writable");
+    return { path: disk, direct: false, version: newest.id, scratch: `${scratch}/${DISK_FILE}` };
   }
 
   async stage(id: VolumeId): Promise<void> {
@@ -37,10 +37,16 @@ export class BtrfsClones implements SyncClones {
   async remove(id: VolumeId): Promise<void> {
     await this.#btrfs.requireFileSystem(this.#path);
     await this.#btrfs.destroy(this.#of(id).clone);
+    await this.#btrfs.destroy(this.#of(id).scratch);
   }
 
   #of(id: VolumeId) {
     const clone = `${this.#path}/.quorate-sync/${volumeName(id)}`;
-    return { volume: new BtrfsVolume(this.#btrfs, this.#path, id), clone, disk: `${clone}/${DISK_FILE}` };
+    return {
+      volume: new BtrfsVolume(this.#btrfs, this.#path, id),
+      clone,
+      scratch: `${clone}.scratch`,
+      disk: `${clone}/${DISK_FILE}`,
+    };
   }
 }

@@ -28,8 +28,12 @@ export class ZfsClones implements SyncClones {
     await this.remove(id);
     await keys.load(own);
     const settings = { ...format.atRest, readonly: "off", [AUTO_SNAPSHOT_PROPERTY]: "false" };
-    await zfs.change("clone", ...asOptions(settings), snapshot, this.#of(id));
-    return { path: await this.#open(id), direct: format.type === "volume", version: newest.id };
+    const make = async (clone: string) => {
+      await zfs.change("clone", ...asOptions(settings), snapshot, clone);
+      return this.#open(clone);
+    };
+    const [path, scratch] = [await make(this.#of(id)), await make(`${this.#of(id)}.scratch`)];
+    return { path, scratch, direct: format.type === "volume", version: newest.id };
   }
 
   async stage(id: VolumeId): Promise<void> {
@@ -37,7 +41,7 @@ export class ZfsClones implements SyncClones {
     const { signal } = new AbortController();
     await this.#incoming.drop(id);
     const { state, newest, snapshot } = await this.#copy(id);
-    const disk = await this.#open(id);
+    const disk = await this.#open(this.#of(id));
     await flushDisk(host, disk);
     const last = `${this.#of(id)}@closed`;
     if ((await zfs.own(last)) === undefined) await zfs.change("snapshot", last);
@@ -49,7 +53,9 @@ export class ZfsClones implements SyncClones {
 
   async remove(id: VolumeId): Promise<void> {
     const { zfs, dataset: parent } = this.#parts;
-    if ((await zfs.datasets(parent, 1)).has(this.#of(id))) await zfs.change("destroy", "-r", this.#of(id));
+    const present = await zfs.datasets(parent, 1);
+    for (const clone of [this.#of(id), `${this.#of(id)}.scratch`])
+      if (present.has(clone)) await zfs.change("destroy", "-r", clone);
   }
 
   /** Undefined if they are not known. */
@@ -65,12 +71,12 @@ export class ZfsClones implements SyncClones {
   }
 
   /** After a crash, this replays the intent log. */
-  async #open(id: VolumeId): Promise<string> {
+  async #open(clone: string): Promise<string> {
     const { zfs, format, keys } = this.#parts;
-    const own = await zfs.own(this.#of(id));
-    if (own === undefined) throw cloneMissing(this.#of(id));
+    const own = await zfs.own(clone);
+    if (own === undefined) throw cloneMissing(clone);
     await keys.load(own);
-    return format.open(this.#of(id), own, "Writable");
+    return format.open(clone, own, "Writable");
   }
 
   async #copy(id: VolumeId) {

@@ -323,7 +323,7 @@ for (const [kind, { config, startHost, skip }] of Object.entries(STORAGES))
       ]);
       for (let i = 0; i < 20; i++) for (const request of ["write 30M 4k", "flush"]) await io(request);
       assert.ok(Number(await n2.sh("grep -c '(flush)' /run/journal.log")) >= 20);
-      await assert.rejects(new NbdProbe({ ...exported, key: "0".repeat(64) }, "d0").flush());
+      await assert.rejects(new NbdProbe({ ...exported, key: "0".repeat(64) }, "d0").check());
     });
 
     test("a join fails with an old snapshot, a target that freezes, or a leave", async () => {

@@ -37,7 +37,7 @@ export class HostSyncTarget implements SyncTarget {
       const journal = await this.#save({ guest, id, disks, others, state: "Incomplete" });
       const clones = await sideBySide(disks, async (ref) => {
         const clone = await storageOf(parts, ref).clones.create(ref);
-        return { ...(await diskAt(parts.host, ref.volume, clone)), version: clone.version };
+        return { ...(await diskAt(parts.host, ref.volume, clone)), version: clone.version, scratch: clone.scratch };
       });
       const endpoint = await parts.drivers.sync.exports.open(this.#key(guest), disks[0].vmid, clones, address);
       await this.#save({ ...journal, state: "Exported" });

@@ -1,6 +1,6 @@
 import { randomBytes } from "node:crypto";
 import { QuorateError } from "../../../../lib/errors.ts";
-import { listenForNbd, type NbdEndpoint } from "../../../peer/index.ts";
+import { listenForNbd, type NbdEndpoint, scratchExportOf } from "../../../peer/index.ts";
 import type { Disk, GuestKey } from "../../driver.ts";
 import { guestId } from "../../names.ts";
 import { HostUnits } from "../../units.ts";
@@ -33,7 +33,12 @@ export class SyncExports {
   }
 
   /** Exports each disk under its volume's name. The guest must not run here. Call `close` after a failure. */
-  async open(key: GuestKey, vmid: number, disks: readonly Disk[], address: string): Promise<NbdEndpoint> {
+  async open(
+    key: GuestKey,
+    vmid: number,
+    disks: readonly (Disk & { readonly scratch: string })[],
+    address: string,
+  ): Promise<NbdEndpoint> {
     const { host, support } = this.#parts;
     const { offer } = await support.require(key.name, {});
     const [user, secret] = [userOf(vmid), randomBytes(32).toString("hex")];
@@ -45,8 +50,13 @@ export class SyncExports {
     const run = (command: string, args: Record<string, unknown>) => qmp.command(command, args, TIMEOUT_MS);
     await run("object-add", { ...credentials, endpoint: "server" });
     const port = await listenForNbd(address, (descriptor) => qmp.giveDescriptor("nbd", descriptor));
-    await run("nbd-server-start", { addr: { type: "fd", data: { str: "nbd" } }, "tls-creds": CREDENTIALS });
-    for (const [i, disk] of disks.entries()) {
+    await run("nbd-server-start", {
+      addr: { type: "fd", data: { str: "nbd" } },
+      "tls-creds": CREDENTIALS,
+      "max-connections": 100 + 3 * disks.length,
+    });
+    const scratches = disks.map((disk) => ({ ...disk, volume: scratchExportOf(disk.volume), path: disk.scratch }));
+    for (const [i, disk] of [...disks, ...scratches].entries()) {
       const node = { "node-name": `disk-${i}` };
       await qmp.withDisk(host, disk, (path) => run("blockdev-add", { ...fileNode({ ...disk, path }, false), ...node }));
       await run("block-export-add", { type: "nbd", id: `export-${i}`, name: disk.volume, writable: true, ...node });

@@ -50,7 +50,7 @@ export class Links {
   async start(qmp: MigrationMonitor): Promise<void> {
     const [{ host }, mark, { address, port, key }] = [this.#parts, this.#mark, this.#endpoint];
     await sideBySide([...this.#probes], async ([{ volume, size }, probe]) => {
-      if ((await probe.flush()) !== size)
+      if ((await probe.check()) !== size)
         throw new QuorateError("StaleData", `volume "${volume}" has another size on the target; try again`);
     });
     const owner = await host.run("stat", ["-c", "%u", "--", runtimeFolder(mark)], { timeoutMs: TIMEOUT_MS });
@@ -98,7 +98,7 @@ export class Links {
       if (since === undefined || now.bytes - since.bytes >= PROGRESS_BYTES) this.#unanswered.set(disk, now);
       else if (now.at - since.at >= STALLED_AFTER_MS)
         problem = { state: "Stalled", message: `the target does not answer for volume "${disk.volume}"` };
-      probe.flush().then(
+      probe.check().then(
         () => this.#unanswered.delete(disk),
         () => {},
       );
