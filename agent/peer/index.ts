@@ -26,7 +26,7 @@ export { answerToHello, commonDialect, dialectOf, helloOf, isOldAnswer, stays } 
 export { commonName, peerNode, TLS_SETTINGS, type TlsIdentity } from "./identity.ts";
 export { Listeners } from "./listeners.ts";
 export { ALIVE_EVERY_MS, DEFAULT_PORT, IDLE_MS, messageIn, refusal, resultIn, SILENCE_MS } from "./messages.ts";
-export { listenForNbd, type NbdEndpoint, NbdProbe, nbdEndpoint, PSK_USER } from "./nbd.ts";
+export { listenForNbd, type NbdEndpoint, NbdProbe, nbdEndpoint, PSK_USER, scratchExportOf } from "./nbd.ts";
 export { followInvitation, PlainStreams } from "./plain-streams.ts";
 export { type Limit, RateLimit } from "./rate-limit.ts";
 export { SocketReader } from "./socket-reader.ts";
