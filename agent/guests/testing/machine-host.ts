@@ -12,9 +12,10 @@ import { activateVolumes } from "../volumes.ts";
 import { withPlayedSystemd } from "./index.ts";
 import { testMachine } from "./machines.ts";
 
-const SETUP = `mount -t tmpfs tmpfs /run; mount -t sysfs sysfs /sys; mount -m -t tmpfs -o mode=755 pool /run/pool
+const SETUP = `mount -t tmpfs tmpfs /run; mount -m -t tmpfs -o mode=755 pool /run/pool
 mount -m -t tmpfs -o mode=755 state /var/lib/quorate; mkdir -m 755 /var/lib/quorate/images`;
-const NETWORK = `mknod -m 666 /run/tun c 10 200; mount --bind /run/tun /dev/net/tun
+const NETWORK = `mount -t sysfs sysfs /sys
+mknod -m 666 /run/tun c 10 200; mount --bind /run/tun /dev/net/tun
 for bridge in br0 br1; do ip link add $bridge up type bridge; done`;
 const WITHIN_MS = 300_000;
 
