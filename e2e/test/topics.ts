@@ -62,6 +62,7 @@ export const TOPICS: Readonly<Record<string, Topic>> = {
       "e2e/test/lifecycle.model.test.ts",
       "e2e/test/live-move.model.test.ts",
       "e2e/test/mirror.model.test.ts",
+      "e2e/test/sync.model.test.ts",
     ],
   },
   simulator: {

@@ -1,0 +1,39 @@
+/**
+ * The protocol of synchronous replication (agent/sync/sync.pml), checked by spin. Each rule is shown to be needed by
+ * breaking it.
+ */
+import assert from "node:assert/strict";
+import { resolve } from "node:path";
+import { describe, it } from "node:test";
+import { LONG } from "../../lib/testing/long.ts";
+import { search } from "./spin.ts";
+
+const model = resolve(import.meta.dirname, "../../agent/sync/sync.pml");
+
+const DEFECTS = {
+  "the guest continues alone before that is on record": "RECORDS_AFTER_RESUME",
+  "a target that returns is connected again": "RECONNECTS",
+  "flushes do not reach the target": "SKIPS_FLUSH",
+  ...(LONG && {
+    "InSync is recorded while the difference is copied": "RECORDS_EARLY",
+    "the record is written without a compare-and-swap": "NO_COMPARE",
+    "an unanswered write of InSync counts as not made": "TRUSTS_JOINING",
+    "the record outlasts its run": "IGNORES_RUN",
+    "an ordinary run writes to the clone": "RECEIVES_INTO_CLONE",
+    "the target starts without reading the record": "TRUSTS_COMMAND",
+    "the target confirms a clone after a power loss": "TRUSTS_REBOOTED",
+    "the target confirms a clone after a gap in its reads": "TRUSTS_AFTER_GAP",
+  }),
+};
+
+describe("synchronous replication, model-checked", () => {
+  it("claims no loss only for a copy with every completed write", async () => {
+    const verdict = await search(model, ...(LONG ? ["-DFAULTS=10", "-DSESSIONS=4"] : ["-DFAULTS=3"]));
+    assert.match(verdict, /errors: 0\n/);
+    assert.ok(Number(/(\d+) states, stored/.exec(verdict)?.[1]) > 1000, verdict);
+  });
+
+  for (const [defect, flag] of Object.entries(DEFECTS))
+    it(`fails when ${defect}`, async () =>
+      assert.match(await search(model, "-DFAULTS=3", `-D${flag}`), /assertion violated/));
+});
