@@ -14,6 +14,7 @@ export type { NodeAgentOptions } from "./options.ts";
 const TICK_MS = 1_000;
 const SLEEP_MS = 250;
 const PRECHECKS_MS = 250;
+const SYNC_MS = 250;
 const STATUS_MS = 2_000;
 const LOAD_MS = 10_000;
 const TRANSFER_MS = 5_000;
@@ -123,6 +124,7 @@ export class NodeAgent {
     lrm.close();
     prechecks.close();
     await this.#parts.volumeMoves.idle();
+    await this.#parts.sync?.close();
     this.#parts.drivers.close();
     await events.stop();
     await replication.close();
@@ -173,6 +175,7 @@ export class NodeAgent {
       every(LOAD_MS, "load", () => this.#measureLoad()),
       every(STATUS_MS, "status", () => report.write(bootId)),
       every(TICK_MS, "replication", async () => corosync.quorate() && replication.tick(signal)),
+      every(SYNC_MS, "synchronous", async () => this.#parts.sync?.tick(signal)),
       every(TICK_MS, "volume-moves", () => this.#parts.volumeMoves.tick(corosync.quorate(), signal)),
       every(TICK_MS, "recovery-points", async () => corosync.quorate() && recoveryPoints.reconcile(signal)),
       every(TICK_MS, "locks", async () => caches.continues() && lockStatus.report()),

@@ -39,6 +39,7 @@ import { ShutdownWatch } from "./shutdown/index.ts";
 import { ConsistentSets, nodeSnapshots } from "./snapshots/index.ts";
 import { FoundHere, hostAddresses, NodeEvents, NodeReport, ResetWatch } from "./status/index.ts";
 import { type OpenStorage, Storages } from "./storage/index.ts";
+import { NodeSync, SyncCopies, type SyncMechanics, type SyncParts } from "./sync/index.ts";
 import { NodeHistory } from "./usage/index.ts";
 import { type DiskCopier, HostCopier, MoveReports, VolumeMoves } from "./volume-moves/index.ts";
 import { KeeperSupervisor, programOnHost } from "./watchdog/index.ts";
@@ -77,6 +78,7 @@ export interface GuestParts {
   readonly replication: Pick<NodeReplication, "close" | "endpoint" | "serve" | "tick">;
   readonly owner: GuestOwner;
   readonly moves?: LiveMoves | undefined;
+  readonly sync?: Pick<NodeSync, "close" | "tick"> | undefined;
   readonly volumeMoves: Pick<VolumeMoves, "begin" | "idle" | "tick">;
   readonly inventory: Pick<Inventory, "close" | "reconcile" | "storages">;
   readonly recoveryPoints: Pick<RecoveryPoints, "close" | "reconcile">;
@@ -124,6 +126,7 @@ interface Replaced {
   readonly replication?: (options: NodeReplicationOptions) => NodeReplication;
   readonly peers?: PeerNetwork | undefined;
   readonly copier?: DiskCopier;
+  readonly syncMechanics?: (parts: SyncParts) => SyncMechanics;
   readonly mechanics?: (options: ConstructorParameters<typeof HostMechanics>[0]) => Mechanics;
 }
 
@@ -156,7 +159,7 @@ function driverParts(options: NodeAgentOptions & Replaced, { caches, events }: H
     onEvent,
     ...(guestDrivers && { drivers: guestDrivers }),
   });
-  return { storages, machines, media, drivers, images, locks };
+  return { storages, machines, media, drivers, images, locks, syncCopies: new SyncCopies(options) };
 }
 
 const TO_START: ReadonlySet<string> = new Set(["Queued", "RequestStart", "Started", "Fence", "Recovery"]);
@@ -167,7 +170,7 @@ function observedParts(options: PartsOptions & Replaced, parts: HostParts) {
   const { caches, events } = parts;
   const machineEvents = new EventEmitter();
   const made = driverParts(options, parts, () => machineEvents.emit("change"));
-  const { storages, drivers, locks } = made;
+  const { drivers } = made;
   const load = new NodeLoad({ namespace, host, clock, drivers });
   const memory = new HostMemory(host, namespace);
   const isKeptRunning = (name: string) => caches.resource(name)?.spec.state === "Started";
@@ -176,9 +179,8 @@ function observedParts(options: PartsOptions & Replaced, parts: HostParts) {
   const health = new GuestHealth({ namespace, clock, log, drivers, memory, volumes, isKeptRunning, keepsDevices });
   const inventory = new Inventory({
     ...options,
-    locks,
+    ...made,
     caches,
-    storages,
     members: () => otherMembers(parts.corosync.quorum, []).length,
     forget: (removal) => memory.forget(removal),
     isInUse: async (vmid) => {
@@ -244,8 +246,10 @@ export function guestParts(given: PartsOptions & Replaced, host: HostParts): Gue
   const hasPeers = given.replication === undefined || given.peers !== undefined;
   const mirrors = hasPeers ? new NodeMirrors({ ...parts, shutdown: host.shutdown }, given.peers) : undefined;
   const snapshots = snapshotParts(parts, host);
+  const sync = new NodeSync({ ...parts, corosync: host.corosync }, given.syncMechanics);
   const owner = new GuestOwner({
     ...parts,
+    promote: (name) => sync.promote(name),
     media: (guest, signal) => media.of(guest, signal),
     requireDisks: (guest) => snapshots.sources.requireDisks(guest).then(() => mirrors?.requireDisks(guest)),
     onOutcome: (name, error) => health.startEnded(name, error),
@@ -284,6 +288,7 @@ export function guestParts(given: PartsOptions & Replaced, host: HostParts): Gue
     sleep,
     snapshots,
     storages,
+    sync,
     volumeMoves: new VolumeMoves({
       ...parts,
       copier: given.copier ?? new HostCopier(parts),

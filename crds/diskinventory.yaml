@@ -151,6 +151,10 @@ spec:
                       final:
                         type: boolean
                         description: It has everything that this run wrote.
+                      syncId:
+                        type: string
+                        maxLength: 64
+                        description: The synchronous session (Guest.status.synchronous.id) that the node confirms for this copy.
                       mirrorEpoch:
                         type: integer
                         format: int64

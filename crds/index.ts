@@ -264,6 +264,7 @@ export {
   hardwareOfCopy,
   withoutReferences,
 } from "./rules/snapshots.ts";
+export { IN_SYNC, SYNC_REASONS, syncCondition, syncInForce, syncJobOf, whyNotSynchronous } from "./rules/sync.ts";
 export { awaitsTemplate, TEMPLATE_FIELDS, templateRecord } from "./rules/templates.ts";
 export { byAge, CLUSTER_UID, continuesCluster, corosyncName, theCluster } from "./rules/the-cluster.ts";
 export { cloudConfigOf, overriddenFields } from "./rules/user-data.ts";

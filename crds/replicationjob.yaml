@@ -206,6 +206,18 @@ spec:
                   description: >-
                     Seconds from one run to the next, in place of the schedule. A run is skipped when nothing was written, and the copy still counts as current.
                     The status is written once a minute. Default: none, so the schedule counts.
+                mode:
+                  type: string
+                  enum: [Asynchronous, Synchronous]
+                  description: >-
+                    Synchronous: besides the runs, each write completes only when the target has it too. For one target of a machine with the driver
+                    QEMU; see the job's condition InSync. Default Asynchronous.
+                onTargetFailure:
+                  type: string
+                  enum: [Continue, Pause]
+                  description: >-
+                    What a guest does when its synchronous target fails. Continue: it writes alone, once that is recorded. Pause: it waits until the
+                    target is in sync again. Default Continue.
                 suspend:
                   type: boolean
                   default: false
@@ -549,7 +561,7 @@ spec:
                   x-kubernetes-list-type: map
                   x-kubernetes-list-map-keys: [type]
                   description: >-
-                    Current conditions: Ready (the summary), Fresh (the copy is not older than two intervals), Failed (the last run failed; the reason gives the cause), CopiesRemoved (of a job that is being deleted: its copies are gone).
+                    Current conditions: Ready (the summary), Fresh (the copy is not older than two intervals), Failed (the last run failed; the reason gives the cause), InSync (of a synchronous job: a failover to its target would lose no completed write), CopiesRemoved (of a job that is being deleted: its copies are gone).
                   items:
                     title: Condition
                     type: object

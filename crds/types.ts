@@ -3744,6 +3744,11 @@ export interface GuestStatus {
    */
   volumeSources?: VolumeSourceStatus[];
   /**
+   * The record of synchronous replication, written by the source's agent. The job's condition InSync says what it means
+   * for a failover.
+   */
+  synchronous?: SyncRecord;
+  /**
    * The run number that the last live migration set aside for its target, which begins that run without the API server.
    */
   reservedRun?: number;
@@ -4097,6 +4102,45 @@ export interface VolumeSourceStatus {
    * The size that the volume needs, if it is too small for its source.
    */
   requiredSize?: string;
+}
+
+/**
+ * The record of synchronous replication, written by the source's agent. The job's condition InSync says what it means
+ * for a failover.
+ */
+export interface SyncRecord {
+  /**
+   * OutOfSync is recorded before the guest writes alone.
+   */
+  state: "Joining" | "InSync" | "OutOfSync";
+  /**
+   * Names the session, and is never used again.
+   */
+  id?: string;
+  /**
+   * The node that runs the guest.
+   */
+  sourceNodeName?: string;
+  /**
+   * The node that gets each write.
+   */
+  targetNodeName?: string;
+  /**
+   * The record is void once status.run.number differs.
+   */
+  run?: number;
+  /**
+   * The record is void once status.reservedRun differs. 0 stands for none.
+   */
+  reservedRun?: number;
+  /**
+   * Why it is OutOfSync.
+   */
+  reason?: string;
+  /**
+   * Details of the reason.
+   */
+  message?: string;
 }
 
 /**
@@ -5105,6 +5149,10 @@ export interface Failover {
    */
   startTime?: string;
   /**
+   * True if it continues with every write that it saw completed. Final once startTime is set.
+   */
+  lossless?: boolean;
+  /**
    * How old the replica was that it was started from, in seconds; 0 on shared storage.
    */
   ageOfDataSeconds?: number;
@@ -5431,6 +5479,16 @@ export interface ReplicationJobSpec {
    */
   intervalSeconds?: number;
   /**
+   * Synchronous: besides the runs, each write completes only when the target has it too. For one target of a machine
+   * with the driver QEMU; see the job's condition InSync. Default Asynchronous.
+   */
+  mode?: "Asynchronous" | "Synchronous";
+  /**
+   * What a guest does when its synchronous target fails. Continue: it writes alone, once that is recorded. Pause: it
+   * waits until the target is in sync again. Default Continue.
+   */
+  onTargetFailure?: "Continue" | "Pause";
+  /**
    * Do not run by schedule. Default false. A run that is under way is finished.
    */
   suspend: boolean;
@@ -5603,7 +5661,8 @@ export interface ReplicationJobStatus {
   log?: string[];
   /**
    * Current conditions: Ready (the summary), Fresh (the copy is not older than two intervals), Failed (the last run
-   * failed; the reason gives the cause), CopiesRemoved (of a job that is being deleted: its copies are gone).
+   * failed; the reason gives the cause), InSync (of a synchronous job: a failover to its target would lose no completed
+   * write), CopiesRemoved (of a job that is being deleted: its copies are gone).
    */
   conditions?: Condition[];
 }
@@ -5801,6 +5860,16 @@ export interface ReplicationPolicySpec {
    * still counts as current. The status is written once a minute. Default: none, so the schedule counts.
    */
   intervalSeconds?: number;
+  /**
+   * Synchronous: besides the runs, each write completes only when the target has it too. For one target of a machine
+   * with the driver QEMU; see the job's condition InSync. Default Asynchronous.
+   */
+  mode?: "Asynchronous" | "Synchronous";
+  /**
+   * What a guest does when its synchronous target fails. Continue: it writes alone, once that is recorded. Pause: it
+   * waits until the target is in sync again. Default Continue.
+   */
+  onTargetFailure?: "Continue" | "Pause";
   /**
    * Do not run by schedule. Default false. A run that is under way is finished.
    */
@@ -6167,6 +6236,10 @@ export interface DiskReport {
    * It has everything that this run wrote.
    */
   final?: boolean;
+  /**
+   * The synchronous session (Guest.status.synchronous.id) that the node confirms for this copy.
+   */
+  syncId?: string;
   /**
    * The highest epoch in the snapshots of its mirror. Absent if it has none. Its guest may run at a second site.
    */

@@ -277,7 +277,7 @@ export const WRITERS: readonly Writer[] = [
     owns: [
       "metadata.finalizers",
       ...status("observedGeneration", "jobId", "sourceNodeName", "targetNodeName", "nextSyncTime"),
-      ...conditions("Ready", "CopiesUnwanted"),
+      ...conditions("Ready", "CopiesUnwanted", "InSync"),
     ],
     sets: ["status.state"],
   },

@@ -11,6 +11,7 @@ import { LIVE_DEFECTS } from "./live/defects.ts";
 import { STATUS_DEFECTS } from "./protection/defects.ts";
 import { type Op, parseScenario } from "./scenario.ts";
 import { SITE_DEFECTS } from "./sites/defects.ts";
+import { SYNC_DEFECTS } from "./sync/defects.ts";
 import { simulate } from "./testing/thread.ts";
 
 interface Shown {
@@ -175,7 +176,8 @@ const HISTORIES: Readonly<Record<string, Shown>> = {
 
 for (const [name, { summary }] of Object.entries(DEFECTS)) {
   // Their histories are in the tests of their folders.
-  if ([DATA_DEFECTS, LIVE_DEFECTS, STATUS_DEFECTS, SITE_DEFECTS].some((defects) => name in defects)) continue;
+  if ([DATA_DEFECTS, LIVE_DEFECTS, SYNC_DEFECTS, STATUS_DEFECTS, SITE_DEFECTS].some((defects) => name in defects))
+    continue;
   test(`${summary}: seen when it is planted${LONG ? ", and only then" : ""}`, async () => {
     const shown = HISTORIES[name];
     assert.ok(shown, `no history shows ${name}`);

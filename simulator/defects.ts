@@ -14,6 +14,7 @@ import { RESTORED_DEFECTS } from "./safety-defects.ts";
 import { type Seams, through } from "./seams.ts";
 import { SITE_DEFECTS } from "./sites/defects.ts";
 import type { Defect, Stage } from "./stage.ts";
+import { SYNC_DEFECTS } from "./sync/defects.ts";
 
 /** How controllers see objects of a kind. */
 function controllersSee<T extends KubeObject>(type: ResourceType<T>, see: (object: T, world: Stage) => Change<T>) {
@@ -131,6 +132,7 @@ export const DEFECTS: Readonly<Record<string, Defect>> = {
   ...STATUS_DEFECTS,
   ...DATA_DEFECTS,
   ...LIVE_DEFECTS,
+  ...SYNC_DEFECTS,
   ...SITE_DEFECTS,
 };
 

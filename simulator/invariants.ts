@@ -136,6 +136,7 @@ const HARMLESS = new Set([
   "volume.move",
   "volume.revert",
   "volume.at",
+  "sync.at",
   "guest.shutdown",
   "guest.hang",
   "store.reach",

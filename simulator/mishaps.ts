@@ -2,8 +2,15 @@
  * Unusual actions of administrators: objects are deleted and applied again, settings are edited, the store is restored,
  * a finalizer is removed, the release is installed again or twice. The admission policies can refuse them.
  */
-import { ADOPT_ANNOTATION, CLUSTER_NODES, CLUSTERS, GUESTS } from "../crds/index.ts";
-import { NAMESPACES } from "../kube/index.ts";
+import {
+  ADOPT_ANNOTATION,
+  CLUSTER_NODES,
+  CLUSTERS,
+  GUESTS,
+  HOST_OFF_ANNOTATION,
+  nodeLeaseName,
+} from "../crds/index.ts";
+import { LEASES, leaseTerm, NAMESPACES } from "../kube/index.ts";
 import { change, create, remove } from "./administration.ts";
 import { CLUSTER, type Declared, declaredObjects, NAMESPACE, RELEASE } from "./cluster-objects.ts";
 import type { Op } from "./scenario.ts";
@@ -57,6 +64,12 @@ const MISHAPS: Readonly<Record<string, Mishap>> = {
     remove(world, CLUSTER_NODES, String(op.node));
     change(world, CLUSTER_NODES, String(op.node), { metadata: { finalizers: [] } });
     world.time.after(Number(op.seconds ?? 1) * 1000, () => applyAgain(world, { ...declared, object }));
+  },
+  /** `kubectl quorate confirm-off`. */
+  "node.confirm-off": ({ node }, world) => {
+    const lease = world.api.peek(LEASES, { namespace: NAMESPACE, name: nodeLeaseName(String(node)) });
+    const annotations = lease && { [HOST_OFF_ANNOTATION]: leaseTerm(lease) };
+    change(world, CLUSTER_NODES, String(node), { metadata: { annotations } });
   },
   "timings.set": (op, world) =>
     change(world, CLUSTERS, CLUSTER, {

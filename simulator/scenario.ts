@@ -28,6 +28,8 @@ export interface ScenarioJob {
   /** Seconds. */
   readonly interval?: number;
   readonly count?: number;
+  /** The job is synchronous, with this `onTargetFailure`. */
+  readonly synchronous?: "Continue" | "Pause";
 }
 
 export interface ScenarioService {

@@ -18,6 +18,8 @@ import { SITE_DEFECTS } from "./sites/defects.ts";
 import { addCounts, type PairCounts } from "./sites/overlaps.ts";
 import { randomSiteWorld } from "./sites/random-sites.ts";
 import { withStorageMoves } from "./storage-moves/random-storage-moves.ts";
+import { SYNC_DEFECTS } from "./sync/defects.ts";
+import { withSynchronous } from "./sync/faults.ts";
 
 /** One cluster without disks, one with disks, or two sites with all features. */
 export const KINDS = ["cluster", "disks", "sites"] as const;
@@ -96,11 +98,12 @@ export async function search(options: SearchOptions): Promise<SearchResult> {
 
 function kindFor(defect = ""): Kind {
   if (Object.hasOwn(SITE_DEFECTS, defect) || Object.hasOwn(STATUS_DEFECTS, defect)) return "sites";
-  return Object.hasOwn(DATA_DEFECTS, defect) || Object.hasOwn(LIVE_DEFECTS, defect) ? "disks" : "cluster";
+  return [DATA_DEFECTS, LIVE_DEFECTS, SYNC_DEFECTS].some((each) => Object.hasOwn(each, defect)) ? "disks" : "cluster";
 }
 
 /**
- * Of the worlds with disks, every third has machines, which move live. Some move volumes to another storage too.
+ * Of the worlds with disks, every third has machines, which move live, and half of those replicate synchronously.
+ * Some move volumes to another storage too.
  * @param overlaps of the seed's earlier worlds with two sites, so that the next one prefers rare pairs of operations
  */
 export function worldOf(
@@ -113,8 +116,10 @@ export function worldOf(
   const random = new Random(seed, index);
   if (kind === "sites") return randomSiteWorld(random, overlaps, defect);
   if (kind === "cluster") return randomWorld(random, defect);
-  const isLive = defect === undefined ? index % 3 === 2 : Object.hasOwn(LIVE_DEFECTS, defect);
-  const world = (isLive ? randomLiveWorld : randomDiskWorld)(random, defect);
+  const isSync = defect === undefined ? index % 6 === 5 : Object.hasOwn(SYNC_DEFECTS, defect);
+  const isLive = defect === undefined ? index % 3 === 2 : isSync || Object.hasOwn(LIVE_DEFECTS, defect);
+  const plain = (isLive ? randomLiveWorld : randomDiskWorld)(random, defect);
+  const world = isSync ? withSynchronous(random, plain) : plain;
   return defect === undefined && random.chance(isLive ? 0.6 : 0.15) ? withStorageMoves(random, world) : world;
 }
 

@@ -21,6 +21,7 @@ import type { NodeAgentOptions } from "../options.ts";
 import { readHandover } from "../replication/index.ts";
 import { type GuestLocks, KeyedMutex, watchOf, writeStatus } from "../runtime/index.ts";
 import type { StorageChange, Storages } from "../storage/index.ts";
+import type { SyncCopies } from "../sync/index.ts";
 import { diskReports, missingDisks, withHandover } from "./disk-reports.ts";
 import { removeDisks } from "./removal.ts";
 import { StorageObserver } from "./storage-observer.ts";
@@ -30,6 +31,7 @@ export interface InventoryOptions
   readonly caches: NodeCaches;
   readonly storages: Storages;
   readonly locks: GuestLocks;
+  readonly syncCopies?: Pick<SyncCopies, "shownIn">;
   /** How many members this host's corosync has. */
   readonly members: () => number;
   /** See `removeDisks`. */
@@ -250,7 +252,8 @@ export class Inventory {
     const found: DiskReport[] = [];
     for (const [vmid, all] of Map.groupBy(held, ({ state }) => state.id.vmid)) {
       const guest = byVmid.get(vmid);
-      const reports = diskReports(all, guest, guest && this.#options.locks.isHeld(guest.metadata.name, "Standby"));
+      const plain = diskReports(all, guest, guest && this.#options.locks.isHeld(guest.metadata.name, "Standby"));
+      const reports = (guest?.status?.synchronous && (await this.#options.syncCopies?.shownIn(plain, guest))) ?? plain;
       const hasBranch = branches.some((branch) => branch.vmid === vmid);
       // A start reports a damaged record.
       const handover = hasBranch ? await readHandover(this.#options.host, vmid).catch(() => undefined) : undefined;

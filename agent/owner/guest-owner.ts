@@ -41,6 +41,8 @@ export interface GuestOwnerOptions extends StartDisksOptions, StoppedGuestsOptio
   readonly twinsOf?: (name: string) => VmidTwins | undefined;
   /** Ends all transfers that still write to this guest's volumes on this host. */
   readonly abortReceives: (vmid: number) => Promise<void>;
+  /** Makes a synchronous copy on this host the guest's disks, if there is one. */
+  readonly promote?: (name: string) => Promise<void>;
   /** Sends the volumes to the target, with the last difference. The guest does not run. */
   readonly sendVolumes: (guest: Guest, target: string, signal: AbortSignal) => Promise<void>;
   /** Sends the last difference to each node that has a copy and is reached. Never throws. */
@@ -126,6 +128,11 @@ export class GuestOwner {
     await this.#options.abortReceives(vmidOf(guest));
     await giveAdopted(known, storage);
     const data = chosen && { verify: async () => inventory && requireChosen(known, chosen, inventory, storages) };
+    await this.#options.promote?.(name).catch(async (error: unknown) => {
+      // A storage that is full or has failed refuses the start, and the guest is placed again.
+      await data?.verify();
+      throw error;
+    });
     await data?.verify();
     if (await prepareDisks(known, this.#options, data)) await memory.hardware.endGeneration(guest);
     const definition = guestDefinition(await memory.complete(guest, false), namespace);
@@ -245,7 +252,9 @@ export class GuestOwner {
       if (guest === undefined || inventory === undefined) continue;
       if (locks.whyBusy(metadata.name, { operation: "Lineage" }) !== undefined) continue;
       const disks = inventory.disksOf(guest);
-      const hasFinal = disks.some(({ final, run }) => final === true && run === currentRun(guest));
+      const hasFinal = disks.some(
+        ({ final, syncId, run }) => (final === true || syncId !== undefined) && run === currentRun(guest),
+      );
       const hasArrived = guest.status?.lastNodeName !== node && hasFinal && isStopped(metadata.name);
       if (hasArrived || unstamped(guest, disks, this.#options).length > 0) await this.#settle(guest);
     }
@@ -266,6 +275,9 @@ export class GuestOwner {
       if (behind.length > 0) await inventory.flush();
     } else if ((await dataHere(guest, inventory)).is === "Newest" && currentRun(guest) !== undefined) {
       await this.#options.abortReceives(vmidOf(guest));
+      await this.#options.promote?.(name);
+      // The promotion has read the record afresh.
+      if (guest.status?.synchronous && (await dataHere(guest, inventory)).is !== "Newest") return;
       const present = await withoutUnusedGaps(guest, this.#options);
       await takeOver(present, this.#options, true);
       const gaps = new Set([...newVolumes(present)].filter((volume) => !newVolumes(guest).has(volume)));

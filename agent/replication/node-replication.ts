@@ -48,6 +48,8 @@ type Way = Pick<Migration["spec"], "type" | "network">;
 
 interface RunningSend {
   readonly way: Way;
+  /** [all local volumes] */
+  readonly volumes?: ReplicationRequest["volumes"];
   readonly bytesPerSecond?: number;
   readonly onBytes: (bytes: number) => void;
 }
@@ -193,7 +195,7 @@ export class NodeReplication {
     await this.#send(guest, target, signal, await this.#parts(target, guest, way));
   }
 
-  /** The run of a live migration. It does not pause the guest. */
+  /** The run of a live migration or a synchronous session. It does not pause the guest. */
   async sendRunning(
     guest: Guest,
     target: string,
@@ -257,6 +259,10 @@ export class NodeReplication {
     this.#reception.channels = { handler, isAwaited };
   }
 
+  serveChannel(name: string, handler: ChannelHandler): void {
+    this.#reception.named.set(name, handler);
+  }
+
   /** For `clientAt` and `serveAt`: the node's addresses in the cluster's network for migrations, and on all links. */
   addressesOf(name: string): string[] {
     const { caches } = this.#options;
@@ -287,7 +293,7 @@ export class NodeReplication {
     target: string,
     signal: AbortSignal,
     parts: Omit<ReplicationParts, "record">,
-    limit: { bytesPerSecond?: number } = {},
+    limit: Pick<RunningSend, "bytesPerSecond" | "volumes"> = {},
   ): Promise<void> {
     const { node, storages } = this.#options;
     const volumes = storages.localVolumes(guest).filter(({ volume }) => isNewestOn(node, guest, volume));

@@ -43,6 +43,8 @@ export class Reception {
   mirrored: MirroredGuests | undefined;
   /** Of live migrations. */
   channels: { readonly handler: ChannelHandler; readonly isAwaited: (peer: string) => boolean } | undefined;
+  /** Other channels, by the name that they have in place of a migration's uid. */
+  readonly named = new Map<string, ChannelHandler>();
   branchesKept = 0;
   readonly #options: ReceptionOptions;
   readonly #starts = new KeyedMutex();
@@ -116,7 +118,10 @@ export class Reception {
       hasFileSystems: (vmid) => admission.hasFileSystems(vmid) || this.mirrored?.hasFileSystems(vmid) === true,
       sharedLimit: (address) => bandwidth.receivingAt(address),
       report: this.#options.report,
-      channels: () => this.channels?.handler,
+      channels: () => {
+        const { handler } = this.channels ?? {};
+        return handler && ((peer, request) => (this.named.get(request.migration) ?? handler)(peer, request));
+      },
       onKept: () => this.branchesKept++,
       log: log.child({ part: "transfer" }),
     });

@@ -27,6 +27,7 @@ export const PATHS = {
   sources: `${STATE}/sources`,
   startBar: `${STATE}/waiting-for-agent`,
   syncTargets: `${STATE}/sync`,
+  syncCopies: `${STATE}/sync-copies`,
   takeovers: `${STATE}/takeover`,
   volumeMoves: `${STATE}/volume-moves`,
   volumeSources: `${STATE}/volume-sources`,

@@ -115,7 +115,8 @@ export class VolumeMoves {
       isRunning !== "unknown" && isDeepStrictEqual(moves, volumeMoves(await memory.complete(guest, isRunning)));
     if (!isKnown || this.#isBusy(name)) return;
     const fingerprint = JSON.stringify([moves, generation, isRunning]);
-    const busy = locks.whyBusy(name, MOVE);
+    // A synchronous session ends only when the lock is requested.
+    const busy = locks.isHeld(name, "Synchronous") ? undefined : locks.whyBusy(name, MOVE);
     const obstacle =
       obstacleTo(moves, view) ?? obstacleToRuns(view) ?? (busy === undefined ? undefined : waiting(busy));
     const lock = obstacle === undefined && this.#moves.isDue(name, fingerprint);

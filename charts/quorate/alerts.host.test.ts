@@ -29,6 +29,7 @@ const CASES = {
   QuorateGuestNotReady: [0, 1],
   QuorateGuestUnresponsive: [0, 1, { reason: "Unresponsive" }],
   QuorateNoFreshCopy: [0, 1],
+  QuorateReplicaNotInSync: [1, 0],
   QuorateReplicaLate: [0, 30],
   QuorateReplicationStale: [0, 1, { state: "Stale" }],
   QuorateReplicationFails: [2, 3],

@@ -25,7 +25,7 @@ export function failoverNotes(
     reason: fencedAt === undefined ? "DataMissing" : "NodeFenced",
     ...(cut !== undefined && { cutTime: rfc3339(cut) }),
     ...(fencedAt !== undefined && { fenceTime: rfc3339(wallAt(now, fencedAt)) }),
-    ...(newest === true && { ageOfDataSeconds: 0 }),
+    ...(newest === true && { ageOfDataSeconds: 0, lossless: true }),
     ...(isKnown && { ageOfDataSeconds: Math.max(0, Math.round((cut - Date.parse(dataTime)) / 1000)) }),
   };
 }

@@ -76,4 +76,18 @@ it("shows the loss of a failover when a guest that was recovered while stopped i
     heard: true,
   });
   assert.equal(shown.lastFailover?.ageOfDataSeconds, 33);
+
+  // The node has refused a start without loss.
+  status.lastFailover = { ...lastFailover, lossless: true, ageOfDataSeconds: 0 };
+  const refused = guestStatus(resource, record, "2026-01-01T00:01:22Z", undefined, { runsOn: [], heard: true });
+  assert.deepEqual(refused.lastFailover, shown.lastFailover);
+});
+
+it("completes a failover although the time of its fence has shifted", () => {
+  const lastFailover = { sourceNodeName: "n2", targetNodeName: "n1", fenceTime: "2026-01-01T00:00:55Z" };
+  const resource = { metadata: { name: "web" }, spec: { state: "Started" }, status: { ...RUNNING, lastFailover } };
+  const record = { ...guestRecordOf(resource, undefined, 0), failover: { from: "n2", fencedAt: 0 } };
+  const [startTime, notes] = ["2026-01-01T00:00:56Z", { fenceTime: "2026-01-01T00:00:54Z", lossless: true }];
+  const shown = guestStatus(resource, record, startTime, notes, { runsOn: [], heard: true });
+  assert.deepEqual(shown.lastFailover, { ...lastFailover, startTime });
 });

@@ -119,6 +119,7 @@ export interface FailoverNotes {
   readonly cutTime?: string;
   readonly fenceTime?: string;
   readonly ageOfDataSeconds?: number;
+  readonly lossless?: boolean;
 }
 
 /** What an HAResource and the lifecycle of a Guest both keep of a record. */
@@ -247,7 +248,13 @@ function lastFailover(
       before?.sourceNodeName === record.failover.from &&
       before.fenceTime === notes?.fenceTime &&
       (notes?.fenceTime !== undefined || status?.nodeName === record.node);
-    if (same && before !== undefined) return withStart(before, record, status, wall);
+    // The time of the fence is derived from two clocks, so it can differ between two writes.
+    const isOnRecord =
+      before?.sourceNodeName === record.failover.from &&
+      status?.nodeName !== record.failover.from &&
+      status?.state !== "Fence" &&
+      status?.state !== "Recovery";
+    if ((same || isOnRecord) && before !== undefined) return withStart(before, record, status, wall);
     return { sourceNodeName: record.failover.from, targetNodeName: record.node, ...(notes ?? {}) };
   }
   return before === undefined ? undefined : withStart(before, record, status, wall);
@@ -262,6 +269,11 @@ function withStart(
 ): Failover {
   if (failover.startTime !== undefined || failover.targetNodeName !== record.node || record.state !== "Started")
     return failover;
+  // The node has refused to start without loss, and older data were chosen.
+  if (failover.lossless && record.command.data !== undefined && record.command.data.newest !== true) {
+    const { lossless: _, ageOfDataSeconds: _age, ...lossy } = failover;
+    return withStart(lossy, record, status, wall);
+  }
   if (answerOf(record, status?.result)?.outcome !== "Ok") return failover;
   // A guest that was recovered while it was stopped has its data chosen only with its start.
   const ageMs = Date.parse(failover.cutTime ?? "") - Date.parse(record.command.data?.dataTime ?? "");

@@ -75,7 +75,9 @@ export function whatIf(objects: ClusterObjects, present: Moment, supposed: Suppo
     const isLost = supposed.lose.includes(from);
     if (to !== from) {
       const time = ages.get(guest) ?? Infinity;
-      const age = time !== UNKNOWN_TIME && { ageOfDataSeconds: Math.max(0, Math.round((wallMs - time) / 1000)) };
+      // 0 promises that nothing is lost.
+      const least = time === Infinity ? 0 : 1;
+      const age = time !== UNKNOWN_TIME && { ageOfDataSeconds: Math.max(least, Math.round((wallMs - time) / 1000)) };
       return [{ guest, from, to, ...(isLost ? { outcome: "Recovered", ...age } : { outcome: "Moved" }) }];
     }
     if (!isLost && !supposed.drain.includes(from)) return [];

@@ -42,6 +42,7 @@ export const CLUSTER_STATUS_KEYS = [
 
 /** `status.requiredPorts` has room for so many networks for copies. */
 const TRANSFER_NETWORKS = 16;
+const SYNC_NETWORKS = 6;
 
 export const CLUSTER_CONDITIONS = [
   "Ready",
@@ -403,5 +404,10 @@ function requiredPorts(
         purpose: "agents: replication and migration",
       });
   }
+  const synchronous = jobs.flatMap(({ spec }) =>
+    spec.mode === "Synchronous" ? (spec.transfer.network ?? cluster.spec.migration.network ?? "nodes") : [],
+  );
+  for (const where of [...new Set(synchronous)].sort().slice(0, SYNC_NETWORKS))
+    ports.push({ protocol: "TCP", ports: "8480-8607", from: where, to: where, purpose: "synchronous replication" });
   return ports;
 }

@@ -57,7 +57,7 @@ export function membershipController(options: MembershipOptions): Controller<Mem
       nodes: true,
       guests: ifLeaving,
       resources: ifLeaving,
-      jobs: (job, snapshot) => `${ifLeaving(job, snapshot)}${job?.spec.transfer.network ?? ""}`,
+      jobs: (job, snapshot) => `${ifLeaving(job, snapshot)}${job?.spec.transfer.network ?? ""}${job?.spec.mode ?? ""}`,
       leases: leaseContent,
       configMaps: true,
       // The Clusters of labelled namespaces may have gone while no controller was looking.

@@ -9,6 +9,7 @@ import {
   MANAGERS,
   REPLICATION_JOBS,
   type ReplicationJob,
+  syncInForce,
   theCluster,
   twinOf,
   volumesOf,
@@ -45,8 +46,9 @@ export function replicationController(client: Pick<KubeApi, "get">): Controller<
       clusters: (cluster) => fingerprintOf(cluster, cluster?.spec.storages),
       nodes: (node) => fingerprintOf(node, [node?.status?.nodeId, findCondition(node, "AgentReady")?.status]),
       guests: (guest) =>
-        fingerprintOf(guest, [guest?.status?.nodeName, guest?.status?.vmid, guest && volumesOf(guest)]),
-      inventories: (inventory) => [...new Set(inventory?.status?.disks?.map(({ vmid }) => vmid))].join(),
+        fingerprintOf(guest, [guest?.status?.nodeName, guest?.status?.vmid, guest && volumesOf(guest), syncOf(guest)]),
+      inventories: (inventory) =>
+        [...new Set(inventory?.status?.disks?.map(({ vmid, syncId, final }) => `${vmid} ${syncId} ${final}`))].join(),
       jobs: (job) => {
         const { progress: _progress, log: _log, copies: _copies, snapshot: _snapshot, ...status } = job?.status ?? {};
         return fingerprintOf(job, [job?.metadata.finalizers, job?.spec, status]);
@@ -63,6 +65,11 @@ function fingerprintOf(object: KubeObject | undefined, rest: unknown): string {
   if (object === undefined) return "";
   const { uid, deletionTimestamp } = object.metadata;
   return JSON.stringify([uid, deletionTimestamp, rest]);
+}
+
+function syncOf(guest: Guest | undefined): unknown {
+  const { synchronous, state, run } = guest?.status ?? {};
+  return synchronous && [synchronous, state, run, syncInForce(guest) !== undefined];
 }
 
 export function planReplication(

@@ -10,6 +10,7 @@ import {
   type DiskReport,
   findCondition,
   type Guest,
+  IN_SYNC,
   isDuplicateJob,
   isInFuture,
   type ReplicationJob,
@@ -24,6 +25,7 @@ import { rfc3339 } from "../../kube/index.ts";
 import { classify } from "../../lib/errors.ts";
 import { jobScheduleProblem, parseSchedule, type Schedule } from "../../lib/schedule/index.ts";
 import { conditionsOf, type Finding } from "../conditions.ts";
+import { inSync } from "./in-sync.ts";
 import { planJob, type SkipReason } from "./planner.ts";
 import { COPIES_UNWANTED, copiesUnwanted } from "./removal.ts";
 import { delayOf } from "./spread.ts";
@@ -53,7 +55,7 @@ export const JOB_STATUS_KEYS = [
   "targetNodeName",
   "nextSyncTime",
 ] as const satisfies (keyof ReplicationJobStatus)[];
-export const JOB_CONDITIONS = ["Ready", COPIES_UNWANTED];
+export const JOB_CONDITIONS = ["Ready", COPIES_UNWANTED, IN_SYNC];
 
 const UNWANTED: Finding = {
   type: COPIES_UNWANTED,
@@ -78,6 +80,8 @@ export function decideJob(job: ReplicationJob, view: JobsView, unwanted = copies
   const { generation } = metadata;
   const now = rfc3339(view.wallMs);
   const state = stateOf(job);
+  const findings = [verdict.ready, ...(unwanted ? [UNWANTED] : [])];
+  if (spec.mode === "Synchronous") findings.push(inSync(job, guest, target ?? spec.targetNodeName, view));
   return {
     status: {
       ...(generation === undefined ? {} : { observedGeneration: generation }),
@@ -85,7 +89,7 @@ export function decideJob(job: ReplicationJob, view: JobsView, unwanted = copies
       ...(source === undefined ? {} : { sourceNodeName: source }),
       targetNodeName: target ?? spec.targetNodeName,
       ...(verdict.nextSyncTime === undefined ? {} : { nextSyncTime: rfc3339(verdict.nextSyncTime * 1000) }),
-      conditions: conditionsOf([verdict.ready, ...(unwanted ? [UNWANTED] : [])], status?.conditions, generation, now),
+      conditions: conditionsOf(findings, status?.conditions, generation, now),
     },
     ...(state === undefined ? {} : { state }),
   };

@@ -1,4 +1,4 @@
-import { isInFuture, type ReplicationJob } from "../../crds/index.ts";
+import { isInFuture, type ReplicationJob, syncCondition } from "../../crds/index.ts";
 import { gauge } from "../../kube/index.ts";
 import type { Clock } from "../../lib/clock.ts";
 import { lateFrom } from "./lateness.ts";
@@ -57,6 +57,15 @@ gauge(
   "For how long a newer copy should have been on the target.",
   LABELS,
   ofJobs(lateSeconds),
+);
+gauge(
+  "quorate_replication_in_sync",
+  "For synchronous jobs: 1 while a failover to the target would lose nothing, otherwise 0.",
+  LABELS,
+  ofJobs((job) => {
+    const condition = syncCondition(job);
+    return condition && Number(condition.status === "True");
+  }),
 );
 gauge(
   "quorate_replication_failed_runs",

@@ -5,6 +5,7 @@
 
 import type { ChosenData, Cluster, DiskInventory, DiskReport, Guest, GuestVolume, ReplicationJob } from "../types.ts";
 import { awaitsImport, isNewestOn, newVolumes, pendingVolumes, uidsOf, volumesOf } from "./guest-disks.ts";
+import { syncInForce } from "./sync.ts";
 import { isInFuture } from "./wrong-clock.ts";
 
 export interface DataSources {
@@ -101,8 +102,14 @@ function dataOn(node: string, guest: Guest, sources: DataSources, unknownRun: nu
     if (disk === undefined || !isUsable(disk) || !isSameMoment(disk, older[0] ?? disk)) return { is: "NoCopy", volume };
     older.push(disk);
   }
-  if (older[0] === undefined) return NEWEST;
+  if (older[0] === undefined || (unknownRun === undefined && areInSync(older, guest))) return NEWEST;
   return { ...usable(older[0], unknownRun ?? currentRun(guest), sources.wallMs), ...(isOutdated && { isOutdated }) };
+}
+
+/** Neither the record nor the target's confirmation is enough alone. */
+function areInSync(disks: readonly DiskReport[], guest: Guest): boolean {
+  const record = syncInForce(guest);
+  return record?.state === "InSync" && disks.every(({ syncId }) => syncId !== undefined && syncId === record.id);
 }
 
 function usable(
@@ -132,6 +139,8 @@ function isUsable({ role, run }: DiskReport): boolean {
 
 function isSameMoment(a: DiskReport, b: DiskReport): boolean {
   if (a.final === true || b.final === true) return a.final === b.final && a.run === b.run;
+  // Promoted clones have one stamp, whichever snapshots their copies had.
+  if (a.role === "Own" && b.role === "Own" && a.sequence !== undefined && rankOf(a) === rankOf(b)) return true;
   return a.run === b.run && a.snapshotName === b.snapshotName;
 }
 

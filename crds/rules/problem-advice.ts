@@ -165,6 +165,13 @@ export const ADVICE: Readonly<Record<string, Advice>> = {
     "Too little memory for a failover",
     "Add memory or a host, or make guests smaller.",
   ],
+  "ReplicationJob InSync": [
+    "Warning",
+    60,
+    "Copy is not in sync",
+    "A failover would lose the writes since the last run. Fix the cause in the message; the job joins again by itself.",
+    "quorate replication list",
+  ],
   ReplicationJob: [
     "Warning",
     300,

@@ -41,6 +41,7 @@ const ALERTS = {
   GuestUnresponsive: having("Guest", "Ready False Unresponsive"),
   NoFreshCopy: having("HAResource", "Fresh"),
   ReplicaLate: having("ReplicationJob", "Fresh"),
+  ReplicaNotInSync: having("ReplicationJob", "InSync"),
   ReplicationStale: having("ReplicationPolicy", "Fresh"),
   ReplicationFails: having("ReplicationJob", "Failed True"),
   StorageFailed: having("ClusterNode", "StoragesAvailable"),

@@ -1,4 +1,5 @@
 /** What counts as a problem, for `kubectl quorate status`, the web page and notifications. Pure. */
+
 import { type Finding, findCondition } from "../conditions.ts";
 import type {
   Backup,
@@ -11,6 +12,7 @@ import type {
   Severity,
 } from "../types.ts";
 import { ADVICE, type Advice } from "./problem-advice.ts";
+import { IN_SYNC, SYNC_REASONS } from "./sync.ts";
 
 export interface Problem {
   /** The same for as long as the problem lasts. */
@@ -172,6 +174,7 @@ function isNormal(kind: string, { type, status, reason }: Condition): boolean {
   if (kind === "ReplicationPolicy") return type !== "Fresh" || status !== "False";
   // TopologySound and Fresh say its other reasons.
   if (type === "ToleratesHostLoss") return reason !== "NotEnoughMemory";
+  if (type === IN_SYNC) return reason === SYNC_REASONS.secondary || reason === "Inactive";
   if (type === "VolumesMoved") return reason === "Moving";
   return (kind === "Guest" && reason === "Stopped") || (kind === "ReplicationJob" && reason === "TargetIsSource");
 }

@@ -82,6 +82,10 @@ export const TOPICS: Readonly<Record<string, Topic>> = {
     about: "each fault at each step of a live migration, in virtual time",
     also: ["simulator/live/live.test.ts"],
   },
+  "sync-simulated": {
+    about: "each fault at each step of synchronous replication, in virtual time",
+    also: ["simulator/sync/sync.test.ts"],
+  },
   "moves-simulated": {
     about: "each fault at each step of a storage move, in virtual time",
     also: ["simulator/storage-moves/storage-moves.test.ts"],
@@ -288,6 +292,10 @@ export const TOPICS: Readonly<Record<string, Topic>> = {
   "newest-data": {
     about: "the data rules: a power cycle, a shutdown, two failures, a lost pool, a removal",
     only: labs("newest-data"),
+  },
+  synchronous: {
+    about: "twenty power cuts under synchronous replication (QUORATE_ROUNDS=20), and faults of the target",
+    only: labs("synchronous"),
   },
   "seconds-of-loss": {
     about: "ten power cuts under replication every 5 seconds (QUORATE_ROUNDS=10); needs an idle machine",

@@ -68,6 +68,7 @@ function withCommonFlags(command: Command): Command {
     .option("--ha", "put it under HA, which starts it and keeps it running")
     .option("--copies <count>", "replicate its disk to this many other nodes", countOf, 0)
     .option("--schedule <schedule>", "when to replicate, with --copies [*/15: every 15 minutes]")
+    .option("--synchronous", "complete each write on one copy too, so that a failover loses none; with --copies")
     .option("--dry-run", "check everything, and create nothing; with -o, print the objects")
     .addOption(formatOption(["json", "yaml"]));
   return addWaitFlags(command, "ByDefault", "it runs, if HA starts it", "30m");
@@ -106,6 +107,7 @@ async function requestOf(namespace: string, name: string, flags: Flags): Promise
   needs(flags.address, flags.bridge, "--address needs a network; add --bridge");
   needs(flags.gateway ?? flags.nameserver, flags.address, "--gateway and --nameserver need --address");
   needs(flags.schedule, flags.copies, "--schedule applies to copies; add --copies");
+  needs(flags.synchronous, flags.copies, "--synchronous applies to copies; add --copies");
   needs(flags.output, flags.dryRun, "-o prints the objects instead of creating them; add --dry-run");
   const fromFile = async <T>(flag: string, file: string, parse: (text: string, name: string) => T) =>
     parse(await readText(createReadStream(file), `${flag} ${file}`), `${flag} ${file}`);

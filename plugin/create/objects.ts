@@ -49,6 +49,7 @@ export interface Request {
   readonly runs?: boolean;
   readonly copies: number;
   readonly schedule?: string;
+  readonly synchronous?: boolean;
 }
 
 export interface NewObject {
@@ -76,7 +77,8 @@ export function objectsOf(request: Request, storageName: string): NewObject[] {
   const make = (type: ResourceType, content: object, named = name) =>
     newObject(type, { name: named, namespace, labels }, content);
   const secretName = cloudInitSecretName(name);
-  const policy = { guestSelector: { matchLabels: labels }, targets: { count: copies }, schedule };
+  const mode = request.synchronous && { mode: "Synchronous" };
+  const policy = { guestSelector: { matchLabels: labels }, targets: { count: copies }, schedule, ...mode };
   const hasSecret = password !== undefined || userData !== undefined;
   return [
     ...(hasSecret ? [make(SECRETS, { stringData: { password, "user-data": userData } }, secretName)] : []),

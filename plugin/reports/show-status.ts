@@ -160,7 +160,8 @@ export function jobTable(jobs: readonly JobReport[], nowMs: number, style: Style
   return table(headings, rows, style);
 }
 
-function dataAge({ lastSyncTime, fresh }: JobReport, nowMs: number, colours: Palette): Cell {
+function dataAge({ lastSyncTime, fresh, inSync }: JobReport, nowMs: number, colours: Palette): Cell {
+  if (inSync) return { text: "in sync", paint: colours.good };
   const age = ageOf(lastSyncTime, nowMs);
   if (age === undefined) return { text: "never", paint: colours.warn };
   if (isInFuture(lastSyncTime, nowMs)) return { text: "?", paint: colours.warn };

@@ -9,6 +9,7 @@ import {
   NOT_CONFIRMED,
   type ReplicationJob,
   type ReplicationRun,
+  syncCondition,
   wantsMaintenance,
 } from "../../crds/index.ts";
 import { progressText } from "../shared/age.ts";
@@ -134,6 +135,8 @@ export interface JobReport {
   readonly lastSyncTime: string | undefined;
   /** False: they are older than the schedule allows. */
   readonly fresh: boolean | undefined;
+  /** Of a synchronous job: a failover would lose nothing. */
+  readonly inSync?: boolean;
   readonly nextSyncTime: string | undefined;
   readonly message: string | undefined;
 }
@@ -321,6 +324,7 @@ function guestReport(name: string, guest: Guest | undefined, resource: HAResourc
 export function jobReports({ jobs }: ClusterView): JobReport[] {
   return jobs.map((job) => {
     const { metadata, spec, status } = job;
+    const sync = syncCondition(job);
     return {
       name: metadata.name,
       jobId: status?.jobId,
@@ -332,8 +336,9 @@ export function jobReports({ jobs }: ClusterView): JobReport[] {
       state: status?.state,
       lastSyncTime: status?.lastSyncTime,
       fresh: holds(job, "Fresh"),
+      ...(sync && { inSync: sync.status === "True" }),
       nextSyncTime: status?.nextSyncTime,
-      message: jobMessage(job),
+      message: jobMessage(job) ?? (sync?.status === "False" ? `not in sync: ${sync.message}` : undefined),
     };
   });
 }

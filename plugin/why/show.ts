@@ -105,12 +105,14 @@ function failoverLine({ lastFailover }: HAFacts): string {
     fenceTime,
     startTime,
     ageOfDataSeconds,
+    lossless,
   } = lastFailover;
+  const age = ageOfDataSeconds === undefined ? undefined : `data ${ageOfDataSeconds}s old`;
   const facts = [
     cutTime === undefined ? undefined : `last seen ${cutTime}`,
     fenceTime === undefined ? undefined : `proven off ${fenceTime}`,
     startTime === undefined ? undefined : `running again ${startTime}`,
-    ageOfDataSeconds === undefined ? undefined : `data ${ageOfDataSeconds}s old`,
+    lossless && startTime !== undefined ? "no write lost" : age,
   ].filter((fact) => fact !== undefined);
   const why = reason === undefined ? "" : ` (${reason})`;
   return `from ${sourceNodeName} to ${targetNodeName}${why}${facts.length === 0 ? "" : `: ${facts.join(", ")}`}`;

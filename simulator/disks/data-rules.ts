@@ -33,6 +33,7 @@ import type { StoreWrite } from "../api/memory-api.ts";
 import { isAdopted, NAMESPACE } from "../cluster-objects.ts";
 import type { Stage } from "../stage.ts";
 import { UsableCopies } from "../storage-moves/move-rules.ts";
+import { SyncRules } from "../sync/rules.ts";
 import type { DiskObserver, Writer } from "./disks.ts";
 import { Health } from "./health.ts";
 import { heldBack } from "./held-back.ts";
@@ -74,6 +75,7 @@ export class DataRules implements DiskObserver {
   readonly health: Health;
   readonly #reports: TrueReports;
   readonly #copies: UsableCopies | undefined;
+  readonly #sync: SyncRules;
   readonly #ends = new Map<Writer, End>();
   /** Since when a guest could have been started, and under which circumstances. */
   readonly #down = new Map<Writer, { readonly since: number; readonly circumstances: string }>();
@@ -82,6 +84,7 @@ export class DataRules implements DiskObserver {
   constructor(world: Stage, violated: Violated) {
     this.#world = world;
     this.#violated = violated;
+    this.#sync = new SyncRules(world, violated);
     this.health = new Health(world);
     this.#reports = new TrueReports(world, this.health);
     if (world.scenario.cluster.movesVolumes) this.#copies = new UsableCopies(world);
@@ -121,6 +124,7 @@ export class DataRules implements DiskObserver {
     const shown = { node, record: numberOf(content), newest: numberOf(newest) };
     this.#world.env("data.start", { subject: name, ...shown });
     if (content === newest) return;
+    this.#sync.loses(guest, node, content);
     const better = this.#holders(guest).find((holder) => numberOf(holder.content) > numberOf(content));
     if (better !== undefined && this.health.controls(KNOWN_MS))
       this.#violated("data.not-newest", name, { ...shown, holder: better.node, has: numberOf(better.content) });
@@ -132,6 +136,10 @@ export class DataRules implements DiskObserver {
     // A copy of a sibling branch also lacks records that are older than itself. The status shows the age of the copy.
     const ageMs = Math.min(lostMs, (newest?.at ?? 0) - (content?.at ?? 0));
     this.#world.time.after(SOON_MS, () => this.#requireShown(guest, node, startedAt, ageMs));
+  }
+
+  wrote(guest: Writer, node: string): void {
+    this.#sync.wrote(guest, node);
   }
 
   resumes({ name, volumes, newest }: Writer, node: string): void {
@@ -238,6 +246,7 @@ export class DataRules implements DiskObserver {
   #guestWritten(before: Guest, after: Guest): void {
     const { disks, time } = this.#world;
     const { metadata, status } = after;
+    this.#sync.guestWritten(before, after);
     const hasMoved = ({ name, storageName }: { name: string; storageName: string }) =>
       placedVolumes(before).some((was) => was.name === name && was.storageName !== storageName);
     const moved = this.#copies === undefined ? [] : placedVolumes(after).filter(hasMoved);

@@ -4,6 +4,7 @@ import { Migrations } from "../live/migrations.ts";
 import { Repository } from "../protection/repository.ts";
 import type { Scenario } from "../scenario.ts";
 import type { MoveStep } from "../storage-moves/steps.ts";
+import { SyncLinks } from "../sync/links.ts";
 import type { VirtualTime } from "../virtual-time.ts";
 import { storagesOf, volumeIds } from "./objects.ts";
 import { PlacedDisks } from "./placed-disks.ts";
@@ -70,6 +71,8 @@ export interface DiskObserver {
   resumes(guest: Writer, node: string): void;
   /** It has got a volume while it runs, and has not written to it yet. */
   plugged(guest: Writer, node: string, id: VolumeId): void;
+  /** It has seen a write completed. */
+  wrote?(guest: Writer, node: string): void;
   /** Its agent has stopped it. */
   stopped(guest: Writer, node: string): void;
   /** It runs there, but not with disks of its own that show one moment. */
@@ -93,6 +96,7 @@ export class Disks {
   readonly writers = new Map<string, Writer>();
   readonly transfers: Transfers;
   readonly migrations = new Migrations();
+  readonly sync: SyncLinks = new SyncLinks(this);
   readonly repository = new Repository();
   /** See `PoolSurroundings`. */
   readonly snapshots: PoolSurroundings["snapshots"] = new Map();
@@ -338,6 +342,7 @@ export class Disks {
     const { guests, time } = this.#parts;
     const { mirrors, stillUntil = 0 } = this.openOn(guest.name, node) ?? {};
     if (this.pool(node).state !== "Available" || guests.hangs(guest.name, node) || time.now < stillUntil) return;
+    if (this.sync.blocks(guest.name, node)) return;
     const opened = this.opened(guest.name, node);
     const volumes = guest.volumes.flatMap((id) => opened.find(id) ?? []);
     const areOwn = volumes.length === guest.volumes.length && volumes.every(({ replicaOf }) => replicaOf === undefined);
@@ -349,6 +354,8 @@ export class Disks {
     );
     guest.newest = record;
     for (const volume of volumes) volume.content = after(volume.content, record);
+    this.sync.wrote(guest.name, node, volumes);
+    this.observer?.wrote?.(guest, node);
     for (const { target } of mirrors?.values() ?? []) Object.assign(target, { content: TORN, cached: undefined });
   }
 

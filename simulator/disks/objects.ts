@@ -66,10 +66,11 @@ export function withDefaults({ kind }: ResourceType, object: KubeObject): KubeOb
   return { ...object, spec: { ...jobSpec("", "", {}), ...(object as { spec?: object }).spec } } as KubeObject;
 }
 
-function settings({ schedule = "*/15", interval }: ScenarioJob) {
+function settings({ schedule = "*/15", interval, synchronous }: ScenarioJob) {
   return {
     schedule,
     ...(interval !== undefined && { intervalSeconds: interval }),
+    ...(synchronous && { mode: "Synchronous" as const, onTargetFailure: synchronous }),
     timeZone: "UTC",
     suspend: false,
     transfer: { compression: "Auto" as const },

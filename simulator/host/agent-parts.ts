@@ -22,6 +22,7 @@ import type { Usage } from "../scenario.ts";
 import type { Seams } from "../seams.ts";
 import { MemoryCopier } from "../storage-moves/memory-copier.ts";
 import type { MoveStep } from "../storage-moves/steps.ts";
+import { memorySync } from "../sync/mechanics.ts";
 import type { Disk } from "./disk.ts";
 import { GuestUnits } from "./guest-units.ts";
 
@@ -78,6 +79,7 @@ function simulatedParts(options: PartsOptions, host: HostParts, simulated: Simul
       ),
       peers: simulated.peers?.(access),
       mechanics: (given) => new MemoryMechanics(given, simulated, access),
+      syncMechanics: (given) => memorySync({ ...given, disks, agent, access, machine: simulated.machine }),
       replication: (given) => new SimulatedReplication({ ...given, transport }, simulated),
     },
     host,
@@ -99,6 +101,7 @@ function simulatedParts(options: PartsOptions, host: HostParts, simulated: Simul
     // A world without volumes spares their watches.
     ...(disks.writers.size === 0 && {
       replication: { tick: () => undefined, serve: nothing, close: nothing, endpoint: undefined },
+      sync: undefined,
       recoveryPoints: { reconcile: nothing, close: nothing },
     }),
   };

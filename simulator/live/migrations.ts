@@ -42,10 +42,10 @@ export class Migrations {
   #waiting: Op[] = [];
   #repairs = 0;
 
-  /** @returns false when the operation is neither `migration.at` nor `volume.at` */
+  /** @returns false when the operation waits for no step */
   operate(op: Op): boolean {
     if (op.op === "repair") [this.#waiting, this.#repairs] = [[], this.#repairs + 1];
-    const waits = op.op === "migration.at" || op.op === "volume.at";
+    const waits = op.op === "migration.at" || op.op === "volume.at" || op.op === "sync.at";
     if (waits) this.#waiting.push(op);
     return waits;
   }

@@ -149,7 +149,8 @@ export class StandingStatus {
   }
 
   /** The span of the writes that the guest would lose if it started there. Infinite without data. */
-  #lacksMs({ volumes, newest }: Writer, node: string): number {
+  #lacksMs({ name, volumes, newest }: Writer, node: string): number {
+    if (newest && this.#world.disks.sync.clones.get(`${name}@${node}`)?.disks[0]?.content === newest) return 0;
     const data = this.#world.disks.at(node).startable(volumes);
     return data === undefined ? Infinity : missingSpan(data.content, newest);
   }

@@ -22,6 +22,7 @@ export const OPERATIONS = {
   VolumeMove: "storage move",
   VolumeMoveRestart: "storage move",
   VolumeSwitch: "storage move",
+  Synchronous: "synchronous replication",
 } as const;
 
 /** States that hold a guest like an operation. They follow from objects and journals, so they survive a restart. */
@@ -64,8 +65,19 @@ const ONLY_RUNS: Row = {
   Refused: ["Start", ...RESTORES, ...MIGRATION, "Removal"],
 };
 
+/** A machine leaves its synchronous target for these, and joins again afterwards. */
+const OUT_OF_SYNC: readonly Operation[] = [
+  "Restore",
+  ...MIGRATION,
+  "Promotion",
+  "VolumeChange",
+  "VolumeMove",
+  "VolumeMoveRestart",
+  "VolumeSwitch",
+];
+
 /** By holder, what happens to each request. A request that is not listed runs. */
-const CONFLICTS: Readonly<Record<Operation | State, Row>> = {
+const CONFLICTS: Readonly<Record<Exclude<Operation, "Synchronous"> | State, Row>> = {
   // Snapshots wait, because those that exist are copied first.
   VolumeMove: { Waits: ["Snapshot", "VolumeMove"], Aborts: ["Start", ...BEFORE_MOVE] },
   VolumeMoveRestart: { Waits: ["Snapshot", "VolumeMove"], Refused: ["Start"], Aborts: BEFORE_MOVE },
@@ -121,6 +133,9 @@ export interface Holder {
 
 export function conflictOf(holder: Holder, request: Holder & { readonly operation: Operation }): Conflict {
   if (request.isRepair && holder.operation === "Handover") return "Runs";
+  if (holder.operation === "Synchronous") return OUT_OF_SYNC.includes(request.operation) ? "Aborts" : "Runs";
+  if (request.operation === "Synchronous")
+    return holder.operation in STATES || OUT_OF_SYNC.some((each) => each === holder.operation) ? "Waits" : "Runs";
   const isRun = holder.operation === "Replication" || holder.operation === "Mirror";
   if (request.operation === "VolumeSwitch") return isRun ? "Aborts" : "Waits";
   if (request.operation === "VolumeMove" && !BESIDE_MOVE.includes(holder.operation)) return "Waits";

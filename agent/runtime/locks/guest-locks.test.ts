@@ -7,32 +7,33 @@ import { type GuestLock, GuestLocks, type LockRequest } from "./guest-locks.ts";
 
 /** Rows hold the guest. Columns request it, in the order of `OPERATIONS`: runs (.), Waits, Refused, Aborts. */
 const EXPECTED = {
-  Start: "RR.....RR....W..WW.W",
-  Lineage: "RR......W....W..WW.W",
-  Replication: "........A...AAW....A",
-  Mirror: "...W....A...AAW....A",
-  Snapshot: "....W...W.WWWWW.WW.W",
-  Backup: ".....W..W.WWWWW.W..W",
-  BackupUpload: "...............A...W",
-  RestoreDownload: "A......W.AAAAA...W.W",
-  Restore: "RRWWWW..WWWWWWW.WW.W",
-  MigrationTransfer: ".......RRR...AR.RW.W",
-  MigrationMemory: "R...WW.RRRRRRWR.WW.W",
-  MigrationShutdown: "R...WW.RRRRRRWR.WW.W",
-  MigrationCutover: "R.WWWW.RRRRRRWR.WW.W",
-  Promotion: "RRWWWW.RRWWWWWW.WW.W",
-  Removal: "..WWWW..WWWWWWW..W.W",
-  Rewind: "......W..........W.W",
-  VolumeChange: "R...WW..WWWWWW..W..W",
-  VolumeMove: "AA..W..AAAAAAA...W.W",
-  VolumeMoveRestart: "RA..W..AAAAAAA...W.W",
-  VolumeSwitch: "RRWWWW.RWWWWWWW.WW.W",
-  Arrival: "R.WWWW.RRWWWW.W.WW.W",
-  Departure: "...WRW.RR.....R.WW.W",
-  Handover: ".......RR.......WW.W",
-  Standby: "..RRRR.RR.......RW.W",
-  Activation: "..WWWW.WW.......WW.W",
-  UnfinishedSwitch: "RRWWWW.RWWWWWWW.WW.W",
+  Start: "RR.....RR....W..WW.W.",
+  Lineage: "RR......W....W..WW.W.",
+  Replication: "........A...AAW....A.",
+  Mirror: "...W....A...AAW....A.",
+  Snapshot: "....W...W.WWWWW.WW.W.",
+  Backup: ".....W..W.WWWWW.W..W.",
+  BackupUpload: "...............A...W.",
+  RestoreDownload: "A......W.AAAAA...W.W.",
+  Restore: "RRWWWW..WWWWWWW.WW.WW",
+  MigrationTransfer: ".......RRR...AR.RW.WW",
+  MigrationMemory: "R...WW.RRRRRRWR.WW.WW",
+  MigrationShutdown: "R...WW.RRRRRRWR.WW.WW",
+  MigrationCutover: "R.WWWW.RRRRRRWR.WW.WW",
+  Promotion: "RRWWWW.RRWWWWWW.WW.WW",
+  Removal: "..WWWW..WWWWWWW..W.W.",
+  Rewind: "......W..........W.W.",
+  VolumeChange: "R...WW..WWWWWW..W..WW",
+  VolumeMove: "AA..W..AAAAAAA...W.WW",
+  VolumeMoveRestart: "RA..W..AAAAAAA...W.WW",
+  VolumeSwitch: "RRWWWW.RWWWWWWW.WW.WW",
+  Synchronous: "........AAAAAA..AAAA.",
+  Arrival: "R.WWWW.RRWWWW.W.WW.WW",
+  Departure: "...WRW.RR.....R.WW.WW",
+  Handover: ".......RR.......WW.WW",
+  Standby: "..RRRR.RR.......RW.WW",
+  Activation: "..WWWW.WW.......WW.WW",
+  UnfinishedSwitch: "RRWWWW.RWWWWWWW.WW.WW",
 } satisfies Record<Operation | State, string>;
 const operations = Object.keys(OPERATIONS) as Operation[];
 
@@ -90,7 +91,7 @@ describe("the conflict table", () => {
     ] as const)
       for (const operation of operations.filter((each) => each !== "VolumeSwitch")) {
         const waits = conflictOf({ operation: held, target: "n2" }, { operation, target: "n2" }) === "Waits";
-        if (waits && ["Replication", "RestoreDownload", "VolumeMove"].includes(operation))
+        if (waits && ["Replication", "RestoreDownload", "VolumeMove", "Synchronous"].includes(operation))
           assert.notEqual(conflictOf({ operation }, { operation: next }), "Waits");
         else assert.notEqual(conflictOf({ operation: held }, { operation }), "Waits");
       }

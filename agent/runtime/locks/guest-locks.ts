@@ -90,9 +90,12 @@ export class GuestLocks {
     if (holder !== undefined) throw refusal(guest, holder);
   }
 
-  /** For schedulers, which ask again. It neither waits nor aborts anything. */
+  /** For schedulers, which ask again. It does not wait, and aborts only the holder that never ends by itself. */
   tryAcquire(guest: string, request: LockRequest, signal?: AbortSignal): GuestLock | undefined {
-    return this.#blocker(guest, request) === undefined ? this.#add(guest, request, signal).lock : undefined;
+    if (this.#blocker(guest, request) === undefined) return this.#add(guest, request, signal).lock;
+    const endless = (this.#entries.get(guest) ?? []).filter((each) => each.request.operation === "Synchronous");
+    abortConflicting(guest, endless, request);
+    return undefined;
   }
 
   /** Why the request would not run at once, for example `web1 is busy: backup web1-20260131`. */

@@ -123,6 +123,15 @@ groups:
           summary: No node that may take {{ $labels.guest }} of {{ $labels.namespace }} has a fresh copy of it
           description: >-
             If its host is lost now, the guest stays down. kubectl quorate why {{ $labels.guest }} -n {{ $labels.namespace }} says what each node lacks.
+      - alert: QuorateReplicaNotInSync
+        expr: max by (namespace, replicationjob) (quorate_replication_in_sync) == 0
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          runbook_url: docs/troubleshooting.md#a-migration-or-a-replication-run-fails
+          summary: The synchronous copy of {{ $labels.replicationjob }} in {{ $labels.namespace }} is not in sync
+          description: >-
+            A failover would lose the writes since the last run. kubectl quorate replication list -n {{ $labels.namespace }} shows the cause.
       - alert: QuorateReplicaLate
         expr: max by (namespace, replicationjob) (quorate_replication_late_seconds) > 0
         for: 5m

@@ -169,6 +169,19 @@ export const ACTIONS = {
     await soak.east.quorate(`promote ${subject.name}`);
   },
 
+  "synchronous replication": async ({ east }, _, random) => {
+    const set = (mode: string | null) =>
+      east.kubectl(`patch replicationpolicy gold --type=merge -p ${JSON.stringify({ spec: { mode } })}`);
+    const state = async () => (await east.get<Guest>("guest", MACHINE)).status?.synchronous?.state;
+    try {
+      await set("Synchronous");
+      await until(`${MACHINE} to be in sync`, async () => (await state()) === "InSync");
+      await clock.sleep(random.int(10_000, 40_000));
+    } finally {
+      await until("asynchronous replication", () => set(null));
+    }
+  },
+
   "mirror run": (soak) => soak.east.quorate("mirror run all"),
 
   restart: (soak, { name }) => soak.east.quorate(`restart ${name}`),

@@ -19,9 +19,7 @@ export async function failoverView({ objects, cluster, kubectl }: Scene): Promis
   }
   const picture = failoverPicture(facts);
   const draw = (width: number) => drawSvg({ ...picture, title: "", notes: [], width });
-  const ages = new Map(
-    cluster.resources.map(({ metadata, status }) => [metadata.name, status?.lastFailover?.ageOfDataSeconds]),
-  );
+  const failovers = new Map(cluster.resources.map(({ metadata, status }) => [metadata.name, status?.lastFailover]));
   return {
     kind: "failover",
     title: picture.title,
@@ -29,7 +27,7 @@ export async function failoverView({ objects, cluster, kubectl }: Scene): Promis
     svgs: [draw(1160), draw(480)],
     notes: picture.notes,
     guests: facts.guests.map(({ name, target, runsMs }) => {
-      const age = ages.get(name);
+      const { ageOfDataSeconds: age, lossless, startTime } = failovers.get(name) ?? {};
       return {
         name,
         to: target,
@@ -37,7 +35,7 @@ export async function failoverView({ objects, cluster, kubectl }: Scene): Promis
           runsMs === undefined
             ? { text: "Not yet", tone: "warn" }
             : { text: `after ${((runsMs - facts.beganMs) / 1000).toFixed(1)} s`, tone: "good" },
-        data: age === undefined ? "" : `${duration(age * 1000)} old`,
+        data: lossless && startTime ? "No write lost" : age === undefined ? "" : `${duration(age * 1000)} old`,
       };
     }),
     holds: proof.holds,

@@ -119,6 +119,8 @@ async function copyOf(scene: Scene, job: JobReport): Promise<Kept> {
 function copyState(job: JobReport): Badge {
   const { state = "Pending", fresh, lastSyncTime } = job;
   if (!isElsewhere(job)) return { text: "Waiting", tone: "idle" };
+  if (job.inSync !== undefined)
+    return job.inSync ? { text: "In sync", tone: "good" } : { text: "Not in sync", tone: "warn" };
   if (state === "Running") return { text: "Sending", tone: "busy" };
   if (state !== "Idle") return badgeOf(state);
   return fresh === false || lastSyncTime === undefined

@@ -2685,6 +2685,50 @@ spec:
                         type: string
                         maxLength: 24
                         description: The size that the volume needs, if it is too small for its source.
+                synchronous:
+                  title: SyncRecord
+                  type: object
+                  required:
+                    - state
+                  description: >-
+                    The record of synchronous replication, written by the source's agent. The job's condition InSync says what it means for a
+                    failover.
+                  properties:
+                    state:
+                      type: string
+                      enum:
+                        - Joining
+                        - InSync
+                        - OutOfSync
+                      description: OutOfSync is recorded before the guest writes alone.
+                    id:
+                      type: string
+                      maxLength: 64
+                      description: Names the session, and is never used again.
+                    sourceNodeName:
+                      type: string
+                      maxLength: 63
+                      description: The node that runs the guest.
+                    targetNodeName:
+                      type: string
+                      maxLength: 63
+                      description: The node that gets each write.
+                    run:
+                      type: integer
+                      format: int64
+                      description: The record is void once status.run.number differs.
+                    reservedRun:
+                      type: integer
+                      format: int64
+                      description: The record is void once status.reservedRun differs. 0 stands for none.
+                    reason:
+                      type: string
+                      maxLength: 63
+                      description: Why it is OutOfSync.
+                    message:
+                      type: string
+                      maxLength: 1024
+                      description: Details of the reason.
                 reservedRun:
                   type: integer
                   format: int64

@@ -450,6 +450,9 @@ spec:
                       type: string
                       format: date-time
                       description: When the guest ran again.
+                    lossless:
+                      type: boolean
+                      description: True if it continues with every write that it saw completed. Final once startTime is set.
                     ageOfDataSeconds:
                       type: integer
                       format: int64

@@ -297,6 +297,18 @@ spec:
                   description: >-
                     Seconds from one run to the next, in place of the schedule. A run is skipped when nothing was written, and the copy still counts as current.
                     The status is written once a minute. Default: none, so the schedule counts.
+                mode:
+                  type: string
+                  enum: [Asynchronous, Synchronous]
+                  description: >-
+                    Synchronous: besides the runs, each write completes only when the target has it too. For one target of a machine with the driver
+                    QEMU; see the job's condition InSync. Default Asynchronous.
+                onTargetFailure:
+                  type: string
+                  enum: [Continue, Pause]
+                  description: >-
+                    What a guest does when its synchronous target fails. Continue: it writes alone, once that is recorded. Pause: it waits until the
+                    target is in sync again. Default Continue.
                 suspend:
                   type: boolean
                   default: false

@@ -1,0 +1,98 @@
+/** What a target knows of its clones, and how its DiskInventory shows them. */
+import { type DiskReport, type Guest, syncInForce } from "../../crds/index.ts";
+import { rfc3339 } from "../../kube/index.ts";
+import type { NodeAgentOptions } from "../options.ts";
+import { boolean, list, number, PATHS, record, StateFile, text } from "../runtime/index.ts";
+import { type Stamp, stampOfSalvaged } from "../storage/index.ts";
+import type { Session } from "./mechanics/index.ts";
+
+export const READ_EVERY_MS = 5_000;
+/** A longer gap between two reads of the record could hide an `OutOfSync` and an etcd restore. */
+const LONGEST_GAP_MS = 30_000;
+
+/** One quorum read of the record. */
+export interface Reading {
+  readonly bootId: string;
+  /** When it was sent, on the clock's elapsedMs and wallMs. */
+  readonly askedAt: number;
+  readonly askedWallMs: number;
+  /** Changes with the condition StoreWentBack. */
+  readonly restores: string;
+}
+
+/** Its reading is the last one that confirmed it. */
+export interface SyncCopy extends Session, Reading {
+  /** As `<storage>/<volume>`. */
+  readonly volumes: readonly string[];
+  readonly isConfirmed: boolean;
+}
+
+/** Without the file, the clones are not used. A failover then starts from a snapshot, and shows its loss. */
+const FILE = new StateFile<SyncCopy>(
+  record({ guest: text, id: text, volumes: list(text), isConfirmed: boolean, askedAt: number, askedWallMs: number }),
+  { use: undefined },
+);
+
+/** The copy after a read that was answered at `now`. Confirmation never returns. */
+export function afterReading(copy: SyncCopy, reading: Reading, now: number): SyncCopy {
+  const isUnbroken =
+    copy.bootId === reading.bootId && copy.restores === reading.restores && now - copy.askedAt <= LONGEST_GAP_MS;
+  return copy.isConfirmed && isUnbroken ? { ...copy, ...reading } : { ...copy, isConfirmed: false };
+}
+
+/**
+ * The lineage of clones that are not confirmed. They outrank the snapshots up to their last confirmation. That one may
+ * have followed a restore which was detected later, so their time is earlier.
+ */
+export function unconfirmedStamp({ askedWallMs }: SyncCopy, newest: Stamp): Stamp {
+  const seconds = Math.ceil((askedWallMs + READ_EVERY_MS - Date.parse(newest.dataTime)) / 1000);
+  return stampOfSalvaged(newest, rfc3339(askedWallMs - 2 * LONGEST_GAP_MS), Math.max(0, seconds));
+}
+
+export class SyncCopies {
+  readonly #options: Pick<NodeAgentOptions, "host" | "namespace">;
+  #all = new Map<string, SyncCopy>();
+  #loaded: Promise<void> | undefined;
+
+  constructor(options: Pick<NodeAgentOptions, "host" | "namespace">) {
+    this.#options = options;
+  }
+
+  /** By guest. Only the first call reads files. */
+  async all(): Promise<ReadonlyMap<string, SyncCopy>> {
+    this.#loaded ??= this.#load().catch((error: unknown) => {
+      this.#loaded = undefined;
+      throw error;
+    });
+    await this.#loaded;
+    return this.#all;
+  }
+
+  async set(guest: string, copy: SyncCopy | undefined): Promise<void> {
+    const { host, namespace } = this.#options;
+    const path = `${PATHS.syncCopies}/${namespace}.${guest}.json`;
+    await (copy === undefined ? host.removeFile(path) : FILE.write(host, path, copy));
+    if (copy === undefined) this.#all.delete(guest);
+    else this.#all.set(guest, copy);
+  }
+
+  /** The reports of a guest's copies, with what their clones add. */
+  async shownIn(reports: readonly DiskReport[], guest: Guest): Promise<readonly DiskReport[]> {
+    const copy = (await this.all()).get(guest.metadata.name);
+    if (!copy) return reports;
+    const record = syncInForce(guest);
+    return reports.map((report) => {
+      const { role, run = 0, sequence = 0, dataTime = "", final, storageName, volume } = report;
+      if (role !== "Copy" || final || !copy.volumes.includes(`${storageName}/${volume}`)) return report;
+      if (copy.isConfirmed) return { ...report, syncId: copy.id };
+      const isOnRecord = record?.id === copy.id && record.state === "InSync" && record.run === run;
+      return isOnRecord ? { ...report, ...unconfirmedStamp(copy, { run, sequence, dataTime }) } : report;
+    });
+  }
+
+  async #load(): Promise<void> {
+    const { host, namespace } = this.#options;
+    for (const copy of await FILE.readAll(host, PATHS.syncCopies, namespace))
+      this.#all.set(copy.guest, { ...copy, isConfirmed: copy.isConfirmed && copy.bootId === (await host.bootId()) });
+  }
+}

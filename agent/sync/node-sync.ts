@@ -1,0 +1,110 @@
+import { ConflictError } from "../../kube/index.ts";
+import { classify, QuorateError } from "../../lib/errors.ts";
+import { READ_EVERY_MS } from "./copies.ts";
+import { hostMechanics } from "./host-mechanics.ts";
+import type { SyncMechanics, SyncParts } from "./parts.ts";
+import { Source } from "./source.ts";
+import { Target } from "./target.ts";
+
+const AFTER_ERROR_MS = 1_000;
+
+/** Schedules both ends of synchronous replication on this node. No guest waits for another. */
+export class NodeSync {
+  readonly #parts: SyncParts;
+  readonly #mechanics: SyncMechanics;
+  readonly #target: Target;
+  readonly #sources = new Map<string, Source>();
+  /** The guests that may have clones here. */
+  readonly #cloned = new Set<string>();
+  /** By end and guest: work that is under way, and the pause after it. */
+  readonly #busy = new Map<string, Promise<void>>();
+  #knowsClones = false;
+  #knowsSessions = false;
+  #hasNews = true;
+
+  constructor(parts: SyncParts, mechanicsOf = hostMechanics) {
+    this.#parts = parts;
+    this.#mechanics = mechanicsOf(parts);
+    this.#target = new Target(parts, this.#mechanics.target);
+    parts.caches.subscribe(() => {
+      this.#hasNews = true;
+    });
+    this.#mechanics.serve(async (from, session) => {
+      if (parts.caches.guest(session.guest) === undefined)
+        throw new QuorateError("GuestNotFound", `${parts.node} knows no such Guest`);
+      return this.#target.prepare(from, session).finally(() => this.#cloned.add(session.guest));
+    });
+  }
+
+  /** See `Target.promote`. */
+  async promote(guest: string): Promise<void> {
+    if (this.#cloned.has(guest) || (await this.#parts.syncCopies.all()).has(guest)) await this.#target.promote(guest);
+  }
+
+  /** Call it several times a second. Without synchronous guests, only the first call asks the host. */
+  async tick(signal: AbortSignal): Promise<void> {
+    try {
+      await this.#tickSources(signal);
+    } finally {
+      await this.#tickTargets(signal);
+    }
+  }
+
+  async #tickTargets(signal: AbortSignal): Promise<void> {
+    const { caches, syncCopies } = this.#parts;
+    if (!this.#knowsClones) {
+      const sessions = [...(await this.#mechanics.target.observe()), ...(await syncCopies.all()).values()];
+      for (const { guest } of sessions) this.#cloned.add(guest);
+      this.#knowsClones = true;
+    }
+    for (const name of caches.continues() ? this.#cloned : []) {
+      const check = async () => (await this.#target.reconcile(name)) || this.#cloned.delete(name);
+      this.#start(`target ${name}`, check, READ_EVERY_MS, signal);
+    }
+  }
+
+  /** Call it after the signal has aborted. Sessions continue. */
+  async close(): Promise<void> {
+    await Promise.all(this.#busy.values());
+    this.#mechanics.source.close();
+  }
+
+  async #tickSources(signal: AbortSignal): Promise<void> {
+    const { node, caches } = this.#parts;
+    if (this.#knowsSessions && !this.#hasNews && this.#sources.size === 0) return;
+    this.#hasNews = false;
+    const wanted = [
+      ...caches.jobs().flatMap(({ spec }) => (spec.mode === "Synchronous" ? spec.guestName : [])),
+      ...caches.guests().flatMap(({ metadata, status }) => (status?.synchronous ? metadata.name : [])),
+    ].filter((name) => caches.guest(name)?.status?.nodeName === node);
+    if (this.#knowsSessions && wanted.length + this.#sources.size === 0) return;
+    // Work that ends meanwhile may outdate the host's answer.
+    const busy = new Set(this.#busy.keys());
+    const [sessions, held] = await Promise.all([this.#mechanics.source.observe(), this.#mechanics.source.held()]);
+    this.#knowsSessions = true;
+    const names = new Set([...wanted, ...held, ...sessions.map(({ guest }) => guest)]);
+    for (const name of new Set([...names, ...this.#sources.keys()])) {
+      if (busy.has(`source ${name}`)) continue;
+      const source = this.#sources.get(name) ?? new Source(this.#parts, this.#mechanics, name);
+      this.#sources.set(name, source);
+      const session = sessions.find(({ guest }) => guest === name);
+      this.#start(`source ${name}`, () => source.reconcile(session, held.includes(name), signal), 0, signal);
+      if (!names.has(name)) this.#sources.delete(name);
+    }
+  }
+
+  #start(key: string, work: () => Promise<unknown>, pauseMs: number, signal: AbortSignal): void {
+    const { clock, log } = this.#parts;
+    if (this.#busy.has(key)) return;
+    const failed = (error: unknown) => {
+      if (error instanceof ConflictError) return 0;
+      log.warn({ reason: classify(error).reason }, `synchronous ${key}: ${classify(error).message}`);
+      return AFTER_ERROR_MS;
+    };
+    const done = work()
+      .then(() => pauseMs, failed)
+      .then((ms) => (ms > 0 ? clock.sleep(ms, signal).catch(() => {}) : undefined))
+      .finally(() => this.#busy.delete(key));
+    this.#busy.set(key, done);
+  }
+}

@@ -1,0 +1,39 @@
+import { type Guest, stateVolumes } from "../../crds/index.ts";
+import type { NodeCaches } from "../caches.ts";
+import type { CorosyncObserver } from "../corosync/index.ts";
+import type { Guests, GuestWatch } from "../guests/index.ts";
+import type { NodeAgentOptions } from "../options.ts";
+import type { NodeReplication } from "../replication/index.ts";
+import type { GuestLocks } from "../runtime/index.ts";
+import type { GuestVolume, Storages } from "../storage/index.ts";
+import type { SyncCopies } from "./copies.ts";
+import type { Session, SyncExport, SyncSource, SyncTarget } from "./mechanics/index.ts";
+
+export interface SyncParts extends Pick<NodeAgentOptions, "node" | "namespace" | "host" | "client" | "clock" | "log"> {
+  readonly caches: NodeCaches;
+  readonly corosync: Pick<CorosyncObserver, "quorate" | "quorum" | "quorumAgeMs">;
+  readonly drivers: Guests;
+  readonly guests: GuestWatch;
+  readonly locks: GuestLocks;
+  readonly replication: NodeReplication;
+  readonly storages: Storages;
+  readonly syncCopies: SyncCopies;
+  /** Writes the DiskInventory. */
+  readonly report: () => Promise<void>;
+}
+
+/** All that the simulator replaces. */
+export interface SyncMechanics {
+  readonly source: SyncSource;
+  readonly target: SyncTarget;
+  /** Asks the target's agent to prepare the session. */
+  ask(guest: Guest, target: string, id: string, signal: AbortSignal): Promise<SyncExport>;
+  serve(prepare: (from: string, session: Session) => Promise<SyncExport>): void;
+}
+
+/** The replicated volumes. UEFI variables and TPM state are the `others`, which stay asynchronous. */
+export function syncVolumes({ storages }: SyncParts, guest: Guest): Record<"disks" | "others", GuestVolume[]> {
+  const all = storages.replicatedVolumes(guest);
+  const others = all.filter(({ volume }) => Object.values(stateVolumes(guest.spec.machine)).includes(volume));
+  return { disks: all.filter((each) => !others.includes(each)), others };
+}

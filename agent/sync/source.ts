@@ -1,0 +1,244 @@
+import { createHash } from "node:crypto";
+import {
+  bytesOf,
+  currentRun,
+  findCondition,
+  GUESTS,
+  type Guest,
+  type ReplicationJob,
+  type SyncRecord,
+  syncInForce,
+  syncJobOf,
+  whyNotSynchronous,
+} from "../../crds/index.ts";
+import { classify } from "../../lib/errors.ts";
+import { targetOf } from "../replication/index.ts";
+import { type GuestLock, patchStatus } from "../runtime/index.ts";
+import type { SourceStatus } from "./mechanics/index.ts";
+import { type SyncMechanics, type SyncParts, syncVolumes } from "./parts.ts";
+import { type Action, awaitsVolume, heardMajority, type Leave, type SourceView, sourceStep } from "./step.ts";
+
+/** It lets an operation that polls for its lock, or takes none, have its turn. */
+const PAUSE_MS = 5_000;
+/** Each failure stalls the guest, so a target that keeps failing is joined only this often. */
+const LONG_PAUSE_MS = 30_000;
+const CAUGHT_UP_MS = 5_000;
+const STATE_EVERY_MS = 2_000;
+const LOCK = { operation: "Synchronous" } as const;
+
+/** A session, as this agent has observed it. */
+interface Seen {
+  readonly id: string;
+  readonly since: number;
+  failedAt?: number | undefined;
+  isWarned?: boolean;
+}
+
+/** Executes `sourceStep` for one guest. Its memory only affects timing. Times are the clock's elapsedMs. */
+export class Source {
+  readonly #parts: SyncParts;
+  readonly #mechanics: SyncMechanics;
+  readonly #name: string;
+  #lock: GuestLock | undefined;
+  #seen: Seen | undefined;
+  #failedAt = -Infinity;
+  #joinAt = -Infinity;
+  #run: { readonly beganAt: number; endedAt?: number; succeeded?: boolean } | undefined;
+  #state: { checkedAt: number; sent?: string } = { checkedAt: -Infinity };
+
+  constructor(parts: SyncParts, mechanics: SyncMechanics, name: string) {
+    this.#parts = parts;
+    this.#mechanics = mechanics;
+    this.#name = name;
+  }
+
+  /** One call at a time, with what the host said after the previous one. */
+  async reconcile(session: SourceStatus | undefined, isHeld: boolean, signal: AbortSignal): Promise<void> {
+    const { caches, clock, guests } = this.#parts;
+    this.#note(session);
+    const cached = this.#view(caches.guest(this.#name), session, isHeld);
+    if (cached.guest && awaitsVolume(cached.guest)) this.#joinAt = clock.elapsedMs() + PAUSE_MS;
+    const { type } = sourceStep(cached);
+    if (this.#seen && cached.running !== false && !cached.hasMajority) this.#warnOfWait(this.#seen);
+    if (type === "Wait") return this.#followState(cached, signal);
+    if (type === "Replicate") return this.#execute({ type }, cached, signal);
+    // The end of the process also breaks the session, and must not be taken for a failure of the target.
+    if (session?.state === "Broken") await guests.observe();
+    const view = this.#view(await this.#read(), session, isHeld);
+    await this.#execute(sourceStep(view), view, signal);
+  }
+
+  #warnOfWait(seen: Seen): void {
+    const { clock, corosync, log } = this.#parts;
+    if (seen.isWarned || clock.elapsedMs() - (seen.failedAt ?? Infinity) < PAUSE_MS) return;
+    seen.isWarned = true;
+    log.warn(
+      { guest: this.#name, quorum: corosync.quorum },
+      "its synchronous target has failed; writes wait for a majority",
+    );
+  }
+
+  #unlock(): void {
+    this.#lock?.release();
+    this.#lock = undefined;
+  }
+
+  #note(session: SourceStatus | undefined): void {
+    const now = this.#parts.clock.elapsedMs();
+    if (session?.id !== this.#seen?.id) this.#seen = session && { id: session.id, since: now };
+    if (this.#seen === undefined) {
+      this.#unlock();
+      return;
+    }
+    this.#seen.failedAt = session?.state === "Joined" ? undefined : (this.#seen.failedAt ?? now);
+    this.#lock ??= this.#parts.locks.tryAcquire(this.#name, LOCK);
+  }
+
+  #view(guest: Guest | undefined, session: SourceStatus | undefined, isHeld: boolean): SourceView {
+    const { node, caches, clock, corosync, guests, locks } = this.#parts;
+    const now = clock.elapsedMs();
+    const asked = guest && whyNotSynchronous(guest) === undefined ? syncJobOf(this.#name, caches.jobs()) : undefined;
+    const job = asked && targetOf(asked) !== node ? asked : undefined;
+    const { since = now, failedAt = -Infinity } = this.#seen ?? {};
+    const { beganAt = -Infinity, endedAt = -Infinity, succeeded = false } = this.#run ?? {};
+    const isReached = job !== undefined && findCondition(caches.node(targetOf(job)), "AgentReady")?.status === "True";
+    const aborted = this.#lock?.signal.aborted ? classify(this.#lock.signal.reason).message : undefined;
+    return {
+      node,
+      guest,
+      job,
+      session,
+      isHeld,
+      disks: guest?.status?.vmid && session ? syncVolumes(this.#parts, guest).disks.map(({ volume }) => volume) : [],
+      sessionAgeMs: now - since,
+      running: guests.running(this.#name),
+      conflict: aborted ?? locks.whyBusy(this.#name, LOCK),
+      hasMajority: corosync.quorate() && heardMajority(corosync.quorum, now - (corosync.quorumAgeMs ?? 0) - failedAt),
+      isCaughtUp: succeeded && beganAt >= failedAt && now - endedAt < CAUGHT_UP_MS,
+      mayJoin: isReached && now >= this.#joinAt && !locks.isHeld(this.#name, "Start"),
+    };
+  }
+
+  async #execute(action: Action, view: SourceView, signal: AbortSignal): Promise<void> {
+    const { guest, job, session } = view;
+    if (action.type === "Leave") return this.#leave(guest, session?.id, action);
+    if (action.type === "Resume") return this.#mechanics.source.release(this.#name);
+    if (guest === undefined) return;
+    if (action.type === "Clear") return this.#record(guest, null);
+    if (action.type === "RecordInSync") return this.#record(guest, { state: "InSync" });
+    if (job === undefined) return;
+    if (action.type === "Join") return this.#join(guest, job, signal);
+    if (action.type !== "Replicate") return;
+    // An operation that waits for the lock would block the run. The mechanics refuse what a session cannot survive.
+    if (view.conflict !== undefined) this.#unlock();
+    void this.#replicate(guest, job, signal);
+  }
+
+  /** The only place where a joined guest continues alone. @param guest from a quorum read */
+  async #leave(guest: Guest | undefined, id: string | undefined, { reason, message, hold }: Leave): Promise<void> {
+    const { node, clock } = this.#parts;
+    const { nodeName, lastNodeName, synchronous } = guest?.status ?? {};
+    if (guest && nodeName === node && lastNodeName === node && synchronous && synchronous.state !== "OutOfSync")
+      await this.#record(guest, { state: "OutOfSync", reason, message: message.slice(0, 1024) });
+    else if (id !== undefined && syncInForce(guest)?.id === id) return;
+    if (id !== undefined) await this.#mechanics.source.leave({ guest: this.#name, id }, { hold: hold === true });
+    this.#unlock();
+    const now = clock.elapsedMs();
+    const hasFailed = reason === "TargetFailed" || reason === "JoinFailed";
+    const pauseMs = hasFailed && now - this.#failedAt < 2 * LONG_PAUSE_MS ? LONG_PAUSE_MS : PAUSE_MS;
+    if (hasFailed) this.#failedAt = now;
+    this.#joinAt = hold || reason === "Renewing" || reason === "Interrupted" ? now : now + pauseMs;
+  }
+
+  async #join(guest: Guest, job: ReplicationJob, stopping: AbortSignal): Promise<void> {
+    const { node, clock, locks } = this.#parts;
+    const { source, ask } = this.#mechanics;
+    const unsupported = await source.whyUnsupported(this.#name);
+    if (unsupported !== undefined) {
+      this.#joinAt = clock.elapsedMs() + LONG_PAUSE_MS;
+      return this.#record(guest, {
+        state: "OutOfSync",
+        sourceNodeName: node,
+        reason: "NotSupported",
+        message: unsupported,
+      });
+    }
+    this.#lock = locks.tryAcquire(this.#name, LOCK);
+    if (this.#lock === undefined) return;
+    const signal = AbortSignal.any([stopping, this.#lock.signal]);
+    const unique = `${await this.#parts.host.bootId()} ${clock.elapsedMs()} ${guest.metadata.uid}`;
+    const id = createHash("sha256").update(unique).digest("hex").slice(0, 16);
+    const run = { run: currentRun(guest) ?? 0, reservedRun: guest.status?.reservedRun ?? 0 };
+    await this.#record(guest, { state: "Joining", id, sourceNodeName: node, targetNodeName: targetOf(job), ...run });
+    try {
+      // No other run may replace the snapshot before it is cloned.
+      using turn = await this.#turn(job, signal);
+      const replicate = () => this.#send(guest, job, turn.signal);
+      const prepare = () => ask(guest, targetOf(job), id, signal).finally(turn.release);
+      const { disks } = syncVolumes(this.#parts, guest);
+      await source.join({ guest: this.#name, id }, { disks, replicate, prepare, signal });
+    } catch (error) {
+      const reason = signal.aborted ? "OtherOperation" : "JoinFailed";
+      // InSync was never sent for this session, so the guest need not wait for the API server.
+      await source.leave({ guest: this.#name, id });
+      await this.#leave(await this.#read(), undefined, { type: "Leave", reason, message: classify(error).message });
+    }
+  }
+
+  /** UEFI variables and TPM state reach the target only by a run. */
+  async #followState({ guest, job, session }: SourceView, signal: AbortSignal): Promise<void> {
+    const now = this.#parts.clock.elapsedMs();
+    if (!guest || !job || session?.state !== "Joined" || now - this.#state.checkedAt < STATE_EVERY_MS) return;
+    this.#state.checkedAt = now;
+    if (syncVolumes(this.#parts, guest).others.length === 0) return;
+    const fingerprint = await this.#mechanics.source.stateFingerprint(this.#name);
+    if (fingerprint === this.#state.sent) return;
+    void this.#replicate(guest, job, signal).then((succeeded) => {
+      if (succeeded) this.#state.sent = fingerprint;
+    });
+  }
+
+  /** Never throws. Do not await it: a failure of the target must be noticed meanwhile. @returns whether it succeeded */
+  async #replicate(guest: Guest, job: ReplicationJob, signal: AbortSignal): Promise<boolean> {
+    const { clock, log } = this.#parts;
+    if (this.#run && clock.elapsedMs() - (this.#run.endedAt ?? Infinity) < PAUSE_MS) return false;
+    this.#run = { beganAt: clock.elapsedMs() };
+    try {
+      using turn = await this.#turn(job, signal);
+      await this.#send(guest, job, turn.signal);
+      this.#run.succeeded = true;
+    } catch (error) {
+      log.warn({ guest: this.#name }, `not replicated: ${classify(error).message}`);
+    }
+    this.#run.endedAt = clock.elapsedMs();
+    return this.#run.succeeded === true;
+  }
+
+  #turn(job: ReplicationJob, signal: AbortSignal): Promise<GuestLock> {
+    const request = { operation: "Replication", name: job.metadata.name, target: targetOf(job) } as const;
+    return this.#parts.locks.acquire(this.#name, request, signal);
+  }
+
+  #send(guest: Guest, job: ReplicationJob, signal: AbortSignal): Promise<void> {
+    const { bandwidth } = job.spec;
+    const limit = bandwidth === undefined ? {} : { bytesPerSecond: bytesOf(bandwidth) };
+    const volumes = this.#parts.storages.replicatedVolumes(guest);
+    return this.#parts.replication.sendRunning(guest, targetOf(job), signal, {
+      way: {},
+      onBytes() {},
+      volumes,
+      ...limit,
+    });
+  }
+
+  #read(): Promise<Guest | undefined> {
+    return this.#parts.client.get(GUESTS, { namespace: this.#parts.namespace, name: this.#name });
+  }
+
+  /** A compare-and-swap. After a failure, the next step decides on a new read. */
+  async #record(guest: Guest, change: SyncRecord | null): Promise<void> {
+    const synchronous = change && { reason: null, message: null, ...change };
+    await patchStatus(this.#parts, GUESTS, guest, { synchronous }, guest.metadata);
+    this.#parts.log.info({ guest: this.#name, ...change }, "synchronous replication has changed its state");
+  }
+}

@@ -1,0 +1,148 @@
+/** What the source of a synchronous job does next (docs/internals/sync-protocol.md, sync.pml). Pure. */
+import {
+  bytesOf,
+  currentRun,
+  findCondition,
+  type Guest,
+  IN_SYNC,
+  pendingVolumes,
+  type ReplicationJob,
+  SYNC_REASONS,
+  syncInForce,
+  volumesOf,
+} from "../../crds/index.ts";
+import type { Quorum } from "../corosync/index.ts";
+import { targetOf } from "../replication/index.ts";
+import type { SourceStatus } from "./mechanics/index.ts";
+
+/** A new session frees the space that the clones and their snapshots hold. */
+const RENEW_MS = 3_600_000;
+/** Before this, the job's condition may be about an earlier session. */
+const SHOWN_WITHIN_MS = 15_000;
+/** The keeper notices a ping up to this much later. */
+const PING_NOTICED_MS = 600;
+
+export interface SourceView {
+  readonly node: string;
+  readonly guest: Guest | undefined;
+  /** The guest's synchronous job, if it sends from here. */
+  readonly job: ReplicationJob | undefined;
+  readonly session: SourceStatus | undefined;
+  /** The volumes that a session must cover. */
+  readonly disks: readonly string[];
+  readonly sessionAgeMs: number;
+  readonly running: boolean | "unknown";
+  /** It is kept paused between two sessions. */
+  readonly isHeld: boolean;
+  /** Names an operation that cannot run beside a session. */
+  readonly conflict: string | undefined;
+  /** Since the session failed, if it has. */
+  readonly hasMajority: boolean;
+  /** A run has just succeeded, which began after any failure of the session. */
+  readonly isCaughtUp: boolean;
+  /** The target's agent is there, and the last attempt is long enough ago. */
+  readonly mayJoin: boolean;
+}
+
+export interface Leave {
+  readonly type: "Leave";
+  readonly reason: string;
+  readonly message: string;
+  /** The guest stays paused until it is in sync again. */
+  readonly hold?: boolean;
+}
+
+export type Action = Leave | { readonly type: "Wait" | "Join" | "RecordInSync" | "Replicate" | "Resume" | "Clear" };
+
+const WAIT: Action = { type: "Wait" };
+
+export function sourceStep(view: SourceView): Action {
+  const { node, guest, job, session, isHeld } = view;
+  const record = syncInForce(guest);
+  const isOwn = guest?.status?.nodeName === node;
+  const isProtected = session?.state === "Joined" && record?.state === "InSync" && record.id === session.id;
+  if (isHeld && (isProtected || (session === undefined && job?.spec.onTargetFailure !== "Pause")))
+    return { type: "Resume" };
+  if (session !== undefined) {
+    if (record?.id === session.id) return isOwn ? inSession(view, session) : WAIT;
+    const { reservedRun = 0, synchronous } = guest?.status ?? {};
+    // A live migration reserves its run before it requests its lock.
+    const isMigrating = session.state === "Joined" && reservedRun > (synchronous?.reservedRun ?? Infinity);
+    if (isMigrating || synchronous?.reason === "OtherOperation")
+      return leave("OtherOperation", "a migration has begun");
+    return leave("Interrupted", "the guest has restarted, or its record has changed", pauses(view));
+  }
+  if (!isOwn) return WAIT;
+  if (job === undefined)
+    return guest.status?.synchronous && guest.status.lastNodeName === node ? { type: "Clear" } : WAIT;
+  if (view.running !== true) return WAIT;
+  if (record !== undefined) return leave("Interrupted", "the session on record does not exist");
+  const hasCopy = job.status?.lastSyncTime !== undefined && guest.status?.lastNodeName === node;
+  return currentRun(guest) !== undefined &&
+    !awaitsVolume(guest) &&
+    hasCopy &&
+    view.mayJoin &&
+    view.hasMajority &&
+    !view.conflict
+    ? { type: "Join" }
+    : WAIT;
+}
+
+function inSession(view: SourceView, session: SourceStatus): Action {
+  const { guest, job, conflict, sessionAgeMs } = view;
+  const record = syncInForce(guest);
+  // An isolated host must not void the copy from which its guest is about to be recovered.
+  if (!view.hasMajority || guest === undefined) return WAIT;
+  if (job === undefined) return leave("Inactive", "no job asks for it");
+  if (targetOf(job) !== record?.targetNodeName) return leave("Renewing", "the target has changed", pauses(view));
+  const shown = sessionAgeMs > SHOWN_WITHIN_MS ? findCondition(job, IN_SYNC)?.reason : undefined;
+  if (view.running === false) {
+    if (conflict !== undefined) return leave("OtherOperation", conflict);
+    // Until then, the clones may be the only other holder of the last writes.
+    return shown === SYNC_REASONS.complete
+      ? leave("Pending", "the guest was stopped, and joins after its start")
+      : WAIT;
+  }
+  // The old clones are discarded before there are new ones, so a snapshot takes their place.
+  const afterRun = (action: Leave): Action => (view.isCaughtUp ? action : { type: "Replicate" });
+  if (session.state !== "Joined") {
+    const failed = leave("TargetFailed", session.message ?? "the target does not answer", pauses(view));
+    return failed.hold ? afterRun(failed) : failed;
+  }
+  if (conflict !== undefined) return leave("OtherOperation", conflict);
+  if (view.disks.some((disk) => !Object.hasOwn(session.sizes, disk)))
+    return leave("OtherOperation", "a volume was added");
+  if (record.state === "Joining") return { type: "RecordInSync" };
+  const grown = volumesOf(guest).find(({ name, size }) => bytesOf(size) > (session.sizes[name] ?? Infinity));
+  if (grown !== undefined) return leave("OtherOperation", `volume "${grown.name}" grows`);
+  if (shown !== SYNC_REASONS.unconfirmed && sessionAgeMs < RENEW_MS) return WAIT;
+  return afterRun(leave("Renewing", "the target gets new clones", pauses(view)));
+}
+
+/** A hot-plug holds no lock while it waits for the copies. */
+export function awaitsVolume(guest: Guest): boolean {
+  return volumesOf(guest).some(({ name }) => pendingVolumes(guest).has(name));
+}
+
+/** A session of an earlier process holds nothing. */
+function pauses({ guest, job, running }: SourceView): boolean {
+  const isSameRun = guest !== undefined && guest.status?.synchronous?.run === currentRun(guest);
+  return job?.spec.onTargetFailure === "Pause" && running !== false && isSameRun;
+}
+
+function leave(reason: string, message: string, hold = false): Leave {
+  return { type: "Leave", reason, message, hold };
+}
+
+/**
+ * Whether members with a majority were heard within this time before corosync's answer. Corosync reports quorum for
+ * seconds after a cut, and a QDevice's vote counts only once the silent members have left the ring.
+ */
+export function heardMajority(quorum: Quorum | undefined, withinMs: number): boolean {
+  if (quorum?.state !== "Running" || withinMs < PING_NOTICED_MS) return false;
+  // A host has a link to itself, which carries no pings.
+  const silences = new Map(quorum.contact?.silences).set(quorum.nodeId, 0);
+  const heard = quorum.members.filter(({ nodeId }) => (silences.get(nodeId) ?? 0) <= withinMs - PING_NOTICED_MS);
+  const votes = heard.reduce((sum, member) => sum + member.votes, 0);
+  return heard.length === quorum.members.length || votes >= quorum.votes.needed;
+}

@@ -1,0 +1,46 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { afterReading } from "./copies.ts";
+import { heardMajority, sourceStep } from "./step.ts";
+
+test("a target stops confirming after a gap, a reboot or a restore, and never starts again", () => {
+  const first = { bootId: "a", restores: "", askedAt: 0, askedWallMs: 0 };
+  const copy = { ...first, guest: "db1", id: "1", volumes: [], isConfirmed: true };
+  const next = { ...first, askedAt: 5_000 };
+  assert.deepEqual(afterReading(copy, next, 30_000), { ...copy, askedAt: 5_000 });
+  for (const after of [
+    afterReading(copy, next, 30_001),
+    afterReading(copy, { ...next, bootId: "b" }, 5_000),
+    afterReading(copy, { ...next, restores: "True" }, 5_000),
+  ])
+    assert.deepEqual(afterReading(after, next, 5_000), { ...copy, isConfirmed: false });
+});
+
+test("a majority counts only the members that were heard since the failure", () => {
+  const heard = (ids, ...silences) => {
+    const members = ids.map((nodeId) => ({ nodeId, votes: 1 }));
+    silences.push([1, 60_000]);
+    return heardMajority({ state: "Running", nodeId: 1, members, votes: { needed: 2 }, contact: { silences } }, 1_000);
+  };
+  assert.equal(heard([1, 2, 3], [2, 3_000], [3, 0]), true);
+  assert.equal(heard([1, 2, 3], [2, 900], [3, 900]), false);
+  assert.equal(heard([1, 2], [2, 3_000]), false, "the QDevice has not chosen yet");
+  assert.equal(heard([1], [2, 9_000]), true);
+});
+
+test("an old session is renewed, after a run", () => {
+  const synchronous = { state: "InSync", id: "1", run: 1, reservedRun: 0, sourceNodeName: "n1", targetNodeName: "n2" };
+  const view = {
+    node: "n1",
+    guest: { metadata: {}, spec: {}, status: { nodeName: "n1", lastNodeName: "n1", run: { number: 1 }, synchronous } },
+    job: { spec: { targetNodeName: "n2" } },
+    session: { id: "1", state: "Joined", sizes: {} },
+    disks: [],
+    running: true,
+    hasMajority: true,
+    sessionAgeMs: 3_600_000,
+  };
+  assert.equal(sourceStep({ ...view, sessionAgeMs: 60_000 }).type, "Wait");
+  assert.equal(sourceStep(view).type, "Replicate");
+  assert.partialDeepStrictEqual(sourceStep({ ...view, isCaughtUp: true }), { type: "Leave", reason: "Renewing" });
+});

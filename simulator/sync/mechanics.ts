@@ -1,0 +1,185 @@
+/** The mechanics of synchronous replication on a simulated host. The protocol and the runs are the shipped ones. */
+import type {
+  JoinOptions,
+  PrepareOptions,
+  Session,
+  SourceStatus,
+  SyncMechanics,
+  SyncParts,
+  SyncSource,
+  SyncTarget,
+} from "../../agent/sync/index.ts";
+import { classify, QuorateError } from "../../lib/errors.ts";
+import type { Disks } from "../disks/disks.ts";
+import type { PoolAccess } from "../disks/pool-access.ts";
+import { TORN } from "../disks/records.ts";
+import type { Process } from "../process.ts";
+import type { Link, SYNC_STEPS } from "./links.ts";
+
+interface Here extends SyncParts {
+  readonly disks: Disks;
+  readonly agent: Process;
+  readonly machine: Process;
+  readonly access: PoolAccess;
+}
+
+const STALLED_MS = 2_000;
+const ANSWER_WITHIN_MS = 10_000;
+const EXPORT = { port: 0, key: "", versions: {} };
+
+export function memorySync(here: Here): SyncMechanics {
+  const { disks, agent, node } = here;
+  disks.sync.booted(node, here.machine);
+  return {
+    source: new MemorySource(here),
+    target: new MemoryTarget(here),
+    serve: (prepare) => void disks.sync.peers.set(node, { agent, prepare }),
+    async ask({ metadata: { name: guest } }, target, id, signal) {
+      const peer = disks.sync.peers.get(target);
+      const isHeard = () => peer?.agent.runs && disks.transfers.reaches(node, target);
+      let answer: { error?: unknown } | undefined;
+      if (isHeard())
+        peer?.prepare(node, { guest, id }).then(
+          () => (answer = {}),
+          (error: unknown) => (answer = { error: classify(error) }),
+        );
+      for (let ms = 0; answer === undefined || !isHeard(); ms += 100) {
+        if (ms >= ANSWER_WITHIN_MS) throw new QuorateError("ConnectionLost", `${target} does not answer`);
+        await agent.sleep(100, signal);
+      }
+      if (answer.error !== undefined) throw answer.error;
+      return { ...EXPORT, address: target };
+    },
+  };
+}
+
+/** An agent that a fault kills here goes no further. */
+async function reached({ agent, caches, disks }: Here, step: (typeof SYNC_STEPS)[number], guest: string) {
+  await agent.sleep(20);
+  const { sourceNodeName: source, targetNodeName: target } = caches.guest(guest)?.status?.synchronous ?? {};
+  if (source && target) disks.migrations.reached(step, { source, target }, "sync.at");
+  await agent.sleep(2);
+}
+
+class MemorySource implements SyncSource {
+  readonly #here: Here;
+
+  constructor(here: Here) {
+    this.#here = here;
+  }
+
+  whyUnsupported = async () => undefined;
+  stateFingerprint = async () => "";
+  close(): void {}
+
+  async join({ guest, id }: Session, { disks: refs, replicate, prepare, signal }: JoinOptions): Promise<void> {
+    const { agent, disks, machine, node } = this.#here;
+    const own = disks.opened(guest, node);
+    const sizes = Object.fromEntries(refs.map((ref) => [ref.volume, own.find(ref)?.sizeBytes ?? 0]));
+    const link: Link = { guest, id, machine, sizes, open: disks.openOn(guest, node) };
+    disks.sync.links.set(`${guest}@${node}`, link);
+    await reached(this.#here, "replicate", guest);
+    await replicate();
+    await reached(this.#here, "prepare", guest);
+    const clones = disks.sync.clones.get(`${guest}@${(await prepare()).address}`);
+    await reached(this.#here, "copy", guest);
+    await agent.sleep(500, signal);
+    const hasDisks = refs.every((ref) => disks.openOn(guest, node)?.storages.has(ref.volume));
+    if (clones?.id !== id || !hasDisks || link.open !== disks.openOn(guest, node) || !disks.sync.carries(link, clones))
+      throw new QuorateError("ConnectionLost", "the difference was not copied");
+    for (const disk of clones.disks) disk.flushed = disk.content = own.find(disk.ref)?.content;
+    link.clones = clones;
+    await reached(this.#here, "joined", guest);
+  }
+
+  async observe(): Promise<SourceStatus[]> {
+    const { agent, disks, machine, node } = this.#here;
+    const own = [...disks.sync.links.values()].filter((link) => link.machine === machine);
+    return own.map((link) => {
+      const { guest, id, sizes } = link;
+      link.stalledAt = disks.sync.carries(link) ? undefined : (link.stalledAt ?? agent.time.now);
+      const isBroken = link.isBroken || link.clones === undefined || link.open !== disks.openOn(guest, node);
+      const isStalled = agent.time.now - (link.stalledAt ?? Infinity) >= STALLED_MS;
+      return { guest, id, sizes, state: isBroken ? "Broken" : isStalled ? "Stalled" : "Joined" };
+    });
+  }
+
+  async leave({ guest, id }: Session, options?: { readonly hold?: boolean }): Promise<void> {
+    const { disks, node } = this.#here;
+    await reached(this.#here, "leave", guest);
+    const link = disks.sync.links.get(`${guest}@${node}`);
+    if (link?.id !== id) return;
+    if (options?.hold && link.open) disks.sync.held.add(link.open);
+    disks.sync.links.delete(`${guest}@${node}`);
+    if (disks.openOn(guest, node) === link.open && link.open) disks.write(guest, node);
+    await reached(this.#here, "left", guest);
+  }
+
+  async held(): Promise<string[]> {
+    const { disks, node } = this.#here;
+    return [...disks.writers.keys()].filter((guest) => {
+      const open = disks.openOn(guest, node);
+      return open !== undefined && disks.sync.held.has(open);
+    });
+  }
+
+  async release(guest: string): Promise<void> {
+    const open = this.#here.disks.openOn(guest, this.#here.node);
+    if (open !== undefined) this.#here.disks.sync.held.delete(open);
+  }
+}
+
+class MemoryTarget implements SyncTarget {
+  readonly #here: Here;
+
+  constructor(here: Here) {
+    this.#here = here;
+  }
+
+  async prepare({ guest, id }: Session, { disks: refs, address }: PrepareOptions) {
+    const { access, caches, disks, machine, node } = this.#here;
+    await access.allocate();
+    const cloned = refs.map((ref) => ({
+      ref,
+      copy: disks.pool(node, ref.storage).get(ref),
+      content: TORN,
+      flushed: TORN,
+    }));
+    const source = caches.guest(guest)?.status?.nodeName ?? "";
+    disks.sync.clones.set(`${guest}@${node}`, { guest, id, source, node, machine, state: "Exported", disks: cloned });
+    return { ...EXPORT, address };
+  }
+
+  async observe() {
+    return [...this.#here.disks.sync.clones.values()].filter(({ node }) => node === this.#here.node);
+  }
+
+  readonly promote: SyncTarget["promote"] = async ({ guest, id }, stampOf) => {
+    const { access, disks, node, storages } = this.#here;
+    await access.allocate();
+    const clones = disks.sync.clones.get(`${guest}@${node}`);
+    if (clones?.id !== id || !disks.sync.exist(clones)) throw new QuorateError("DataMissing", "a clone is missing");
+    for (const disk of clones.disks) disk.flushed = disk.content;
+    clones.state = "Promoting";
+    clones.stampOf = stampOf;
+    for (const { ref, copy, content } of clones.disks) {
+      const [state] = (await storages.of(ref.storage)?.inspect([ref])) ?? [];
+      if (state?.replicaOf === undefined) continue;
+      await storages.of(ref.storage)?.activate(ref, copy.guest);
+      Object.assign(copy, { content, stamp: stampOf(state) });
+      await reached(this.#here, "promote", guest);
+    }
+    clones.state = "Promoted";
+  };
+
+  async discard({ guest, id }: Session): Promise<void> {
+    const { access, disks, node } = this.#here;
+    await access.change();
+    const clones = disks.sync.clones.get(`${guest}@${node}`);
+    if (clones?.id !== id) return;
+    if (clones.state === "Promoting" && clones.stampOf && disks.sync.exist(clones))
+      await this.promote(clones, clones.stampOf);
+    clones.state = "Incomplete";
+    disks.sync.clones.delete(`${guest}@${node}`);
+  }
+}

@@ -1,0 +1,71 @@
+/**
+ * The invariants of synchronous replication, judged by the records on the disks:
+ *
+ * - sync.write-missing: the record says InSync, and the guest has completed a write or flush that its clones lack.
+ * - sync.false-claim: it was ordered to start without loss, or `lastFailover` says that it has, and it lacks records.
+ */
+import { GUESTS, type Guest, HA_RESOURCES, syncInForce } from "../../crds/index.ts";
+import { NAMESPACE } from "../cluster-objects.ts";
+import type { Writer } from "../disks/disks.ts";
+import { type Content, numberOf } from "../disks/records.ts";
+import type { Stage } from "../stage.ts";
+import { isFlushed } from "./links.ts";
+
+type Violated = (kind: string, subject: string, shown: Readonly<Record<string, unknown>>) => void;
+
+const SHOWN_WITHIN_MS = 5_000;
+
+export class SyncRules {
+  readonly #world: Stage;
+  readonly #violated: Violated;
+  /** By guest: the session that was last written as InSync. One that a restore brings back does not count. */
+  readonly #recorded = new Map<string, string | undefined>();
+
+  constructor(world: Stage, violated: Violated) {
+    this.#world = world;
+    this.#violated = violated;
+  }
+
+  guestWritten(before: Guest, after: Guest): void {
+    const { disks, time } = this.#world;
+    const subject = after.metadata.name;
+    const {
+      id,
+      state,
+      reason,
+      sourceNodeName: source = "",
+      targetNodeName: target = "",
+    } = after.status?.synchronous ?? {};
+    if (syncInForce(after)?.id !== this.#recorded.get(subject)) this.#recorded.delete(subject);
+    if (state === before.status?.synchronous?.state) return;
+    this.#world.env("sync.record", { subject, state, reason, node: source, target });
+    if (state !== "InSync" || disks.sync.links.get(`${subject}@${source}`)?.id !== id) return;
+    this.#recorded.set(subject, id);
+    time.after(2000, () => disks.migrations.reached("synced", { source, target }, "sync.at"));
+  }
+
+  wrote({ name, newest }: Writer, node: string): void {
+    if (!this.#recorded.has(name)) return;
+    const record = syncInForce(this.#world.api.peek(GUESTS, { namespace: NAMESPACE, name }));
+    if (record?.state !== "InSync" || record.id !== this.#recorded.get(name)) return;
+    const [disk] = this.#world.disks.sync.clones.get(`${name}@${record.targetNodeName}`)?.disks ?? [];
+    const has = isFlushed(newest) ? disk?.flushed : disk?.content;
+    if (has !== newest)
+      this.#violated("sync.write-missing", name, { node, has: numberOf(has), newest: numberOf(newest) });
+  }
+
+  /** It starts there without its newest records. */
+  loses({ name, newest }: Writer, node: string, content: Content): void {
+    const { api, time } = this.#world;
+    const key = { namespace: NAMESPACE, name };
+    if (api.peek(GUESTS, key)?.status?.synchronous?.targetNodeName !== node) return;
+    const violated = () =>
+      this.#violated("sync.false-claim", name, { node, has: numberOf(content), newest: numberOf(newest) });
+    const { command, lastFailover: before } = api.peek(HA_RESOURCES, key)?.status ?? {};
+    if (command?.data?.newest) violated();
+    time.after(SHOWN_WITHIN_MS, () => {
+      const { lossless, startTime } = api.peek(HA_RESOURCES, key)?.status?.lastFailover ?? {};
+      if (lossless && startTime !== before?.startTime) violated();
+    });
+  }
+}

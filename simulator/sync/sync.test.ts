@@ -1,0 +1,191 @@
+/** Synchronous replication with the shipped agents and controllers. The long form has each fault at each step. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { LONG } from "../../lib/testing/long.ts";
+import { parseScenario } from "../scenario.ts";
+import { simulate, untilViolation } from "../testing/thread.ts";
+import { syncFaults } from "./faults.ts";
+import { SYNC_STEPS } from "./links.ts";
+
+const service = "m101";
+const power = (node, on = false) => ({ op: "node.power", node, on });
+const link = (up) => ({ op: "transfer.link", node: "node2", up });
+const api = (up, more = {}) => ({ op: "api.reach", up, alone: true, ...more });
+const of = (events, kind) => events.filter((event) => event.kind === kind);
+const violations = (events) => events.filter((event) => event.class === "violation" && event.because === undefined);
+
+async function play(steps, until, { synchronous = "Continue", guest = {}, defect = undefined } = {}) {
+  const node = { power: true, network: true };
+  const jobs = { node2: { schedule: "daily", synchronous } };
+  const events = await (defect === undefined ? simulate : untilViolation)(
+    parseScenario({
+      timings: "quorate",
+      cluster: { transfer_network: true },
+      defect,
+      setup: {
+        nodes: { node1: node, node2: node, node3: node },
+        services: { [service]: { node: "node1", want: "started", machine: true, volumes: 2, jobs, ...guest } },
+      },
+      steps: Object.values(steps).map((ops) => [ops].flat()),
+      step_times: Object.keys(steps).map(Number),
+      end_time: until,
+    }),
+  );
+  if (defect === undefined) assert.deepEqual(violations(events), []);
+  const { node: startedOn, record, newest } = of(events, "data.start").at(-1);
+  const records = of(events, "sync.record");
+  const reasons = records.flatMap(({ reason }) => reason ?? []);
+  return { events, start: [startedOn, newest - record], newest, records, reasons, state: records.at(-1)?.state };
+}
+
+test("a failover prefers the copy in sync, loses nothing, and the job joins again in reverse", async () => {
+  const jobs = { node2: { interval: 5 }, node3: { schedule: "daily", synchronous: "Continue" } };
+  const { start, records } = await play({ 25: power("node1"), 50: power("node1", true) }, 90, { guest: { jobs } });
+  assert.deepEqual(start, ["node3", 0]);
+  assert.partialDeepStrictEqual(records.at(-1), { state: "InSync", node: "node3", target: "node1" });
+});
+
+test("a guest continues within 5 s of losing its target, and the next failover claims nothing", async () => {
+  const { start, records } = await play({ 25: link(false), 35: power("node1") }, 65);
+  assert.ok(records.find(({ reason }) => reason === "TargetFailed").t < 30);
+  assert.ok(start[1] > 0);
+});
+
+test("with Pause, a guest writes nothing until its target is in sync again", async () => {
+  const pause = { synchronous: "Pause" };
+  const lost = await play({ 25: link(false), 40: power("node1") }, 65, pause);
+  assert.deepEqual([lost.start, lost.reasons], [["node2", 0], []]);
+  if (!LONG) return;
+  const away = { 25: power("node2"), 35: power("node2", true) };
+  const back = await play({ ...away, 80: power("node1") }, 110, pause);
+  assert.deepEqual([back.start, back.reasons[0]], [["node2", 0], "TargetFailed"]);
+  assert.ok(back.newest > lost.newest + 10, "it has resumed");
+  const rejoining = await play({ ...away, 30: { op: "sync.at", step: "copy", ops: [power("node1")] } }, 110, pause);
+  assert.deepEqual(rejoining.start, ["node2", 0]);
+});
+
+for (const [defect, steps] of Object.entries({
+  "sync-records-after-resume": { 20: link(false) },
+  "sync-reconnects": {
+    20: [api(false), power("node2")],
+    22: power("node2", true),
+    41: power("node2"),
+    43: power("node2", true),
+  },
+  "sync-skips-flush": {},
+}))
+  test(`the planted defect ${defect} is found`, async () => {
+    assert.equal(violations((await play(steps, 70, { defect })).events)[0]?.kind, "sync.write-missing");
+  });
+
+if (LONG) {
+  for (const [name, steps, until = 80] of [
+    ["is isolated, but reaches the API server", { 25: [{ op: "node.ring", node: "node1", up: false }, link(false)] }],
+    ["loses its pool", { 25: { op: "pool.lose", node: "node1" } }, 140],
+    ["dies during a long outage of the API server", { 25: api(false), 70: power("node1"), 75: api(true) }, 140],
+    [
+      "dies after both agents have restarted",
+      {
+        22: ["node1", "node2"].map((node) => ({ op: "agent.kill", node })),
+        27: ["node1", "node2"].map((node) => ({ op: "agent.ensure", node })),
+        45: power("node1"),
+      },
+    ],
+  ])
+    test(`nothing is lost when the source ${name}`, async () => {
+      const { start, reasons } = await play(steps, until);
+      assert.deepEqual([start, reasons.filter((reason) => reason !== "JoinFailed")], [["node2", 0], []]);
+    });
+
+  test("a target in maintenance passes its data on", async () => {
+    const steps = { 22: { op: "maintenance", node: "node2", enable: true }, 28: power("node1") };
+    assert.deepEqual((await play(steps, 90)).start, ["node3", 0]);
+  });
+
+  test("a power loss of both hosts loses no flushed write", async () => {
+    const { start } = await play({ 40: [power("node1"), power("node2")], 45: power("node2", true) }, 130);
+    assert.ok(start[0] === "node2" && start[1] <= 1, `${start}`);
+  });
+
+  const others = (op) => ["node2", "node3"].map((node) => ({ ...op, node }));
+  const restore = { op: "store.restore" };
+  const confirmOff = { op: "node.confirm-off", node: "node1" };
+  for (const [name, steps] of Object.entries({
+    "at once": { 36: [restore, api(true)] },
+    "after a minute": { 95: [restore, api(true)] },
+    "while all hosts are off": {
+      36: [...others(power("")), { op: "leader.crash", seconds: 5, standby: false }],
+      38: [restore, api(true)],
+      40: others(power("", true)),
+    },
+  }))
+    test(`a record that is restored ${name}, with the source dead, claims nothing`, async () => {
+      const cut = [link(false), api(false, { nodes: ["node2"], controllers: false })];
+      const { start } = await play(
+        { 160: confirmOff, 24: cut, 25: { op: "store.backup" }, 35: power("node1"), ...steps },
+        220,
+      );
+      assert.ok(start[0] === "node2" && start[1] > 0, `${start}`);
+    });
+
+  const want = (state) => ({ op: "service.want", service, state });
+  for (const [name, steps, shows] of [
+    [
+      "a live migration to the target",
+      { 25: { op: "service.move", service, target: "node2", mode: "live" } },
+      "data.resume",
+    ],
+    [
+      "a live migration elsewhere",
+      { 25: { op: "service.move", service, target: "node3", mode: "live" } },
+      "data.resume",
+    ],
+    ["a move by restart", { 25: { op: "service.move", service, target: "node2", mode: "restart" } }, "move.ok"],
+    ["a hot-plug", { 25: { op: "volume.add", service } }, "data.plug"],
+    ["a growth", { 25: { op: "volume.grow", service } }],
+    ["a storage move", { 25: { op: "volume.move", service, storage: "fast" } }, "data.moved"],
+    [
+      "a restore",
+      {
+        20: { op: "snapshot.take", service },
+        25: want("stopped"),
+        35: { op: "snapshot.restore", service },
+        50: want("started"),
+      },
+    ],
+    ["a long outage of the API server", { 25: api(false), 65: api(true) }],
+  ])
+    test(`a guest leaves once for ${name}, and joins again`, async () => {
+      const { events, reasons, state } = await play(steps, 120, { synchronous: "Pause", guest: { hot_plug: true } });
+      assert.deepEqual([reasons.length, state], [1, "InSync"], `${reasons}`);
+      if (shows !== undefined) assert.deepEqual(reasons, ["OtherOperation"]);
+      assert.ok(shows === undefined || of(events, shows).length > 0);
+    });
+
+  test("snapshots and backups leave a guest in sync, and a deleted job leaves no record", async () => {
+    const steps = {
+      25: { op: "snapshot.take", service },
+      30: { op: "backup.take", service },
+      60: { op: "job.delete", service, target: "node2" },
+    };
+    const { reasons, state } = await play(steps, 100);
+    assert.deepEqual([reasons, state], [["Inactive"], undefined]);
+  });
+
+  // A Guest that is recreated during any failover stays down until a person has placed it.
+  for (const [name, fault] of Object.entries(syncFaults(service)))
+    for (const step of SYNC_STEPS.filter((step) => step !== "promote" || !fault.needsPerson))
+      test(`${name} at ${step}`, async () => {
+        const cause =
+          step === "promote" ? { 25: power("node1"), 60: power("node1", true) } : { 25: link(false), 30: link(true) };
+        const until = 150 + (fault.seconds ?? 0);
+        const steps = { 24: [{ op: "store.backup" }, { op: "sync.at", step, ...fault }], ...cause };
+        // A job that has reversed joins after its first good run, and a missing pool delays that by ten minutes.
+        if (name === "the source loses its pool") steps[200] = { op: "job.run", service, target: "node2" };
+        const { state } = await play(steps, until);
+        // The guest has returned to its source, and the promoted disks are in the job's way.
+        if (step === "promote" && /^the target (loses power|is cut off|loses its pool)$|restored/.test(name))
+          assert.equal(state, "OutOfSync");
+        else if (!fault.needsPerson) assert.equal(state, "InSync");
+      });
+}
