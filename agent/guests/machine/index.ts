@@ -35,7 +35,7 @@ export { logTail, makeRuntimeFolder } from "./runtime-folder.ts";
 export * from "./shape.ts";
 export { removeIdleShapers } from "./shaping.ts";
 export { MachineSupport } from "./support.ts";
-export { hasSyncSession, requireNoSyncSession, syncPauseFile } from "./sync/marks.ts";
+export { hasSyncSession, requireFreeOfSync, syncPauseFile } from "./sync/marks.ts";
 export { SyncMachines } from "./sync/sync-machines.ts";
 export { isJoined, listBridges, plug, release, replug, requireBridge, type Tap, tapsOf, unplug } from "./taps.ts";
 export { TPM_SOCKET, Tpms } from "./tpm.ts";

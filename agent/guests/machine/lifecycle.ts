@@ -201,6 +201,7 @@ export abstract class MachineLifecycle<Spec extends MachineSpec, Monitors extend
       await this.quiesce.whenFree(guest, async () => {
         if ((await this.sync?.whyHeld(guest)) === undefined) await this.faults.resume(guest, runState);
       });
+    if (runState === "running") await this.sync?.pauseIfHeld(guest);
     const changes = runState === "running" ? await this.change?.(guest, options) : {};
     const inspection = runState === undefined ? undefined : await this.inspect(guest);
     if (inspection === undefined) return { pendingChanges: [], addresses: [] };

@@ -22,7 +22,7 @@ import {
   mirrorToLink,
   presentNodes,
   progressOf,
-  requireNoSyncSession,
+  requireFreeOfSync,
   retainFiles,
   UEFI_VARIABLES_NODE,
 } from "../machine/index.ts";
@@ -57,7 +57,7 @@ export class DiskSwitches implements DiskSwitcher {
     const nodes = await this.nodes(key);
     const qmp = await this.#connect(key);
     // A join needs the same monitor, so none can begin after this check.
-    await requireNoSyncSession(this.#parts.host, key).catch((error: unknown) => {
+    await requireFreeOfSync(this.#parts.host, key).catch((error: unknown) => {
       qmp[Symbol.dispose]();
       throw error;
     });

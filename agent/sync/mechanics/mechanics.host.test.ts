@@ -201,6 +201,19 @@ for (const [kind, { config, startHost, skip }] of Object.entries(STORAGES))
       await assertEqualDisks();
     });
 
+    test("a promoted clone can be set aside as a branch", async () => {
+      await start();
+      await join();
+      await writes();
+      await n2.target.promote(session, ({ versions }) => versions.at(-1).stamp);
+      await n2.target.discard(session);
+      for (const { id, versions } of await n2.pool.inspect(guest.volumes))
+        await n2.pool.replication.branchOff(id, `${vmid}-1`, versions.at(-1), Date.now(), true);
+      assert.equal((await n2.pool.branches.list()).length, 3);
+      await leaves();
+      assert.deepEqual([...new Set(await run(n1, n2))], ["incremental"]);
+    });
+
     test("zeros and discards leave equal disks, also where a later snapshot has data", async () => {
       await start();
       await io("write -P 1 20M 3M");
@@ -388,6 +401,21 @@ for (const [kind, { config, startHost, skip }] of Object.entries(STORAGES))
       await promote();
       await assertEqualDisks();
       await assertHasAll(n2);
+    });
+
+    test("a machine without a session is held, also if the agent dies meanwhile, and does not move", async () => {
+      await start();
+      for (let n = 1, died = true; died; n++) {
+        died = await diesAfter(n, n1, () => n1.source.hold("web1"));
+        await tryToResume();
+        await assert.rejects(n1.drivers.switcher(guest).open(guest, "m"), { reason: "Locked" });
+        await assert.rejects(n1.drivers.live.begin(guest), { reason: "Locked" });
+        await n1.drivers.live.abort(guest);
+        await join();
+        assert.equal(await runState(), "paused");
+        await n1.source.release("web1");
+        await leaves();
+      }
     });
 
     test("a join is undone after a restart of the agent at each step", async () => {

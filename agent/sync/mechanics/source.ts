@@ -56,6 +56,11 @@ export class HostSyncSource implements SyncSource {
     return drivers.sync.leave({ namespace, name }, id, hold);
   }
 
+  hold(name: string): Promise<void> {
+    const { drivers, namespace } = this.#parts;
+    return drivers.sync.hold({ namespace, name });
+  }
+
   held(): Promise<string[]> {
     return this.#parts.drivers.sync.held(this.#parts.namespace);
   }

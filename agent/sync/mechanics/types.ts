@@ -63,6 +63,11 @@ export interface SyncSource {
    * process. With `hold`, the process stays paused until `release`, also through runs and joins.
    */
   leave(session: Session, options?: { readonly hold?: boolean }): Promise<void>;
+  /**
+   * Pauses a process without a session until `release`. If the pause fails, the guest's next reconcile repeats it.
+   * @throws QuorateError Locked during a live migration
+   */
+  hold(guest: string): Promise<void>;
   /** The guests that wait for `release`. */
   held(): Promise<string[]>;
   /** @throws QuorateError Locked until an interrupted `leave` is repeated */

@@ -7,7 +7,7 @@ import { markMigration, migrationEnd } from "../migration-marks.ts";
 import type { OpenLine } from "../monitors.ts";
 import { type LaunchOptions, type Machine, machineProcess } from "../shape.ts";
 import type { SnapshotHolds } from "../snapshot-holds.ts";
-import { requireNoSyncSession } from "../sync/marks.ts";
+import { requireFreeOfSync } from "../sync/marks.ts";
 import { holdMirrors } from "./mirrors.ts";
 import { MigrationMonitor } from "./monitor.ts";
 import { diskNodes, type RunningMachine } from "./running.ts";
@@ -70,7 +70,7 @@ export class LiveMachines {
     const qmp = await this.#connect(key);
     this.#sending.add(guestId(key));
     try {
-      await requireNoSyncSession(host, key);
+      await requireFreeOfSync(host, key);
       await holds.afterHolds(key, () => requireRunning(qmp));
       await undoMigration(qmp, false);
       const machine = await this.#parts.describe(qmp, key);

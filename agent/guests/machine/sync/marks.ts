@@ -1,10 +1,12 @@
 /** Which machines have a session of synchronous replication. */
+
 import { QuorateError } from "../../../../lib/errors.ts";
 import type { Host } from "../../../host/index.ts";
 import type { NbdEndpoint } from "../../../peer/index.ts";
 import { count, list, PATHS, record, StateFile, text } from "../../../runtime/index.ts";
 import type { GuestKey } from "../../driver.ts";
-import { guestId } from "../../names.ts";
+import { guestId, unitOf } from "../../names.ts";
+import { HostUnits } from "../../units.ts";
 import type { DiskNode } from "../migration/running.ts";
 
 export interface SyncDisk extends DiskNode {
@@ -49,4 +51,16 @@ export async function hasSyncSession(host: Host, key: GuestKey): Promise<boolean
 export async function requireNoSyncSession(host: Host, key: GuestKey): Promise<void> {
   if (await hasSyncSession(host, key))
     throw new QuorateError("Locked", `guest "${key.name}" is still joined to its synchronous copy; try again`);
+}
+
+/** A move needs the disks, and may resume the machine. @throws QuorateError Locked */
+export async function requireFreeOfSync(host: Host, key: GuestKey): Promise<void> {
+  await requireNoSyncSession(host, key);
+  if (await isHeldForSync(host, key))
+    throw new QuorateError("Locked", `guest "${key.name}" is paused until its synchronous copy is in sync`);
+}
+
+export async function isHeldForSync(host: Host, key: GuestKey): Promise<boolean> {
+  const pause = await SYNC_PAUSE.read(host, syncPauseFile(key));
+  return pause !== undefined && pause.pid === (await new HostUnits(host).status(unitOf(key))).mainPid;
 }

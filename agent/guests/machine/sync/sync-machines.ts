@@ -19,7 +19,15 @@ import { SyncExports } from "./exports.ts";
 import { hasQuorums, insertQuorums, removeQuorums, syncLinkOf } from "./graph.ts";
 import { CREDENTIALS, type HelperParts, TIMEOUT_MS } from "./helpers.ts";
 import { cutLinks, type LinkProblem, Links } from "./links.ts";
-import { requireNoSyncSession, SYNC_MARK, SYNC_PAUSE, type SyncMark, syncMarkFile, syncPauseFile } from "./marks.ts";
+import {
+  isHeldForSync,
+  requireNoSyncSession,
+  SYNC_MARK,
+  SYNC_PAUSE,
+  type SyncMark,
+  syncMarkFile,
+  syncPauseFile,
+} from "./marks.ts";
 
 const PROBE_EVERY_MS = 500;
 
@@ -112,6 +120,28 @@ export class SyncMachines {
       await host.removeFile(syncMarkFile(key));
       this.#links.get(guestId(key))?.links.close();
       this.#links.delete(guestId(key));
+    });
+  }
+
+  /** Pauses a machine without a session until `release`. */
+  hold(key: GuestKey): Promise<void> {
+    const { host, holds } = this.#parts;
+    return holds.betweenHolds(key, async () => {
+      const pid = await this.#pidOf(key);
+      if (pid === 0) return;
+      if ((await migrationEnd(host, key)) !== undefined)
+        throw new QuorateError("Locked", `guest "${key.name}" is being migrated`);
+      await SYNC_PAUSE.write(host, syncPauseFile(key), { ...key, pid });
+      await this.#parts.monitors.command(key, "stop");
+    });
+  }
+
+  /** For a machine that was found running. It completes a `hold` that was interrupted. */
+  async pauseIfHeld(key: GuestKey): Promise<void> {
+    const { holds, monitors } = this.#parts;
+    if (!(await this.#isHeld(key))) return;
+    await holds.whenFree(key, async () => {
+      if (await this.#isHeld(key)) await monitors.command(key, "stop");
     });
   }
 
@@ -268,9 +298,8 @@ export class SyncMachines {
     return links;
   }
 
-  async #isHeld(key: GuestKey): Promise<boolean> {
-    const pause = await SYNC_PAUSE.read(this.#parts.host, syncPauseFile(key));
-    return pause !== undefined && pause.pid === (await this.#pidOf(key));
+  #isHeld(key: GuestKey): Promise<boolean> {
+    return isHeldForSync(this.#parts.host, key);
   }
 
   #read(key: GuestKey): Promise<SyncMark | undefined> {
