@@ -259,6 +259,11 @@ export class NodeReplication {
     this.#reception.channels = { handler, isAwaited };
   }
 
+  /** See `Reception.beforeRun`. */
+  beforeRuns(prepare: (vmid: number) => Promise<void>): void {
+    this.#reception.beforeRun = prepare;
+  }
+
   serveChannel(name: string, handler: ChannelHandler): void {
     this.#reception.named.set(name, handler);
   }

@@ -45,6 +45,8 @@ export class Reception {
   channels: { readonly handler: ChannelHandler; readonly isAwaited: (peer: string) => boolean } | undefined;
   /** Other channels, by the name that they have in place of a migration's uid. */
   readonly named = new Map<string, ChannelHandler>();
+  /** Awaited before a guest's owner learns what this node has. */
+  beforeRun: ((vmid: number) => Promise<void>) | undefined;
   branchesKept = 0;
   readonly #options: ReceptionOptions;
   readonly #starts = new KeyedMutex();
@@ -107,6 +109,7 @@ export class Reception {
       vmidOf: (uid) => admission.vmidOf(uid) ?? this.mirrored?.vmidOf(uid),
       mayList: async (vmid, from) => {
         const verdict = this.mirrored?.mayForward(vmid, from) ?? admission.mayList(vmid, from);
+        if (verdict.allowed) await this.beforeRun?.(vmid);
         if (verdict.allowed) await runsBack.begins(vmid, from, () => admission.mayReceive(vmid, from).allowed);
         return verdict;
       },

@@ -3,7 +3,7 @@ import { type DiskReport, type Guest, syncInForce } from "../../crds/index.ts";
 import { rfc3339 } from "../../kube/index.ts";
 import type { NodeAgentOptions } from "../options.ts";
 import { boolean, list, number, PATHS, record, StateFile, text } from "../runtime/index.ts";
-import { type Stamp, stampOfSalvaged } from "../storage/index.ts";
+import { type Stamp, stampOfSalvaged, type VolumeRef } from "../storage/index.ts";
 import type { Session } from "./mechanics/index.ts";
 
 export const READ_EVERY_MS = 5_000;
@@ -22,14 +22,31 @@ export interface Reading {
 
 /** Its reading is the last one that confirmed it. */
 export interface SyncCopy extends Session, Reading {
-  /** As `<storage>/<volume>`. */
-  readonly volumes: readonly string[];
+  readonly source: string;
+  readonly run: number;
+  readonly volumes: readonly VolumeRef[];
   readonly isConfirmed: boolean;
+  /** It was seen on record, so the clones are disks of one moment. */
+  readonly wasInSync?: boolean;
+  /** What the volumes get the clones' content for. It is stored before they do. */
+  readonly use?: "Start" | "RecoveryPoint" | undefined;
+  /** The clones are gone. */
+  readonly isPromoted?: true;
 }
 
+const VOLUMES = list(record({ vmid: number, volume: text, storage: text }));
 /** Without the file, the clones are not used. A failover then starts from a snapshot, and shows its loss. */
 const FILE = new StateFile<SyncCopy>(
-  record({ guest: text, id: text, volumes: list(text), isConfirmed: boolean, askedAt: number, askedWallMs: number }),
+  record({
+    guest: text,
+    id: text,
+    source: text,
+    run: number,
+    volumes: VOLUMES,
+    isConfirmed: boolean,
+    askedAt: number,
+    askedWallMs: number,
+  }),
   { use: undefined },
 );
 
@@ -79,11 +96,12 @@ export class SyncCopies {
   /** The reports of a guest's copies, with what their clones add. */
   async shownIn(reports: readonly DiskReport[], guest: Guest): Promise<readonly DiskReport[]> {
     const copy = (await this.all()).get(guest.metadata.name);
-    if (!copy) return reports;
+    if (!copy || copy.isPromoted) return reports;
     const record = syncInForce(guest);
     return reports.map((report) => {
       const { role, run = 0, sequence = 0, dataTime = "", final, storageName, volume } = report;
-      if (role !== "Copy" || final || !copy.volumes.includes(`${storageName}/${volume}`)) return report;
+      const isCloned = copy.volumes.some((ref) => ref.storage === storageName && ref.volume === volume);
+      if (role !== "Copy" || final || !isCloned) return report;
       if (copy.isConfirmed) return { ...report, syncId: copy.id };
       const isOnRecord = record?.id === copy.id && record.state === "InSync" && record.run === run;
       return isOnRecord ? { ...report, ...unconfirmedStamp(copy, { run, sequence, dataTime }) } : report;

@@ -1,3 +1,4 @@
+import { syncInForce } from "../../crds/index.ts";
 import { ConflictError } from "../../kube/index.ts";
 import { classify, QuorateError } from "../../lib/errors.ts";
 import { READ_EVERY_MS } from "./copies.ts";
@@ -14,8 +15,8 @@ export class NodeSync {
   readonly #mechanics: SyncMechanics;
   readonly #target: Target;
   readonly #sources = new Map<string, Source>();
-  /** The guests that may have clones here. */
-  readonly #cloned = new Set<string>();
+  /** The guests that may have clones here, with their record and the time at the last check. */
+  readonly #cloned = new Map<string, { readonly record: string; readonly at: number } | undefined>();
   /** By end and guest: work that is under way, and the pause after it. */
   readonly #busy = new Map<string, Promise<void>>();
   #knowsClones = false;
@@ -32,8 +33,16 @@ export class NodeSync {
     this.#mechanics.serve(async (from, session) => {
       if (parts.caches.guest(session.guest) === undefined)
         throw new QuorateError("GuestNotFound", `${parts.node} knows no such Guest`);
-      return this.#target.prepare(from, session).finally(() => this.#cloned.add(session.guest));
+      return this.#target.prepare(from, session).finally(() => this.#cloned.set(session.guest, undefined));
     });
+    parts.replication.beforeRuns((vmid) => this.#beforeRun(vmid));
+  }
+
+  /** What a session has left is set aside before a run changes the copies. */
+  async #beforeRun(vmid: number): Promise<void> {
+    const { caches, syncCopies } = this.#parts;
+    const copy = [...(await syncCopies.all()).values()].find(({ volumes }) => volumes[0]?.vmid === vmid);
+    if (copy && syncInForce(caches.guest(copy.guest))?.id !== copy.id) await this.#target.reconcile(copy.guest);
   }
 
   /** See `Target.promote`. */
@@ -51,15 +60,19 @@ export class NodeSync {
   }
 
   async #tickTargets(signal: AbortSignal): Promise<void> {
-    const { caches, syncCopies } = this.#parts;
+    const { caches, clock, syncCopies } = this.#parts;
     if (!this.#knowsClones) {
       const sessions = [...(await this.#mechanics.target.observe()), ...(await syncCopies.all()).values()];
-      for (const { guest } of sessions) this.#cloned.add(guest);
+      for (const { guest } of sessions) this.#cloned.set(guest, undefined);
       this.#knowsClones = true;
     }
-    for (const name of caches.continues() ? this.#cloned : []) {
-      const check = async () => (await this.#target.reconcile(name)) || this.#cloned.delete(name);
-      this.#start(`target ${name}`, check, READ_EVERY_MS, signal);
+    for (const [name, last] of caches.continues() ? this.#cloned : []) {
+      const { synchronous, lastNodeName } = caches.guest(name)?.status ?? {};
+      const now = { record: `${synchronous?.id} ${synchronous?.state} ${lastNodeName}`, at: clock.elapsedMs() };
+      if (last?.record === now.record && now.at - last.at < READ_EVERY_MS) continue;
+      const check = async () =>
+        (await this.#target.reconcile(name)) ? this.#cloned.set(name, now) : this.#cloned.delete(name);
+      this.#start(`target ${name}`, check, signal);
     }
   }
 
@@ -88,12 +101,12 @@ export class NodeSync {
       const source = this.#sources.get(name) ?? new Source(this.#parts, this.#mechanics, name);
       this.#sources.set(name, source);
       const session = sessions.find(({ guest }) => guest === name);
-      this.#start(`source ${name}`, () => source.reconcile(session, held.includes(name), signal), 0, signal);
+      this.#start(`source ${name}`, () => source.reconcile(session, held.includes(name), signal), signal);
       if (!names.has(name)) this.#sources.delete(name);
     }
   }
 
-  #start(key: string, work: () => Promise<unknown>, pauseMs: number, signal: AbortSignal): void {
+  #start(key: string, work: () => Promise<unknown>, signal: AbortSignal): void {
     const { clock, log } = this.#parts;
     if (this.#busy.has(key)) return;
     const failed = (error: unknown) => {
@@ -102,7 +115,7 @@ export class NodeSync {
       return AFTER_ERROR_MS;
     };
     const done = work()
-      .then(() => pauseMs, failed)
+      .then(() => 0, failed)
       .then((ms) => (ms > 0 ? clock.sleep(ms, signal).catch(() => {}) : undefined))
       .finally(() => this.#busy.delete(key));
     this.#busy.set(key, done);

@@ -22,6 +22,7 @@ import { type Action, awaitsVolume, heardMajority, type Leave, type SourceView, 
 const PAUSE_MS = 5_000;
 /** Each failure stalls the guest, so a target that keeps failing is joined only this often. */
 const LONG_PAUSE_MS = 30_000;
+const QUICK_JOINS = 6;
 const CAUGHT_UP_MS = 5_000;
 const STATE_EVERY_MS = 2_000;
 const LOCK = { operation: "Synchronous" } as const;
@@ -43,6 +44,8 @@ export class Source {
   #seen: Seen | undefined;
   #failedAt = -Infinity;
   #joinAt = -Infinity;
+  /** In a row, since the target's agent is there. */
+  #failedJoins = 0;
   #run: { readonly beganAt: number; endedAt?: number; succeeded?: boolean } | undefined;
   #state: { checkedAt: number; sent?: string } = { checkedAt: -Infinity };
 
@@ -58,6 +61,7 @@ export class Source {
     this.#note(session);
     const cached = this.#view(caches.guest(this.#name), session, isHeld);
     if (cached.guest && awaitsVolume(cached.guest)) this.#joinAt = clock.elapsedMs() + PAUSE_MS;
+    if (!this.#reaches(cached.job) || session?.state === "Joined") this.#failedJoins = 0;
     const { type } = sourceStep(cached);
     if (this.#seen && cached.running !== false && !cached.hasMajority) this.#warnOfWait(this.#seen);
     if (type === "Wait") return this.#followState(cached, signal);
@@ -101,7 +105,7 @@ export class Source {
     const job = asked && targetOf(asked) !== node ? asked : undefined;
     const { since = now, failedAt = -Infinity } = this.#seen ?? {};
     const { beganAt = -Infinity, endedAt = -Infinity, succeeded = false } = this.#run ?? {};
-    const isReached = job !== undefined && findCondition(caches.node(targetOf(job)), "AgentReady")?.status === "True";
+    const [isReached, isStarting] = [this.#reaches(job), locks.isHeld(this.#name, "Start")];
     const aborted = this.#lock?.signal.aborted ? classify(this.#lock.signal.reason).message : undefined;
     return {
       node,
@@ -115,8 +119,13 @@ export class Source {
       conflict: aborted ?? locks.whyBusy(this.#name, LOCK),
       hasMajority: corosync.quorate() && heardMajority(corosync.quorum, now - (corosync.quorumAgeMs ?? 0) - failedAt),
       isCaughtUp: succeeded && beganAt >= failedAt && now - endedAt < CAUGHT_UP_MS,
-      mayJoin: isReached && now >= this.#joinAt && !locks.isHeld(this.#name, "Start"),
+      mayJoin: isReached && now >= this.#joinAt && !isStarting,
+      isTargetDown: (!isReached || this.#failedJoins > 1) && !isStarting,
     };
+  }
+
+  #reaches(job: ReplicationJob | undefined): boolean {
+    return job !== undefined && findCondition(this.#parts.caches.node(targetOf(job)), "AgentReady")?.status === "True";
   }
 
   async #execute(action: Action, view: SourceView, signal: AbortSignal): Promise<void> {
@@ -127,6 +136,7 @@ export class Source {
     if (action.type === "Clear") return this.#record(guest, null);
     if (action.type === "RecordInSync") return this.#record(guest, { state: "InSync" });
     if (job === undefined) return;
+    if (action.type === "Hold") return this.#hold(guest, job);
     if (action.type === "Join") return this.#join(guest, job, signal);
     if (action.type !== "Replicate") return;
     // An operation that waits for the lock would block the run. The mechanics refuse what a session cannot survive.
@@ -144,25 +154,34 @@ export class Source {
     if (id !== undefined) await this.#mechanics.source.leave({ guest: this.#name, id }, { hold: hold === true });
     this.#unlock();
     const now = clock.elapsedMs();
-    const hasFailed = reason === "TargetFailed" || reason === "JoinFailed";
-    const pauseMs = hasFailed && now - this.#failedAt < 2 * LONG_PAUSE_MS ? LONG_PAUSE_MS : PAUSE_MS;
+    const hasFailed = reason === "TargetFailed";
+    const keepsFailing = hasFailed ? now - this.#failedAt < 2 * LONG_PAUSE_MS : this.#failedJoins > QUICK_JOINS;
+    const pauseMs = keepsFailing ? LONG_PAUSE_MS : PAUSE_MS;
     if (hasFailed) this.#failedAt = now;
     this.#joinAt = hold || reason === "Renewing" || reason === "Interrupted" ? now : now + pauseMs;
+  }
+
+  async #hold(guest: Guest, job: ReplicationJob): Promise<void> {
+    using lock = this.#parts.locks.tryAcquire(this.#name, LOCK);
+    if (lock === undefined || (await this.#isUnsupported(guest))) return;
+    await this.#mechanics.source.hold(this.#name);
+    this.#parts.log.warn({ guest: this.#name }, `paused until its copy on ${targetOf(job)} is in sync`);
+  }
+
+  /** Records the reason, if there is one. */
+  async #isUnsupported(guest: Guest): Promise<boolean> {
+    const { node, clock } = this.#parts;
+    const message = await this.#mechanics.source.whyUnsupported(this.#name);
+    if (message === undefined) return false;
+    this.#joinAt = clock.elapsedMs() + LONG_PAUSE_MS;
+    await this.#record(guest, { state: "OutOfSync", sourceNodeName: node, reason: "NotSupported", message });
+    return true;
   }
 
   async #join(guest: Guest, job: ReplicationJob, stopping: AbortSignal): Promise<void> {
     const { node, clock, locks } = this.#parts;
     const { source, ask } = this.#mechanics;
-    const unsupported = await source.whyUnsupported(this.#name);
-    if (unsupported !== undefined) {
-      this.#joinAt = clock.elapsedMs() + LONG_PAUSE_MS;
-      return this.#record(guest, {
-        state: "OutOfSync",
-        sourceNodeName: node,
-        reason: "NotSupported",
-        message: unsupported,
-      });
-    }
+    if (await this.#isUnsupported(guest)) return;
     this.#lock = locks.tryAcquire(this.#name, LOCK);
     if (this.#lock === undefined) return;
     const signal = AbortSignal.any([stopping, this.#lock.signal]);
@@ -179,6 +198,7 @@ export class Source {
       await source.join({ guest: this.#name, id }, { disks, replicate, prepare, signal });
     } catch (error) {
       const reason = signal.aborted ? "OtherOperation" : "JoinFailed";
+      if (!signal.aborted) this.#failedJoins++;
       // InSync was never sent for this session, so the guest need not wait for the API server.
       await source.leave({ guest: this.#name, id });
       await this.#leave(await this.#read(), undefined, { type: "Leave", reason, message: classify(error).message });

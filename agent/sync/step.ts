@@ -42,6 +42,8 @@ export interface SourceView {
   readonly isCaughtUp: boolean;
   /** The target's agent is there, and the last attempt is long enough ago. */
   readonly mayJoin: boolean;
+  /** The target's agent is away, or has failed repeatedly. */
+  readonly isTargetDown: boolean;
 }
 
 export interface Leave {
@@ -52,7 +54,9 @@ export interface Leave {
   readonly hold?: boolean;
 }
 
-export type Action = Leave | { readonly type: "Wait" | "Join" | "RecordInSync" | "Replicate" | "Resume" | "Clear" };
+export type Action =
+  | Leave
+  | { readonly type: "Wait" | "Join" | "RecordInSync" | "Replicate" | "Hold" | "Resume" | "Clear" };
 
 const WAIT: Action = { type: "Wait" };
 
@@ -78,6 +82,9 @@ export function sourceStep(view: SourceView): Action {
   if (view.running !== true) return WAIT;
   if (record !== undefined) return leave("Interrupted", "the session on record does not exist");
   const hasCopy = job.status?.lastSyncTime !== undefined && guest.status?.lastNodeName === node;
+  const isUnprotected = view.isTargetDown || (!hasCopy && (job.status?.failCount ?? 0) > 1);
+  const mayHold = !isHeld && !view.conflict && guest.status?.synchronous?.reason !== "NotSupported";
+  if (job.spec.onTargetFailure === "Pause" && isUnprotected && mayHold) return { type: "Hold" };
   return currentRun(guest) !== undefined &&
     !awaitsVolume(guest) &&
     hasCopy &&

@@ -1,6 +1,7 @@
 import {
   CLUSTERS,
   type Cluster,
+  DISK_INVENTORIES,
   findCondition,
   GUESTS,
   type Guest,
@@ -10,16 +11,27 @@ import {
 } from "../../crds/index.ts";
 import { classify, QuorateError } from "../../lib/errors.ts";
 import { KeyedMutex } from "../runtime/index.ts";
-import { type Stamp, stampOfRun } from "../storage/index.ts";
+import { type Stamp, stampOfRun, type VolumeRef, type VolumeState } from "../storage/index.ts";
 import { afterReading, type Reading, type SyncCopy, unconfirmedStamp } from "./copies.ts";
+import { fateOf, holdsWrites, lastReceived } from "./fate.ts";
 import type { Session, SyncExport, SyncTarget } from "./mechanics/index.ts";
 import { type SyncParts, syncVolumes } from "./parts.ts";
+
+/** After a failure, the source's report may be outdated, or the source may be about to fail too. */
+const SOURCE_HOLDS_MS = 60_000;
+
+interface Found {
+  readonly guest: Guest;
+  readonly copy: SyncCopy;
+}
 
 /** The clones on this node. Each decision follows a quorum read of the record. */
 export class Target {
   readonly #parts: SyncParts;
   readonly #clones: SyncTarget;
   readonly #turns = new KeyedMutex();
+  /** By guest: since when its source reports the writes of a session that has ended. */
+  readonly #heldSince = new Map<string, number>();
 
   constructor(parts: SyncParts, clones: SyncTarget) {
     this.#parts = parts;
@@ -28,7 +40,7 @@ export class Target {
 
   /** @param from the authenticated peer */
   prepare(from: string, session: Session): Promise<SyncExport> {
-    const { node, caches, replication, syncCopies, report } = this.#parts;
+    const { node, caches, replication, storages, syncCopies, report } = this.#parts;
     const { guest: name, id } = session;
     return this.#turns.run(name, async () => {
       const { guest, reading } = await this.#read(name, caches.cluster());
@@ -39,15 +51,18 @@ export class Target {
       const network = syncJobOf(name, caches.jobs())?.spec.transfer.network ?? caches.cluster()?.spec.migration.network;
       const [address] = replication.addresses(network);
       if (address === undefined) throw new QuorateError("NetworkUnreachable", `${node} has no address in ${network}`);
+      await this.#check(name, caches.cluster());
+      // The source has just sent a snapshot, which has the writes of any clones that are left.
       await this.#discard(name);
       const exported = await this.#clones.prepare(session, { ...syncVolumes(this.#parts, guest), address });
-      await syncCopies.set(name, { ...session, ...reading, volumes: this.#volumesOf(guest), isConfirmed: true });
+      const origin = { source: from, run: record.run ?? 0, volumes: storages.replicatedVolumes(guest) };
+      await syncCopies.set(name, { ...session, ...reading, ...origin, isConfirmed: true });
       void report();
       return exported;
     });
   }
 
-  /** Confirms or discards the guest's clones. @returns whether it still has some */
+  /** Confirms the guest's clones, or applies their fate. @returns whether anything is left of the session */
   reconcile(name: string): Promise<boolean> {
     return this.#turns.run(name, async () => (await this.#check(name, this.#parts.caches.cluster())) !== undefined);
   }
@@ -61,61 +76,117 @@ export class Target {
     await this.#turns.run(name, async () => {
       const cluster = await client.get(CLUSTERS, { namespace, name: caches.cluster()?.metadata.name ?? "" });
       const { guest, copy } = (await this.#check(name, cluster)) ?? {};
-      if (copy === undefined) return;
+      if (copy === undefined || copy.isPromoted) return;
       if (guest?.status?.nodeName !== node) throw new QuorateError("WrongNode", `Guest "${name}" has left ${node}`);
-      const stamp = await this.#stampFor(guest, copy);
-      try {
-        if (stamp !== undefined) await this.#clones.promote(copy, () => stamp);
-        log.info({ guest: name, isConfirmed: copy.isConfirmed, stamp }, "the synchronous session has ended here");
-      } catch (error) {
-        // Without its clones, the node reports its snapshots, and the guest is placed again.
-        if (classify(error).reason !== "DataMissing") throw error;
-        log.error({ guest: name }, `the synchronous copy is lost: ${classify(error).message}`);
-      }
-      await this.#discard(name);
+      const volumes = await this.#inspect(copy.volumes);
+      const stamp = this.#stampFor(guest, copy, volumes);
+      if (stamp !== undefined) await this.#promote({ ...copy, use: "Start" }, () => stamp);
+      else if (fateOf(copy, guest, node, volumes) === "Discard") await this.#discard(name);
+      else await this.#setAside(copy);
+      log.info({ guest: name, isConfirmed: copy.isConfirmed, stamp }, "the synchronous session has ended here");
     });
   }
 
   /** Undefined: the snapshots are to be used. */
-  async #stampFor(guest: Guest, copy: SyncCopy): Promise<Stamp | undefined> {
-    const { clock, storages } = this.#parts;
+  #stampFor(guest: Guest, copy: SyncCopy, volumes: readonly VolumeState[]): Stamp | undefined {
     const record = syncInForce(guest);
-    if (record?.state !== "InSync") return undefined;
-    const stamps: (Stamp | undefined)[] = [];
-    for (const ref of storages.replicatedVolumes(guest))
-      if (copy.volumes.includes(`${ref.storage}/${ref.volume}`))
-        stamps.push((await storages.of(ref.storage)?.inspect([ref]))?.[0]?.versions.at(-1)?.stamp);
+    if (record?.state !== "InSync" || record.id !== copy.id) return undefined;
+    const used = this.#parts.storages.replicatedVolumes(guest).map(({ volume }) => volume);
+    const stamps = volumes.filter(({ id }) => used.includes(id.volume)).map(({ versions }) => versions.at(-1)?.stamp);
     const [newest] = stamps;
     if (newest === undefined || newest.run !== record.run || stamps.every((each) => each?.final)) return undefined;
     // An own disk with the stamp of a run has all that this run wrote.
-    return copy.isConfirmed ? stampOfRun(newest.run, clock.wallMs()) : unconfirmedStamp(copy, newest);
+    return copy.isConfirmed ? stampOfRun(newest.run, this.#parts.clock.wallMs()) : unconfirmedStamp(copy, newest);
   }
 
-  /** @returns undefined if no clones are left */
-  async #check(name: string, cluster: Cluster | undefined): Promise<{ guest: Guest; copy: SyncCopy } | undefined> {
-    const { clock, syncCopies, report } = this.#parts;
-    const before = (await syncCopies.all()).get(name);
-    const { state = "Incomplete" } = (await this.#clones.observe()).find(({ id }) => id === before?.id) ?? {};
-    if (before !== undefined && (state === "Exported" || state === "Closed")) {
-      const { guest, reading } = await this.#read(name, cluster);
-      const copy = afterReading(before, reading, clock.elapsedMs());
-      if (guest !== undefined && syncInForce(guest)?.id === copy.id) {
-        if (before.isConfirmed) await syncCopies.set(name, copy);
-        if (before.isConfirmed !== copy.isConfirmed) await report();
-        return { guest, copy };
-      }
+  /** @returns undefined if nothing is left of the session */
+  async #check(name: string, cluster: Cluster | undefined): Promise<Found | undefined> {
+    const { node, clock, syncCopies, report } = this.#parts;
+    const before = await this.#stored(name);
+    if (before === undefined) return void (await this.#discard(name));
+    const { guest, reading } = await this.#read(name, cluster);
+    const { id, state, reason } = guest?.status?.synchronous ?? {};
+    const read = afterReading(before, reading, clock.elapsedMs());
+    const isInForce = syncInForce(guest)?.id === read.id && !read.isPromoted && read.use !== "RecoveryPoint";
+    const wasInSync = read.wasInSync || (id === read.id && state === "InSync");
+    const copy = { ...(isInForce ? read : { ...before, isConfirmed: false }), wasInSync };
+    if (before.isConfirmed || before.wasInSync !== wasInSync) await syncCopies.set(name, copy);
+    if (before.isConfirmed !== copy.isConfirmed) await report();
+    const fate = isInForce ? "Wait" : fateOf(copy, guest, node, await this.#inspect(copy.volumes));
+    if (fate === "SetAside") return void (await this.#setAside(copy));
+    if (fate === "Discard" || guest === undefined) return void (await this.#discard(name));
+    const waitMs = read.isConfirmed && reason !== "TargetFailed" ? 0 : SOURCE_HOLDS_MS;
+    if (fate === "Wait" || !(await this.#sourceHolds({ guest, copy }, waitMs))) return { guest, copy };
+    return void (await (copy.isPromoted ? this.#setAside(copy) : this.#discard(name)));
+  }
+
+  /** The session, if its clones or their promoted content are here. It completes a promotion that was interrupted. */
+  async #stored(name: string): Promise<SyncCopy | undefined> {
+    const copy = (await this.#parts.syncCopies.all()).get(name);
+    const { state } = (await this.#clones.observe()).find(({ id }) => id === copy?.id) ?? {};
+    if (state === "Exported" || state === "Closed" || copy?.isPromoted) return copy;
+    return copy?.use && (await this.#promoted(copy));
+  }
+
+  /** Whether the source has been a member, and has reported its disks, for this long. */
+  async #sourceHolds({ guest, copy }: Found, forMs: number): Promise<boolean> {
+    const { caches, client, clock, corosync, namespace } = this.#parts;
+    const [{ quorum }, sourceId] = [corosync, caches.node(copy.source)?.status?.nodeId];
+    const isMember = quorum?.state === "Running" && quorum.members.some(({ nodeId }) => nodeId === sourceId);
+    const holds =
+      isMember && holdsWrites(await client.get(DISK_INVENTORIES, { namespace, name: copy.source }), guest, copy);
+    const since = this.#heldSince.get(copy.guest) ?? clock.elapsedMs();
+    if (holds) this.#heldSince.set(copy.guest, since);
+    else this.#heldSince.delete(copy.guest);
+    return holds && clock.elapsedMs() - since >= forMs;
+  }
+
+  async #promote(copy: SyncCopy, stampOf: (volume: VolumeState) => Stamp | undefined): Promise<void> {
+    const { log, syncCopies } = this.#parts;
+    await syncCopies.set(copy.guest, copy);
+    await this.#clones.promote(copy, stampOf).catch((error: unknown) => {
+      const { reason, message } = classify(error);
+      // Without its clones, the node reports its snapshots, and the guest is placed again.
+      if (reason !== "DataMissing" && reason !== "StaleData") throw error;
+      log.error({ guest: copy.guest }, `the synchronous copy is lost: ${message}`);
+    });
+    await this.#promoted(copy);
+  }
+
+  async #promoted(copy: SyncCopy): Promise<SyncCopy> {
+    const promoted = { ...copy, isConfirmed: false, isPromoted: true } as const;
+    await this.#clones.discard(copy);
+    await this.#parts.syncCopies.set(copy.guest, promoted);
+    await this.#parts.report();
+    return promoted;
+  }
+
+  /** Keeps the clones' content as recovery points, and leaves ordinary copies. It can be interrupted and repeated. */
+  async #setAside(found: SyncCopy): Promise<void> {
+    const { clock, log, replication, storages, syncCopies } = this.#parts;
+    const copy = { ...found, isConfirmed: false, use: "RecoveryPoint" } as const;
+    await replication.abortReceives(copy.volumes[0]?.vmid ?? 0);
+    if (copy.isPromoted) await syncCopies.set(copy.guest, copy);
+    else await this.#promote(copy, ({ versions }) => versions.at(-1)?.stamp);
+    for (const ref of copy.volumes) {
+      const storage = storages.of(ref.storage)?.replication;
+      await storage?.finishBranch(ref);
+      const [base] = (await this.#inspect([ref])).map((volume) => lastReceived(volume, copy.run));
+      if (base?.job === undefined) continue;
+      const kept = await storage?.branchOff(ref, base.job, base, clock.wallMs(), true);
+      replication.onKept();
+      log.warn({ guest: copy.guest, kept }, "the synchronous copy may have writes that the guest lacks, and is kept");
     }
-    await this.#discard(name);
-    return undefined;
+    await this.#discard(copy.guest);
   }
 
-  /** It completes a promotion that was interrupted. */
   async #discard(name: string): Promise<void> {
     const { syncCopies, report } = this.#parts;
-    const hadCopy = (await syncCopies.all()).has(name);
-    if (hadCopy) await syncCopies.set(name, undefined);
+    const copy = (await syncCopies.all()).get(name);
+    this.#heldSince.delete(name);
+    if (copy) await syncCopies.set(name, undefined);
     for (const session of await this.#clones.observe()) if (session.guest === name) await this.#clones.discard(session);
-    if (hadCopy) await report();
+    if (copy && !copy.isPromoted) await report();
   }
 
   async #read(name: string, cluster: Cluster | undefined): Promise<{ guest: Guest | undefined; reading: Reading }> {
@@ -126,7 +197,8 @@ export class Target {
     return { guest: await client.get(GUESTS, { namespace, name }), reading };
   }
 
-  #volumesOf(guest: Guest): string[] {
-    return this.#parts.storages.replicatedVolumes(guest).map(({ storage, volume }) => `${storage}/${volume}`);
+  async #inspect(refs: readonly VolumeRef[]): Promise<VolumeState[]> {
+    const states = await Promise.all(refs.map((ref) => this.#parts.storages.of(ref.storage)?.inspect([ref]) ?? []));
+    return states.flat();
   }
 }

@@ -267,14 +267,14 @@ function withStart(
   status: HAResourceStatus | undefined,
   wall: string,
 ): Failover {
-  if (failover.startTime !== undefined || failover.targetNodeName !== record.node || record.state !== "Started")
-    return failover;
-  // The node has refused to start without loss, and older data were chosen.
-  if (failover.lossless && record.command.data !== undefined && record.command.data.newest !== true) {
+  if (failover.startTime !== undefined) return failover;
+  const isThere = failover.targetNodeName === record.node && record.state !== "Recovery";
+  // The node has refused to start without loss, or has failed before the start.
+  if (failover.lossless && (!isThere || (record.state === "Started" && record.command.data?.newest !== true))) {
     const { lossless: _, ageOfDataSeconds: _age, ...lossy } = failover;
     return withStart(lossy, record, status, wall);
   }
-  if (answerOf(record, status?.result)?.outcome !== "Ok") return failover;
+  if (!isThere || record.state !== "Started" || answerOf(record, status?.result)?.outcome !== "Ok") return failover;
   // A guest that was recovered while it was stopped has its data chosen only with its start.
   const ageMs = Date.parse(failover.cutTime ?? "") - Date.parse(record.command.data?.dataTime ?? "");
   return { ...(ageMs >= 0 && { ageOfDataSeconds: Math.round(ageMs / 1000) }), ...failover, startTime: wall };

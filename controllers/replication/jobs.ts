@@ -268,6 +268,7 @@ function scheduled(
       schedule,
       timeZone: spec.timeZone,
       intervalSeconds: spec.intervalSeconds,
+      isSynchronous: spec.mode === "Synchronous",
       suspended: spec.suspend,
       removing: false,
       lastAttemptTime: isAhead ? Math.floor((view.wallMs - AHEAD_REQUEUE_MS) / 1000) : seconds(status?.lastAttemptTime),

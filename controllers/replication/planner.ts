@@ -16,6 +16,7 @@ export interface Job {
   timeZone: string;
   /** In place of the schedule. */
   intervalSeconds?: number | undefined;
+  isSynchronous?: boolean;
   suspended: boolean;
   /** The job is being removed: it runs once more at once, wherever its target is. */
   removing: boolean;
@@ -67,6 +68,10 @@ const PASSING = new Set([
   "Locked",
   "Aborted",
 ]);
+/** Nothing tells when a link or a pool is back, or an agent that was away for seconds. */
+const ABSENT = new Set(["NetworkUnreachable", "ConnectionLost", "StorageMissing"]);
+/** A synchronous job joins only after a good run, and its guest may be paused until then. */
+const SYNCHRONOUS_SECONDS = 15;
 const QUICK_TRIES = 6;
 const QUICK_SECONDS = 5;
 /** An agent that is back may need so long until it receives. */
@@ -76,18 +81,17 @@ const SETTLES_SECONDS = 30;
  * The long pauses are for what somebody has to repair. A target that is back is tried at once, and what passes by
  * itself within seconds.
  */
-function retryAt({ lastAttemptTime, failCount, failure = "", targetSince = -Infinity }: Job): number {
+function retryAt({ lastAttemptTime, failCount, failure = "", targetSince = -Infinity, isSynchronous }: Job): number {
   if (lastAttemptTime < targetSince) return Math.min(targetSince, lastAttemptTime + retryDelaySeconds(failCount));
   const isPassing = PASSING.has(failure);
-  if (!isPassing && failure !== "NetworkUnreachable" && failure !== "ConnectionLost")
-    return lastAttemptTime + retryDelaySeconds(failCount);
-  // Nothing tells when a link is back, or an agent that was away for seconds. So the pauses begin short, and grow.
+  const longest = isSynchronous ? SYNCHRONOUS_SECONDS : retryDelaySeconds(failCount);
+  if (!isPassing && !ABSENT.has(failure) && !isSynchronous) return lastAttemptTime + longest;
   const doubled = backoffMs(failCount, { baseMs: QUICK_SECONDS * 1000, maxMs: Infinity }) / 1000;
   const grown = isPassing && failCount <= QUICK_TRIES ? QUICK_SECONDS * failCount : doubled;
   // Failures from before the target's return say nothing about it now. So no pause is longer than it has been back.
   const backFor = lastAttemptTime - targetSince;
   const sinceReturn = backFor < SETTLES_SECONDS ? QUICK_SECONDS : backFor;
-  return lastAttemptTime + Math.min(grown, sinceReturn, retryDelaySeconds(failCount));
+  return lastAttemptTime + Math.min(grown, sinceReturn, longest);
 }
 
 export function retryDelaySeconds(failCount: number): number {

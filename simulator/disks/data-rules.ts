@@ -197,6 +197,7 @@ export class DataRules implements DiskObserver {
         this.#world.disks.declared(after.metadata.name, names(before), names(after));
     }
     if (type.plural === GUESTS.plural && before && after) this.#guestWritten(before as Guest, after as Guest);
+    if (after !== undefined) this.#sync.written(type.plural, before, after);
     const hasSucceeded = (migration: unknown) => (migration as Migration | undefined)?.status?.state === "Succeeded";
     if (type.plural !== MIGRATIONS.plural || hasSucceeded(before) || !hasSucceeded(after)) return;
     const { spec, status } = after as Migration;

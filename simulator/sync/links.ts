@@ -14,6 +14,8 @@ export interface Clones extends Session {
   /** The boot that exports them. */
   machine: Process;
   state: TargetStatus["state"];
+  /** The target has read that they were in sync. From then on, they count as a holder of writes. */
+  isKnownInSync?: boolean;
   /** Stands for the stamps in the journal of a promotion. */
   stampOf?: Parameters<SyncTarget["promote"]>[1];
   readonly disks: { readonly ref: VolumeRef; readonly copy: Volume; content: Content; flushed: Content }[];

@@ -123,6 +123,11 @@ class MemorySource implements SyncSource {
     });
   }
 
+  async hold(guest: string): Promise<void> {
+    const open = this.#here.disks.openOn(guest, this.#here.node);
+    if (open !== undefined) this.#here.disks.sync.held.add(open);
+  }
+
   async release(guest: string): Promise<void> {
     const open = this.#here.disks.openOn(guest, this.#here.node);
     if (open !== undefined) this.#here.disks.sync.held.delete(open);
@@ -151,7 +156,10 @@ class MemoryTarget implements SyncTarget {
   }
 
   async observe() {
-    return [...this.#here.disks.sync.clones.values()].filter(({ node }) => node === this.#here.node);
+    const { disks, node, syncCopies } = this.#here;
+    const own = [...disks.sync.clones.values()].filter((clones) => clones.node === node);
+    for (const clones of own) clones.isKnownInSync ||= (await syncCopies.all()).get(clones.guest)?.wasInSync === true;
+    return own;
   }
 
   readonly promote: SyncTarget["promote"] = async ({ guest, id }, stampOf) => {
@@ -181,5 +189,7 @@ class MemoryTarget implements SyncTarget {
       await this.promote(clones, clones.stampOf);
     clones.state = "Incomplete";
     disks.sync.clones.delete(`${guest}@${node}`);
+    for (const { ref, content } of clones.isKnownInSync && disks.sync.exist(clones) ? clones.disks : [])
+      access.pool.world.onRemoved(node, ref, [content]);
   }
 }

@@ -4,7 +4,7 @@
  * - sync.write-missing: the record says InSync, and the guest has completed a write or flush that its clones lack.
  * - sync.false-claim: it was ordered to start without loss, or `lastFailover` says that it has, and it lacks records.
  */
-import { GUESTS, type Guest, HA_RESOURCES, syncInForce } from "../../crds/index.ts";
+import { GUESTS, type Guest, HA_RESOURCES, type HAResource, RECOVERY_POINTS, type RecoveryPoint, syncInForce } from "../../crds/index.ts";
 import { NAMESPACE } from "../cluster-objects.ts";
 import type { Writer } from "../disks/disks.ts";
 import { type Content, numberOf } from "../disks/records.ts";
@@ -20,6 +20,7 @@ export class SyncRules {
   readonly #violated: Violated;
   /** By guest: the session that was last written as InSync. One that a restore brings back does not count. */
   readonly #recorded = new Map<string, string | undefined>();
+  #hasSessions = false;
 
   constructor(world: Stage, violated: Violated) {
     this.#world = world;
@@ -38,10 +39,25 @@ export class SyncRules {
     } = after.status?.synchronous ?? {};
     if (syncInForce(after)?.id !== this.#recorded.get(subject)) this.#recorded.delete(subject);
     if (state === before.status?.synchronous?.state) return;
+    this.#hasSessions = true;
     this.#world.env("sync.record", { subject, state, reason, node: source, target });
     if (state !== "InSync" || disks.sync.links.get(`${subject}@${source}`)?.id !== id) return;
     this.#recorded.set(subject, id);
     time.after(2000, () => disks.migrations.reached("synced", { source, target }, "sync.at"));
+  }
+
+  /** Events for tests. */
+  written(plural: string, before: unknown, after: unknown): void {
+    if (!this.#hasSessions) return;
+    if (plural === RECOVERY_POINTS.plural && before === undefined) {
+      const { node, storage, branch } = (after as RecoveryPoint).spec.location;
+      const { content } = this.#world.disks.pool(node, storage).branches.get(branch)?.kept ?? {};
+      this.#world.env("sync.kept", { node, record: numberOf(content) });
+    }
+    if (plural !== HA_RESOURCES.plural) return;
+    const [was, is] = [before, after].map((each) => (each as HAResource | undefined)?.status?.lastFailover);
+    if (is?.startTime !== undefined && is.startTime !== was?.startTime)
+      this.#world.env("sync.failover", { node: is.targetNodeName, lossless: is.lossless === true });
   }
 
   wrote({ name, newest }: Writer, node: string): void {
@@ -58,14 +74,15 @@ export class SyncRules {
   loses({ name, newest }: Writer, node: string, content: Content): void {
     const { api, time } = this.#world;
     const key = { namespace: NAMESPACE, name };
-    if (api.peek(GUESTS, key)?.status?.synchronous?.targetNodeName !== node) return;
+    if (api.peek(GUESTS, key)?.status?.synchronous === undefined) return;
     const violated = () =>
       this.#violated("sync.false-claim", name, { node, has: numberOf(content), newest: numberOf(newest) });
     const { command, lastFailover: before } = api.peek(HA_RESOURCES, key)?.status ?? {};
-    if (command?.data?.newest) violated();
+    if (command?.data?.newest && api.peek(GUESTS, key)?.status?.synchronous?.targetNodeName === node)
+      violated();
     time.after(SHOWN_WITHIN_MS, () => {
       const { lossless, startTime } = api.peek(HA_RESOURCES, key)?.status?.lastFailover ?? {};
-      if (lossless && startTime !== before?.startTime) violated();
+      if (lossless && (startTime === undefined || startTime !== before?.startTime)) violated();
     });
   }
 }

@@ -7,23 +7,23 @@ import { simulate, untilViolation } from "../testing/thread.ts";
 import { syncFaults } from "./faults.ts";
 import { SYNC_STEPS } from "./links.ts";
 
-const service = "m101";
+const service = "m100";
 const power = (node, on = false) => ({ op: "node.power", node, on });
 const link = (up) => ({ op: "transfer.link", node: "node2", up });
 const api = (up, more = {}) => ({ op: "api.reach", up, alone: true, ...more });
 const of = (events, kind) => events.filter((event) => event.kind === kind);
 const violations = (events) => events.filter((event) => event.class === "violation" && event.because === undefined);
 
-async function play(steps, until, { synchronous = "Continue", guest = {}, defect = undefined } = {}) {
+async function play(steps, until, { synchronous = "Continue", guest = {}, defect = undefined, qdevice = false, nodes = {} } = {}) {
   const node = { power: true, network: true };
   const jobs = { node2: { schedule: "daily", synchronous } };
   const events = await (defect === undefined ? simulate : untilViolation)(
     parseScenario({
       timings: "quorate",
-      cluster: { transfer_network: true },
+      cluster: { transfer_network: true, qdevice },
       defect,
       setup: {
-        nodes: { node1: node, node2: node, node3: node },
+        nodes: { node1: node, node2: node, ...(!qdevice && { node3: node }), ...nodes },
         services: { [service]: { node: "node1", want: "started", machine: true, volumes: 2, jobs, ...guest } },
       },
       steps: Object.values(steps).map((ops) => [ops].flat()),
@@ -35,20 +35,24 @@ async function play(steps, until, { synchronous = "Continue", guest = {}, defect
   const { node: startedOn, record, newest } = of(events, "data.start").at(-1);
   const records = of(events, "sync.record");
   const reasons = records.flatMap(({ reason }) => reason ?? []);
-  return { events, start: [startedOn, newest - record], newest, records, reasons, state: records.at(-1)?.state };
+  const kept = of(events, "sync.kept").filter(({ node }) => node === "node2").map(({ record }) => record);
+  const claims = of(events, "sync.failover").map(({ lossless }) => lossless);
+  return { events, kept, claims, start: [startedOn, newest - record], newest, records, reasons, state: records.at(-1)?.state };
 }
 
 test("a failover prefers the copy in sync, loses nothing, and the job joins again in reverse", async () => {
   const jobs = { node2: { interval: 5 }, node3: { schedule: "daily", synchronous: "Continue" } };
-  const { start, records } = await play({ 25: power("node1"), 50: power("node1", true) }, 90, { guest: { jobs } });
-  assert.deepEqual(start, ["node3", 0]);
+  const { start, records, claims } = await play({ 25: power("node1"), 50: power("node1", true) }, 90, { guest: { jobs } });
+  assert.deepEqual([start, claims], [["node3", 0], [true]]);
+  assert.ok(records.at(-1).t < 65);
   assert.partialDeepStrictEqual(records.at(-1), { state: "InSync", node: "node3", target: "node1" });
 });
 
 test("a guest continues within 5 s of losing its target, and the next failover claims nothing", async () => {
-  const { start, records } = await play({ 25: link(false), 35: power("node1") }, 65);
+  const { start, records, claims, kept } = await play({ 25: link(false), 35: power("node1") }, 65);
   assert.ok(records.find(({ reason }) => reason === "TargetFailed").t < 30);
   assert.ok(start[1] > 0);
+  assert.deepEqual([claims, kept.length], [[false], 2]);
 });
 
 test("with Pause, a guest writes nothing until its target is in sync again", async () => {
@@ -96,6 +100,82 @@ if (LONG) {
       const { start, reasons } = await play(steps, until);
       assert.deepEqual([start, reasons.filter((reason) => reason !== "JoinFailed")], [["node2", 0], []]);
     });
+
+  const third = { guest: { jobs: { node2: { schedule: "daily", synchronous: "Continue" }, node3: { schedule: "daily" } } } };
+  const pool = (op, node, more = {}) => ({ op: `pool.${op}`, node, ...more });
+  const atPromotion = (...ops) => ({ op: "sync.at", step: "promote", ops });
+  const five = { ...third, nodes: { node4: { power: true, network: true }, node5: { power: true, network: true } } };
+
+  for (const [name, steps] of Object.entries({
+    "both hosts were down": { 40: [power("node1"), power("node2")] },
+    "the source continued alone, and lost its disks": {
+      40: power("node2"),
+      50: pool("lose", "node1"),
+      51: pool("mend", "node1", { empty: true }),
+      52: power("node1"),
+      55: power("node1", true),
+    },
+    "the target failed during its promotion": { 39: atPromotion(power("node2")), 40: power("node1") },
+  }))
+    test(`the clones become recovery points after a start from an older copy, when ${name}`, async () => {
+      const { start, newest, kept, claims, state } = await play({ ...steps, 130: power("node2", true) }, 170, five);
+      assert.deepEqual([start[0], claims, kept.length, state], ["node3", [false], 2, "InSync"]);
+      assert.ok(kept.every((record) => record > newest - start[1] + 20), `${kept}`);
+    });
+
+  test("a target that returns to a healthy source keeps no recovery point", async () => {
+    const { kept, records } = await play({ 25: power("node2"), 60: power("node2", true) }, 90);
+    assert.deepEqual([kept, records.at(-1).state], [[], "InSync"]);
+    assert.ok(records.at(-1).t < 75);
+  });
+
+  test("a job joins soon after the pool of its new target is back", async () => {
+    for (const op of ["lose", "fill"]) {
+      const steps = { 25: [power("node1"), pool(op, "node1")], 50: power("node1", true), 200: pool("mend", "node1") };
+      assert.equal((await play(steps, 220)).state, "InSync");
+    }
+  });
+
+  test("of two failovers, only the one from a copy in sync is lossless", async () => {
+    assert.deepEqual((await play({ 25: power("node1"), 70: power("node2") }, 110, five)).claims, [true, false]);
+  });
+
+  test("a guest that is placed again after its target has refused claims nothing", async () => {
+    assert.deepEqual((await play({ 25: power("node1"), 30: pool("fill", "node2") }, 150, third)).claims, [false]);
+  });
+
+  for (const [name, steps, node] of [
+    ["a failover", { 25: power("node1"), 150: power("node1", true) }, "node2"],
+    [
+      "a growth, when the join fails",
+      { 24: { op: "sync.at", step: "left", ops: [link(false)] }, 25: { op: "volume.grow", service }, 150: link(true) },
+      "node1",
+    ],
+  ])
+    test(`with Pause, a guest waits for its target after ${name}`, async () => {
+      const { start, newest } = await play({ ...steps, 200: power(node) }, 240, { synchronous: "Pause" });
+      assert.ok(start[1] === 0 && newest > 40 && newest < 110, `${start} ${newest}`);
+    });
+
+  test("with two hosts and a QDevice, either host may fail, and a cut between them loses nothing", async () => {
+    const two = { qdevice: true };
+    assert.deepEqual((await play({ 25: power("node1") }, 90, two)).start, ["node2", 0]);
+    const { records, state } = await play({ 25: power("node2"), 60: power("node2", true) }, 100, two);
+    assert.ok(state === "InSync" && records.find(({ reason }) => reason === "TargetFailed").t < 40);
+    const cut = { 25: [{ op: "network.pair", nodes: ["node1", "node2"], up: false }, link(false)] };
+    assert.equal((await play(cut, 90, two)).reasons[0], "TargetFailed");
+    const guest = { node: "node2", jobs: { node1: { schedule: "daily", synchronous: "Continue" } } };
+    assert.deepEqual((await play(cut, 120, { ...two, guest })).start, ["node1", 0]);
+  });
+
+  test("a mirror runs beside a session, and a promotion loses nothing", async () => {
+    const at = (site) => ({ power: true, network: true, site });
+    const nodes = { node1: at("a"), node2: at("a"), node3: at("a"), b1: at("b"), b2: at("b") };
+    const steps = { 60: { op: "promote", site: "b", service }, 130: { op: "promote", site: "a", service } };
+    const { start, records, state, kept } = await play(steps, 220, { nodes, guest: { mirror: { interval: 10 } } });
+    assert.ok(records.every(({ t, reason }) => t >= 60 || reason === undefined));
+    assert.deepEqual([start, state, kept], [["node1", 0], "InSync", []]);
+  });
 
   test("a target in maintenance passes its data on", async () => {
     const steps = { 22: { op: "maintenance", node: "node2", enable: true }, 28: power("node1") };
@@ -156,8 +236,8 @@ if (LONG) {
     ["a long outage of the API server", { 25: api(false), 65: api(true) }],
   ])
     test(`a guest leaves once for ${name}, and joins again`, async () => {
-      const { events, reasons, state } = await play(steps, 120, { synchronous: "Pause", guest: { hot_plug: true } });
-      assert.deepEqual([reasons.length, state], [1, "InSync"], `${reasons}`);
+      const { events, reasons, state, kept } = await play(steps, 120, { synchronous: "Pause", guest: { hot_plug: true } });
+      assert.deepEqual([reasons.length, state, kept], [1, "InSync", []], `${reasons}`);
       if (shows !== undefined) assert.deepEqual(reasons, ["OtherOperation"]);
       assert.ok(shows === undefined || of(events, shows).length > 0);
     });
@@ -180,12 +260,7 @@ if (LONG) {
           step === "promote" ? { 25: power("node1"), 60: power("node1", true) } : { 25: link(false), 30: link(true) };
         const until = 150 + (fault.seconds ?? 0);
         const steps = { 24: [{ op: "store.backup" }, { op: "sync.at", step, ...fault }], ...cause };
-        // A job that has reversed joins after its first good run, and a missing pool delays that by ten minutes.
-        if (name === "the source loses its pool") steps[200] = { op: "job.run", service, target: "node2" };
         const { state } = await play(steps, until);
-        // The guest has returned to its source, and the promoted disks are in the job's way.
-        if (step === "promote" && /^the target (loses power|is cut off|loses its pool)$|restored/.test(name))
-          assert.equal(state, "OutOfSync");
-        else if (!fault.needsPerson) assert.equal(state, "InSync");
+        if (!fault.needsPerson) assert.equal(state, "InSync");
       });
 }
