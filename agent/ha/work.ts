@@ -107,6 +107,8 @@ export class WorkTable {
         return end("Ok");
       } catch (error) {
         const failure = classify(error);
+        // Only a start is asked for again. The CRM would wait for the end of a move for ever.
+        if (error instanceof StartRefused && task.action === "move") return end("Failed", resultMessage(failure));
         if (error instanceof StartRefused)
           return end("TryAgain", resultMessage(failure), {
             ...(isRoutine(error) && { isRoutine: true }),
