@@ -198,6 +198,7 @@ export class NodeAgent {
       events,
       caches,
       keeper,
+      sync: this.#parts.sync,
       owner,
       guests,
       moves: this.#parts.moves,

@@ -78,7 +78,7 @@ export interface GuestParts {
   readonly replication: Pick<NodeReplication, "close" | "endpoint" | "serve" | "tick">;
   readonly owner: GuestOwner;
   readonly moves?: LiveMoves | undefined;
-  readonly sync?: Pick<NodeSync, "close" | "tick"> | undefined;
+  readonly sync?: Pick<NodeSync, "beforeMove" | "close" | "tick"> | undefined;
   readonly volumeMoves: Pick<VolumeMoves, "begin" | "idle" | "tick">;
   readonly inventory: Pick<Inventory, "close" | "reconcile" | "storages">;
   readonly recoveryPoints: Pick<RecoveryPoints, "close" | "reconcile">;

@@ -368,7 +368,7 @@ spec:
                       description: When the guest ran again.
                     lossless:
                       type: boolean
-                      description: True if it continues with every write that it saw completed. Final once startTime is set.
+                      description: True if its replicated volumes have every write that it saw completed. Final once startTime is set.
                     ageOfDataSeconds:
                       type: integer
                       format: int64

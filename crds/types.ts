@@ -5149,7 +5149,7 @@ export interface Failover {
    */
   startTime?: string;
   /**
-   * True if it continues with every write that it saw completed. Final once startTime is set.
+   * True if its replicated volumes have every write that it saw completed. Final once startTime is set.
    */
   lossless?: boolean;
   /**

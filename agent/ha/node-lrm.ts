@@ -15,7 +15,7 @@ import { commanded, knownResults } from "./guests.ts";
 import { LeaseFile } from "./lease-file.ts";
 import { type CommandResult, Lrm, type LrmOptions, type LrmSurroundings } from "./lrm.ts";
 import { NodeLease } from "./node-lease.ts";
-import { operationsOf } from "./operations.ts";
+import { type OperationsParts, operationsOf } from "./operations.ts";
 import { OthersQuorum } from "./others-quorum.ts";
 import { SelfShutdowns } from "./self-shutdowns.ts";
 import { StartGate } from "./start-gate.ts";
@@ -33,6 +33,7 @@ export interface NodeLrmOptions
   readonly owner: GuestOwner;
   readonly guests: GuestWatch;
   readonly moves?: LiveMoves | undefined;
+  readonly sync?: OperationsParts["sync"];
   readonly observe: () => LrmSurroundings;
   /** The other nodes that this host's corosync has as members. */
   readonly members: () => readonly string[];

@@ -5,6 +5,7 @@ import type { NodeCaches } from "../caches.ts";
 import type { GuestWatch } from "../guests/index.ts";
 import type { LiveMoves } from "../migration/index.ts";
 import type { GuestOwner } from "../owner/index.ts";
+import type { NodeSync } from "../sync/index.ts";
 import type { SelfShutdowns } from "./self-shutdowns.ts";
 import type { GuestOperations } from "./work.ts";
 
@@ -13,6 +14,7 @@ export interface OperationsParts {
   readonly owner: GuestOwner;
   readonly guests: GuestWatch;
   readonly moves?: LiveMoves | undefined;
+  readonly sync?: Pick<NodeSync, "beforeMove"> | undefined;
 }
 
 /** Nothing is started or moved while a live migration of the guest is not settled on this host. */
@@ -29,6 +31,7 @@ export function operationsOf(parts: OperationsParts, shutdowns: SelfShutdowns): 
   const move: GuestOperations["move"] = async (guest, target, mode, signal) => {
     const { command } = caches.record(guest) ?? {};
     await moves?.settled(guest, signal);
+    await parts.sync?.beforeMove(guest, signal);
     if (mode === "live" && moves && command && guests.running(guest) !== false) {
       await moves.send(guest, target, command, signal);
       return undefined;

@@ -76,19 +76,20 @@ for (const [name, given, obstacle, done = []] of [
   });
 
 /** A machine on n1 that has `root` and `data`. */
-function running(host, entry = {}) {
+function running(host, entry = {}, releases = true) {
   const detached = [];
   const memory = new HostMemory(host, "lab");
   const state = { guest: undefined, cluster: {} };
+  const locks = new GuestLocks(clock);
   const volumes = new HotVolumes({
     host,
     clock,
     memory,
-    locks: new GuestLocks(clock),
+    locks,
     node: "n1",
     namespace: "lab",
     storages: { of: () => undefined },
-    drivers: { hotPlug: () => ({ detach: async (_, volume) => detached.push(volume) }) },
+    drivers: { hotPlug: () => ({ detach: async (_, volume) => releases && detached.push(volume) }) },
     caches: { guest: () => state.guest, record: () => undefined, cluster: () => state.cluster },
   });
   let recorded = [{ name: "root" }, { name: "data", ...entry }];
@@ -109,7 +110,7 @@ function running(host, entry = {}) {
     }
     return { obstacle, entry: recorded[1] };
   };
-  return { state, detached, change };
+  return { state, detached, change, locks };
 }
 
 test("a volume that the guest was started with is not unused", async () => {
@@ -127,6 +128,16 @@ test("a volume is not removed for a spec that is older than one that the guest h
   assert.deepEqual([detached, entry], [[], { name: "data" }]);
   await change(6, ["root"]);
   assert.deepEqual(detached, ["data"]);
+});
+
+test("a change that makes no progress leaves a synchronous session alone", async () => {
+  using host = new FakeHost();
+  const { change, locks } = running(host, {}, false);
+  const { obstacle } = await change(1, ["root"]);
+  using session = locks.tryAcquire("web1", { operation: "Synchronous" });
+  assert.deepEqual([(await change(1, ["root"])).obstacle, session.signal.aborted], [obstacle, false]);
+  await change(2, ["root"]);
+  assert.equal(session.signal.aborted, true);
 });
 
 test("a volume is not removed while StoreWentBack holds", async () => {

@@ -41,6 +41,8 @@ import { activateAll, type StartDisksOptions } from "./start-disks.ts";
 
 /** A change that has failed is retried after this long, or when the spec changes. */
 const RETRY_MS = 20_000;
+/** A change that makes no progress ends a synchronous session only this often. */
+const LEAVE_AGAIN_MS = 600_000;
 
 export interface HotVolumesOptions extends StartDisksOptions {
   readonly drivers: Pick<Guests, "hotPlug" | "provision">;
@@ -59,6 +61,8 @@ export class HotVolumes {
   readonly #options: HotVolumesOptions;
   /** By guest, generation and volume. */
   readonly #failed = new Map<string, { readonly until: number; readonly fault: GuestFault }>();
+  /** By guest: its last attempt, if that was incomplete. */
+  readonly #stuck = new Map<string, { readonly state: string; readonly at: number; readonly fault: GuestFault }>();
 
   constructor(options: HotVolumesOptions) {
     this.#options = options;
@@ -66,7 +70,7 @@ export class HotVolumes {
 
   /** Call it every few seconds for a guest that runs here. @returns why a change is not in effect */
   async change(name: string, changes: VolumeChanges): Promise<GuestFault | undefined> {
-    const { node, caches, locks, memory, storages } = this.#options;
+    const { node, caches, clock, locks, memory, storages } = this.#options;
     const shown = caches.guest(name);
     if (shown?.status?.nodeName !== node) return undefined;
     const inSpec = volumesOf(shown).map((volume) => volume.name);
@@ -87,6 +91,12 @@ export class HotVolumes {
       return held === undefined ? leftBehind(known) : keptAfterRestore(`volume "${held}"`);
     // A migration checks the machine and chooses its volumes before it takes the lock.
     if ((caches.record(name)?.targetNodeName ?? node) !== node) return preparing(`${name} is being migrated`);
+    const [stuck, state] = [
+      this.#stuck.get(name),
+      JSON.stringify([shown.metadata.generation, shown.status.volumes, changes]),
+    ];
+    if (stuck?.state === state && clock.elapsedMs() - stuck.at < LEAVE_AGAIN_MS && locks.isHeld(name, "Synchronous"))
+      return stuck.fault;
     const request = { operation: "VolumeChange" } as const;
     using lock = locks.tryAcquire(name, request);
     if (lock === undefined) return preparing(locks.whyBusy(name, request));
@@ -96,7 +106,10 @@ export class HotVolumes {
       faults.push(await this.#attempt(shown, volume, "removed", () => this.#remove(shown, volume)));
     for (const volume of add)
       faults.push(await this.#attempt(shown, volume, "added", () => this.#add(shown, volume, changes)));
-    return faults.find((fault) => fault !== undefined);
+    const fault = faults.find((each) => each !== undefined);
+    if (fault === undefined) this.#stuck.delete(name);
+    else this.#stuck.set(name, { state, at: clock.elapsedMs(), fault });
+    return fault;
   }
 
   async #attempt(

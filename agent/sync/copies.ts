@@ -9,6 +9,7 @@ import type { Session } from "./mechanics/index.ts";
 export const READ_EVERY_MS = 5_000;
 /** A longer gap between two reads of the record could hide an `OutOfSync` and an etcd restore. */
 const LONGEST_GAP_MS = 30_000;
+const ABOVE_ALL_SECONDS = 2 ** 30;
 
 /** One quorum read of the record. */
 export interface Reading {
@@ -26,6 +27,8 @@ export interface SyncCopy extends Session, Reading {
   readonly run: number;
   readonly volumes: readonly VolumeRef[];
   readonly isConfirmed: boolean;
+  /** Besides a gap in the reads, since the last confirmation. A reboot can hide a restore. */
+  readonly doubt?: "Reboot" | "Restore";
   /** It was seen on record, so the clones are disks of one moment. */
   readonly wasInSync?: boolean;
   /** What the volumes get the clones' content for. It is stored before they do. */
@@ -52,18 +55,24 @@ const FILE = new StateFile<SyncCopy>(
 
 /** The copy after a read that was answered at `now`. Confirmation never returns. */
 export function afterReading(copy: SyncCopy, reading: Reading, now: number): SyncCopy {
-  const isUnbroken =
-    copy.bootId === reading.bootId && copy.restores === reading.restores && now - copy.askedAt <= LONGEST_GAP_MS;
-  return copy.isConfirmed && isUnbroken ? { ...copy, ...reading } : { ...copy, isConfirmed: false };
+  if (copy.restores !== reading.restores) return { ...copy, isConfirmed: false, doubt: "Restore" };
+  if (copy.bootId !== reading.bootId) return { doubt: "Reboot", ...copy, isConfirmed: false };
+  return copy.isConfirmed && now - copy.askedAt <= LONGEST_GAP_MS
+    ? { ...copy, ...reading }
+    : { ...copy, isConfirmed: false };
 }
 
 /**
- * The lineage of clones that are not confirmed. They outrank the snapshots up to their last confirmation. That one may
- * have followed a restore which was detected later, so their time is earlier.
+ * The lineage of clones that are on record, but not confirmed. They outrank the snapshots of their run; in doubt, only
+ * those up to their last confirmation. That one may have followed a restore which was detected later, so their time is
+ * earlier.
+ * @returns undefined if the newest snapshot may be newer than they are
  */
-export function unconfirmedStamp({ askedWallMs }: SyncCopy, newest: Stamp): Stamp {
-  const seconds = Math.ceil((askedWallMs + READ_EVERY_MS - Date.parse(newest.dataTime)) / 1000);
-  return stampOfSalvaged(newest, rfc3339(askedWallMs - 2 * LONGEST_GAP_MS), Math.max(0, seconds));
+export function unconfirmedStamp({ askedWallMs, doubt }: SyncCopy, newest: Stamp): Stamp | undefined {
+  const [snapshotMs, marginMs] = [Date.parse(newest.dataTime), 2 * LONGEST_GAP_MS];
+  if (doubt && snapshotMs > askedWallMs + (doubt === "Restore" ? -marginMs : marginMs)) return undefined;
+  const seconds = doubt ? Math.ceil((askedWallMs + READ_EVERY_MS - snapshotMs) / 1000) : ABOVE_ALL_SECONDS;
+  return stampOfSalvaged(newest, rfc3339(Math.max(snapshotMs, askedWallMs - marginMs)), Math.max(0, seconds));
 }
 
 export class SyncCopies {
@@ -111,6 +120,6 @@ export class SyncCopies {
   async #load(): Promise<void> {
     const { host, namespace } = this.#options;
     for (const copy of await FILE.readAll(host, PATHS.syncCopies, namespace))
-      this.#all.set(copy.guest, { ...copy, isConfirmed: copy.isConfirmed && copy.bootId === (await host.bootId()) });
+      this.#all.set(copy.guest, afterReading(copy, { ...copy, bootId: await host.bootId() }, copy.askedAt));
   }
 }

@@ -15,10 +15,13 @@ export function fateOf(copy: SyncCopy, guest: Guest | undefined, node: string, v
   // Until the guest has started elsewhere, these disks may be its newest.
   if (copy.isPromoted && laterRuns <= 0) return nodeName === copy.source ? "AskSource" : "Wait";
   if (copy.isPromoted) return nodeName === node ? "Wait" : "SetAside";
-  const isFinal = ({ stamp }: Version) => stamp?.final === true && stamp.run === copy.run;
-  if (volumes.every(({ versions }) => versions.some(isFinal))) return "Discard";
+  if (haveAllOfRun(volumes, copy.run)) return "Discard";
   // After two starts, the guest may have returned to its source by way of an older copy.
   return lastNodeName === copy.source && laterRuns <= 1 ? "AskSource" : "SetAside";
+}
+
+export function haveAllOfRun(volumes: readonly VolumeState[], run: number): boolean {
+  return volumes.every(({ versions }) => versions.some(({ stamp }) => stamp?.final === true && stamp.run === run));
 }
 
 /** Whether the source reports the disks with which the guest ran in this session. */

@@ -4,6 +4,7 @@ import { classify, QuorateError } from "../../lib/errors.ts";
 import { READ_EVERY_MS } from "./copies.ts";
 import { hostMechanics } from "./host-mechanics.ts";
 import type { SyncMechanics, SyncParts } from "./parts.ts";
+import { runBeforeMove } from "./runs.ts";
 import { Source } from "./source.ts";
 import { Target } from "./target.ts";
 
@@ -48,6 +49,11 @@ export class NodeSync {
   /** See `Target.promote`. */
   async promote(guest: string): Promise<void> {
     if (this.#cloned.has(guest) || (await this.#parts.syncCopies.all()).has(guest)) await this.#target.promote(guest);
+  }
+
+  /** See `runBeforeMove`. */
+  beforeMove(guest: string, signal: AbortSignal): Promise<void> {
+    return runBeforeMove(this.#parts, guest, signal);
   }
 
   /** Call it several times a second. Without synchronous guests, only the first call asks the host. */
@@ -97,6 +103,7 @@ export class NodeSync {
     this.#knowsSessions = true;
     const names = new Set([...wanted, ...held, ...sessions.map(({ guest }) => guest)]);
     for (const name of new Set([...names, ...this.#sources.keys()])) {
+      this.#sources.get(name)?.heedJob();
       if (busy.has(`source ${name}`)) continue;
       const source = this.#sources.get(name) ?? new Source(this.#parts, this.#mechanics, name);
       this.#sources.set(name, source);

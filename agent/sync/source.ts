@@ -1,6 +1,5 @@
 import { createHash } from "node:crypto";
 import {
-  bytesOf,
   currentRun,
   findCondition,
   GUESTS,
@@ -11,11 +10,12 @@ import {
   syncJobOf,
   whyNotSynchronous,
 } from "../../crds/index.ts";
-import { classify } from "../../lib/errors.ts";
+import { classify, QuorateError } from "../../lib/errors.ts";
 import { targetOf } from "../replication/index.ts";
 import { type GuestLock, patchStatus } from "../runtime/index.ts";
 import type { SourceStatus } from "./mechanics/index.ts";
 import { type SyncMechanics, type SyncParts, syncVolumes } from "./parts.ts";
+import { hasOwnDisks, sendRun, turnToRun } from "./runs.ts";
 import { type Action, awaitsVolume, heardMajority, type Leave, type SourceView, sourceStep } from "./step.ts";
 
 /** It lets an operation that polls for its lock, or takes none, have its turn. */
@@ -23,6 +23,7 @@ const PAUSE_MS = 5_000;
 /** Each failure stalls the guest, so a target that keeps failing is joined only this often. */
 const LONG_PAUSE_MS = 30_000;
 const QUICK_JOINS = 6;
+const QUICK_LEAVES = 3;
 const CAUGHT_UP_MS = 5_000;
 const STATE_EVERY_MS = 2_000;
 const LOCK = { operation: "Synchronous" } as const;
@@ -33,6 +34,12 @@ interface Seen {
   readonly since: number;
   failedAt?: number | undefined;
   isWarned?: boolean;
+}
+
+interface Run {
+  readonly beganAt: number;
+  endedAt?: number;
+  succeeded?: boolean;
 }
 
 /** Executes `sourceStep` for one guest. Its memory only affects timing. Times are the clock's elapsedMs. */
@@ -46,7 +53,10 @@ export class Source {
   #joinAt = -Infinity;
   /** In a row, since the target's agent is there. */
   #failedJoins = 0;
-  #run: { readonly beganAt: number; endedAt?: number; succeeded?: boolean } | undefined;
+  #joining: { readonly job: ReplicationJob; readonly outdated: AbortController } | undefined;
+  /** For other operations, since the Guest's spec last changed. */
+  #leaves: { readonly generation?: number | undefined; readonly count: number } = { count: 0 };
+  #run: Run | undefined;
   #state: { checkedAt: number; sent?: string } = { checkedAt: -Infinity };
 
   constructor(parts: SyncParts, mechanics: SyncMechanics, name: string) {
@@ -70,6 +80,14 @@ export class Source {
     if (session?.state === "Broken") await guests.observe();
     const view = this.#view(await this.#read(), session, isHeld);
     await this.#execute(sourceStep(view), view, signal);
+  }
+
+  /** A join can take long, and must not outlast its job. */
+  heedJob(): void {
+    const { job, outdated } = this.#joining ?? {};
+    const now = job && syncJobOf(this.#name, this.#parts.caches.jobs());
+    if (now?.metadata.uid !== job?.metadata.uid || now?.spec.onTargetFailure !== job?.spec.onTargetFailure)
+      outdated?.abort(new QuorateError("Aborted", "the job has changed"));
   }
 
   #warnOfWait(seen: Seen): void {
@@ -107,6 +125,9 @@ export class Source {
     const { beganAt = -Infinity, endedAt = -Infinity, succeeded = false } = this.#run ?? {};
     const [isReached, isStarting] = [this.#reaches(job), locks.isHeld(this.#name, "Start")];
     const aborted = this.#lock?.signal.aborted ? classify(this.#lock.signal.reason).message : undefined;
+    // A restarted agent assumes an activation until it knows the mirrors. A real one meets no session.
+    const busy = session && locks.isHeld(this.#name, "Activation") ? undefined : locks.whyBusy(this.#name, LOCK);
+    const changeMs = caches.cluster()?.status?.timings?.membershipChange?.milliseconds ?? Infinity;
     return {
       node,
       guest,
@@ -116,12 +137,18 @@ export class Source {
       disks: guest?.status?.vmid && session ? syncVolumes(this.#parts, guest).disks.map(({ volume }) => volume) : [],
       sessionAgeMs: now - since,
       running: guests.running(this.#name),
-      conflict: aborted ?? locks.whyBusy(this.#name, LOCK),
-      hasMajority: corosync.quorate() && heardMajority(corosync.quorum, now - (corosync.quorumAgeMs ?? 0) - failedAt),
+      conflict: aborted ?? busy,
+      keepsLeaving: this.#leavesFor(guest) >= QUICK_LEAVES,
+      hasMajority:
+        corosync.quorate() && heardMajority(corosync.quorum, now - (corosync.quorumAgeMs ?? 0) - failedAt, changeMs),
       isCaughtUp: succeeded && beganAt >= failedAt && now - endedAt < CAUGHT_UP_MS,
       mayJoin: isReached && now >= this.#joinAt && !isStarting,
       isTargetDown: (!isReached || this.#failedJoins > 1) && !isStarting,
     };
+  }
+
+  #leavesFor(guest: Guest | undefined): number {
+    return this.#leaves.generation === guest?.metadata.generation ? this.#leaves.count : 0;
   }
 
   #reaches(job: ReplicationJob | undefined): boolean {
@@ -130,6 +157,11 @@ export class Source {
 
   async #execute(action: Action, view: SourceView, signal: AbortSignal): Promise<void> {
     const { guest, job, session } = view;
+    if (action.type === "Leave" && action.reason === "OtherOperation" && guest && syncInForce(guest)) {
+      // The clones are all that is left. The operation gets its lock, and fails.
+      if (!(await hasOwnDisks(this.#parts, guest, Object.keys(session?.sizes ?? {})))) return this.#unlock();
+      this.#leaves = { generation: guest.metadata.generation, count: this.#leavesFor(guest) + 1 };
+    }
     if (action.type === "Leave") return this.#leave(guest, session?.id, action);
     if (action.type === "Resume") return this.#mechanics.source.release(this.#name);
     if (guest === undefined) return;
@@ -165,6 +197,7 @@ export class Source {
     using lock = this.#parts.locks.tryAcquire(this.#name, LOCK);
     if (lock === undefined || (await this.#isUnsupported(guest))) return;
     await this.#mechanics.source.hold(this.#name);
+    this.#run = undefined;
     this.#parts.log.warn({ guest: this.#name }, `paused until its copy on ${targetOf(job)} is in sync`);
   }
 
@@ -184,15 +217,16 @@ export class Source {
     if (await this.#isUnsupported(guest)) return;
     this.#lock = locks.tryAcquire(this.#name, LOCK);
     if (this.#lock === undefined) return;
-    const signal = AbortSignal.any([stopping, this.#lock.signal]);
+    this.#joining = { job, outdated: new AbortController() };
+    const signal = AbortSignal.any([stopping, this.#lock.signal, this.#joining.outdated.signal]);
     const unique = `${await this.#parts.host.bootId()} ${clock.elapsedMs()} ${guest.metadata.uid}`;
     const id = createHash("sha256").update(unique).digest("hex").slice(0, 16);
     const run = { run: currentRun(guest) ?? 0, reservedRun: guest.status?.reservedRun ?? 0 };
     await this.#record(guest, { state: "Joining", id, sourceNodeName: node, targetNodeName: targetOf(job), ...run });
     try {
       // No other run may replace the snapshot before it is cloned.
-      using turn = await this.#turn(job, signal);
-      const replicate = () => this.#send(guest, job, turn.signal);
+      using turn = await turnToRun(this.#parts, job, signal);
+      const replicate = () => sendRun(this.#parts, guest, job, turn.signal);
       const prepare = () => ask(guest, targetOf(job), id, signal).finally(turn.release);
       const { disks } = syncVolumes(this.#parts, guest);
       await source.join({ guest: this.#name, id }, { disks, replicate, prepare, signal });
@@ -222,33 +256,17 @@ export class Source {
   async #replicate(guest: Guest, job: ReplicationJob, signal: AbortSignal): Promise<boolean> {
     const { clock, log } = this.#parts;
     if (this.#run && clock.elapsedMs() - (this.#run.endedAt ?? Infinity) < PAUSE_MS) return false;
-    this.#run = { beganAt: clock.elapsedMs() };
+    const run: Run = { beganAt: clock.elapsedMs() };
+    this.#run = run;
     try {
-      using turn = await this.#turn(job, signal);
-      await this.#send(guest, job, turn.signal);
-      this.#run.succeeded = true;
+      using turn = await turnToRun(this.#parts, job, signal);
+      await sendRun(this.#parts, guest, job, turn.signal);
+      run.succeeded = true;
     } catch (error) {
       log.warn({ guest: this.#name }, `not replicated: ${classify(error).message}`);
     }
-    this.#run.endedAt = clock.elapsedMs();
-    return this.#run.succeeded === true;
-  }
-
-  #turn(job: ReplicationJob, signal: AbortSignal): Promise<GuestLock> {
-    const request = { operation: "Replication", name: job.metadata.name, target: targetOf(job) } as const;
-    return this.#parts.locks.acquire(this.#name, request, signal);
-  }
-
-  #send(guest: Guest, job: ReplicationJob, signal: AbortSignal): Promise<void> {
-    const { bandwidth } = job.spec;
-    const limit = bandwidth === undefined ? {} : { bytesPerSecond: bytesOf(bandwidth) };
-    const volumes = this.#parts.storages.replicatedVolumes(guest);
-    return this.#parts.replication.sendRunning(guest, targetOf(job), signal, {
-      way: {},
-      onBytes() {},
-      volumes,
-      ...limit,
-    });
+    run.endedAt = clock.elapsedMs();
+    return run.succeeded === true;
   }
 
   #read(): Promise<Guest | undefined> {

@@ -17,6 +17,8 @@ import type { SourceStatus } from "./mechanics/index.ts";
 
 /** A new session frees the space that the clones and their snapshots hold. */
 const RENEW_MS = 3_600_000;
+/** A growth that keeps failing ends a session only this often. */
+const GROW_AGAIN_MS = 600_000;
 /** Before this, the job's condition may be about an earlier session. */
 const SHOWN_WITHIN_MS = 15_000;
 /** The keeper notices a ping up to this much later. */
@@ -42,6 +44,8 @@ export interface SourceView {
   readonly isCaughtUp: boolean;
   /** The target's agent is there, and the last attempt is long enough ago. */
   readonly mayJoin: boolean;
+  /** It has left several times for the present spec. */
+  readonly keepsLeaving: boolean;
   /** The target's agent is away, or has failed repeatedly. */
   readonly isTargetDown: boolean;
 }
@@ -65,7 +69,12 @@ export function sourceStep(view: SourceView): Action {
   const record = syncInForce(guest);
   const isOwn = guest?.status?.nodeName === node;
   const isProtected = session?.state === "Joined" && record?.state === "InSync" && record.id === session.id;
-  if (isHeld && (isProtected || (session === undefined && job?.spec.onTargetFailure !== "Pause")))
+  if (
+    isHeld &&
+    (isProtected
+      ? !(needsRenewal(view) && pauses(view))
+      : session === undefined && job?.spec.onTargetFailure !== "Pause")
+  )
     return { type: "Resume" };
   if (session !== undefined) {
     if (record?.id === session.id) return isOwn ? inSession(view, session) : WAIT;
@@ -98,20 +107,19 @@ export function sourceStep(view: SourceView): Action {
 function inSession(view: SourceView, session: SourceStatus): Action {
   const { guest, job, conflict, sessionAgeMs } = view;
   const record = syncInForce(guest);
+  if (job === undefined) return leave("Inactive", "no job asks for it");
   // An isolated host must not void the copy from which its guest is about to be recovered.
   if (!view.hasMajority || guest === undefined) return WAIT;
-  if (job === undefined) return leave("Inactive", "no job asks for it");
   if (targetOf(job) !== record?.targetNodeName) return leave("Renewing", "the target has changed", pauses(view));
-  const shown = sessionAgeMs > SHOWN_WITHIN_MS ? findCondition(job, IN_SYNC)?.reason : undefined;
   if (view.running === false) {
     if (conflict !== undefined) return leave("OtherOperation", conflict);
     // Until then, the clones may be the only other holder of the last writes.
-    return shown === SYNC_REASONS.complete
+    return shownReason(view) === SYNC_REASONS.complete
       ? leave("Pending", "the guest was stopped, and joins after its start")
       : WAIT;
   }
   // The old clones are discarded before there are new ones, so a snapshot takes their place.
-  const afterRun = (action: Leave): Action => (view.isCaughtUp ? action : { type: "Replicate" });
+  const afterRun = (action: Action): Action => (view.isCaughtUp ? action : { type: "Replicate" });
   if (session.state !== "Joined") {
     const failed = leave("TargetFailed", session.message ?? "the target does not answer", pauses(view));
     return failed.hold ? afterRun(failed) : failed;
@@ -121,9 +129,20 @@ function inSession(view: SourceView, session: SourceStatus): Action {
     return leave("OtherOperation", "a volume was added");
   if (record.state === "Joining") return { type: "RecordInSync" };
   const grown = volumesOf(guest).find(({ name, size }) => bytesOf(size) > (session.sizes[name] ?? Infinity));
-  if (grown !== undefined) return leave("OtherOperation", `volume "${grown.name}" grows`);
-  if (shown !== SYNC_REASONS.unconfirmed && sessionAgeMs < RENEW_MS) return WAIT;
+  if (grown !== undefined && (!view.keepsLeaving || sessionAgeMs > GROW_AGAIN_MS))
+    return leave("OtherOperation", `volume "${grown.name}" grows`);
+  if (!needsRenewal(view)) return WAIT;
+  // Only a run of the paused guest has all its writes. The run before it keeps the pause short.
+  if (pauses(view) && !view.isHeld) return afterRun({ type: "Hold" });
   return afterRun(leave("Renewing", "the target gets new clones", pauses(view)));
+}
+
+function shownReason({ job, sessionAgeMs }: SourceView): string | undefined {
+  return sessionAgeMs > SHOWN_WITHIN_MS ? findCondition(job, IN_SYNC)?.reason : undefined;
+}
+
+function needsRenewal(view: SourceView): boolean {
+  return shownReason(view) === SYNC_REASONS.unconfirmed || view.sessionAgeMs >= RENEW_MS;
 }
 
 /** A hot-plug holds no lock while it waits for the copies. */
@@ -144,12 +163,15 @@ function leave(reason: string, message: string, hold = false): Leave {
 /**
  * Whether members with a majority were heard within this time before corosync's answer. Corosync reports quorum for
  * seconds after a cut, and a QDevice's vote counts only once the silent members have left the ring.
+ * @param membershipChangeMs stands for a silence that is not known: after it, a silent host is no member
  */
-export function heardMajority(quorum: Quorum | undefined, withinMs: number): boolean {
+export function heardMajority(quorum: Quorum | undefined, withinMs: number, membershipChangeMs: number): boolean {
   if (quorum?.state !== "Running" || withinMs < PING_NOTICED_MS) return false;
   // A host has a link to itself, which carries no pings.
   const silences = new Map(quorum.contact?.silences).set(quorum.nodeId, 0);
-  const heard = quorum.members.filter(({ nodeId }) => (silences.get(nodeId) ?? 0) <= withinMs - PING_NOTICED_MS);
+  const heard = quorum.members.filter(
+    ({ nodeId }) => (silences.get(nodeId) ?? membershipChangeMs) <= withinMs - PING_NOTICED_MS,
+  );
   const votes = heard.reduce((sum, member) => sum + member.votes, 0);
   return heard.length === quorum.members.length || votes >= quorum.votes.needed;
 }

@@ -13,22 +13,27 @@ test("a target stops confirming after a gap, a reboot or a restore, and never st
     afterReading(copy, { ...next, bootId: "b" }, 5_000),
     afterReading(copy, { ...next, restores: "True" }, 5_000),
   ])
-    assert.deepEqual(afterReading(after, next, 5_000), { ...copy, isConfirmed: false });
+    assert.partialDeepStrictEqual(afterReading(after, next, 5_000), { ...copy, isConfirmed: false });
 });
 
 test("a majority counts only the members that were heard since the failure", () => {
   const heard = (ids, ...silences) => {
     const members = ids.map((nodeId) => ({ nodeId, votes: 1 }));
     silences.push([1, 60_000]);
-    return heardMajority({ state: "Running", nodeId: 1, members, votes: { needed: 2 }, contact: { silences } }, 1_000);
+    return heardMajority(
+      { state: "Running", nodeId: 1, members, votes: { needed: 2 }, contact: { silences } },
+      1_000,
+      7_000,
+    );
   };
   assert.equal(heard([1, 2, 3], [2, 3_000], [3, 0]), true);
   assert.equal(heard([1, 2, 3], [2, 900], [3, 900]), false);
   assert.equal(heard([1, 2], [2, 3_000]), false, "the QDevice has not chosen yet");
+  assert.equal(heard([1, 2, 3]), false, "the keeper does not answer");
   assert.equal(heard([1], [2, 9_000]), true);
 });
 
-test("an old session is renewed, after a run", () => {
+test("an old session is renewed, after a run, and a growth that keeps failing seldom ends one", () => {
   const synchronous = { state: "InSync", id: "1", run: 1, reservedRun: 0, sourceNodeName: "n1", targetNodeName: "n2" };
   const view = {
     node: "n1",
@@ -43,4 +48,8 @@ test("an old session is renewed, after a run", () => {
   assert.equal(sourceStep({ ...view, sessionAgeMs: 60_000 }).type, "Wait");
   assert.equal(sourceStep(view).type, "Replicate");
   assert.partialDeepStrictEqual(sourceStep({ ...view, isCaughtUp: true }), { type: "Leave", reason: "Renewing" });
+  view.guest.spec = { volumes: [{ name: "root", size: "2Mi" }] };
+  view.session.sizes = { root: 2 ** 20 };
+  const growth = (keepsLeaving, sessionAgeMs) => sourceStep({ ...view, keepsLeaving, sessionAgeMs }).type;
+  assert.deepEqual([growth(false, 0), growth(true, 0), growth(true, 700_000)], ["Leave", "Wait", "Leave"]);
 });

@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from "node:util";
 import {
   CLUSTERS,
   type Cluster,
@@ -13,8 +14,8 @@ import { classify, QuorateError } from "../../lib/errors.ts";
 import { KeyedMutex } from "../runtime/index.ts";
 import { type Stamp, stampOfRun, type VolumeRef, type VolumeState } from "../storage/index.ts";
 import { afterReading, type Reading, type SyncCopy, unconfirmedStamp } from "./copies.ts";
-import { fateOf, holdsWrites, lastReceived } from "./fate.ts";
-import type { Session, SyncExport, SyncTarget } from "./mechanics/index.ts";
+import { fateOf, haveAllOfRun, holdsWrites, lastReceived } from "./fate.ts";
+import type { Session, SyncExport, SyncTarget, TargetStatus } from "./mechanics/index.ts";
 import { type SyncParts, syncVolumes } from "./parts.ts";
 
 /** After a failure, the source's report may be outdated, or the source may be about to fail too. */
@@ -64,7 +65,10 @@ export class Target {
 
   /** Confirms the guest's clones, or applies their fate. @returns whether anything is left of the session */
   reconcile(name: string): Promise<boolean> {
-    return this.#turns.run(name, async () => (await this.#check(name, this.#parts.caches.cluster())) !== undefined);
+    return this.#turns.run(name, async () => {
+      const found = await this.#check(name, this.#parts.caches.cluster());
+      return found !== undefined || (await this.#session(name)) !== undefined;
+    });
   }
 
   /**
@@ -110,12 +114,14 @@ export class Target {
     const isInForce = syncInForce(guest)?.id === read.id && !read.isPromoted && read.use !== "RecoveryPoint";
     const wasInSync = read.wasInSync || (id === read.id && state === "InSync");
     const copy = { ...(isInForce ? read : { ...before, isConfirmed: false }), wasInSync };
-    if (before.isConfirmed || before.wasInSync !== wasInSync) await syncCopies.set(name, copy);
-    if (before.isConfirmed !== copy.isConfirmed) await report();
+    if (!isDeepStrictEqual(before, copy)) await syncCopies.set(name, copy);
+    if (before.isConfirmed !== copy.isConfirmed || before.doubt !== copy.doubt) await report();
+    const hasEnded = isInForce && guest?.status?.state === "Stopped";
+    if (hasEnded && haveAllOfRun(await this.#inspect(copy.volumes), copy.run)) return void (await this.#discard(name));
     const fate = isInForce ? "Wait" : fateOf(copy, guest, node, await this.#inspect(copy.volumes));
     if (fate === "SetAside") return void (await this.#setAside(copy));
     if (fate === "Discard" || guest === undefined) return void (await this.#discard(name));
-    const waitMs = read.isConfirmed && reason !== "TargetFailed" ? 0 : SOURCE_HOLDS_MS;
+    const waitMs = read.isConfirmed && reason !== "TargetFailed" && reason !== "Renewing" ? 0 : SOURCE_HOLDS_MS;
     if (fate === "Wait" || !(await this.#sourceHolds({ guest, copy }, waitMs))) return { guest, copy };
     return void (await (copy.isPromoted ? this.#setAside(copy) : this.#discard(name)));
   }
@@ -155,7 +161,7 @@ export class Target {
 
   async #promoted(copy: SyncCopy): Promise<SyncCopy> {
     const promoted = { ...copy, isConfirmed: false, isPromoted: true } as const;
-    await this.#clones.discard(copy);
+    await this.#removeClones(copy.guest);
     await this.#parts.syncCopies.set(copy.guest, promoted);
     await this.#parts.report();
     return promoted;
@@ -185,8 +191,22 @@ export class Target {
     const copy = (await syncCopies.all()).get(name);
     this.#heldSince.delete(name);
     if (copy) await syncCopies.set(name, undefined);
-    for (const session of await this.#clones.observe()) if (session.guest === name) await this.#clones.discard(session);
+    await this.#removeClones(name);
     if (copy && !copy.isPromoted) await report();
+  }
+
+  /** It completes a promotion. Clones that are merely left over must not keep the guest down. */
+  async #removeClones(name: string): Promise<void> {
+    const session = await this.#session(name);
+    if (session === undefined) return;
+    await this.#clones.discard(session).catch(async (error: unknown) => {
+      if ((await this.#session(name))?.state !== "Incomplete") throw error;
+      this.#parts.log.warn({ guest: name }, `its synchronous clones are not removed yet: ${classify(error).message}`);
+    });
+  }
+
+  async #session(name: string): Promise<TargetStatus | undefined> {
+    return (await this.#clones.observe()).find(({ guest }) => guest === name);
   }
 
   async #read(name: string, cluster: Cluster | undefined): Promise<{ guest: Guest | undefined; reading: Reading }> {

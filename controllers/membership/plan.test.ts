@@ -142,6 +142,15 @@ describe("a settled cluster", () => {
       ["UDP 5405 10.6.0.0/24", "UDP 5406 10.6.1.0/24", "TCP 7474 nodes"],
     );
   });
+  test("shows the ports of synchronous replication in the networks of such jobs", () => {
+    const job = (mode, network) => ({ metadata: { name: "web1.n2" }, spec: { mode, transfer: { network } } });
+    const jobs = [job("Synchronous"), job("Synchronous", "10.7.0.0/24"), job("Asynchronous", "10.8.0.0/24")];
+    const { requiredPorts } = planMembership(settled({ jobs })).clusterStatuses.get("lab") ?? {};
+    assert.deepEqual(
+      requiredPorts?.filter(({ ports }) => ports === "8480-8607").map(({ from }) => from),
+      ["10.7.0.0/24", "nodes"],
+    );
+  });
   test("shows the port of the agents where they receive: in the network for copies, and on all links", () => {
     const links = [
       { number: 4, network: "10.6.1.0/24" },

@@ -62,7 +62,8 @@ describe("kubectl quorate create guest", { skip: whyNoControlPlane() ?? false },
   after(() => controlPlane?.stop());
 
   it("--dry-run prints exactly the objects that it would create", async () => {
-    const flags = "web1 --image debian-13 --bridge br0 --secure-boot --tpm --password-stdin --ha --copies 1";
+    const flags =
+      "web1 --image debian-13 --bridge br0 --secure-boot --tpm --password-stdin --ha --copies 1 --synchronous";
     const printed = await plugin(`${flags} --dry-run -o yaml`);
     assert.match(printed.stderr, /^warning: the Secret is printed in plain text/);
     assert.equal(await made("web1"), "");
@@ -70,6 +71,7 @@ describe("kubectl quorate create guest", { skip: whyNoControlPlane() ?? false },
     assert.equal(await made("web1"), "Secret ReplicationPolicy HAResource Guest");
     await kubectl(["diff", "--server-side", "-f", "-"], printed.stdout);
     assert.equal(await kubectl(["get", "secret/web1-cloud-init", "-o", "jsonpath={.data.password}"]), btoa("secret"));
+    assert.equal(await kubectl(["get", "replicationpolicy/web1", "-o", "jsonpath={.spec.mode}"]), "Synchronous");
     const { machine, volumes } = (await client.get(GUESTS, { namespace, name: "web1" }))?.spec ?? {};
     assert.deepEqual([machine?.firmware, machine?.tpm, volumes?.[0]?.storageName], ["UEFI", "Enabled", "tank"]);
   });

@@ -125,10 +125,16 @@ export class DataRules implements DiskObserver {
     this.#world.env("data.start", { subject: name, ...shown });
     if (content === newest) return;
     this.#sync.loses(guest, node, content);
-    const better = this.#holders(guest).find((holder) => numberOf(holder.content) > numberOf(content));
+    const resource = this.#resource(guest);
+    const holders = this.#holders(guest);
+    // Clones that are not confirmed may count as too old.
+    const clones =
+      limitMs(resource) < Infinity
+        ? []
+        : holders.map(({ node }) => ({ node, content: this.#sync.clonedOn(guest, node) }));
+    const better = [...holders, ...clones].find((holder) => numberOf(holder.content) > numberOf(content));
     if (better !== undefined && this.health.controls(KNOWN_MS))
       this.#violated("data.not-newest", name, { ...shown, holder: better.node, has: numberOf(better.content) });
-    const resource = this.#resource(guest);
     const isAccepted = resource?.metadata.annotations?.[DATA_LOSS_ANNOTATION] !== undefined;
     if (resource?.guest !== undefined || (!isAccepted && lostMs > limitMs(resource) + UNSEEN_MS))
       this.#violated("data.too-old", name, { ...shown, lostMs });

@@ -4,7 +4,15 @@
  * - sync.write-missing: the record says InSync, and the guest has completed a write or flush that its clones lack.
  * - sync.false-claim: it was ordered to start without loss, or `lastFailover` says that it has, and it lacks records.
  */
-import { GUESTS, type Guest, HA_RESOURCES, type HAResource, RECOVERY_POINTS, type RecoveryPoint, syncInForce } from "../../crds/index.ts";
+import {
+  GUESTS,
+  type Guest,
+  HA_RESOURCES,
+  type HAResource,
+  RECOVERY_POINTS,
+  type RecoveryPoint,
+  syncInForce,
+} from "../../crds/index.ts";
 import { NAMESPACE } from "../cluster-objects.ts";
 import type { Writer } from "../disks/disks.ts";
 import { type Content, numberOf } from "../disks/records.ts";
@@ -20,6 +28,8 @@ export class SyncRules {
   readonly #violated: Violated;
   /** By guest: the session that was last written as InSync. One that a restore brings back does not count. */
   readonly #recorded = new Map<string, string | undefined>();
+  /** By guest: the session that was in sync when its last start was recorded. */
+  readonly #atStart = new Map<string, string | undefined>();
   #hasSessions = false;
 
   constructor(world: Stage, violated: Violated) {
@@ -37,6 +47,8 @@ export class SyncRules {
       sourceNodeName: source = "",
       targetNodeName: target = "",
     } = after.status?.synchronous ?? {};
+    if (after.status?.run?.number !== before.status?.run?.number)
+      this.#atStart.set(subject, this.#recorded.get(subject));
     if (syncInForce(after)?.id !== this.#recorded.get(subject)) this.#recorded.delete(subject);
     if (state === before.status?.synchronous?.state) return;
     this.#hasSessions = true;
@@ -70,6 +82,14 @@ export class SyncRules {
       this.#violated("sync.write-missing", name, { node, has: numberOf(has), newest: numberOf(newest) });
   }
 
+  /** What the guest could have started from on a target that was in sync, and has not rebooted. */
+  clonedOn({ name }: Writer, node: string): Content {
+    const { sync } = this.#world.disks;
+    const clones = sync.clones.get(`${name}@${node}`);
+    const counts = clones?.state === "Exported" && clones.id === this.#atStart.get(name) && sync.exist(clones);
+    return counts ? clones.disks[0]?.content : undefined;
+  }
+
   /** It starts there without its newest records. */
   loses({ name, newest }: Writer, node: string, content: Content): void {
     const { api, time } = this.#world;
@@ -78,8 +98,7 @@ export class SyncRules {
     const violated = () =>
       this.#violated("sync.false-claim", name, { node, has: numberOf(content), newest: numberOf(newest) });
     const { command, lastFailover: before } = api.peek(HA_RESOURCES, key)?.status ?? {};
-    if (command?.data?.newest && api.peek(GUESTS, key)?.status?.synchronous?.targetNodeName === node)
-      violated();
+    if (command?.data?.newest && api.peek(GUESTS, key)?.status?.synchronous?.targetNodeName === node) violated();
     time.after(SHOWN_WITHIN_MS, () => {
       const { lossless, startTime } = api.peek(HA_RESOURCES, key)?.status?.lastFailover ?? {};
       if (lossless && (startTime === undefined || startTime !== before?.startTime)) violated();

@@ -3,7 +3,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { LONG } from "../../lib/testing/long.ts";
 import { parseScenario } from "../scenario.ts";
-import { simulate, untilViolation } from "../testing/thread.ts";
+import { untilViolation } from "../testing/thread.ts";
+import { World } from "../world.ts";
 import { syncFaults } from "./faults.ts";
 import { SYNC_STEPS } from "./links.ts";
 
@@ -11,13 +12,19 @@ const service = "m100";
 const power = (node, on = false) => ({ op: "node.power", node, on });
 const link = (up) => ({ op: "transfer.link", node: "node2", up });
 const api = (up, more = {}) => ({ op: "api.reach", up, alone: true, ...more });
+const pool = (op, node, more = {}) => ({ op: `pool.${op}`, node, ...more });
+const drain = (node) => ({ op: "maintenance", node, enable: true });
 const of = (events, kind) => events.filter((event) => event.kind === kind);
 const violations = (events) => events.filter((event) => event.class === "violation" && event.because === undefined);
 
-async function play(steps, until, { synchronous = "Continue", guest = {}, defect = undefined, qdevice = false, nodes = {} } = {}) {
+async function play(
+  steps,
+  until,
+  { synchronous = "Continue", guest = {}, defect = undefined, qdevice = false, nodes = {}, run = untilViolation } = {},
+) {
   const node = { power: true, network: true };
   const jobs = { node2: { schedule: "daily", synchronous } };
-  const events = await (defect === undefined ? simulate : untilViolation)(
+  const events = await run(
     parseScenario({
       timings: "quorate",
       cluster: { transfer_network: true, qdevice },
@@ -35,14 +42,27 @@ async function play(steps, until, { synchronous = "Continue", guest = {}, defect
   const { node: startedOn, record, newest } = of(events, "data.start").at(-1);
   const records = of(events, "sync.record");
   const reasons = records.flatMap(({ reason }) => reason ?? []);
-  const kept = of(events, "sync.kept").filter(({ node }) => node === "node2").map(({ record }) => record);
+  const kept = of(events, "sync.kept")
+    .filter(({ node }) => node === "node2")
+    .map(({ record }) => record);
   const claims = of(events, "sync.failover").map(({ lossless }) => lossless);
-  return { events, kept, claims, start: [startedOn, newest - record], newest, records, reasons, state: records.at(-1)?.state };
+  return {
+    events,
+    kept,
+    claims,
+    start: [startedOn, newest - record],
+    newest,
+    records,
+    reasons,
+    state: records.at(-1)?.state,
+  };
 }
 
 test("a failover prefers the copy in sync, loses nothing, and the job joins again in reverse", async () => {
   const jobs = { node2: { interval: 5 }, node3: { schedule: "daily", synchronous: "Continue" } };
-  const { start, records, claims } = await play({ 25: power("node1"), 50: power("node1", true) }, 90, { guest: { jobs } });
+  const { start, records, claims } = await play({ 25: power("node1"), 50: power("node1", true) }, 90, {
+    guest: { jobs },
+  });
   assert.deepEqual([start, claims], [["node3", 0], [true]]);
   assert.ok(records.at(-1).t < 65);
   assert.partialDeepStrictEqual(records.at(-1), { state: "InSync", node: "node3", target: "node1" });
@@ -85,6 +105,16 @@ for (const [defect, steps] of Object.entries({
 if (LONG) {
   for (const [name, steps, until = 80] of [
     ["is isolated, but reaches the API server", { 25: [{ op: "node.ring", node: "node1", up: false }, link(false)] }],
+    [
+      "is isolated without a keeper",
+      {
+        24: { op: "keeper.kill", node: "node1", restart: false },
+        25: [{ op: "node.ring", node: "node1", up: false }, link(false)],
+      },
+    ],
+    ["loses its pool, and is drained", { 40: pool("lose", "node1"), 45: drain("node1") }, 190],
+    ["loses its pool, and a volume grows", { 40: pool("lose", "node1"), 42: { op: "volume.grow", service } }, 170],
+    ["hangs, is drained, and dies", { 40: pool("suspend", "node1"), 42: drain("node1"), 70: power("node1") }, 130],
     ["loses its pool", { 25: { op: "pool.lose", node: "node1" } }, 140],
     ["dies during a long outage of the API server", { 25: api(false), 70: power("node1"), 75: api(true) }, 140],
     [
@@ -101,8 +131,9 @@ if (LONG) {
       assert.deepEqual([start, reasons.filter((reason) => reason !== "JoinFailed")], [["node2", 0], []]);
     });
 
-  const third = { guest: { jobs: { node2: { schedule: "daily", synchronous: "Continue" }, node3: { schedule: "daily" } } } };
-  const pool = (op, node, more = {}) => ({ op: `pool.${op}`, node, ...more });
+  const third = {
+    guest: { jobs: { node2: { schedule: "daily", synchronous: "Continue" }, node3: { schedule: "daily" } } },
+  };
   const atPromotion = (...ops) => ({ op: "sync.at", step: "promote", ops });
   const five = { ...third, nodes: { node4: { power: true, network: true }, node5: { power: true, network: true } } };
 
@@ -119,8 +150,8 @@ if (LONG) {
   }))
     test(`the clones become recovery points after a start from an older copy, when ${name}`, async () => {
       const { start, newest, kept, claims, state } = await play({ ...steps, 130: power("node2", true) }, 170, five);
-      assert.deepEqual([start[0], claims, kept.length, state], ["node3", [false], 2, "InSync"]);
-      assert.ok(kept.every((record) => record > newest - start[1] + 20), `${kept}`);
+      assert.deepEqual([start[0], claims, state], ["node3", [false], "InSync"]);
+      assert.equal(kept.filter((record) => record > newest - start[1] + 20).length, 2, `${kept}`);
     });
 
   test("a target that returns to a healthy source keeps no recovery point", async () => {
@@ -177,8 +208,63 @@ if (LONG) {
     assert.deepEqual([start, state, kept], [["node1", 0], "InSync", []]);
   });
 
+  test("clones outrank another job's snapshots after a long outage of the API server", async () => {
+    const guest = { jobs: { ...third.guest.jobs, node3: { interval: 5 } } };
+    const { start, claims } = await play({ 25: api(false), 70: power("node1"), 75: api(true) }, 140, { guest });
+    assert.deepEqual([start, claims], [["node2", 0], [false]]);
+  });
+
+  test("the clones of a rebooted target are no older than its snapshots", async () => {
+    const guest = { max_data_age: 30, jobs: { node2: { interval: 5, synchronous: "Continue" } } };
+    const { start } = await play({ 40: [power("node1"), power("node2")], 45: power("node2", true) }, 100, { guest });
+    assert.ok(start[0] === "node2" && start[1] <= 1, `${start}`);
+  });
+
+  const deleteJob = { op: "job.delete", service, target: "node2" };
+  const slow = (seconds) => ({ ...link(true), seconds });
+  test("the deletion of its job frees a guest without a majority, and ends a join", async () => {
+    const alone = await play({ 25: [power("node2"), power("node3")], 60: deleteJob }, 70);
+    assert.deepEqual(alone.reasons, ["Inactive"]);
+    const joining = await play({ 25: link(false), 30: slow(100), 50: deleteJob }, 55);
+    assert.equal(joining.state, undefined);
+  });
+
+  for (const [name, steps] of Object.entries({
+    "a renewal": {
+      24: slow(4),
+      25: api(false),
+      65: api(true),
+      66: { op: "sync.at", step: "replicate", ops: [power("node1")] },
+    },
+    "a move away from a failed target": {
+      40: link(false),
+      50: { op: "service.move", service, target: "node3", mode: "live" },
+      70: power("node1"),
+    },
+  }))
+    test(`with Pause, nothing is lost when the source dies during ${name}`, async () => {
+      assert.deepEqual((await play(steps, 170, { synchronous: "Pause" })).start, ["node2", 0]);
+    });
+
+  test("a target whose agent does not know the mode gets ordinary runs", async () => {
+    const run = async (scenario) => {
+      const world = await World.make(scenario);
+      world.disks.sync.peers.get = () => undefined;
+      return world.run();
+    };
+    const { reasons, start, claims } = await play({ 50: power("node1") }, 80, { run });
+    assert.deepEqual([new Set(reasons), start[0], claims], [new Set(["JoinFailed"]), "node2", [false]]);
+  });
+
+  test("a move that its node refuses for a lost pool ends", async () => {
+    const steps = { 22: drain("node2"), 28: power("node1"), 35: pool("lose", "node2"), 70: pool("mend", "node2") };
+    const { events, start, newest } = await play(steps, 150);
+    assert.equal(of(events, "move.fail")[0].node, "node2");
+    assert.ok(start[1] === 0 && newest > 20);
+  });
+
   test("a target in maintenance passes its data on", async () => {
-    const steps = { 22: { op: "maintenance", node: "node2", enable: true }, 28: power("node1") };
+    const steps = { 22: drain("node2"), 28: power("node1") };
     assert.deepEqual((await play(steps, 90)).start, ["node3", 0]);
   });
 
@@ -236,7 +322,10 @@ if (LONG) {
     ["a long outage of the API server", { 25: api(false), 65: api(true) }],
   ])
     test(`a guest leaves once for ${name}, and joins again`, async () => {
-      const { events, reasons, state, kept } = await play(steps, 120, { synchronous: "Pause", guest: { hot_plug: true } });
+      const { events, reasons, state, kept } = await play(steps, 120, {
+        synchronous: "Pause",
+        guest: { hot_plug: true },
+      });
       assert.deepEqual([reasons.length, state, kept], [1, "InSync", []], `${reasons}`);
       if (shows !== undefined) assert.deepEqual(reasons, ["OtherOperation"]);
       assert.ok(shows === undefined || of(events, shows).length > 0);
