@@ -21,21 +21,20 @@ export function sendRun(parts: SyncParts, guest: Guest, job: ReplicationJob, sig
  * @throws if the run fails, unless the guest is stopped and its disks are intact
  */
 export async function runBeforeMove(parts: SyncParts, name: string, signal: AbortSignal): Promise<void> {
-  const { node, caches, guests, storages } = parts;
+  const { node, caches, guests } = parts;
   const [guest, job] = [caches.guest(name), syncJobOf(name, caches.jobs())];
   const record = syncInForce(guest);
   if (!guest || !job || record?.state !== "InSync" || record.sourceNodeName !== node) return;
-  const volumes = storages.replicatedVolumes(guest).map(({ volume }) => volume);
-  if (guests.running(name) === false && (await hasOwnDisks(parts, guest, volumes))) return;
+  if (guests.running(name) === false && (await hasOwnDisks(parts, guest))) return;
   using turn = await turnToRun(parts, job, signal);
   const { bandwidth: _, ...spec } = job.spec;
   await sendRun(parts, guest, { ...job, spec }, turn.signal);
 }
 
-/** Whether these volumes can be read here. */
-export async function hasOwnDisks({ storages }: SyncParts, guest: Guest, names: readonly string[]): Promise<boolean> {
+/** Whether these volumes [all replicated ones] can be read here. */
+export async function hasOwnDisks({ storages }: SyncParts, guest: Guest, names?: readonly string[]): Promise<boolean> {
   try {
-    for (const ref of storages.replicatedVolumes(guest).filter(({ volume }) => names.includes(volume))) {
+    for (const ref of storages.replicatedVolumes(guest).filter(({ volume }) => names?.includes(volume) !== false)) {
       const storage = storages.of(ref.storage);
       const health = await storage?.health?.();
       if (health === "Missing" || health === "Suspended" || !(await storage?.inspect([ref]))?.[0]?.exists) return false;

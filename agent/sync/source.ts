@@ -157,11 +157,10 @@ export class Source {
 
   async #execute(action: Action, view: SourceView, signal: AbortSignal): Promise<void> {
     const { guest, job, session } = view;
-    if (action.type === "Leave" && action.reason === "OtherOperation" && guest && syncInForce(guest)) {
-      // The clones are all that is left. The operation gets its lock, and fails.
-      if (!(await hasOwnDisks(this.#parts, guest, Object.keys(session?.sizes ?? {})))) return this.#unlock();
-      this.#leaves = { generation: guest.metadata.generation, count: this.#leavesFor(guest) + 1 };
-    }
+    const cause = action.type === "Leave" ? action.reason : action.type;
+    if (guest && ["OtherOperation", "Inactive", "Clear"].includes(cause)) await this.#requireDisks(guest, session);
+    if (cause === "OtherOperation")
+      this.#leaves = { generation: guest?.metadata.generation, count: this.#leavesFor(guest) + 1 };
     if (action.type === "Leave") return this.#leave(guest, session?.id, action);
     if (action.type === "Resume") return this.#mechanics.source.release(this.#name);
     if (guest === undefined) return;
@@ -174,6 +173,14 @@ export class Source {
     // An operation that waits for the lock would block the run. The mechanics refuse what a session cannot survive.
     if (view.conflict !== undefined) this.#unlock();
     void this.#replicate(guest, job, signal);
+  }
+
+  /** Without them, the clones are all that is left. An operation that waits then gets its lock, and fails. */
+  async #requireDisks(guest: Guest, session: SourceStatus | undefined): Promise<void> {
+    if (syncInForce(guest)?.state !== "InSync") return;
+    if (await hasOwnDisks(this.#parts, guest, session && Object.keys(session.sizes))) return;
+    this.#unlock();
+    throw new QuorateError("DataMissing", "its disks cannot be read here, so its copy stays on record as in sync");
   }
 
   /** The only place where a joined guest continues alone. @param guest from a quorum read */

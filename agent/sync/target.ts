@@ -18,8 +18,8 @@ import { fateOf, haveAllOfRun, holdsWrites, lastReceived } from "./fate.ts";
 import type { Session, SyncExport, SyncTarget, TargetStatus } from "./mechanics/index.ts";
 import { type SyncParts, syncVolumes } from "./parts.ts";
 
-/** After a failure, the source's report may be outdated, or the source may be about to fail too. */
-const SOURCE_HOLDS_MS = 60_000;
+/** After a failure, the source may be failing too. It reports a lost pool only after a minute. */
+const SOURCE_HOLDS_MS = 90_000;
 
 interface Found {
   readonly guest: Guest;

@@ -14,6 +14,7 @@ const link = (up) => ({ op: "transfer.link", node: "node2", up });
 const api = (up, more = {}) => ({ op: "api.reach", up, alone: true, ...more });
 const pool = (op, node, more = {}) => ({ op: `pool.${op}`, node, ...more });
 const drain = (node) => ({ op: "maintenance", node, enable: true });
+const deleteJob = { op: "job.delete", service, target: "node2" };
 const of = (events, kind) => events.filter((event) => event.kind === kind);
 const violations = (events) => events.filter((event) => event.class === "violation" && event.because === undefined);
 
@@ -114,6 +115,7 @@ if (LONG) {
     ],
     ["loses its pool, and is drained", { 40: pool("lose", "node1"), 45: drain("node1") }, 190],
     ["loses its pool, and a volume grows", { 40: pool("lose", "node1"), 42: { op: "volume.grow", service } }, 170],
+    ["loses its pool, and its job", { 40: pool("lose", "node1"), 45: deleteJob }, 170],
     ["hangs, is drained, and dies", { 40: pool("suspend", "node1"), 42: drain("node1"), 70: power("node1") }, 130],
     ["loses its pool", { 25: { op: "pool.lose", node: "node1" } }, 140],
     ["dies during a long outage of the API server", { 25: api(false), 70: power("node1"), 75: api(true) }, 140],
@@ -220,7 +222,6 @@ if (LONG) {
     assert.ok(start[0] === "node2" && start[1] <= 1, `${start}`);
   });
 
-  const deleteJob = { op: "job.delete", service, target: "node2" };
   const slow = (seconds) => ({ ...link(true), seconds });
   test("the deletion of its job frees a guest without a majority, and ends a join", async () => {
     const alone = await play({ 25: [power("node2"), power("node3")], 60: deleteJob }, 70);
