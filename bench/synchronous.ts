@@ -1,17 +1,13 @@
 /** What synchronous replication costs a guest. Both pools are files on this machine, and the link is its loopback. */
 import assert from "node:assert/strict";
-import { tmpdir } from "node:os";
 import { activateVolumes } from "../agent/guests/index.ts";
 import { machineHost, tinyMachine } from "../agent/guests/testing/machine-host.ts";
-import { openStorage } from "../agent/storage/testing/open-storage.ts";
-import { joinOptions, newSession, run, syncNode } from "../agent/sync/mechanics/testing/index.ts";
+import { btrfsSyncNode, joinOptions, newSession, run } from "../agent/sync/mechanics/testing/index.ts";
 import { ensureGuestImages } from "../lab/index.ts";
 import { systemClock } from "../lib/clock.ts";
 import { median } from "./statistics.ts";
 import { machine, number, printTable } from "./table.ts";
 
-const POOL = `file=$(mktemp -p "$0"); truncate -s 2G "$file"; mkfs.btrfs -q "$file"
-mount -o loop "$file" /run/pool; rm "$file"`;
 const PROBES = [
   { count: 4_000, dd: "if=/dev/pattern of=/dev/vdb oflag=direct" },
   { count: 8_000, dd: "if=/dev/vdb of=/dev/null iflag=direct" },
@@ -24,12 +20,8 @@ export async function synchronous({ runs }: { runs: number }): Promise<void> {
   const guest = { ...tiny, volumes: [...tiny.volumes, data] };
   await using source = await machineHost(await ensureGuestImages(() => {}), "Shared");
   await using target = await machineHost(undefined, "Shared");
-  const nodeOn = async (name: string, { host }: typeof source) => {
-    await host.run("sh", ["-ec", POOL, tmpdir()], { timeoutMs: 60_000 });
-    return syncNode(name, host, openStorage(host, { name: "pool", type: "Btrfs", path: "/run/pool" }), () => guest);
-  };
-  await using n1 = await nodeOn("n1", source);
-  await using n2 = await nodeOn("n2", target);
+  await using n1 = await btrfsSyncNode("n1", source.host, guest);
+  await using n2 = await btrfsSyncNode("n2", target.host, guest);
   await n1.drivers.provision(guest, new Set(["root", "data"]));
   await n1.drivers.start(guest, { disks: await activateVolumes(n1.host, guest, n1.storage) });
   await source.untilBooted();

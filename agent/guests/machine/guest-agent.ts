@@ -45,11 +45,11 @@ export class GuestAgent implements Disposable {
   }
 
   /** Sends the command at once, even if an earlier one has no answer yet. */
-  async command(execute: string): Promise<unknown> {
+  async command(execute: string, args?: object): Promise<unknown> {
     if (this.#socket.destroyed) throw new QuorateError("NoAnswer", "the guest agent: the connection is closed");
     const answer = Promise.withResolvers<unknown>();
     this.#waiting.push(answer);
-    this.#send({ execute });
+    this.#send({ execute, arguments: args });
     return answer.promise;
   }
 

@@ -91,15 +91,19 @@ for (const [kind, { config, startHost, skip }] of Object.entries(STORAGES))
     });
 
     async function start(machine = {}) {
+      await launch(machine, "16Mi");
+      await writes();
+    }
+
+    async function launch(machine, memory) {
       const disk = (bus, i) => ({ name: `d${i}`, storageName: "tank", size: "32Mi", bus, bootOrder: i + 1 });
       const volumes = [undefined, "SCSI", "SATA"].map(disk);
-      const spec = { resources: { cpu: 1, memory: "16Mi" }, volumes, machine: { driver: "QEMU", ...machine } };
+      const spec = { resources: { cpu: 1, memory }, volumes, machine: { driver: "QEMU", ...machine } };
       guest = guestDefinition({ metadata: { name: "web1", uid: `u${++vmid}` }, spec, status: { vmid } }, "lab");
       await n1.drivers.provision(guest, new Set(guest.volumes.map(({ volume }) => volume)));
       const disks = await disksOn(n1);
       await n1.sh(`rm -f ${FOLDER}/console.log; dd of=${disks[0].path} conv=notrunc status=none`, WRITER);
       await n1.drivers.start(guest, { disks });
-      await writes();
     }
 
     async function end() {
@@ -107,6 +111,7 @@ for (const [kind, { config, startHost, skip }] of Object.entries(STORAGES))
       await n1.drivers.stop(guest, { timeoutSeconds: 0 });
       await n1.source.leave(session);
       assert.deepEqual([await n1.source.observe(), await n2.target.observe(), await n1.source.held()], [[], [], []]);
+      for (const { name } of await n2.pool.branches.list()) await n2.pool.branches.destroy(name);
       for (const { pool } of [n1, n2]) for (const ref of guest.volumes) await pool.destroy(ref);
     }
 
@@ -324,6 +329,47 @@ for (const [kind, { config, startHost, skip }] of Object.entries(STORAGES))
       await becomes("Stalled")
         .then(leaves)
         .finally(() => n2.sh(`fsfreeze -u ${POOL}`));
+    });
+
+    test("a stopped relay is noticed", async () => {
+      await start();
+      await join();
+      const [{ mark }] = await n1.drivers.sync.observe("lab");
+      await signal(n1, `quorate-link-lab.web1.${mark.disks[1].node}.service`, "SIGSTOP");
+      await becomes("Stalled");
+      await leaves();
+    });
+
+    test("the fingerprint follows the UEFI variables and the TPM state", async () => {
+      await launch({ firmware: "UEFI", tpm: "Enabled" }, "128Mi");
+      await qmp("stop");
+      await join();
+      const sums = async () => (await n1.source.stateFingerprint("web1")).trim().split("\n");
+      const first = await sums();
+      await run(n1, n2);
+      assert.deepEqual([await sums(), first.length], [first, 2]);
+      await qmp("cont");
+      await until("the firmware's writes", async () => (await sums()).every((sum) => !first.includes(sum)));
+    });
+
+    test("a disk is neither added nor removed until it has left", async () => {
+      await start({ hotPlug: "Enabled" });
+      await join();
+      guest = { ...guest, volumes: [...guest.volumes, { ...guest.volumes[1], volume: "d3", bootOrder: undefined }] };
+      await n1.drivers.provision(guest, new Set(["d3"]));
+      const attaches = async () => {
+        await n1.drivers.hotPlug(guest).attach(guest, (await disksOn(n1))[3]);
+        return (await n1.drivers.switcher(guest).volumes(guest)).has("d3");
+      };
+      const detaches = () => n1.drivers.hotPlug(guest).detach(guest, "d3");
+      assert.equal(await attaches(), false);
+      await leaves();
+      assert.equal(await attaches(), true);
+      await join();
+      assert.equal(await detaches(), false);
+      assert.match(JSON.stringify(await qmp("query-block")), /volume-d3/);
+      await leaves();
+      await until("the removal", detaches);
     });
 
     test("each flush arrives, and the export needs its key", async () => {

@@ -71,11 +71,13 @@ export class Links {
 
   /** Adds the block node `syncLinkOf` of each disk. */
   async connect(qmp: MigrationMonitor, signal: AbortSignal): Promise<void> {
+    // A mirror reads a discarded range of a zvol as data.
+    const options = { discard: "unmap", "detect-zeroes": "unmap", "tls-creds": CREDENTIALS };
     for (const { node, volume } of this.#mark.disks) {
       const server = { type: "unix", path: `${node}.sock` };
-      const link = { driver: "nbd", "node-name": syncLinkOf(node), server, export: volume, discard: "unmap" };
+      const link = { driver: "nbd", "node-name": syncLinkOf(node), server, export: volume };
       const isAdded = () =>
-        qmp.run("blockdev-add", { ...link, "tls-creds": CREDENTIALS }).then(Boolean, (error: unknown) => {
+        qmp.run("blockdev-add", { ...link, ...options }).then(Boolean, (error: unknown) => {
           // The relay does not listen yet.
           if (classify(error).message.includes("Failed to connect")) return false;
           throw error;
@@ -92,12 +94,15 @@ export class Links {
     for (const [disk, probe] of this.#probes) {
       const relay = relays.get(relayOf(mark, disk));
       if (hasEnded(relay)) return { state: "Broken", message: `the connection of volume "${disk.volume}" has ended` };
-      const counters = await host.readFile(`/proc/${relay?.mainPid}/io`).catch(() => undefined);
-      const now = { at: clock.elapsedMs(), bytes: Number(/^wchar: (\d+)/m.exec(String(counters))?.[1] ?? 0) };
+      const read = (file: string) => host.readFile(`/proc/${relay?.mainPid}/${file}`).then(String, () => "");
+      const [counters, status] = await Promise.all([read("io"), read("status")]);
+      const now = { at: clock.elapsedMs(), bytes: Number(/^wchar: (\d+)/m.exec(counters)?.[1] ?? 0) };
       const since = this.#unanswered.get(disk);
       if (since === undefined || now.bytes - since.bytes >= PROGRESS_BYTES) this.#unanswered.set(disk, now);
       else if (now.at - since.at >= STALLED_AFTER_MS)
         problem = { state: "Stalled", message: `the target does not answer for volume "${disk.volume}"` };
+      // Probes bypass the relay, so they prove nothing while it is stopped.
+      if (/^State:\s+T/im.test(status)) continue;
       probe.check().then(
         () => this.#unanswered.delete(disk),
         () => {},

@@ -28,6 +28,7 @@ import {
   syncMarkFile,
   syncPauseFile,
 } from "./marks.ts";
+import { Trims } from "./trims.ts";
 
 const PROBE_EVERY_MS = 500;
 
@@ -54,6 +55,7 @@ type Health = LinkProblem | { readonly state: "Joining" | "Joined" };
 export class SyncMachines {
   readonly exports: SyncExports;
   readonly #parts: Parts;
+  readonly #trims: Trims;
   readonly #turns = new KeyedMutex();
   /** All by guest. */
   readonly #joins = new Map<string, { readonly id: string; readonly ended: AbortController }>();
@@ -62,6 +64,7 @@ export class SyncMachines {
 
   constructor(parts: Parts) {
     this.#parts = parts;
+    this.#trims = new Trims(parts.clock);
     this.exports = new SyncExports(parts);
   }
 
@@ -86,6 +89,7 @@ export class SyncMachines {
       try {
         using qmp = await this.#connect(key);
         const mark = await this.#begin(qmp, key, id, volumes);
+        await this.#trimIfDue(key, signal);
         await holdMirrors(qmp, mark.disks, signal);
         const endpoint = await unlessAborted(prepare, signal);
         const links = this.#linksOf(mark, endpoint);
@@ -228,6 +232,18 @@ export class SyncMachines {
     });
   }
 
+  /** Before the mirrors, which would copy each discarded range. */
+  async #trimIfDue(key: GuestKey, signal: AbortSignal): Promise<void> {
+    const { holds, monitors } = this.#parts;
+    if (!this.#trims.isDue(key) || (await this.#isHeld(key))) return;
+    const work = async () => {
+      using agent = await monitors.agent(key);
+      await unlessAborted(() => this.#trims.trim(key, agent), signal);
+    };
+    // A guest joins with or without a guest agent.
+    await holds.afterHolds(key, work).catch(() => {});
+  }
+
   /** Cuts the links if the target fails or the signal aborts. Nothing else ends a command that waits for them. */
   async #whileHealthy(mark: SyncMark, links: Links, outer: AbortSignal, work: (signal: AbortSignal) => Promise<void>) {
     const [failed, done] = [new AbortController(), new AbortController()];
@@ -262,6 +278,7 @@ export class SyncMachines {
     await dropMirrors(qmp, signal);
     this.#writeErrors.delete(guestId(mark));
     await insertQuorums(qmp, mark.disks);
+    await this.#trims.watch(qmp, mark.disks);
     // A write between the mirror and the quorum would reach only the local disk.
     if (wasRunning || wasResumed) throw new QuorateError("Aborted", `guest "${mark.name}" was resumed while it joined`);
     if (resumes && !(await this.#isHeld(mark))) await qmp.run("cont");
@@ -274,6 +291,7 @@ export class SyncMachines {
     const resumes = isHeld || (await hasQuorums(qmp, mark.disks)) ? await this.#pause(qmp, mark) : mark.resumes;
     await limitWrites(qmp.run, 0);
     await dropMirrors(qmp, signal);
+    await this.#trims.unwatch(qmp, mark, mark.disks);
     await removeQuorums(qmp, mark.disks, signal);
     if (resumes && !isHeld && ["paused", "io-error"].includes(await qmp.runState())) await qmp.run("cont");
     await qmp.run("object-del", { id: CREDENTIALS }).catch((error: unknown) => {

@@ -1,6 +1,8 @@
 /** Both ends of synchronous replication for the guest lab/web1. Only systemd and the protocol are played. */
+
 import assert from "node:assert/strict";
 import { randomUUID } from "node:crypto";
+import { tmpdir } from "node:os";
 import { processLog } from "../../../../lib/log.ts";
 import { type GuestDefinition, Guests, MachineSupport } from "../../../guests/index.ts";
 import type { Host } from "../../../host/index.ts";
@@ -8,8 +10,11 @@ import { replicate } from "../../../replication/index.ts";
 import { startTransferServer, TransferClient } from "../../../replication/transfer/index.ts";
 import { testAuthority } from "../../../replication/transfer/testing/index.ts";
 import type { StorageDriver } from "../../../storage/index.ts";
+import { openStorage } from "../../../storage/testing/open-storage.ts";
 import { HostSyncSource, HostSyncTarget, type JoinOptions, type Session } from "../index.ts";
 
+const POOL = `file=$(mktemp -p "$0"); truncate -s 2G "$file"; mkfs.btrfs -q "$file"
+mount -o loop "$file" /run/pool; rm "$file"`;
 const address = "127.0.0.1";
 const authority = testAuthority();
 
@@ -51,6 +56,12 @@ export async function syncNode(name: string, host: Host, pool: StorageDriver, gu
     },
   };
   return node;
+}
+
+/** Gives a `machineHost` a btrfs as its storage. */
+export async function btrfsSyncNode(name: string, host: Host, guest: GuestDefinition): Promise<SyncNode> {
+  await host.run("sh", ["-ec", POOL, tmpdir()], { timeoutMs: 60_000 });
+  return syncNode(name, host, openStorage(host, { name: "pool", type: "Btrfs", path: "/run/pool" }), () => guest);
 }
 
 /** An ordinary run. @returns for each volume, whether it was full or incremental */
