@@ -16,7 +16,7 @@ import {
   truncateSync,
   writeFileSync,
 } from "node:fs";
-import { join } from "node:path";
+import { basename, join } from "node:path";
 import { cacheFolder, type Progress, withLock } from "../tools/index.ts";
 import { ensureGoProgram } from "./go-program.ts";
 import { buildKernel, fetchKernel } from "./kernel.ts";
@@ -101,15 +101,19 @@ async function addGuestAgent(work: string, root: string): Promise<void> {
   mkdirSync(work);
   await run(["apt-get", "download", "--quiet", "qemu-guest-agent"], { cwd: work, timeoutMs: 300_000 });
   await run(["dpkg-deb", "--extract", ...globSync(join(work, "*.deb")), work]);
-  const program = join(root, "sbin/qemu-ga");
-  copyFileSync(join(work, "usr/sbin/qemu-ga"), program);
-  for (const [library] of (await run(["ldd", program])).stdout.matchAll(/\/\S+/g))
-    cpSync(realpathSync(library), join(root, library));
+  await addProgram(join(work, "usr/sbin/qemu-ga"), root);
   writeFileSync(join(root, "etc/freeze-hook"), "#!/bin/sh\n", { mode: 0o755 });
   appendFileSync(join(root, "etc/inittab"), "::respawn:/sbin/qemu-ga -t /run -F/etc/freeze-hook -p /dev/vport*p1\n");
 }
 
-async function writeImage(root: string, image: string): Promise<void> {
+/** With the libraries that it uses on this machine. */
+export async function addProgram(program: string, root: string): Promise<void> {
+  copyFileSync(program, join(root, "sbin", basename(program)));
+  for (const [library] of (await run(["ldd", program])).stdout.matchAll(/\/\S+/g))
+    cpSync(realpathSync(library), join(root, library));
+}
+
+export async function writeImage(root: string, image: string): Promise<void> {
   writeFileSync(image, "");
   truncateSync(image, ROOT_BYTES);
   await run([

@@ -13,6 +13,7 @@ export { ensureHostPackages } from "./packages.ts";
 export { whyNoLab } from "./requirements.ts";
 export { type RunOptions, type RunResult, run } from "./run.ts";
 export { type Site, type SiteNames, type Sites, sitesDown, sitesUp } from "./sites.ts";
+export { writeSqliteGuest } from "./sqlite-guest.ts";
 export { labProcesses, labsHeldBy, tearDown } from "./tear-down.ts";
 export { type LabOptions, labUp } from "./up.ts";
 export { waitFor } from "./wait.ts";

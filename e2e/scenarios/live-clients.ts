@@ -37,6 +37,9 @@ export interface Records {
 export class RecordClient implements Disposable {
   /** The last record that the guest has on both volumes, by its own word. */
   acknowledged = 0;
+  /** The longest wait for an acknowledgement. */
+  slowestMs = 0;
+  pauseMs: number;
   /** Why the connection has ended. */
   failure: Error | undefined;
   readonly #child: ChildProcessWithoutNullStreams;
@@ -46,6 +49,7 @@ export class RecordClient implements Disposable {
 
   private constructor(lab: Lab, address: string, pace: Pace) {
     this.#pace = pace;
+    this.pauseMs = pace.pauseMs;
     this.#child = busybox(lab, "nc", address, "7000");
     this.#answers = createInterface(this.#child.stdout)[Symbol.asyncIterator]();
   }
@@ -88,11 +92,12 @@ export class RecordClient implements Disposable {
 
   async #write(): Promise<never> {
     for (;;) {
-      const next = this.acknowledged + 1;
+      const [next, askedAt] = [this.acknowledged + 1, clock.elapsedMs()];
       const answer = await this.#ask(`write ${next}`);
       if (answer !== String(next)) throw new Error(`record ${next}: the guest said ${answer}`);
       this.acknowledged = next;
-      await clock.sleep(this.#pace.pauseMs);
+      this.slowestMs = Math.max(this.slowestMs, clock.elapsedMs() - askedAt);
+      await clock.sleep(this.pauseMs);
     }
   }
 

@@ -12,11 +12,11 @@ import { SHARED } from "./shared-guest.ts";
 export const PATIENCE_MS = 180_000;
 
 /** A cluster without guests, with ZFS (`tank`), btrfs (`trees`) and shared storage. */
-export async function installLiveCluster(lab: Lab): Promise<Installed> {
+export async function installLiveCluster(lab: Lab, settings: object = {}): Promise<Installed> {
   mkdirSync(join(lab.shared, SHARED), { recursive: true });
   const installed = await Installed.install(lab);
   const shared = { name: SHARED, type: "Directory", path: `/srv/shared/${SHARED}`, shared: true };
-  await installed.applyCluster({ storages: [...STORAGES, shared] });
+  await installed.applyCluster({ storages: [...STORAGES, shared], ...settings });
   await installed.untilQuorate(PATIENCE_MS);
   return installed;
 }
@@ -31,6 +31,7 @@ export interface LiveGuest {
   /** More settings of the volume `records`, and more volumes. */
   readonly records?: object;
   readonly volumes?: readonly object[];
+  readonly machine?: object;
 }
 
 /** Starts it on n1, under HA. @returns its address, for `RecordClient` and `Pings` */
@@ -41,7 +42,7 @@ export async function startLiveGuest(installed: Installed, guest: LiveGuest): Pr
   const spec = {
     initialNodeName: "n1",
     resources: { memory: "96Mi" },
-    machine: { ...boot, networks: [{ name: "lan", bridge: "br0" }] },
+    machine: { ...boot, networks: [{ name: "lan", bridge: "br0" }], ...guest.machine },
     volumes: [
       { name: "root", storageName, size: "64Mi" },
       ...(hasWitness ? [{ name: "witness", storageName: SHARED, size: "1Mi" }] : []),

@@ -1,27 +1,31 @@
+/** A client commits numbered transactions to SQLite in a guest on btrfs, and remembers each acknowledgement. */
+
 import assert from "node:assert/strict";
 import { after, describe, it } from "node:test";
 import { findCondition, type HAResource, IN_SYNC } from "../../crds/index.ts";
-import { type LabHost, whyNoLab } from "../../lab/index.ts";
+import { type LabHost, whyNoLab, writeSqliteGuest } from "../../lab/index.ts";
 import { NAMESPACE } from "../../lab/installed/index.ts";
 import { systemClock as clock } from "../../lib/clock.ts";
+import { profileTimings } from "./failover-profile.ts";
 import { RecordClient } from "./live-clients.ts";
 import { beginMove, installLiveCluster, PATIENCE_MS, startLiveGuest, untilMoveEnds } from "./live-guest.ts";
 import { sceneOf } from "./scene.ts";
-import { explainFailures, until } from "./web1.ts";
+import { explainFailures, typeInto, until } from "./web1.ts";
 
 const ROUNDS = Number(process.env.QUORATE_ROUNDS ?? 20);
 const [GUEST, JOB] = ["db1", "db1.n2"];
 const EXPORT = `quorate-export-${NAMESPACE}.${GUEST}.service`;
+const BACKUPS = "/srv/shared/backups";
 const BALLAST = "/srv/btrfs/ballast";
 const FILL = `for size in 1G 64M 1M; do while fallocate -l $size $(mktemp ${BALLAST}.XXXXXX); do :; done; done
 cat /dev/zero >${BALLAST}; sync`;
 
 type Change = (target: LabHost) => Promise<unknown>;
 const FAULTS: Record<string, readonly [strike: Change, mend: Change]> = {
+  "cut off": [(host) => host.cut(), (host) => host.heal().then(() => host.powerOn())],
   killed: [(host) => host.kill(EXPORT), async () => {}],
   // The next session ends the frozen export.
   frozen: [(host) => host.freeze(EXPORT), async () => {}],
-  "cut off": [(host) => host.cut(), (host) => host.heal()],
   full: [(host) => host.run("sh", ["-c", FILL]), (host) => host.run("sh", ["-c", `rm ${BALLAST}*; sync`])],
 };
 
@@ -29,8 +33,10 @@ describe("synchronous replication", { skip: whyNoLab() ?? false }, () => {
   let address: string;
   let client: RecordClient;
   const scene = sceneOf("synchronous", async (lab) => {
-    const installed = await installLiveCluster(lab);
-    address = await startLiveGuest(installed, { name: GUEST, storageName: "trees", copies: ["n2"] });
+    for (const host of lab.hosts) await writeSqliteGuest(host.diskPath("/var/lib/quorate/images/sqlite.raw"));
+    const installed = await installLiveCluster(lab, profileTimings());
+    const machine = { image: "sqlite", agent: "Enabled", hotPlug: "Enabled", tpm: "Enabled" };
+    address = await startLiveGuest(installed, { name: GUEST, storageName: "trees", copies: ["n2"], machine });
     ({ client } = await RecordClient.connect(lab, address));
     await installed.patch("replicationjob", JOB, { mode: "Synchronous" });
     return installed;
@@ -40,6 +46,14 @@ describe("synchronous replication", { skip: whyNoLab() ?? false }, () => {
 
   const record = async () => (await scene().installed.guest(GUEST)).status?.synchronous;
   const lastFailover = async () => (await scene().installed.get<HAResource>("haresource", GUEST)).status?.lastFailover;
+
+  const inGuest = (line: string) => typeInto(scene(), GUEST, line);
+  const edit = (op: string, path: string, value?: unknown) => {
+    const patch = JSON.stringify([{ op, path: `/spec/volumes/${path}`, value }]);
+    return scene().installed.kubectl(["patch", "guest", GUEST, "--type=json", "-p", patch]);
+  };
+  const extra = async () =>
+    (await scene().installed.guest(GUEST)).status?.volumes?.find(({ name }) => name === "extra");
 
   async function untilInSync(former?: string) {
     const { lab, installed } = scene();
@@ -58,28 +72,90 @@ describe("synchronous replication", { skip: whyNoLab() ?? false }, () => {
   /** Waits for the failover from a host that is off. @returns how many acknowledged records are missing */
   async function recoveryFrom(source: LabHost) {
     const hasStarted = async () => {
-      const { sourceNodeName, startTime } = (await lastFailover()) ?? {};
-      return (
-        sourceNodeName === source.name &&
-        startTime !== undefined &&
-        (await scene().installed.guest(GUEST)).status?.nodeName !== source.name
-      );
+      const { state, lastNodeName } = (await scene().installed.guest(GUEST)).status ?? {};
+      return state === "Running" && lastNodeName !== source.name;
     };
     await until("the failover", hasStarted, PATIENCE_MS);
+    assert.equal((await lastFailover())?.sourceNodeName, source.name);
+    await source.powerOn();
     using before = client;
     const connected = await RecordClient.connect(scene().lab, address);
     client = connected.client;
+    assert.ok(connected.found.last.every(Number.isInteger), "the database is damaged");
     const missing = Math.max(0, before.acknowledged - Math.min(...connected.found.last));
     console.log(`    ${missing} of ${before.acknowledged} acknowledged records are missing`);
     return { missing, lossless: (await lastFailover())?.lossless === true };
   }
 
-  for (let round = 1; round <= ROUNDS; round++)
-    it(`loses no acknowledged record in power cut ${round}`, async () => {
-      const { source } = await untilInSync();
-      await clock.sleep(Math.random() * 5_000);
+  async function losesNothing() {
+    const { source } = await untilInSync();
+    // Without pauses, the cut meets a transaction.
+    client.pauseMs = 0;
+    await clock.sleep(Math.random() * 3_000);
+    await source.powerOff();
+    assert.deepEqual(await recoveryFrom(source), { missing: 0, lossless: true });
+  }
+
+  it("joins again after a hot-plug", async () => {
+    const { id } = await untilInSync();
+    await edit("add", "-", { name: "extra", storageName: "trees", size: "8Mi" });
+    await inGuest("test -b /dev/vdc");
+    await untilInSync(id);
+  });
+
+  it("joins again after a volume has grown", async () => {
+    const { id } = await untilInSync();
+    await edit("replace", "2/size", "16Mi");
+    await inGuest("grep -x 32768 /sys/block/vdc/size");
+    await untilInSync(id);
+  });
+
+  it("joins again after a storage move", async () => {
+    const { id } = await untilInSync();
+    await edit("replace", "2/storageName", "tank");
+    await until("the move", async () => (await extra())?.storageName === "tank");
+    await untilInSync(id);
+  });
+
+  it("keeps its session through a snapshot and a backup", async () => {
+    const { lab, installed } = scene();
+    const { id } = await untilInSync();
+    await installed.kubectl(["create", "secret", "generic", "vault", "--from-literal=RESTIC_PASSWORD=lab"]);
+    await lab.host("n1").run("mkdir", [BACKUPS]);
+    const spec = { secretName: "vault", folder: { path: BACKUPS } };
+    await installed.apply({ kind: "BackupStore", metadata: { name: "folder" }, spec });
+    await installed.plugin("snapshot", "create", GUEST, "joined");
+    assert.equal((await untilInSync()).id, id);
+    await installed.plugin("backup", "create", GUEST, "--store", "folder");
+    assert.equal((await untilInSync()).id, id);
+  });
+
+  it("then loses nothing in a power cut, also in the grown part of the new volume", async () => {
+    await untilInSync();
+    await inGuest("echo kept | dd of=/dev/vdc bs=1M seek=15 conv=fsync");
+    await losesNothing();
+    assert.equal(await inGuest("dd if=/dev/vdc bs=1M skip=15 2>/dev/null | head -c 5"), "kept");
+  });
+
+  it("joins again after a volume is removed", async () => {
+    const { id } = await untilInSync();
+    await edit("remove", "2");
+    await until("the removal", async () => (await extra())?.detached === true);
+    await untilInSync(id);
+  });
+
+  for (const [name, [strike, mend]] of Object.entries(FAULTS))
+    it(`continues when the target is ${name}, and makes no false claim when the source dies too`, async () => {
+      const { id, source, target } = await untilInSync();
+      client.slowestMs = 0;
+      await strike(target);
+      await until("the end of the session", () => record().then((now) => now?.state !== "InSync" || now.id !== id));
+      await client.writesOn();
+      console.log(`    ${name}: the slowest transaction took ${client.slowestMs} ms`);
       await source.powerOff();
-      assert.deepEqual(await recoveryFrom(source), { missing: 0, lossless: true });
+      await mend(target);
+      const { missing, lossless } = await recoveryFrom(source);
+      assert.ok(missing === 0 || !lossless);
     });
 
   it("keeps its session while both agents restart", async () => {
@@ -122,18 +198,5 @@ describe("synchronous replication", { skip: whyNoLab() ?? false }, () => {
     }
   });
 
-  for (const [name, [strike, mend]] of Object.entries(FAULTS))
-    it(`continues when the target is ${name}, and makes no false claim when the source dies too`, async () => {
-      const { id, source, target } = await untilInSync();
-      await strike(target);
-      const struckAt = clock.elapsedMs();
-      await client.writesOn();
-      console.log(`    ${name}: the guest wrote again after ${clock.elapsedMs() - struckAt} ms`);
-      await until("the end of the session", () => record().then((now) => now?.state !== "InSync" || now.id !== id));
-      await client.writesOn();
-      await source.powerOff();
-      await mend(target);
-      const { missing, lossless } = await recoveryFrom(source);
-      assert.ok(missing === 0 || !lossless);
-    });
+  for (let round = 1; round <= ROUNDS; round++) it(`loses no transaction in power cut ${round}`, losesNothing);
 });

@@ -180,6 +180,10 @@ export const TOPICS: Readonly<Record<string, Topic>> = {
     only: ["lab/machines/zvol-guest.lab.test.ts"],
   },
   "zvol-live": { about: "live moves between two real QEMUs on zvols", only: ["lab/machines/zvol-live.lab.test.ts"] },
+  "zvol-sync": {
+    about: "twenty promotions of a synchronous copy with a database, on ZFS in the kernel (QUORATE_ROUNDS=20)",
+    only: ["lab/machines/zfs-sync.lab.test.ts"],
+  },
   "zfs-container": {
     about: "a container on ZFS in the kernel, under AppArmor",
     only: ["lab/machines/zfs-container.lab.test.ts"],
@@ -200,7 +204,7 @@ export const TOPICS: Readonly<Record<string, Topic>> = {
   },
   "sync-mechanics": {
     about: "synchronous replication of a real QEMU, on btrfs and zfs-fuse",
-    only: ["agent/sync/mechanics/mechanics.host.test.ts"],
+    only: ["agent/sync/mechanics/mechanics.host.test.ts", "agent/sync/mechanics/trim.host.test.ts"],
   },
   machines: {
     about: "QEMU guests with every kind of hardware, and their guest agent",

@@ -11,15 +11,24 @@ export const onKernelZfs = {
   skip: whyNoMachine() ?? (process.env.QUORATE_LONG !== "1" && "needs ZFS in the kernel: make test-long"),
 };
 
+export const PROGRAM = `${SECOND_DISK}/node ${SECOND_DISK}/lib/play.mjs`;
+
 /** Only LXC's profiles are loaded, because an emulated CPU compiles them slowly. */
 const PLAY = `ip link set lo up; apparmor_parser --replace /etc/apparmor.d/usr.bin.lxc-start
   for pool; do truncate -s 4G /srv/$pool; zpool create $pool /srv/$pool; done
-  export QUORATE_STORAGE=zvol; ${SECOND_DISK}/node ${SECOND_DISK}/lib/play.mjs 2>&1 | tee /dev/ttyS0`;
+  export QUORATE_STORAGE=zvol; ${PROGRAM} 2>&1 | tee /dev/ttyS0`;
 
 /** @param name of the console's log, which has the output as it comes. @returns what the program printed */
 export async function playOnZfs(name: string, program: string, pools: readonly string[]): Promise<string> {
-  const folder = mkdtempSync(join(tmpdir(), "quorate-zvol-"));
   await using made = new AsyncDisposableStack();
+  const machine = await machineWith(name, program, made);
+  return (await machine.run(["bash", "-eo", "pipefail", "-c", PLAY, "bash", ...pools], { timeoutMs: 1_200_000 }))
+    .stdout;
+}
+
+/** Starts a machine in which `PROGRAM` runs this program. It ends with `made`. */
+export async function machineWith(name: string, program: string, made: AsyncDisposableStack): Promise<Machine> {
+  const folder = mkdtempSync(join(tmpdir(), "quorate-zvol-"));
   made.defer(() => rmSync(folder, { recursive: true }));
   const [files, secondDisk] = [`${folder}/files`, `${folder}/disk.raw`];
   await ensureHostPackages();
@@ -29,6 +38,5 @@ export async function playOnZfs(name: string, program: string, pools: readonly s
   const machine = await Machine.start({ name, purpose: "Storage", secondDisk });
   made.defer(() => machine.end());
   await machine.mountSecondDisk();
-  return (await machine.run(["bash", "-eo", "pipefail", "-c", PLAY, "bash", ...pools], { timeoutMs: 1_200_000 }))
-    .stdout;
+  return machine;
 }
