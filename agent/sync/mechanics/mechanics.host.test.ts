@@ -464,6 +464,30 @@ for (const [kind, { config, startHost, skip }] of Object.entries(STORAGES))
       }
     });
 
+    test("a machine that is exiting counts as ended", async () => {
+      await start();
+      await join();
+      // Its last flush waits for the target.
+      await signal(n2, EXPORT, "SIGSTOP");
+      await becomes("Stalled");
+      const hasEnded = async () => (await n1.source.observe())[0].hasEnded;
+      assert.equal(await hasEnded(), undefined);
+      await signal(n1, MACHINE, "SIGTERM");
+      await until("the exit", hasEnded);
+      await signal(n1, MACHINE, "SIGKILL");
+    });
+
+    test("a hold that waits for a frozen target times out, and the machine can leave", async () => {
+      await start();
+      await join();
+      await signal(n2, EXPORT, "SIGSTOP");
+      await becomes("Stalled");
+      await assert.rejects(n1.source.hold("web1"));
+      await n1.source.leave(session, { hold: true });
+      await n1.source.release("web1");
+      await leaves();
+    });
+
     test("a join is undone after a restart of the agent at each step", async () => {
       await start();
       for (let n = 1; await diesAfter(n, n1, join); n++) await leaves();

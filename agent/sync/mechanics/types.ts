@@ -44,6 +44,8 @@ export interface SourceStatus extends Session {
    */
   readonly state: "Joining" | "Joined" | "Stalled" | "Broken";
   readonly message?: string;
+  /** It is `Broken` because the process has ended or is exiting. */
+  readonly hasEnded?: true;
   /** The sizes of the joined disks in bytes, by volume. */
   readonly sizes: Readonly<Record<string, number>>;
 }
@@ -64,7 +66,7 @@ export interface SyncSource {
    */
   leave(session: Session, options?: { readonly hold?: boolean }): Promise<void>;
   /**
-   * Pauses a process without a session until `release`. If the pause fails, the guest's next reconcile repeats it.
+   * Pauses the process until `release`. If the pause fails, the guest's next reconcile repeats it.
    * @throws QuorateError Locked during a live migration
    */
   hold(guest: string): Promise<void>;

@@ -49,7 +49,7 @@ interface Join {
   readonly signal: AbortSignal;
 }
 
-type Health = LinkProblem | { readonly state: "Joining" | "Joined" };
+type Health = (LinkProblem & { readonly hasEnded?: true }) | { readonly state: "Joining" | "Joined" };
 
 /** QEMU's part of synchronous replication. Its caller decides when a machine may continue alone. */
 export class SyncMachines {
@@ -61,6 +61,8 @@ export class SyncMachines {
   readonly #joins = new Map<string, { readonly id: string; readonly ended: AbortController }>();
   readonly #links = new Map<string, { readonly id: string; readonly links: Links }>();
   readonly #writeErrors = new Map<string, string>();
+  /** A QEMU that exits closes its links first. */
+  readonly #exiting = new Set<string>();
 
   constructor(parts: Parts) {
     this.#parts = parts;
@@ -127,7 +129,7 @@ export class SyncMachines {
     });
   }
 
-  /** Pauses a machine without a session until `release`. */
+  /** Pauses a machine until `release`. */
   hold(key: GuestKey): Promise<void> {
     const { host, holds } = this.#parts;
     return holds.betweenHolds(key, async () => {
@@ -189,11 +191,12 @@ export class SyncMachines {
     const mark = await this.#read(key);
     if (mark === undefined || (await this.#pidOf(key)) !== mark.pid) return undefined;
     const health = await this.#health(mark, wasJoining);
-    return "message" in health ? health.message : undefined;
+    return "message" in health && !health.hasEnded ? health.message : undefined;
   }
 
   /** An agent that has missed the event resumes the machine, whose write then fails again. */
   heard(key: GuestKey, { event, data }: QmpEvent): void {
+    if (event === "SHUTDOWN") this.#exiting.add(guestId(key));
     if (event !== "QUORUM_REPORT_BAD") return;
     const { "node-name": node, error } = (data ?? {}) as Record<string, unknown>;
     if (String(node).startsWith(syncLinkOf(""))) this.#writeErrors.set(guestId(key), String(error).slice(0, 100));
@@ -209,10 +212,13 @@ export class SyncMachines {
     if (phase === "Joining" && (wasJoining || this.#joins.has(guestId(mark)))) return { state: "Joining" };
     if (phase !== "Joined" || endpoint === undefined)
       return { state: "Broken", message: `${phase.toLowerCase()} has not finished` };
-    if ((await this.#pidOf(mark)) !== mark.pid) return { state: "Broken", message: "the machine has ended" };
+    const problem = await this.#linksOf(mark, endpoint).problem();
+    // Checked after the links, because it also ends them.
+    if ((await this.#pidOf(mark)) !== mark.pid || this.#exiting.has(guestId(mark)))
+      return { state: "Broken", message: "the machine has ended", hasEnded: true };
     const error = this.#writeErrors.get(guestId(mark));
     if (error !== undefined) return { state: "Broken", message: `a write to the target failed: ${error}` };
-    return (await this.#linksOf(mark, endpoint).problem()) ?? { state: "Joined" };
+    return problem ?? { state: "Joined" };
   }
 
   /** Between holds, like a hot-plug, so that the disks cannot change before the mark exists. */
@@ -220,6 +226,7 @@ export class SyncMachines {
     const { host, holds, disksOf } = this.#parts;
     return holds.betweenHolds(key, async () => {
       await requireNoSyncSession(host, key);
+      this.#exiting.delete(guestId(key));
       if ((await migrationEnd(host, key)) !== undefined || (await qmp.run<unknown[]>("query-jobs")).length > 0)
         throw new QuorateError("Locked", `guest "${key.name}" or one of its volumes is being moved`);
       const present = await disksOf(key);
