@@ -28,6 +28,7 @@ import {
   syncMarkFile,
   syncPauseFile,
 } from "./marks.ts";
+import { Trims } from "./trims.ts";
 
 const PROBE_EVERY_MS = 500;
 
@@ -48,20 +49,24 @@ interface Join {
   readonly signal: AbortSignal;
 }
 
-type Health = LinkProblem | { readonly state: "Joining" | "Joined" };
+type Health = (LinkProblem & { readonly hasEnded?: true }) | { readonly state: "Joining" | "Joined" };
 
 /** QEMU's part of synchronous replication. Its caller decides when a machine may continue alone. */
 export class SyncMachines {
   readonly exports: SyncExports;
   readonly #parts: Parts;
+  readonly #trims: Trims;
   readonly #turns = new KeyedMutex();
   /** All by guest. */
   readonly #joins = new Map<string, { readonly id: string; readonly ended: AbortController }>();
   readonly #links = new Map<string, { readonly id: string; readonly links: Links }>();
   readonly #writeErrors = new Map<string, string>();
+  /** A QEMU that exits closes its links first. */
+  readonly #exiting = new Set<string>();
 
   constructor(parts: Parts) {
     this.#parts = parts;
+    this.#trims = new Trims(parts.clock);
     this.exports = new SyncExports(parts);
   }
 
@@ -86,6 +91,7 @@ export class SyncMachines {
       try {
         using qmp = await this.#connect(key);
         const mark = await this.#begin(qmp, key, id, volumes);
+        await this.#trimIfDue(key, signal);
         await holdMirrors(qmp, mark.disks, signal);
         const endpoint = await unlessAborted(prepare, signal);
         const links = this.#linksOf(mark, endpoint);
@@ -123,7 +129,7 @@ export class SyncMachines {
     });
   }
 
-  /** Pauses a machine without a session until `release`. */
+  /** Pauses a machine until `release`. */
   hold(key: GuestKey): Promise<void> {
     const { host, holds } = this.#parts;
     return holds.betweenHolds(key, async () => {
@@ -185,11 +191,12 @@ export class SyncMachines {
     const mark = await this.#read(key);
     if (mark === undefined || (await this.#pidOf(key)) !== mark.pid) return undefined;
     const health = await this.#health(mark, wasJoining);
-    return "message" in health ? health.message : undefined;
+    return "message" in health && !health.hasEnded ? health.message : undefined;
   }
 
   /** An agent that has missed the event resumes the machine, whose write then fails again. */
   heard(key: GuestKey, { event, data }: QmpEvent): void {
+    if (event === "SHUTDOWN") this.#exiting.add(guestId(key));
     if (event !== "QUORUM_REPORT_BAD") return;
     const { "node-name": node, error } = (data ?? {}) as Record<string, unknown>;
     if (String(node).startsWith(syncLinkOf(""))) this.#writeErrors.set(guestId(key), String(error).slice(0, 100));
@@ -205,10 +212,13 @@ export class SyncMachines {
     if (phase === "Joining" && (wasJoining || this.#joins.has(guestId(mark)))) return { state: "Joining" };
     if (phase !== "Joined" || endpoint === undefined)
       return { state: "Broken", message: `${phase.toLowerCase()} has not finished` };
-    if ((await this.#pidOf(mark)) !== mark.pid) return { state: "Broken", message: "the machine has ended" };
+    const problem = await this.#linksOf(mark, endpoint).problem();
+    // Checked after the links, because it also ends them.
+    if ((await this.#pidOf(mark)) !== mark.pid || this.#exiting.has(guestId(mark)))
+      return { state: "Broken", message: "the machine has ended", hasEnded: true };
     const error = this.#writeErrors.get(guestId(mark));
     if (error !== undefined) return { state: "Broken", message: `a write to the target failed: ${error}` };
-    return (await this.#linksOf(mark, endpoint).problem()) ?? { state: "Joined" };
+    return problem ?? { state: "Joined" };
   }
 
   /** Between holds, like a hot-plug, so that the disks cannot change before the mark exists. */
@@ -216,6 +226,7 @@ export class SyncMachines {
     const { host, holds, disksOf } = this.#parts;
     return holds.betweenHolds(key, async () => {
       await requireNoSyncSession(host, key);
+      this.#exiting.delete(guestId(key));
       if ((await migrationEnd(host, key)) !== undefined || (await qmp.run<unknown[]>("query-jobs")).length > 0)
         throw new QuorateError("Locked", `guest "${key.name}" or one of its volumes is being moved`);
       const present = await disksOf(key);
@@ -226,6 +237,18 @@ export class SyncMachines {
       });
       return this.#save({ ...key, id, pid: await this.#pidOf(key), disks, phase: "Joining" });
     });
+  }
+
+  /** Before the mirrors, which would copy each discarded range. */
+  async #trimIfDue(key: GuestKey, signal: AbortSignal): Promise<void> {
+    const { holds, monitors } = this.#parts;
+    if (!this.#trims.isDue(key) || (await this.#isHeld(key))) return;
+    const work = async () => {
+      using agent = await monitors.agent(key);
+      await unlessAborted(() => this.#trims.trim(key, agent), signal);
+    };
+    // A guest joins with or without a guest agent.
+    await holds.afterHolds(key, work).catch(() => {});
   }
 
   /** Cuts the links if the target fails or the signal aborts. Nothing else ends a command that waits for them. */
@@ -262,6 +285,7 @@ export class SyncMachines {
     await dropMirrors(qmp, signal);
     this.#writeErrors.delete(guestId(mark));
     await insertQuorums(qmp, mark.disks);
+    await this.#trims.watch(qmp, mark.disks);
     // A write between the mirror and the quorum would reach only the local disk.
     if (wasRunning || wasResumed) throw new QuorateError("Aborted", `guest "${mark.name}" was resumed while it joined`);
     if (resumes && !(await this.#isHeld(mark))) await qmp.run("cont");
@@ -274,6 +298,7 @@ export class SyncMachines {
     const resumes = isHeld || (await hasQuorums(qmp, mark.disks)) ? await this.#pause(qmp, mark) : mark.resumes;
     await limitWrites(qmp.run, 0);
     await dropMirrors(qmp, signal);
+    await this.#trims.unwatch(qmp, mark, mark.disks);
     await removeQuorums(qmp, mark.disks, signal);
     if (resumes && !isHeld && ["paused", "io-error"].includes(await qmp.runState())) await qmp.run("cont");
     await qmp.run("object-del", { id: CREDENTIALS }).catch((error: unknown) => {
