@@ -136,7 +136,7 @@ export class Source {
       isHeld,
       disks: guest?.status?.vmid && session ? syncVolumes(this.#parts, guest).disks.map(({ volume }) => volume) : [],
       sessionAgeMs: now - since,
-      running: guests.running(this.#name),
+      running: session?.hasEnded ? false : guests.running(this.#name),
       conflict: aborted ?? busy,
       keepsLeaving: this.#leavesFor(guest) >= QUICK_LEAVES,
       hasMajority:

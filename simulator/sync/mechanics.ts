@@ -98,7 +98,8 @@ class MemorySource implements SyncSource {
     return own.map((link) => {
       const { guest, id, sizes } = link;
       link.stalledAt = disks.sync.carries(link) ? undefined : (link.stalledAt ?? agent.time.now);
-      const isBroken = link.isBroken || link.clones === undefined || link.open !== disks.openOn(guest, node);
+      if (link.open !== disks.openOn(guest, node)) return { guest, id, sizes, state: "Broken", hasEnded: true };
+      const isBroken = link.isBroken || link.clones === undefined;
       const isStalled = agent.time.now - (link.stalledAt ?? Infinity) >= STALLED_MS;
       return { guest, id, sizes, state: isBroken ? "Broken" : isStalled ? "Stalled" : "Joined" };
     });
