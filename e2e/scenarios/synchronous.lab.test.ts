@@ -35,7 +35,7 @@ describe("synchronous replication", { skip: whyNoLab() ?? false }, () => {
   const scene = sceneOf("synchronous", async (lab) => {
     for (const host of lab.hosts) await writeSqliteGuest(host.diskPath("/var/lib/quorate/images/sqlite.raw"));
     const installed = await installLiveCluster(lab, profileTimings());
-    const machine = { image: "sqlite", agent: "Enabled", hotPlug: "Enabled", tpm: "Enabled" };
+    const machine = { image: "sqlite", agent: "Enabled", hotPlug: "Enabled" };
     address = await startLiveGuest(installed, { name: GUEST, storageName: "trees", copies: ["n2"], machine });
     ({ client } = await RecordClient.connect(lab, address));
     await installed.patch("replicationjob", JOB, { mode: "Synchronous" });
@@ -160,6 +160,7 @@ describe("synchronous replication", { skip: whyNoLab() ?? false }, () => {
 
   it("keeps its session while both agents restart", async () => {
     const { id, source, target } = await untilInSync();
+    client.slowestMs = 0;
     for (const host of [source, target]) await host.kill("/quorate.mjs agent/");
     await client.writesOn();
     // A run needs both agents.
@@ -172,6 +173,7 @@ describe("synchronous replication", { skip: whyNoLab() ?? false }, () => {
       PATIENCE_MS,
     );
     assert.equal((await untilInSync()).id, id);
+    console.log(`    restarts: the slowest transaction took ${client.slowestMs} ms`);
   });
 
   it("joins again after a live migration", async () => {
