@@ -35,10 +35,12 @@ export class HostSyncTarget implements SyncTarget {
       if (disks[0] === undefined) throw new QuorateError("NotSupported", `guest "${guest}" has no replicated disk`);
       (await statesOf(parts, [...disks, ...others])).forEach(newestOfCopy);
       const journal = await this.#save({ guest, id, disks, others, state: "Incomplete" });
-      const clones = await sideBySide(disks, async (ref) => {
-        const clone = await storageOf(parts, ref).clones.create(ref);
-        return { ...(await diskAt(parts.host, ref.volume, clone)), version: clone.version, scratch: clone.scratch };
-      });
+      const clones = [];
+      // One at a time: zfs-fuse can hang when clones are created and mounted concurrently.
+      for (const ref of disks) {
+        const { version, scratch, ...clone } = await storageOf(parts, ref).clones.create(ref);
+        clones.push({ ...(await diskAt(parts.host, ref.volume, clone)), version, scratch });
+      }
       const endpoint = await parts.drivers.sync.exports.open(this.#key(guest), disks[0].vmid, clones, address);
       await this.#save({ ...journal, state: "Exported" });
       return { ...endpoint, versions: Object.fromEntries(clones.map(({ volume, version }) => [volume, version])) };
