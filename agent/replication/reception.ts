@@ -43,6 +43,10 @@ export class Reception {
   mirrored: MirroredGuests | undefined;
   /** Of live migrations. */
   channels: { readonly handler: ChannelHandler; readonly isAwaited: (peer: string) => boolean } | undefined;
+  /** Other channels, by the name that they have in place of a migration's uid. */
+  readonly named = new Map<string, ChannelHandler>();
+  /** Awaited before a guest's owner learns what this node has. */
+  beforeRun: ((vmid: number) => Promise<void>) | undefined;
   branchesKept = 0;
   readonly #options: ReceptionOptions;
   readonly #starts = new KeyedMutex();
@@ -105,6 +109,7 @@ export class Reception {
       vmidOf: (uid) => admission.vmidOf(uid) ?? this.mirrored?.vmidOf(uid),
       mayList: async (vmid, from) => {
         const verdict = this.mirrored?.mayForward(vmid, from) ?? admission.mayList(vmid, from);
+        if (verdict.allowed) await this.beforeRun?.(vmid);
         if (verdict.allowed) await runsBack.begins(vmid, from, () => admission.mayReceive(vmid, from).allowed);
         return verdict;
       },
@@ -116,7 +121,10 @@ export class Reception {
       hasFileSystems: (vmid) => admission.hasFileSystems(vmid) || this.mirrored?.hasFileSystems(vmid) === true,
       sharedLimit: (address) => bandwidth.receivingAt(address),
       report: this.#options.report,
-      channels: () => this.channels?.handler,
+      channels: () => {
+        const { handler } = this.channels ?? {};
+        return handler && ((peer, request) => (this.named.get(request.migration) ?? handler)(peer, request));
+      },
       onKept: () => this.branchesKept++,
       log: log.child({ part: "transfer" }),
     });

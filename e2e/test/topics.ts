@@ -62,6 +62,7 @@ export const TOPICS: Readonly<Record<string, Topic>> = {
       "e2e/test/lifecycle.model.test.ts",
       "e2e/test/live-move.model.test.ts",
       "e2e/test/mirror.model.test.ts",
+      "e2e/test/sync.model.test.ts",
     ],
   },
   simulator: {
@@ -80,6 +81,10 @@ export const TOPICS: Readonly<Record<string, Topic>> = {
   "live-simulated": {
     about: "each fault at each step of a live migration, in virtual time",
     also: ["simulator/live/live.test.ts"],
+  },
+  "sync-simulated": {
+    about: "each fault at each step of synchronous replication, in virtual time",
+    also: ["simulator/sync/sync.test.ts"],
   },
   "moves-simulated": {
     about: "each fault at each step of a storage move, in virtual time",
@@ -175,6 +180,10 @@ export const TOPICS: Readonly<Record<string, Topic>> = {
     only: ["lab/machines/zvol-guest.lab.test.ts"],
   },
   "zvol-live": { about: "live moves between two real QEMUs on zvols", only: ["lab/machines/zvol-live.lab.test.ts"] },
+  "zvol-sync": {
+    about: "twenty promotions of a synchronous copy with a database, on ZFS in the kernel (QUORATE_ROUNDS=20)",
+    only: ["lab/machines/zfs-sync.lab.test.ts"],
+  },
   "zfs-container": {
     about: "a container on ZFS in the kernel, under AppArmor",
     only: ["lab/machines/zfs-container.lab.test.ts"],
@@ -192,6 +201,10 @@ export const TOPICS: Readonly<Record<string, Topic>> = {
   "live-mechanics": {
     about: "live moves between two real QEMUs, on btrfs, zfs-fuse and shared storage",
     only: ["agent/migration/mechanics/mechanics.host.test.ts"],
+  },
+  "sync-mechanics": {
+    about: "synchronous replication of a real QEMU, on btrfs and zfs-fuse",
+    only: ["agent/sync/mechanics/mechanics.host.test.ts", "agent/sync/mechanics/trim.host.test.ts"],
   },
   machines: {
     about: "QEMU guests with every kind of hardware, and their guest agent",
@@ -283,6 +296,10 @@ export const TOPICS: Readonly<Record<string, Topic>> = {
   "newest-data": {
     about: "the data rules: a power cycle, a shutdown, two failures, a lost pool, a removal",
     only: labs("newest-data"),
+  },
+  synchronous: {
+    about: "twenty power cuts under synchronous replication (QUORATE_ROUNDS=20), and faults of the target",
+    only: labs("synchronous"),
   },
   "seconds-of-loss": {
     about: "ten power cuts under replication every 5 seconds (QUORATE_ROUNDS=10); needs an idle machine",

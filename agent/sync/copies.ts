@@ -1,0 +1,125 @@
+/** What a target knows of its clones, and how its DiskInventory shows them. */
+import { type DiskReport, type Guest, syncInForce } from "../../crds/index.ts";
+import { rfc3339 } from "../../kube/index.ts";
+import type { NodeAgentOptions } from "../options.ts";
+import { boolean, list, number, PATHS, record, StateFile, text } from "../runtime/index.ts";
+import { type Stamp, stampOfSalvaged, type VolumeRef } from "../storage/index.ts";
+import type { Session } from "./mechanics/index.ts";
+
+export const READ_EVERY_MS = 5_000;
+/** A longer gap between two reads of the record could hide an `OutOfSync` and an etcd restore. */
+const LONGEST_GAP_MS = 30_000;
+const ABOVE_ALL_SECONDS = 2 ** 30;
+
+/** One quorum read of the record. */
+export interface Reading {
+  readonly bootId: string;
+  /** When it was sent, on the clock's elapsedMs and wallMs. */
+  readonly askedAt: number;
+  readonly askedWallMs: number;
+  /** Changes with the condition StoreWentBack. */
+  readonly restores: string;
+}
+
+/** Its reading is the last one that confirmed it. */
+export interface SyncCopy extends Session, Reading {
+  readonly source: string;
+  readonly run: number;
+  readonly volumes: readonly VolumeRef[];
+  readonly isConfirmed: boolean;
+  /** Besides a gap in the reads, since the last confirmation. A reboot can hide a restore. */
+  readonly doubt?: "Reboot" | "Restore";
+  /** It was seen on record, so the clones are disks of one moment. */
+  readonly wasInSync?: boolean;
+  /** What the volumes get the clones' content for. It is stored before they do. */
+  readonly use?: "Start" | "RecoveryPoint" | undefined;
+  /** The clones are gone. */
+  readonly isPromoted?: true;
+}
+
+const VOLUMES = list(record({ vmid: number, volume: text, storage: text }));
+/** Without the file, the clones are not used. A failover then starts from a snapshot, and shows its loss. */
+const FILE = new StateFile<SyncCopy>(
+  record({
+    guest: text,
+    id: text,
+    source: text,
+    run: number,
+    volumes: VOLUMES,
+    isConfirmed: boolean,
+    askedAt: number,
+    askedWallMs: number,
+  }),
+  { use: undefined },
+);
+
+/** The copy after a read that was answered at `now`. Confirmation never returns. */
+export function afterReading(copy: SyncCopy, reading: Reading, now: number): SyncCopy {
+  if (copy.restores !== reading.restores) return { ...copy, isConfirmed: false, doubt: "Restore" };
+  if (copy.bootId !== reading.bootId) return { doubt: "Reboot", ...copy, isConfirmed: false };
+  return copy.isConfirmed && now - copy.askedAt <= LONGEST_GAP_MS
+    ? { ...copy, ...reading }
+    : { ...copy, isConfirmed: false };
+}
+
+/**
+ * The lineage of clones that are on record, but not confirmed. They outrank the snapshots of their run; in doubt, only
+ * those up to their last confirmation. That one may have followed a restore which was detected later, so their time is
+ * earlier.
+ * @returns undefined if the newest snapshot may be newer than they are
+ */
+export function unconfirmedStamp({ askedWallMs, doubt }: SyncCopy, newest: Stamp): Stamp | undefined {
+  const [snapshotMs, marginMs] = [Date.parse(newest.dataTime), 2 * LONGEST_GAP_MS];
+  if (doubt && snapshotMs > askedWallMs + (doubt === "Restore" ? -marginMs : marginMs)) return undefined;
+  const seconds = doubt ? Math.ceil((askedWallMs + READ_EVERY_MS - snapshotMs) / 1000) : ABOVE_ALL_SECONDS;
+  return stampOfSalvaged(newest, rfc3339(Math.max(snapshotMs, askedWallMs - marginMs)), Math.max(0, seconds));
+}
+
+export class SyncCopies {
+  readonly #options: Pick<NodeAgentOptions, "host" | "namespace">;
+  #all = new Map<string, SyncCopy>();
+  #loaded: Promise<void> | undefined;
+
+  constructor(options: Pick<NodeAgentOptions, "host" | "namespace">) {
+    this.#options = options;
+  }
+
+  /** By guest. Only the first call reads files. */
+  async all(): Promise<ReadonlyMap<string, SyncCopy>> {
+    this.#loaded ??= this.#load().catch((error: unknown) => {
+      this.#loaded = undefined;
+      throw error;
+    });
+    await this.#loaded;
+    return this.#all;
+  }
+
+  async set(guest: string, copy: SyncCopy | undefined): Promise<void> {
+    const { host, namespace } = this.#options;
+    const path = `${PATHS.syncCopies}/${namespace}.${guest}.json`;
+    await (copy === undefined ? host.removeFile(path) : FILE.write(host, path, copy));
+    if (copy === undefined) this.#all.delete(guest);
+    else this.#all.set(guest, copy);
+  }
+
+  /** The reports of a guest's copies, with what their clones add. */
+  async shownIn(reports: readonly DiskReport[], guest: Guest): Promise<readonly DiskReport[]> {
+    const copy = (await this.all()).get(guest.metadata.name);
+    if (!copy || copy.isPromoted) return reports;
+    const record = syncInForce(guest);
+    return reports.map((report) => {
+      const { role, run = 0, sequence = 0, dataTime = "", final, storageName, volume } = report;
+      const isCloned = copy.volumes.some((ref) => ref.storage === storageName && ref.volume === volume);
+      if (role !== "Copy" || final || !isCloned) return report;
+      if (copy.isConfirmed) return { ...report, syncId: copy.id };
+      const isOnRecord = record?.id === copy.id && record.state === "InSync" && record.run === run;
+      return isOnRecord ? { ...report, ...unconfirmedStamp(copy, { run, sequence, dataTime }) } : report;
+    });
+  }
+
+  async #load(): Promise<void> {
+    const { host, namespace } = this.#options;
+    for (const copy of await FILE.readAll(host, PATHS.syncCopies, namespace))
+      this.#all.set(copy.guest, afterReading(copy, { ...copy, bootId: await host.bootId() }, copy.askedAt));
+  }
+}

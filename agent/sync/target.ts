@@ -1,0 +1,224 @@
+import { isDeepStrictEqual } from "node:util";
+import {
+  CLUSTERS,
+  type Cluster,
+  DISK_INVENTORIES,
+  findCondition,
+  GUESTS,
+  type Guest,
+  STORE_WENT_BACK,
+  syncInForce,
+  syncJobOf,
+} from "../../crds/index.ts";
+import { classify, QuorateError } from "../../lib/errors.ts";
+import { KeyedMutex } from "../runtime/index.ts";
+import { type Stamp, stampOfRun, type VolumeRef, type VolumeState } from "../storage/index.ts";
+import { afterReading, type Reading, type SyncCopy, unconfirmedStamp } from "./copies.ts";
+import { fateOf, haveAllOfRun, holdsWrites, lastReceived } from "./fate.ts";
+import type { Session, SyncExport, SyncTarget, TargetStatus } from "./mechanics/index.ts";
+import { type SyncParts, syncVolumes } from "./parts.ts";
+
+/** After a failure, the source may be failing too. It reports a lost pool only after a minute. */
+const SOURCE_HOLDS_MS = 90_000;
+
+interface Found {
+  readonly guest: Guest;
+  readonly copy: SyncCopy;
+}
+
+/** The clones on this node. Each decision follows a quorum read of the record. */
+export class Target {
+  readonly #parts: SyncParts;
+  readonly #clones: SyncTarget;
+  readonly #turns = new KeyedMutex();
+  /** By guest: since when its source reports the writes of a session that has ended. */
+  readonly #heldSince = new Map<string, number>();
+
+  constructor(parts: SyncParts, clones: SyncTarget) {
+    this.#parts = parts;
+    this.#clones = clones;
+  }
+
+  /** @param from the authenticated peer */
+  prepare(from: string, session: Session): Promise<SyncExport> {
+    const { node, caches, replication, storages, syncCopies, report } = this.#parts;
+    const { guest: name, id } = session;
+    return this.#turns.run(name, async () => {
+      const { guest, reading } = await this.#read(name, caches.cluster());
+      const record = syncInForce(guest);
+      const isAsked = record?.id === id && record.state === "Joining" && record.targetNodeName === node;
+      if (!isAsked || guest?.status?.nodeName !== from || (await syncCopies.all()).get(name)?.id === id)
+        throw new QuorateError("Aborted", `Guest "${name}" has no new session from ${from} to ${node} on record`);
+      const network = syncJobOf(name, caches.jobs())?.spec.transfer.network ?? caches.cluster()?.spec.migration.network;
+      const [address] = replication.addresses(network);
+      if (address === undefined) throw new QuorateError("NetworkUnreachable", `${node} has no address in ${network}`);
+      await this.#check(name, caches.cluster());
+      // The source has just sent a snapshot, which has the writes of any clones that are left.
+      await this.#discard(name);
+      const exported = await this.#clones.prepare(session, { ...syncVolumes(this.#parts, guest), address });
+      const origin = { source: from, run: record.run ?? 0, volumes: storages.replicatedVolumes(guest) };
+      await syncCopies.set(name, { ...session, ...reading, ...origin, isConfirmed: true });
+      void report();
+      return exported;
+    });
+  }
+
+  /** Confirms the guest's clones, or applies their fate. @returns whether anything is left of the session */
+  reconcile(name: string): Promise<boolean> {
+    return this.#turns.run(name, async () => {
+      const found = await this.#check(name, this.#parts.caches.cluster());
+      return found !== undefined || (await this.#session(name)) !== undefined;
+    });
+  }
+
+  /**
+   * Makes the clones the guest's disks, if they are on record as in sync. The guest must have no process anywhere, and
+   * no run may be received.
+   */
+  async promote(name: string): Promise<void> {
+    const { node, namespace, caches, client, log } = this.#parts;
+    await this.#turns.run(name, async () => {
+      const cluster = await client.get(CLUSTERS, { namespace, name: caches.cluster()?.metadata.name ?? "" });
+      const { guest, copy } = (await this.#check(name, cluster)) ?? {};
+      if (copy === undefined || copy.isPromoted) return;
+      if (guest?.status?.nodeName !== node) throw new QuorateError("WrongNode", `Guest "${name}" has left ${node}`);
+      const volumes = await this.#inspect(copy.volumes);
+      const stamp = this.#stampFor(guest, copy, volumes);
+      if (stamp !== undefined) await this.#promote({ ...copy, use: "Start" }, () => stamp);
+      else if (fateOf(copy, guest, node, volumes) === "Discard") await this.#discard(name);
+      else await this.#setAside(copy);
+      log.info({ guest: name, isConfirmed: copy.isConfirmed, stamp }, "the synchronous session has ended here");
+    });
+  }
+
+  /** Undefined: the snapshots are to be used. */
+  #stampFor(guest: Guest, copy: SyncCopy, volumes: readonly VolumeState[]): Stamp | undefined {
+    const record = syncInForce(guest);
+    if (record?.state !== "InSync" || record.id !== copy.id) return undefined;
+    const used = this.#parts.storages.replicatedVolumes(guest).map(({ volume }) => volume);
+    const stamps = volumes.filter(({ id }) => used.includes(id.volume)).map(({ versions }) => versions.at(-1)?.stamp);
+    const [newest] = stamps;
+    if (newest === undefined || newest.run !== record.run || stamps.every((each) => each?.final)) return undefined;
+    // An own disk with the stamp of a run has all that this run wrote.
+    return copy.isConfirmed ? stampOfRun(newest.run, this.#parts.clock.wallMs()) : unconfirmedStamp(copy, newest);
+  }
+
+  /** @returns undefined if nothing is left of the session */
+  async #check(name: string, cluster: Cluster | undefined): Promise<Found | undefined> {
+    const { node, clock, syncCopies, report } = this.#parts;
+    const before = await this.#stored(name);
+    if (before === undefined) return void (await this.#discard(name));
+    const { guest, reading } = await this.#read(name, cluster);
+    const { id, state, reason } = guest?.status?.synchronous ?? {};
+    const read = afterReading(before, reading, clock.elapsedMs());
+    const isInForce = syncInForce(guest)?.id === read.id && !read.isPromoted && read.use !== "RecoveryPoint";
+    const wasInSync = read.wasInSync || (id === read.id && state === "InSync");
+    const copy = { ...(isInForce ? read : { ...before, isConfirmed: false }), wasInSync };
+    if (!isDeepStrictEqual(before, copy)) await syncCopies.set(name, copy);
+    if (before.isConfirmed !== copy.isConfirmed || before.doubt !== copy.doubt) await report();
+    const hasEnded = isInForce && guest?.status?.state === "Stopped";
+    if (hasEnded && haveAllOfRun(await this.#inspect(copy.volumes), copy.run)) return void (await this.#discard(name));
+    const fate = isInForce ? "Wait" : fateOf(copy, guest, node, await this.#inspect(copy.volumes));
+    if (fate === "SetAside") return void (await this.#setAside(copy));
+    if (fate === "Discard" || guest === undefined) return void (await this.#discard(name));
+    const waitMs = read.isConfirmed && reason !== "TargetFailed" && reason !== "Renewing" ? 0 : SOURCE_HOLDS_MS;
+    if (fate === "Wait" || !(await this.#sourceHolds({ guest, copy }, waitMs))) return { guest, copy };
+    return void (await (copy.isPromoted ? this.#setAside(copy) : this.#discard(name)));
+  }
+
+  /** The session, if its clones or their promoted content are here. It completes a promotion that was interrupted. */
+  async #stored(name: string): Promise<SyncCopy | undefined> {
+    const copy = (await this.#parts.syncCopies.all()).get(name);
+    const { state } = (await this.#clones.observe()).find(({ id }) => id === copy?.id) ?? {};
+    if (state === "Exported" || state === "Closed" || copy?.isPromoted) return copy;
+    return copy?.use && (await this.#promoted(copy));
+  }
+
+  /** Whether the source has been a member, and has reported its disks, for this long. */
+  async #sourceHolds({ guest, copy }: Found, forMs: number): Promise<boolean> {
+    const { caches, client, clock, corosync, namespace } = this.#parts;
+    const [{ quorum }, sourceId] = [corosync, caches.node(copy.source)?.status?.nodeId];
+    const isMember = quorum?.state === "Running" && quorum.members.some(({ nodeId }) => nodeId === sourceId);
+    const holds =
+      isMember && holdsWrites(await client.get(DISK_INVENTORIES, { namespace, name: copy.source }), guest, copy);
+    const since = this.#heldSince.get(copy.guest) ?? clock.elapsedMs();
+    if (holds) this.#heldSince.set(copy.guest, since);
+    else this.#heldSince.delete(copy.guest);
+    return holds && clock.elapsedMs() - since >= forMs;
+  }
+
+  async #promote(copy: SyncCopy, stampOf: (volume: VolumeState) => Stamp | undefined): Promise<void> {
+    const { log, syncCopies } = this.#parts;
+    await syncCopies.set(copy.guest, copy);
+    await this.#clones.promote(copy, stampOf).catch((error: unknown) => {
+      const { reason, message } = classify(error);
+      // Without its clones, the node reports its snapshots, and the guest is placed again.
+      if (reason !== "DataMissing" && reason !== "StaleData") throw error;
+      log.error({ guest: copy.guest }, `the synchronous copy is lost: ${message}`);
+    });
+    await this.#promoted(copy);
+  }
+
+  async #promoted(copy: SyncCopy): Promise<SyncCopy> {
+    const promoted = { ...copy, isConfirmed: false, isPromoted: true } as const;
+    await this.#removeClones(copy.guest);
+    await this.#parts.syncCopies.set(copy.guest, promoted);
+    await this.#parts.report();
+    return promoted;
+  }
+
+  /** Keeps the clones' content as recovery points, and leaves ordinary copies. It can be interrupted and repeated. */
+  async #setAside(found: SyncCopy): Promise<void> {
+    const { clock, log, replication, storages, syncCopies } = this.#parts;
+    const copy = { ...found, isConfirmed: false, use: "RecoveryPoint" } as const;
+    await replication.abortReceives(copy.volumes[0]?.vmid ?? 0);
+    if (copy.isPromoted) await syncCopies.set(copy.guest, copy);
+    else await this.#promote(copy, ({ versions }) => versions.at(-1)?.stamp);
+    for (const ref of copy.volumes) {
+      const storage = storages.of(ref.storage)?.replication;
+      await storage?.finishBranch(ref);
+      const [base] = (await this.#inspect([ref])).map((volume) => lastReceived(volume, copy.run));
+      if (base?.job === undefined) continue;
+      const kept = await storage?.branchOff(ref, base.job, base, clock.wallMs(), true);
+      replication.onKept();
+      log.warn({ guest: copy.guest, kept }, "the synchronous copy may have writes that the guest lacks, and is kept");
+    }
+    await this.#discard(copy.guest);
+  }
+
+  async #discard(name: string): Promise<void> {
+    const { syncCopies, report } = this.#parts;
+    const copy = (await syncCopies.all()).get(name);
+    this.#heldSince.delete(name);
+    if (copy) await syncCopies.set(name, undefined);
+    await this.#removeClones(name);
+    if (copy && !copy.isPromoted) await report();
+  }
+
+  /** It completes a promotion. Clones that are merely left over must not keep the guest down. */
+  async #removeClones(name: string): Promise<void> {
+    const session = await this.#session(name);
+    if (session === undefined) return;
+    await this.#clones.discard(session).catch(async (error: unknown) => {
+      if ((await this.#session(name))?.state !== "Incomplete") throw error;
+      this.#parts.log.warn({ guest: name }, `its synchronous clones are not removed yet: ${classify(error).message}`);
+    });
+  }
+
+  async #session(name: string): Promise<TargetStatus | undefined> {
+    return (await this.#clones.observe()).find(({ guest }) => guest === name);
+  }
+
+  async #read(name: string, cluster: Cluster | undefined): Promise<{ guest: Guest | undefined; reading: Reading }> {
+    const { client, clock, host, namespace } = this.#parts;
+    const { status = "", lastTransitionTime = "" } = findCondition(cluster, STORE_WENT_BACK) ?? {};
+    const times = { askedAt: clock.elapsedMs(), askedWallMs: clock.wallMs() };
+    const reading = { ...times, bootId: await host.bootId(), restores: `${status} ${lastTransitionTime}` };
+    return { guest: await client.get(GUESTS, { namespace, name }), reading };
+  }
+
+  async #inspect(refs: readonly VolumeRef[]): Promise<VolumeState[]> {
+    const states = await Promise.all(refs.map((ref) => this.#parts.storages.of(ref.storage)?.inspect([ref]) ?? []));
+    return states.flat();
+  }
+}

@@ -1,0 +1,356 @@
+/** Synchronous replication with the shipped agents and controllers. The long form has each fault at each step. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { LONG } from "../../lib/testing/long.ts";
+import { parseScenario } from "../scenario.ts";
+import { untilViolation } from "../testing/thread.ts";
+import { World } from "../world.ts";
+import { syncFaults } from "./faults.ts";
+import { SYNC_STEPS } from "./links.ts";
+
+const service = "m100";
+const power = (node, on = false) => ({ op: "node.power", node, on });
+const link = (up) => ({ op: "transfer.link", node: "node2", up });
+const api = (up, more = {}) => ({ op: "api.reach", up, alone: true, ...more });
+const pool = (op, node, more = {}) => ({ op: `pool.${op}`, node, ...more });
+const drain = (node) => ({ op: "maintenance", node, enable: true });
+const deleteJob = { op: "job.delete", service, target: "node2" };
+const of = (events, kind) => events.filter((event) => event.kind === kind);
+const violations = (events) => events.filter((event) => event.class === "violation" && event.because === undefined);
+
+async function play(
+  steps,
+  until,
+  { synchronous = "Continue", guest = {}, defect = undefined, qdevice = false, nodes = {}, run = untilViolation } = {},
+) {
+  const node = { power: true, network: true };
+  const jobs = { node2: { schedule: "daily", synchronous } };
+  const events = await run(
+    parseScenario({
+      timings: "quorate",
+      cluster: { transfer_network: true, qdevice },
+      defect,
+      setup: {
+        nodes: { node1: node, node2: node, ...(!qdevice && { node3: node }), ...nodes },
+        services: { [service]: { node: "node1", want: "started", machine: true, volumes: 2, jobs, ...guest } },
+      },
+      steps: Object.values(steps).map((ops) => [ops].flat()),
+      step_times: Object.keys(steps).map(Number),
+      end_time: until,
+    }),
+  );
+  if (defect === undefined) assert.deepEqual(violations(events), []);
+  const { node: startedOn, record, newest } = of(events, "data.start").at(-1);
+  const records = of(events, "sync.record");
+  const reasons = records.flatMap(({ reason }) => reason ?? []);
+  const kept = of(events, "sync.kept")
+    .filter(({ node }) => node === "node2")
+    .map(({ record }) => record);
+  const claims = of(events, "sync.failover").map(({ lossless }) => lossless);
+  return {
+    events,
+    kept,
+    claims,
+    start: [startedOn, newest - record],
+    newest,
+    records,
+    reasons,
+    state: records.at(-1)?.state,
+  };
+}
+
+test("a failover prefers the copy in sync, loses nothing, and the job joins again in reverse", async () => {
+  const jobs = { node2: { interval: 5 }, node3: { schedule: "daily", synchronous: "Continue" } };
+  const { start, records, claims } = await play({ 25: power("node1"), 50: power("node1", true) }, 90, {
+    guest: { jobs },
+  });
+  assert.deepEqual([start, claims], [["node3", 0], [true]]);
+  assert.ok(records.at(-1).t < 65);
+  assert.partialDeepStrictEqual(records.at(-1), { state: "InSync", node: "node3", target: "node1" });
+});
+
+test("a guest continues within 5 s of losing its target, and the next failover claims nothing", async () => {
+  const { start, records, claims, kept } = await play({ 25: link(false), 35: power("node1") }, 65);
+  assert.ok(records.find(({ reason }) => reason === "TargetFailed").t < 30);
+  assert.ok(start[1] > 0);
+  assert.deepEqual([claims, kept.length], [[false], 2]);
+});
+
+test("with Pause, a guest writes nothing until its target is in sync again", async () => {
+  const pause = { synchronous: "Pause" };
+  const lost = await play({ 25: link(false), 40: power("node1") }, 65, pause);
+  assert.deepEqual([lost.start, lost.reasons], [["node2", 0], []]);
+  if (!LONG) return;
+  const away = { 25: power("node2"), 35: power("node2", true) };
+  const back = await play({ ...away, 80: power("node1") }, 110, pause);
+  assert.deepEqual([back.start, back.reasons[0]], [["node2", 0], "TargetFailed"]);
+  assert.ok(back.newest > lost.newest + 10, "it has resumed");
+  const rejoining = await play({ ...away, 30: { op: "sync.at", step: "copy", ops: [power("node1")] } }, 110, pause);
+  assert.deepEqual(rejoining.start, ["node2", 0]);
+});
+
+for (const [defect, steps] of Object.entries({
+  "sync-records-after-resume": { 20: link(false) },
+  "sync-reconnects": {
+    20: [api(false), power("node2")],
+    22: power("node2", true),
+    41: power("node2"),
+    43: power("node2", true),
+  },
+  "sync-skips-flush": {},
+}))
+  test(`the planted defect ${defect} is found`, async () => {
+    assert.equal(violations((await play(steps, 70, { defect })).events)[0]?.kind, "sync.write-missing");
+  });
+
+if (LONG) {
+  for (const [name, steps, until = 80] of [
+    ["is isolated, but reaches the API server", { 25: [{ op: "node.ring", node: "node1", up: false }, link(false)] }],
+    [
+      "is isolated without a keeper",
+      {
+        24: { op: "keeper.kill", node: "node1", restart: false },
+        25: [{ op: "node.ring", node: "node1", up: false }, link(false)],
+      },
+    ],
+    ["loses its pool, and is drained", { 40: pool("lose", "node1"), 45: drain("node1") }, 190],
+    ["loses its pool, and a volume grows", { 40: pool("lose", "node1"), 42: { op: "volume.grow", service } }, 170],
+    ["loses its pool, and its job", { 40: pool("lose", "node1"), 45: deleteJob }, 170],
+    ["hangs, is drained, and dies", { 40: pool("suspend", "node1"), 42: drain("node1"), 70: power("node1") }, 130],
+    ["loses its pool", { 25: { op: "pool.lose", node: "node1" } }, 140],
+    ["dies during a long outage of the API server", { 25: api(false), 70: power("node1"), 75: api(true) }, 140],
+    [
+      "dies after both agents have restarted",
+      {
+        22: ["node1", "node2"].map((node) => ({ op: "agent.kill", node })),
+        27: ["node1", "node2"].map((node) => ({ op: "agent.ensure", node })),
+        45: power("node1"),
+      },
+    ],
+  ])
+    test(`nothing is lost when the source ${name}`, async () => {
+      const { start, reasons } = await play(steps, until);
+      assert.deepEqual([start, reasons.filter((reason) => reason !== "JoinFailed")], [["node2", 0], []]);
+    });
+
+  const third = {
+    guest: { jobs: { node2: { schedule: "daily", synchronous: "Continue" }, node3: { schedule: "daily" } } },
+  };
+  const atPromotion = (...ops) => ({ op: "sync.at", step: "promote", ops });
+  const five = { ...third, nodes: { node4: { power: true, network: true }, node5: { power: true, network: true } } };
+
+  for (const [name, steps] of Object.entries({
+    "both hosts were down": { 40: [power("node1"), power("node2")] },
+    "the source continued alone, and lost its disks": {
+      40: power("node2"),
+      50: pool("lose", "node1"),
+      51: pool("mend", "node1", { empty: true }),
+      52: power("node1"),
+      55: power("node1", true),
+    },
+    "the target failed during its promotion": { 39: atPromotion(power("node2")), 40: power("node1") },
+  }))
+    test(`the clones become recovery points after a start from an older copy, when ${name}`, async () => {
+      const { start, newest, kept, claims, state } = await play({ ...steps, 130: power("node2", true) }, 170, five);
+      assert.deepEqual([start[0], claims, state], ["node3", [false], "InSync"]);
+      assert.equal(kept.filter((record) => record > newest - start[1] + 20).length, 2, `${kept}`);
+    });
+
+  test("a target that returns to a healthy source keeps no recovery point", async () => {
+    const { kept, records } = await play({ 25: power("node2"), 60: power("node2", true) }, 90);
+    assert.deepEqual([kept, records.at(-1).state], [[], "InSync"]);
+    assert.ok(records.at(-1).t < 75);
+  });
+
+  test("a job joins soon after the pool of its new target is back", async () => {
+    for (const op of ["lose", "fill"]) {
+      const steps = { 25: [power("node1"), pool(op, "node1")], 50: power("node1", true), 200: pool("mend", "node1") };
+      assert.equal((await play(steps, 220)).state, "InSync");
+    }
+  });
+
+  test("of two failovers, only the one from a copy in sync is lossless", async () => {
+    assert.deepEqual((await play({ 25: power("node1"), 70: power("node2") }, 110, five)).claims, [true, false]);
+  });
+
+  test("a guest that is placed again after its target has refused claims nothing", async () => {
+    assert.deepEqual((await play({ 25: power("node1"), 30: pool("fill", "node2") }, 150, third)).claims, [false]);
+  });
+
+  for (const [name, steps, node] of [
+    ["a failover", { 25: power("node1"), 150: power("node1", true) }, "node2"],
+    [
+      "a growth, when the join fails",
+      { 24: { op: "sync.at", step: "left", ops: [link(false)] }, 25: { op: "volume.grow", service }, 150: link(true) },
+      "node1",
+    ],
+  ])
+    test(`with Pause, a guest waits for its target after ${name}`, async () => {
+      const { start, newest } = await play({ ...steps, 200: power(node) }, 240, { synchronous: "Pause" });
+      assert.ok(start[1] === 0 && newest > 40 && newest < 110, `${start} ${newest}`);
+    });
+
+  test("with two hosts and a QDevice, either host may fail, and a cut between them loses nothing", async () => {
+    const two = { qdevice: true };
+    assert.deepEqual((await play({ 25: power("node1") }, 90, two)).start, ["node2", 0]);
+    const { records, state } = await play({ 25: power("node2"), 60: power("node2", true) }, 100, two);
+    assert.ok(state === "InSync" && records.find(({ reason }) => reason === "TargetFailed").t < 40);
+    const cut = { 25: [{ op: "network.pair", nodes: ["node1", "node2"], up: false }, link(false)] };
+    assert.equal((await play(cut, 90, two)).reasons[0], "TargetFailed");
+    const guest = { node: "node2", jobs: { node1: { schedule: "daily", synchronous: "Continue" } } };
+    assert.deepEqual((await play(cut, 120, { ...two, guest })).start, ["node1", 0]);
+  });
+
+  test("a mirror runs beside a session, and a promotion loses nothing", async () => {
+    const at = (site) => ({ power: true, network: true, site });
+    const nodes = { node1: at("a"), node2: at("a"), node3: at("a"), b1: at("b"), b2: at("b") };
+    const steps = { 60: { op: "promote", site: "b", service }, 130: { op: "promote", site: "a", service } };
+    const { start, records, state, kept } = await play(steps, 220, { nodes, guest: { mirror: { interval: 10 } } });
+    assert.ok(records.every(({ t, reason }) => t >= 60 || reason === undefined));
+    assert.deepEqual([start, state, kept], [["node1", 0], "InSync", []]);
+  });
+
+  test("clones outrank another job's snapshots after a long outage of the API server", async () => {
+    const guest = { jobs: { ...third.guest.jobs, node3: { interval: 5 } } };
+    const { start, claims } = await play({ 25: api(false), 70: power("node1"), 75: api(true) }, 140, { guest });
+    assert.deepEqual([start, claims], [["node2", 0], [false]]);
+  });
+
+  test("the clones of a rebooted target are no older than its snapshots", async () => {
+    const guest = { max_data_age: 30, jobs: { node2: { interval: 5, synchronous: "Continue" } } };
+    const { start } = await play({ 40: [power("node1"), power("node2")], 45: power("node2", true) }, 100, { guest });
+    assert.ok(start[0] === "node2" && start[1] <= 1, `${start}`);
+  });
+
+  const slow = (seconds) => ({ ...link(true), seconds });
+  test("the deletion of its job frees a guest without a majority, and ends a join", async () => {
+    const alone = await play({ 25: [power("node2"), power("node3")], 60: deleteJob }, 70);
+    assert.deepEqual(alone.reasons, ["Inactive"]);
+    const joining = await play({ 25: link(false), 30: slow(100), 50: deleteJob }, 55);
+    assert.equal(joining.state, undefined);
+  });
+
+  for (const [name, steps] of Object.entries({
+    "a renewal": {
+      24: slow(4),
+      25: api(false),
+      65: api(true),
+      66: { op: "sync.at", step: "replicate", ops: [power("node1")] },
+    },
+    "a move away from a failed target": {
+      40: link(false),
+      50: { op: "service.move", service, target: "node3", mode: "live" },
+      70: power("node1"),
+    },
+  }))
+    test(`with Pause, nothing is lost when the source dies during ${name}`, async () => {
+      assert.deepEqual((await play(steps, 170, { synchronous: "Pause" })).start, ["node2", 0]);
+    });
+
+  test("a target whose agent does not know the mode gets ordinary runs", async () => {
+    const run = async (scenario) => {
+      const world = await World.make(scenario);
+      world.disks.sync.peers.get = () => undefined;
+      return world.run();
+    };
+    const { reasons, start, claims } = await play({ 50: power("node1") }, 80, { run });
+    assert.deepEqual([new Set(reasons), start[0], claims], [new Set(["JoinFailed"]), "node2", [false]]);
+  });
+
+  test("a move that its node refuses for a lost pool ends", async () => {
+    const steps = { 22: drain("node2"), 28: power("node1"), 35: pool("lose", "node2"), 70: pool("mend", "node2") };
+    const { events, start, newest } = await play(steps, 150);
+    assert.ok(of(events, "move.fail").length > 0);
+    assert.ok(start[1] === 0 && newest > 20);
+  });
+
+  test("a target in maintenance passes its data on", async () => {
+    const steps = { 22: drain("node2"), 28: power("node1") };
+    assert.deepEqual((await play(steps, 90)).start, ["node3", 0]);
+  });
+
+  test("a power loss of both hosts loses no flushed write", async () => {
+    const { start } = await play({ 40: [power("node1"), power("node2")], 45: power("node2", true) }, 130);
+    assert.ok(start[0] === "node2" && start[1] <= 1, `${start}`);
+  });
+
+  const others = (op) => ["node2", "node3"].map((node) => ({ ...op, node }));
+  const restore = { op: "store.restore" };
+  const confirmOff = { op: "node.confirm-off", node: "node1" };
+  for (const [name, steps] of Object.entries({
+    "at once": { 36: [restore, api(true)] },
+    "after a minute": { 95: [restore, api(true)] },
+    "while all hosts are off": {
+      36: [...others(power("")), { op: "leader.crash", seconds: 5, standby: false }],
+      38: [restore, api(true)],
+      40: others(power("", true)),
+    },
+  }))
+    test(`a record that is restored ${name}, with the source dead, claims nothing`, async () => {
+      const cut = [link(false), api(false, { nodes: ["node2"], controllers: false })];
+      const { start } = await play(
+        { 160: confirmOff, 24: cut, 25: { op: "store.backup" }, 35: power("node1"), ...steps },
+        220,
+      );
+      assert.ok(start[0] === "node2" && start[1] > 0, `${start}`);
+    });
+
+  const want = (state) => ({ op: "service.want", service, state });
+  for (const [name, steps, shows] of [
+    [
+      "a live migration to the target",
+      { 25: { op: "service.move", service, target: "node2", mode: "live" } },
+      "data.resume",
+    ],
+    [
+      "a live migration elsewhere",
+      { 25: { op: "service.move", service, target: "node3", mode: "live" } },
+      "data.resume",
+    ],
+    ["a move by restart", { 25: { op: "service.move", service, target: "node2", mode: "restart" } }, "move.ok"],
+    ["a hot-plug", { 25: { op: "volume.add", service } }, "data.plug"],
+    ["a growth", { 25: { op: "volume.grow", service } }],
+    ["a storage move", { 25: { op: "volume.move", service, storage: "fast" } }, "data.moved"],
+    [
+      "a restore",
+      {
+        20: { op: "snapshot.take", service },
+        25: want("stopped"),
+        35: { op: "snapshot.restore", service },
+        50: want("started"),
+      },
+    ],
+    ["a long outage of the API server", { 25: api(false), 65: api(true) }],
+  ])
+    test(`a guest leaves once for ${name}, and joins again`, async () => {
+      const { events, reasons, state, kept } = await play(steps, 120, {
+        synchronous: "Pause",
+        guest: { hot_plug: true },
+      });
+      assert.deepEqual([reasons.length, state, kept], [1, "InSync", []], `${reasons}`);
+      if (shows !== undefined) assert.deepEqual(reasons, ["OtherOperation"]);
+      assert.ok(shows === undefined || of(events, shows).length > 0);
+    });
+
+  test("snapshots and backups leave a guest in sync, and a deleted job leaves no record", async () => {
+    const steps = {
+      25: { op: "snapshot.take", service },
+      30: { op: "backup.take", service },
+      60: { op: "job.delete", service, target: "node2" },
+    };
+    const { reasons, state } = await play(steps, 100);
+    assert.deepEqual([reasons, state], [["Inactive"], undefined]);
+  });
+
+  // A Guest that is recreated during any failover stays down until a person has placed it.
+  for (const [name, fault] of Object.entries(syncFaults(service)))
+    for (const step of SYNC_STEPS.filter((step) => step !== "promote" || !fault.needsPerson))
+      test(`${name} at ${step}`, async () => {
+        const cause =
+          step === "promote" ? { 25: power("node1"), 60: power("node1", true) } : { 25: link(false), 30: link(true) };
+        const until = 150 + (fault.seconds ?? 0);
+        const steps = { 24: [{ op: "store.backup" }, { op: "sync.at", step, ...fault }], ...cause };
+        const { state } = await play(steps, until);
+        if (!fault.needsPerson) assert.equal(state, "InSync");
+      });
+}
