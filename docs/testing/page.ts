@@ -27,6 +27,16 @@ export function blocksOf(page: string): Block[] {
   }));
 }
 
+/**
+ * The first block that contains `key`, for a page that is not followed from top to bottom.
+ * @param values the reader's own names and addresses, by those of the page
+ */
+export function example(page: string, key: string, values: Readonly<Record<string, string>> = {}): Block {
+  const block = blocksOf(page).find(({ text }) => text.includes(key));
+  if (block === undefined) throw new Error(`docs/${page} has no block with "${key}"`);
+  return { ...block, text: Object.entries(values).reduce((text, [from, to]) => text.replaceAll(from, to), block.text) };
+}
+
 /** What a reader has. */
 export interface Reader {
   readonly kubeconfig: string;

@@ -2,7 +2,8 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { type Backup, findCondition, type GuestSnapshot } from "../../crds/index.ts";
-import { whyNoLab } from "../../lab/index.ts";
+import { example, type } from "../../docs/testing/page.ts";
+import { ensureDebianContainer, whyNoLab } from "../../lab/index.ts";
 import { NAMESPACE } from "../../lab/installed/index.ts";
 import { startPlugin, typeOnConsole } from "../../plugin/console/testing/index.ts";
 import { ADDRESS, installContainer } from "./debian-container.ts";
@@ -164,6 +165,17 @@ describe("a container", { skip: whyNoLab() ?? false }, () => {
     });
     const [, address] = /small runs on n1 at (10\.6\.2\.1\d\d)/.exec(stdout) ?? assert.fail(stdout);
     assert.match(await scene().installed.untilAnswer(`http://${address}/`, 60_000), /container/);
+  });
+
+  it("is created from an uploaded archive, as the manual says", async () => {
+    const { kubeconfig, path, shared } = scene().lab;
+    const block = example("containers.md", "image upload", {
+      "debian-13-root": "uploaded",
+      "debian-13-standard.tar.zst": await ensureDebianContainer(console.log),
+      "--storage tank": "--storage trees --disk 400Mi",
+    });
+    assert.match(await type(block, { kubeconfig, path, folder: shared }), /VERSION_ID="13"/);
+    await stop(scene().installed, "dns1");
   });
 
   it("is not started as privileged unless the Cluster allows it", async () => {

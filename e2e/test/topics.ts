@@ -190,7 +190,7 @@ export const TOPICS: Readonly<Record<string, Topic>> = {
   },
   "two-sites": {
     about: "mirrors and promotions between two labs (QUORATE_ROUNDS=5)",
-    only: ["plugin/mirrors/mirrors.api.test.ts", ...labs("two-sites")],
+    only: ["plugin/mirrors/mirrors.api.test.ts", ...labs("two-sites", "second-site-page")],
   },
   watchdogs: { about: "real watchdogs in virtual machines", only: ["lab/machines/watchdog.lab.test.ts"] },
   live: { about: "20 live moves among three hosts, on btrfs and ZFS (QUORATE_ROUNDS=20)", only: labs("live") },
