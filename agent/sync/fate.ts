@@ -15,6 +15,8 @@ export function fateOf(copy: SyncCopy, guest: Guest | undefined, node: string, v
   // Until the guest has started elsewhere, these disks may be its newest.
   if (copy.isPromoted && laterRuns <= 0) return nodeName === copy.source ? "AskSource" : "Wait";
   if (copy.isPromoted) return nodeName === node ? "Wait" : "SetAside";
+  // A migration has brought newer disks.
+  if (volumes.some(({ exists, replicaOf }) => exists && replicaOf === undefined)) return "Discard";
   if (haveAllOfRun(volumes, copy.run)) return "Discard";
   // After two starts, the guest may have returned to its source by way of an older copy.
   return lastNodeName === copy.source && laterRuns <= 1 ? "AskSource" : "SetAside";

@@ -10,6 +10,7 @@ import {
   syncInForce,
   syncJobOf,
 } from "../../crds/index.ts";
+import { rfc3339 } from "../../kube/index.ts";
 import { classify, QuorateError } from "../../lib/errors.ts";
 import { KeyedMutex } from "../runtime/index.ts";
 import { type Stamp, stampOfRun, type VolumeRef, type VolumeState } from "../storage/index.ts";
@@ -172,8 +173,10 @@ export class Target {
     const { clock, log, replication, storages, syncCopies } = this.#parts;
     const copy = { ...found, isConfirmed: false, use: "RecoveryPoint" } as const;
     await replication.abortReceives(copy.volumes[0]?.vmid ?? 0);
+    // The snapshots may be of a later run, and their stamp would make this content count as the newest.
+    const stamp = { run: copy.run, sequence: 1, dataTime: rfc3339(copy.askedWallMs) };
     if (copy.isPromoted) await syncCopies.set(copy.guest, copy);
-    else await this.#promote(copy, ({ versions }) => versions.at(-1)?.stamp);
+    else await this.#promote(copy, () => stamp);
     for (const ref of copy.volumes) {
       const storage = storages.of(ref.storage)?.replication;
       await storage?.finishBranch(ref);

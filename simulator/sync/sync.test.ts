@@ -342,6 +342,29 @@ if (LONG) {
     assert.deepEqual([reasons, state], [["Inactive"], undefined]);
   });
 
+  const move = (mode) => ({ op: "service.move", service, target: "node2", mode });
+  const restart = { 35: want("stopped"), 45: want("started") };
+  const away = { 25: power("node2"), ...restart, 80: power("node2", true) };
+
+  test("leftover clones of an earlier run do not replace the disks that a move sends", async () => {
+    const running = await play({ 25: link(false), ...restart, 80: [link(true), move("restart")] }, 130);
+    assert.deepEqual(running.start, ["node2", 0]);
+    const stopped = await play({ ...away, 70: want("stopped"), 100: move("restart"), 120: want("started") }, 150);
+    assert.deepEqual(stopped.start, ["node2", 0]);
+  });
+
+  test("leftover clones of an earlier run affect neither a failover nor a join", async () => {
+    const { start } = await play({ ...away, 79: { op: "sync.at", step: "prepare", ops: [power("node1")] } }, 160);
+    assert.ok(start[0] === "node2" && start[1] <= 1, `${start}`);
+    assert.equal((await play({ ...away, 70: want("stopped"), 105: want("started") }, 130)).state, "InSync");
+  });
+
+  test("leftover clones do not roll back the disks of an interrupted live migration", async () => {
+    const dies = { op: "migration.at", step: "handOver", ops: [power("node1")] };
+    const { start } = await play({ 25: link(false), 59: dies, 60: [link(true), move("live")] }, 120);
+    assert.deepEqual(start, ["node2", 0]);
+  });
+
   // A Guest that is recreated during any failover stays down until a person has placed it.
   for (const [name, fault] of Object.entries(syncFaults(service)))
     for (const step of SYNC_STEPS.filter((step) => step !== "promote" || !fault.needsPerson))
