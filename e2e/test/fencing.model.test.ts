@@ -16,7 +16,7 @@ const model = resolve(dirname(fileURLToPath(import.meta.url)), "../../controller
 type Verdict = { errors: number; states: number; what: string };
 
 /** `make test` searches each variant with so many faults, `make test-long TOPIC=model` with all that it names. */
-const FEW_FAULTS = 2;
+const FEW_FAULTS = 3;
 
 let explored = 0;
 
@@ -71,7 +71,7 @@ describe("the fencing protocol, model-checked", () => {
     "with reports that are on their way for any time": { FAULTS: 6, WITH_REPORTS: true },
     "with silence as a second proof, and links that lose and delay pings": SILENCE,
     "with hosts that live by their Lease, and give their guests up": LEASE,
-    "with a member whose free Lease is taken": { ...LEASE, WITH_ORDERLY_END: true, FAULTS: 2 },
+    "with a member whose free Lease is taken": { ...LEASE, WITH_ORDERLY_END: true, FAULTS: 5 },
     "with hosts that live by their Lease, in reports that are on their way for any time": LEASE_REPORTED,
     "with hosts that live by their Lease, silence as a second proof, and a quorum override": {
       ...LEASE,
@@ -97,8 +97,8 @@ describe("the fencing protocol, model-checked", () => {
     },
   } as Record<string, Record<string, number | true>>)) {
     it(`never lets a guest run twice, ${name}`, async () => {
-      // An orderly end costs no fault, and multiplies the states.
-      const FAULTS = "WITH_ORDERLY_END" in defines ? FEW_FAULTS - 1 : FEW_FAULTS;
+      // Lost pings and late reports cost no fault, and multiply the states.
+      const FAULTS = "WITH_SILENCE" in defines || "WITH_REPORTS" in defines ? FEW_FAULTS - 1 : FEW_FAULTS;
       const verdict = await check(LONG ? defines : { ...defines, FAULTS }, "never-twice", LONG);
       assert.equal(verdict.errors, 0, verdict.what);
       assert.ok(verdict.states > (LONG ? 10_000 : 500), `only ${verdict.states} states: the faults were not explored`);

@@ -369,7 +369,6 @@ inline hear() {
 #ifdef WITH_SILENCE
   if :: renewed -> fresh = false; silent = false :: else -> skip fi;
 #endif
-  saidLacks = false; saidGap = false
 }
 #else
 #ifdef WITH_SILENCE
@@ -816,6 +815,22 @@ active proctype world() {
        :: true -> crm(); watchdog()
        fi;
        majority();
+#ifndef WITH_RESTORE
+       /* Only the order of the epochs matters. */
+       epoch = 1 + (epochA != 0 && lost); epochA = (epochA != 0);
+#endif
+       /* A boot sets these, and nothing reads them until then. */
+       if :: !bootedA -> corosyncRuns = true; stale = T :: else -> skip fi;
+       /* The next tick sets these before it reads them. Clearing them merges equivalent states. */
+#ifndef BREAK_LIST_WHEN_HEARD
+       renewed = false;
+#endif
+#ifdef WITH_REPORTS
+       heard = false; saidLacks = false; saidGap = false;
+#ifdef WITH_SILENCE
+       saidSilent = false;
+#endif
+#endif
 #ifdef WITH_FORGETTING
        assert(!(lostByA && epochA != 0 && !lost))  /* a boot that lost its Lease with the guest on it never acts again */
 #else
