@@ -210,7 +210,7 @@ for (const [kind, { config, startHost, skip }] of Object.entries(STORAGES))
       await start();
       await join();
       await writes();
-      await n2.target.promote(session, ({ versions }) => versions.at(-1).stamp);
+      await n2.target.promote(session, () => ({ ...STAMP, sequence: 1 }));
       await n2.target.discard(session);
       for (const { id, versions } of await n2.pool.inspect(guest.volumes))
         await n2.pool.replication.branchOff(id, `${vmid}-1`, versions.at(-1), Date.now(), true);
