@@ -2,62 +2,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { LONG } from "../../lib/testing/long.ts";
-import { parseScenario } from "../scenario.ts";
-import { untilViolation } from "../testing/thread.ts";
 import { World } from "../world.ts";
 import { syncFaults } from "./faults.ts";
 import { SYNC_STEPS } from "./links.ts";
-
-const service = "m100";
-const power = (node, on = false) => ({ op: "node.power", node, on });
-const link = (up) => ({ op: "transfer.link", node: "node2", up });
-const api = (up, more = {}) => ({ op: "api.reach", up, alone: true, ...more });
-const pool = (op, node, more = {}) => ({ op: `pool.${op}`, node, ...more });
-const drain = (node) => ({ op: "maintenance", node, enable: true });
-const deleteJob = { op: "job.delete", service, target: "node2" };
-const of = (events, kind) => events.filter((event) => event.kind === kind);
-const violations = (events) => events.filter((event) => event.class === "violation" && event.because === undefined);
-
-async function play(
-  steps,
-  until,
-  { synchronous = "Continue", guest = {}, defect = undefined, qdevice = false, nodes = {}, run = untilViolation } = {},
-) {
-  const node = { power: true, network: true };
-  const jobs = { node2: { schedule: "daily", synchronous } };
-  const events = await run(
-    parseScenario({
-      timings: "quorate",
-      cluster: { transfer_network: true, qdevice },
-      defect,
-      setup: {
-        nodes: { node1: node, node2: node, ...(!qdevice && { node3: node }), ...nodes },
-        services: { [service]: { node: "node1", want: "started", machine: true, volumes: 2, jobs, ...guest } },
-      },
-      steps: Object.values(steps).map((ops) => [ops].flat()),
-      step_times: Object.keys(steps).map(Number),
-      end_time: until,
-    }),
-  );
-  if (defect === undefined) assert.deepEqual(violations(events), []);
-  const { node: startedOn, record, newest } = of(events, "data.start").at(-1);
-  const records = of(events, "sync.record");
-  const reasons = records.flatMap(({ reason }) => reason ?? []);
-  const kept = of(events, "sync.kept")
-    .filter(({ node }) => node === "node2")
-    .map(({ record }) => record);
-  const claims = of(events, "sync.failover").map(({ lossless }) => lossless);
-  return {
-    events,
-    kept,
-    claims,
-    start: [startedOn, newest - record],
-    newest,
-    records,
-    reasons,
-    state: records.at(-1)?.state,
-  };
-}
+import { api, deleteJob, drain, link, of, play, pool, power, service, violations } from "./testing.ts";
 
 test("a failover prefers the copy in sync, loses nothing, and the job joins again in reverse", async () => {
   const jobs = { node2: { interval: 5 }, node3: { schedule: "daily", synchronous: "Continue" } };
