@@ -88,7 +88,7 @@ function running(host, entry = {}, releases = true) {
     locks,
     node: "n1",
     namespace: "lab",
-    storages: { of: () => undefined },
+    storages: { of: () => undefined, replicatedVolumes: () => [] },
     drivers: { hotPlug: () => ({ detach: async (_, volume) => releases && detached.push(volume) }) },
     caches: { guest: () => state.guest, record: () => undefined, cluster: () => state.cluster },
   });

@@ -62,7 +62,7 @@ export class HotVolumes {
   /** By guest, generation and volume. */
   readonly #failed = new Map<string, { readonly until: number; readonly fault: GuestFault }>();
   /** By guest: its last attempt, if that was incomplete. */
-  readonly #stuck = new Map<string, { readonly state: string; readonly at: number; readonly fault: GuestFault }>();
+  readonly #stuck = new Map<string, { readonly state: string; readonly until: number; readonly fault: GuestFault }>();
 
   constructor(options: HotVolumesOptions) {
     this.#options = options;
@@ -91,11 +91,10 @@ export class HotVolumes {
       return held === undefined ? leftBehind(known) : keptAfterRestore(`volume "${held}"`);
     // A migration checks the machine and chooses its volumes before it takes the lock.
     if ((caches.record(name)?.targetNodeName ?? node) !== node) return preparing(`${name} is being migrated`);
-    const [stuck, state] = [
-      this.#stuck.get(name),
-      JSON.stringify([shown.metadata.generation, shown.status.volumes, changes]),
-    ];
-    if (stuck?.state === state && clock.elapsedMs() - stuck.at < LEAVE_AGAIN_MS && locks.isHeld(name, "Synchronous"))
+    const stuck = this.#stuck.get(name);
+    const awaited = add.map((volume) => this.#jobWithout(known, volume)?.metadata.name);
+    const state = JSON.stringify([shown.metadata.generation, shown.status.volumes, changes, awaited]);
+    if (stuck?.state === state && clock.elapsedMs() < stuck.until && locks.isHeld(name, "Synchronous"))
       return stuck.fault;
     const request = { operation: "VolumeChange" } as const;
     using lock = locks.tryAcquire(name, request);
@@ -107,8 +106,9 @@ export class HotVolumes {
     for (const volume of add)
       faults.push(await this.#attempt(shown, volume, "added", () => this.#add(shown, volume, changes)));
     const fault = faults.find((each) => each !== undefined);
+    const awaitsCopies = faults.every((each) => each === undefined || each.reason === "WaitingForCopy");
     if (fault === undefined) this.#stuck.delete(name);
-    else this.#stuck.set(name, { state, at: clock.elapsedMs(), fault });
+    else this.#stuck.set(name, { state, until: awaitsCopies ? Infinity : clock.elapsedMs() + LEAVE_AGAIN_MS, fault });
     return fault;
   }
 
@@ -150,14 +150,14 @@ export class HotVolumes {
     if (entryOf(known, volume) === undefined || unusedVolumes(known).has(volume)) {
       known = await this.#prepare(known, volume);
       if (!add.includes(volume)) return undefined;
-      const job = this.#jobsFor(known, volume).find((each) => !hasCopy(each, volume));
+      const job = this.#jobWithout(known, volume);
       if (job !== undefined) return waitsFor(job, volume);
       await memory.keepRunning(shown, (all) => all.map((it) => (it.name === volume ? { ...it, unused: false } : it)));
     }
     if (detachedOn(known, volume) === node) {
       // Snapshots have a lineage only if all their volumes record the same run.
       await this.#stamp(known, volume);
-      const job = this.#jobsFor(known, volume).find((each) => !hasCopy(each, volume));
+      const job = this.#jobWithout(known, volume);
       if (job !== undefined) return waitsFor(job, volume);
       await memory.keepRunning(shown, (all) => all.map((it) => (it.name === volume ? following(it) : it)));
     }
@@ -236,6 +236,11 @@ export class HotVolumes {
     }
   }
 
+  /** A job whose copy lacks this volume. */
+  #jobWithout(guest: Guest, volume: string): ReplicationJob | undefined {
+    return this.#jobsFor(guest, volume).find((job) => !copyOnTarget(job)?.volumeNames?.includes(volume));
+  }
+
   /** The jobs that replicate this volume. */
   #jobsFor(guest: Guest, volume: string): ReplicationJob[] {
     const { node, caches, storages } = this.#options;
@@ -286,10 +291,6 @@ function whereItsDataAre(guest: Guest, volume: string): string {
 
 function entryOf({ status }: Guest, volume: string): GuestVolumeStatus | undefined {
   return status?.volumes?.find(({ name }) => name === volume);
-}
-
-function hasCopy(job: ReplicationJob, volume: string): boolean {
-  return copyOnTarget(job)?.volumeNames?.includes(volume) === true;
 }
 
 function waitsFor(job: ReplicationJob, volume: string): GuestFault {

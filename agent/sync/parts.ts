@@ -1,4 +1,4 @@
-import { type Guest, stateVolumes } from "../../crds/index.ts";
+import { type Guest, pendingVolumes, stateVolumes } from "../../crds/index.ts";
 import type { NodeCaches } from "../caches.ts";
 import type { CorosyncObserver } from "../corosync/index.ts";
 import type { Guests, GuestWatch } from "../guests/index.ts";
@@ -31,9 +31,13 @@ export interface SyncMechanics {
   serve(prepare: (from: string, session: Session) => Promise<SyncExport>): void;
 }
 
-/** The replicated volumes. UEFI variables and TPM state are the `others`, which stay asynchronous. */
+/**
+ * The replicated volumes. Only runs send the `others`: UEFI variables, TPM state, and pending volumes, which the guest
+ * cannot get during a session.
+ */
 export function syncVolumes({ storages }: SyncParts, guest: Guest): Record<"disks" | "others", GuestVolume[]> {
   const all = storages.replicatedVolumes(guest);
-  const others = all.filter(({ volume }) => Object.values(stateVolumes(guest.spec.machine)).includes(volume));
+  const names = [...Object.values(stateVolumes(guest.spec.machine)), ...pendingVolumes(guest)];
+  const others = all.filter(({ volume }) => names.includes(volume));
   return { disks: all.filter((each) => !others.includes(each)), others };
 }

@@ -22,6 +22,8 @@ import { type Action, awaitsVolume, heardMajority, type Leave, type SourceView, 
 const PAUSE_MS = 5_000;
 /** Each failure stalls the guest, so a target that keeps failing is joined only this often. */
 const LONG_PAUSE_MS = 30_000;
+/** If the copies of a new volume take longer, the guest joins without it. */
+const HOT_PLUG_MS = 15_000;
 const QUICK_JOINS = 6;
 const QUICK_LEAVES = 3;
 const CAUGHT_UP_MS = 5_000;
@@ -55,7 +57,10 @@ export class Source {
   #failedJoins = 0;
   #joining: { readonly job: ReplicationJob; readonly outdated: AbortController } | undefined;
   /** For other operations, since the Guest's spec last changed. */
-  #leaves: { readonly generation?: number | undefined; readonly count: number } = { count: 0 };
+  #leaves: { readonly generation?: number | undefined; readonly count: number; readonly at: number } = {
+    count: 0,
+    at: -Infinity,
+  };
   #run: Run | undefined;
   #state: { checkedAt: number; sent?: string } = { checkedAt: -Infinity };
 
@@ -70,7 +75,8 @@ export class Source {
     const { caches, clock, guests } = this.#parts;
     this.#note(session);
     const cached = this.#view(caches.guest(this.#name), session, isHeld);
-    if (cached.guest && awaitsVolume(cached.guest)) this.#joinAt = clock.elapsedMs() + PAUSE_MS;
+    if (cached.guest && awaitsVolume(cached.guest) && clock.elapsedMs() - this.#leaves.at < HOT_PLUG_MS)
+      this.#joinAt = clock.elapsedMs() + PAUSE_MS;
     if (!this.#reaches(cached.job) || session?.state === "Joined") this.#failedJoins = 0;
     const { type } = sourceStep(cached);
     if (this.#seen && cached.running !== false && !cached.hasMajority) this.#warnOfWait(this.#seen);
@@ -160,7 +166,11 @@ export class Source {
     const cause = action.type === "Leave" ? action.reason : action.type;
     if (guest && ["OtherOperation", "Inactive", "Clear"].includes(cause)) await this.#requireDisks(guest, session);
     if (cause === "OtherOperation")
-      this.#leaves = { generation: guest?.metadata.generation, count: this.#leavesFor(guest) + 1 };
+      this.#leaves = {
+        generation: guest?.metadata.generation,
+        count: this.#leavesFor(guest) + 1,
+        at: this.#parts.clock.elapsedMs(),
+      };
     if (action.type === "Leave") return this.#leave(guest, session?.id, action);
     if (action.type === "Resume") return this.#mechanics.source.release(this.#name);
     if (guest === undefined) return;

@@ -94,12 +94,7 @@ export function sourceStep(view: SourceView): Action {
   const isUnprotected = view.isTargetDown || (!hasCopy && (job.status?.failCount ?? 0) > 1);
   const mayHold = !isHeld && !view.conflict && guest.status?.synchronous?.reason !== "NotSupported";
   if (job.spec.onTargetFailure === "Pause" && isUnprotected && mayHold) return { type: "Hold" };
-  return currentRun(guest) !== undefined &&
-    !awaitsVolume(guest) &&
-    hasCopy &&
-    view.mayJoin &&
-    view.hasMajority &&
-    !view.conflict
+  return currentRun(guest) !== undefined && hasCopy && view.mayJoin && view.hasMajority && !view.conflict
     ? { type: "Join" }
     : WAIT;
 }

@@ -19,6 +19,8 @@ export interface Clones extends Session {
   /** Stands for the stamps in the journal of a promotion. */
   stampOf?: Parameters<SyncTarget["promote"]>[1];
   readonly disks: { readonly ref: VolumeRef; readonly copy: Volume; content: Content; flushed: Content }[];
+  /** They have no clones, and are promoted as they are. */
+  readonly others: readonly VolumeRef[];
 }
 
 export interface Link extends Session {

@@ -142,7 +142,7 @@ class MemoryTarget implements SyncTarget {
     this.#here = here;
   }
 
-  async prepare({ guest, id }: Session, { disks: refs, address }: PrepareOptions) {
+  async prepare({ guest, id }: Session, { disks: refs, others, address }: PrepareOptions) {
     const { access, caches, disks, machine, node } = this.#here;
     await access.allocate();
     const cloned = refs.map((ref) => ({
@@ -152,7 +152,16 @@ class MemoryTarget implements SyncTarget {
       flushed: TORN,
     }));
     const source = caches.guest(guest)?.status?.nodeName ?? "";
-    disks.sync.clones.set(`${guest}@${node}`, { guest, id, source, node, machine, state: "Exported", disks: cloned });
+    disks.sync.clones.set(`${guest}@${node}`, {
+      guest,
+      id,
+      source,
+      node,
+      machine,
+      state: "Exported",
+      disks: cloned,
+      others,
+    });
     return { ...EXPORT, address };
   }
 
@@ -171,10 +180,12 @@ class MemoryTarget implements SyncTarget {
     for (const disk of clones.disks) disk.flushed = disk.content;
     clones.state = "Promoting";
     clones.stampOf = stampOf;
-    for (const { ref, copy, content } of clones.disks) {
+    for (const ref of [...clones.disks.map(({ ref }) => ref), ...clones.others]) {
       const [state] = (await storages.of(ref.storage)?.inspect([ref])) ?? [];
       if (state?.replicaOf === undefined) continue;
+      const copy = disks.pool(node, ref.storage).get(ref);
       await storages.of(ref.storage)?.activate(ref, copy.guest);
+      const { content } = clones.disks.find((disk) => disk.ref === ref) ?? copy;
       Object.assign(copy, { content, stamp: stampOf(state) });
       await reached(this.#here, "promote", guest);
     }

@@ -217,6 +217,38 @@ if (LONG) {
     assert.deepEqual((await play(steps, 90)).start, ["node3", 0]);
   });
 
+  test("unconfirmed clones on a node in maintenance wait for its end, like any older copy", async () => {
+    const outage = { 22: drain("node2"), 25: api(false), 70: power("node1"), 75: api(true) };
+    const { start, claims } = await play({ ...outage, 130: { ...drain("node2"), enable: false } }, 160);
+    assert.deepEqual([start, claims], [["node2", 0], [false]]);
+  });
+
+  const add = { op: "volume.add", service };
+  const toThird = (up) => ({ ...link(up), node: "node3" });
+  for (const [name, steps] of Object.entries({
+    "a new volume": { 55: toThird(false), 60: add },
+    "a volume that is added again": {
+      25: { op: "volume.remove", service },
+      55: toThird(false),
+      60: { ...add, name: "disk-1" },
+    },
+  }))
+    test(`a guest is in sync while ${name} waits for another job`, async () => {
+      const options = { guest: { hot_plug: true, jobs: { ...third.guest.jobs, node3: { interval: 10 } } } };
+      const plugged = await play({ ...steps, 120: toThird(true), 180: power("node1") }, 210, options);
+      assert.deepEqual([plugged.start, plugged.claims], [["node2", 0], [true]]);
+      assert.ok(of(plugged.events, "data.plug").at(-1).t > 120);
+      const back = { 130: [power("node1", true), toThird(true)], 170: { ...move("live"), target: "node1" } };
+      const lost = await play({ ...steps, 100: power("node1"), ...back, 250: power("node1") }, 280, options);
+      assert.deepEqual(
+        [lost.start, lost.claims],
+        [
+          ["node2", 0],
+          [true, true],
+        ],
+      );
+    });
+
   test("a power loss of both hosts loses no flushed write", async () => {
     const { start } = await play({ 40: [power("node1"), power("node2")], 45: power("node2", true) }, 130);
     assert.ok(start[0] === "node2" && start[1] <= 1, `${start}`);
