@@ -2,10 +2,11 @@
 
 import assert from "node:assert/strict";
 import { after, describe, it } from "node:test";
-import { findCondition, type HAResource, IN_SYNC } from "../../crds/index.ts";
+import { type DiskInventory, findCondition, type HAResource, IN_SYNC } from "../../crds/index.ts";
 import { type LabHost, whyNoLab, writeSqliteGuest } from "../../lab/index.ts";
 import { NAMESPACE } from "../../lab/installed/index.ts";
 import { systemClock as clock } from "../../lib/clock.ts";
+import { upgradeToCheckout } from "../compatibility/release.ts";
 import { profileTimings } from "./failover-profile.ts";
 import { RecordClient } from "./live-clients.ts";
 import { beginMove, installLiveCluster, PATIENCE_MS, startLiveGuest, untilMoveEnds } from "./live-guest.ts";
@@ -158,11 +159,12 @@ describe("synchronous replication", { skip: whyNoLab() ?? false }, () => {
       assert.ok(missing === 0 || !lossless);
     });
 
-  it("keeps its session while both agents restart", async () => {
+  it("keeps its session while both agents are killed, and then upgraded", async () => {
     const { id, source, target } = await untilInSync();
     client.slowestMs = 0;
     for (const host of [source, target]) await host.kill("/quorate.mjs agent/");
     await client.writesOn();
+    await upgradeToCheckout(scene().lab);
     // A run needs both agents.
     await until(
       "a run",
@@ -173,7 +175,7 @@ describe("synchronous replication", { skip: whyNoLab() ?? false }, () => {
       PATIENCE_MS,
     );
     assert.equal((await untilInSync()).id, id);
-    console.log(`    restarts: the slowest transaction took ${client.slowestMs} ms`);
+    console.log(`    upgrade: the slowest transaction took ${client.slowestMs} ms`);
   });
 
   it("joins again after a live migration", async () => {
@@ -201,4 +203,43 @@ describe("synchronous replication", { skip: whyNoLab() ?? false }, () => {
   });
 
   for (let round = 1; round <= ROUNDS; round++) it(`loses no transaction in power cut ${round}`, losesNothing);
+
+  it("is in sync while a new volume waits for another job, and fails over without loss", async () => {
+    const { installed } = scene();
+    const { id } = await untilInSync();
+    const spec = { guestName: GUEST, targetNodeName: "n3", transfer: { network: "10.6.99.0/24" } };
+    await installed.apply({ kind: "ReplicationJob", metadata: { name: `${GUEST}.n3` }, spec });
+    await edit("add", "-", { name: "late", storageName: "trees", size: "8Mi" });
+    await untilInSync(id);
+    await inGuest("test ! -b /dev/vdc");
+    await losesNothing();
+    await inGuest("test -b /dev/vdc");
+    await installed.patch("replicationjob", `${GUEST}.n3`, { suspend: true });
+  });
+
+  it("starts a run when the TPM's state changes, and fails over with it", async () => {
+    const { lab, installed } = scene();
+    const reconnect = async () => {
+      client[Symbol.dispose]();
+      ({ client } = await RecordClient.connect(lab, address));
+    };
+    const { id } = await untilInSync();
+    await installed.patch("guest", GUEST, { machine: { tpm: "Enabled" } });
+    await installed.plugin("restart", GUEST);
+    await reconnect();
+    const { target, id: session } = await untilInSync(id);
+    const copied = async () => {
+      const { status } = await installed.get<DiskInventory>("diskinventory", target.name);
+      return status?.disks?.find(({ volume }) => volume === "tpm-state")?.sequence;
+    };
+    const isSettled = async () => (await copied()) === (await clock.sleep(10_000).then(copied));
+    await until("the runs of the join to end", isSettled);
+    const before = await copied();
+    // The TPM counts each reset in its permanent state.
+    await inGuest("(sleep 1; reboot -f) & true");
+    await until("a run", async () => (await copied()) > before);
+    await reconnect();
+    assert.equal((await record())?.id, session);
+    await losesNothing();
+  });
 });
