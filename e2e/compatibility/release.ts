@@ -2,8 +2,9 @@
 import { existsSync, mkdirSync, renameSync, rmSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { execa } from "execa";
+import { imageConfig, programVersion } from "../../image/index.ts";
 import { type Lab, waitFor } from "../../lab/index.ts";
-import { Installed } from "../../lab/installed/index.ts";
+import { Installed, type Packages } from "../../lab/installed/index.ts";
 
 export const ROOT = resolve(import.meta.dirname, "../..");
 
@@ -37,14 +38,25 @@ export async function installRelease(lab: Lab, commit: string): Promise<Installe
   return module.Installed.install(lab);
 }
 
+/** Runs `make dist`. @returns its chart and image, and the folder in which its npm package is installed */
+export async function makeDist(): Promise<Packages & { readonly plugin: string }> {
+  const [dist, prefix, version] = [join(ROOT, "build/dist"), join(ROOT, "build/releases/npm"), programVersion()];
+  await execa("make", ["dist"], { cwd: ROOT });
+  rmSync(prefix, { recursive: true, force: true });
+  await execa("npm", ["install", "--global", "--prefix", prefix, join(dist, `quorate-${version}.tgz`)]);
+  const archive = join(dist, `quorate-image-${version}-${imageConfig().architecture}.tar`);
+  const image = { name: `docker.io/quorate/quorate:${version}`, archive };
+  return { chart: join(dist, `quorate-chart-${version}.tgz`), image, plugin: prefix };
+}
+
 /** Upgrades the chart, and waits until all pods are replaced and the Cluster is ready. */
-export async function upgradeToCheckout(lab: Lab): Promise<Installed> {
+export async function upgradeToCheckout(lab: Lab, packages?: Packages): Promise<Installed> {
   // The pods that hold up drains have completed, and keep their image.
   const pods = ["get", "pods", "-n", "quorate-system", "-l", "app.kubernetes.io/component!=drain"];
   const query = [...pods, "-o", "jsonpath={.items[*].spec.containers[0].image}"];
   const images = async () => (await lab.kubectl(query)).trim().split(" ");
   const [old = ""] = await images();
-  const installed = await Installed.install(lab);
+  const installed = await Installed.install(lab, { packages });
   await waitFor(async () => !(await images()).includes(old), 240_000, "all pods to be replaced", { intervalMs: 2000 });
   await installed.untilCondition("Ready", 240_000);
   return installed;

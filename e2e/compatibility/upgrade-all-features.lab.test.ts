@@ -1,4 +1,4 @@
-/** The last release with backups, snapshots and mirrors in place, upgraded to this checkout by its chart. */
+/** The last release with backups, snapshots and mirrors in place, upgraded with the packages of `make dist`. */
 import assert from "node:assert/strict";
 import { after, before, describe, it } from "node:test";
 import { labUp, whyNoLab } from "../../lab/index.ts";
@@ -14,13 +14,13 @@ import {
 } from "../scenarios/all-features.ts";
 import { ProcessWatch } from "../scenarios/twice.ts";
 import { explainFailures } from "../scenarios/web1.ts";
-import { checkOut, installRelease, LATEST, upgradeToCheckout } from "./release.ts";
+import { checkOut, installRelease, LATEST, makeDist, upgradeToCheckout } from "./release.ts";
 
 /** A volume that was sent in full is a new one, with another GUID or incarnation. */
 const VOLUMES = `zfs list -H -r -o name,guid tank/guests; cd /srv/btrfs; grep -o '"incarnation": *"[^"]*"' vm-*/volume.json | tr -d ' '`;
 
 describe(`an upgrade from ${LATEST}`, { skip: whyNoLab() ?? false }, () => {
-  let lab, installed, watch, east, west, released;
+  let lab, installed, watch, east, west, released, packages;
 
   const volumes = () => Promise.all(lab.hosts.map((host) => host.output("sh", ["-c", VOLUMES])));
   const processes = () =>
@@ -37,6 +37,7 @@ describe(`an upgrade from ${LATEST}`, { skip: whyNoLab() ?? false }, () => {
   }
 
   before(async () => {
+    packages = await makeDist();
     lab = await labUp({ ...LAB_OPTIONS, name: "upgrade-all" });
     watch = new ProcessWatch(lab);
     installed = await installRelease(lab, LATEST);
@@ -46,7 +47,7 @@ describe(`an upgrade from ${LATEST}`, { skip: whyNoLab() ?? false }, () => {
     await old.east.quorate(`snapshot create ${MACHINE} before-upgrade`);
     const backups = [await backUp(old.east, MACHINE, "machine"), await backUp(old.east, CONTAINER, "container")];
     released = { backups, volumes: await volumes(), processes: await processes() };
-    ({ east, west } = clustersOf(lab));
+    ({ east, west } = clustersOf(lab, packages.plugin));
   });
   explainFailures(() => installed, "guests,backups,backupstores,guestmirrors,replicationjobs");
   after(async () => {
@@ -55,7 +56,7 @@ describe(`an upgrade from ${LATEST}`, { skip: whyNoLab() ?? false }, () => {
   });
 
   it("restarts no guest and no host, and jobs and mirrors continue without a full send", async () => {
-    installed = await upgradeToCheckout(lab);
+    installed = await upgradeToCheckout(lab, packages);
     await inMachine("echo after >/data/note; sync");
     await untilCopied(east);
     assert.deepEqual(await volumes(), released.volumes);

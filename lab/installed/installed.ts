@@ -29,6 +29,12 @@ export const PLAIN_CLUSTERS = join(import.meta.dirname, "plain-clusters.yaml");
 /** Where the examples live: the namespace that is their cluster. */
 export const NAMESPACE = "lab";
 
+/** Files of a release, to install instead of the checkout. */
+export interface Packages {
+  readonly chart: string;
+  readonly image: { readonly name: string; readonly archive: string };
+}
+
 /** A lab with the chart installed: what a test or the demo does with it as an administrator. */
 export class Installed {
   readonly lab: Lab;
@@ -44,12 +50,12 @@ export class Installed {
   /** Builds the image, gives it to every host, and installs the chart as its documentation says. */
   static async install(
     lab: Lab,
-    options: { progress?: (line: string) => void; values?: readonly string[] } = {},
+    options: { progress?: (line: string) => void; values?: readonly string[]; packages?: Packages | undefined } = {},
   ): Promise<Installed> {
     const progress = options.progress ?? (() => undefined);
     const [{ helm }, image] = await Promise.all([
       ensureBinaries(["helm"], progress),
-      buildImage({ progress, tag: `quorate/quorate:lab-${Date.now().toString(36)}` }),
+      options.packages?.image ?? buildImage({ progress, tag: `quorate/quorate:lab-${Date.now().toString(36)}` }),
     ]);
     if (helm === undefined) throw new QuorateError("NoHelm", "helm could not be built");
     await applyPlainClusters(lab);
@@ -71,7 +77,7 @@ export class Installed {
       "upgrade",
       "--install",
       "quorate",
-      join(ROOT, "charts/quorate"),
+      options.packages?.chart ?? join(ROOT, "charts/quorate"),
       "--namespace",
       "quorate-system",
       "--create-namespace",
