@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import { isPlainCommit, runOf, testedRevision } from "./history.ts";
-import { passedRuns, runEach } from "./long.ts";
+import { passedRuns, runEach, runPaired } from "./long.ts";
 import { readMinutes, usualMinutes } from "./minutes.ts";
 import { listOfTopics, tableOf } from "./tables.ts";
 import { TOPICS } from "./topics.ts";
@@ -75,6 +75,19 @@ test("each topic is recorded when it ends, and for no commit if the tree changed
     record: (each) => events.push([each.revision, each.minutes, each.hasPassed]),
   });
   assert.deepEqual(events, ["live", ["a", 2, false], "ui", ["a+edited", 2, true], "soak", ["b", 2, true]]);
+});
+
+test("paired topics run once each, and two at a time", async () => {
+  const [running, seen] = [new Set(), []];
+  await runPaired(["a", "b", "c"], {
+    revision: () => "a",
+    run: async (topic) => {
+      seen.push([...running.add(topic)].join(""));
+      return { rows: [], seconds: 1 };
+    },
+    record: ({ topic }) => running.delete(topic),
+  });
+  assert.deepEqual(seen, ["a", "ab", "bc"]);
 });
 
 test("the table has each topic with its commit, minutes and result", () => {

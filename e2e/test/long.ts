@@ -1,4 +1,4 @@
-/** Runs long topics one after the other, and resumes after those that have passed. */
+/** Runs long topics, and resumes after those that have passed. */
 import type { BatchResult } from "./batch.ts";
 import { runOf, type TopicRun } from "./history.ts";
 
@@ -23,8 +23,14 @@ export function passedRuns(
   return new Map([...last].filter(([topic, run]) => run.hasPassed && topics.includes(topic) && !named.includes(topic)));
 }
 
+/** Two at a time. Each lane takes the next topic from one iterator. */
+export async function runPaired(topics: readonly string[], checkout: Checkout): Promise<BatchResult[]> {
+  const waiting = topics.values();
+  return (await Promise.all([runEach(waiting, checkout), runEach(waiting, checkout)])).flat();
+}
+
 /** Records each topic when it ends. A failure does not stop the others. */
-export async function runEach(topics: readonly string[], checkout: Checkout): Promise<BatchResult[]> {
+export async function runEach(topics: Iterable<string>, checkout: Checkout): Promise<BatchResult[]> {
   const results: BatchResult[] = [];
   for (const topic of topics) {
     const revision = checkout.revision();

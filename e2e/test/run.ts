@@ -15,12 +15,12 @@ import { changedSince, isTouched } from "./changes.ts";
 import { TEST_FILES } from "./files.ts";
 import { HISTORY, readHistory, recordRun, testedRevision } from "./history.ts";
 import { stopOnSignal } from "./interrupt.ts";
-import { passedRuns, runEach } from "./long.ts";
+import { type Checkout, passedRuns, runEach, runPaired } from "./long.ts";
 import { topicsNamed } from "./merged.ts";
 import { type Minutes, readMinutes, usualMinutes, writeMinutes } from "./minutes.ts";
 import { listOfTopics, tableOf } from "./tables.ts";
 import { type Group, groupOf, isInMakeTest, TIERS, tierOf } from "./tiers.ts";
-import { filesOf, TOPICS, type Topic } from "./topics.ts";
+import { filesOf, runsAlone, TOPICS, type Topic } from "./topics.ts";
 
 const CONCURRENCY: Readonly<Record<Group, number>> = { pure: 2, unit: 1, api: 3, model: 1, host: 2, lab: 1 };
 /** These have limits in real time. The lab has real watchdogs, so nothing of equal priority runs beside it. */
@@ -87,15 +87,18 @@ async function runTopics(words: readonly string[]): Promise<boolean> {
   };
   const due = names.filter((name) => !runs.has(name));
   const table = () => [`\n${tableOf(names, runs)}\n`];
-  const work = () =>
-    runEach(due, {
-      revision,
-      run: (name) => runBatch(batchOf(name)),
-      record: (run) => {
-        recordRun(run);
-        runs.set(run.topic, run);
-      },
-    });
+  const { alone = [], paired = [] } = Object.groupBy(due, (name) =>
+    due.length === 1 || runsAlone(topics.get(name) as Topic) ? "alone" : "paired",
+  );
+  const checkout: Checkout = {
+    revision,
+    run: (name) => runBatch({ ...batchOf(name), isQuiet: paired.includes(name) }),
+    record: (run) => {
+      recordRun(run);
+      runs.set(run.topic, run);
+    },
+  };
+  const work = async () => [...(await runPaired(paired, checkout)), ...(await runEach(alone, checkout))];
   const files = due.flatMap((name) => batchOf(name).files);
   report(await withEquipment(files, work, table), table());
   return names.every((name) => runs.get(name)?.hasPassed);

@@ -2,7 +2,7 @@
 import type { TopicRun } from "./history.ts";
 import { byMergedName, MERGED } from "./merged.ts";
 import type { Minutes } from "./minutes.ts";
-import { TOPICS } from "./topics.ts";
+import { runsAlone, TOPICS } from "./topics.ts";
 
 const sum = (values: readonly number[]): number => values.reduce((total, value) => total + value, 0);
 
@@ -21,7 +21,8 @@ export function listOfTopics(minutes: Minutes): string {
   );
   const measured = Object.values(minutes);
   const total = `${measured.length} of ${Object.keys(TOPICS).length} topics and parts are measured: ${sum(measured)} minutes`;
-  return [...lines, "", total].join("\n");
+  const shares = Object.entries(TOPICS).map(([name, topic]) => (minutes[name] ?? 0) / (runsAlone(topic) ? 1 : 2));
+  return [...lines, "", `${total}, or ${Math.ceil(sum(shares))} in one run`].join("\n");
 }
 
 /** A merged topic takes one row if all its parts have passed on one revision. Otherwise each part has its own. */

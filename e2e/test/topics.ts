@@ -11,6 +11,8 @@ export interface Topic {
   /** Files that `make test` runs too, in a shorter form or on another storage. */
   readonly also?: readonly string[];
   readonly env?: Readonly<Record<string, string>>;
+  /** It has limits in real time. */
+  readonly isTimed?: true;
 }
 
 /** The one lab of `make test`. */
@@ -110,6 +112,7 @@ export const TOPICS: Readonly<Record<string, Topic>> = {
   conformance: { about: "all conformance scenarios", also: ["simulator/conformance.test.ts"] },
   api: {
     about: "leader election and outages of a real API server, in real time; `kubectl explain` of every field",
+    isTimed: true,
     only: ["controllers/ha/api-flaps.api.test.ts", "kube/election.api.test.ts"],
     also: [
       "agent/replication/transfer/admission.api.test.ts",
@@ -129,6 +132,7 @@ export const TOPICS: Readonly<Record<string, Topic>> = {
   },
   deadlines: {
     about: "the keeper and the QDevice, held to their deadlines in real time; needs an idle machine",
+    isTimed: true,
     also: ["keeper/keeper.host.test.ts", "keeper/contact.host.test.ts", "agent/qdevice/qdevice.host.test.ts"],
   },
   corosync: {
@@ -192,7 +196,11 @@ export const TOPICS: Readonly<Record<string, Topic>> = {
     about: "mirrors and promotions between two labs (QUORATE_ROUNDS=5)",
     only: ["plugin/mirrors/mirrors.api.test.ts", ...labs("two-sites", "second-site-page")],
   },
-  watchdogs: { about: "real watchdogs in virtual machines", only: ["lab/machines/watchdog.lab.test.ts"] },
+  watchdogs: {
+    about: "real watchdogs in virtual machines",
+    isTimed: true,
+    only: ["lab/machines/watchdog.lab.test.ts"],
+  },
   live: { about: "20 live moves among three hosts, on btrfs and ZFS (QUORATE_ROUNDS=20)", only: labs("live") },
   libvirt: {
     about: "domains under a real libvirtd, and one that moves live and fails over",
@@ -204,6 +212,7 @@ export const TOPICS: Readonly<Record<string, Topic>> = {
   },
   "sync-mechanics": {
     about: "synchronous replication of a real QEMU, on btrfs and zfs-fuse",
+    isTimed: true,
     only: ["agent/sync/mechanics/mechanics.host.test.ts", "agent/sync/mechanics/trim.host.test.ts"],
   },
   machines: {
@@ -327,6 +336,11 @@ export const TOPICS: Readonly<Record<string, Topic>> = {
   },
   pages: { about: "the commands of the manual, typed on a lab", only: labs("pages", "tutorial") },
 };
+
+/** A lab of hosts takes both cores. */
+export function runsAlone(topic: Topic): boolean {
+  return topic.isTimed ?? filesOf(topic).some((file) => /^e2e\/.*\.lab\.test\.ts$/.test(file));
+}
 
 export function filesOf({ only = [], also = [] }: Topic): string[] {
   return [...only, ...also];

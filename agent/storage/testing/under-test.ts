@@ -2,6 +2,7 @@
  * The storage on which the tests of replication run. `QUORATE_STORAGE` chooses it; `make test-long` goes through all.
  */
 import assert from "node:assert/strict";
+import { basename } from "node:path";
 import { Machine, whyNoMachine } from "../../../lab/machines/machine.ts";
 import { openSsh } from "../../../lab/machines/ssh.ts";
 import { type Host, localHost, podHost } from "../../host/index.ts";
@@ -78,7 +79,7 @@ let machines = 0;
 /** A virtual machine. Its crash is a power cut. */
 async function startKernelZfs(poolBytes: number): Promise<StorageHost> {
   const machine = await Machine.start({
-    name: `zfs-${++machines}`,
+    name: `${basename(process.argv[1] ?? "", ".host.test.ts")}-${name}-${++machines}`,
     purpose: "Storage",
     progress: (line) => process.stderr.write(`${line}\n`),
   });
