@@ -127,7 +127,7 @@ export class ZfsCli {
         const mayPass = args[0] === "unmount" || args[1] === "-r";
         if (!mayPass && (await this.features()).openZfs) throw error;
       }
-      await delay(BUSY_PAUSE_MS);
+      await delay(BUSY_PAUSE_MS * attempt);
     }
   }
 
@@ -141,7 +141,7 @@ export class ZfsCli {
       if (message.includes("drop_caches failed")) return;
       // It also ends an unmount some moments late.
       if (attempt === BUSY_ATTEMPTS || !message.includes("I/O error")) throw error;
-      await delay(BUSY_PAUSE_MS);
+      await delay(BUSY_PAUSE_MS * attempt);
       await this.rollBack(snapshot, attempt + 1);
     }
   }
