@@ -8,7 +8,7 @@ import { DEFECTS, defectNamed } from "./defects.ts";
 import { type Found, KINDS, type Kind, type Progress, type SearchResult, search } from "./search.ts";
 import { overlapTable } from "./sites/overlaps.ts";
 
-const USAGE = `usage: quorate search [--faults N | --minutes M] [--seed S] [--disks | --sites | --all] [--break RULE] [--out DIR]
+const USAGE = `usage: quorate search [--faults N | --minutes M] [--seed S] [--disks | --sites | --sync | --all] [--break RULE] [--out DIR]
 
 Plays random histories of faults and commands on the real decisions, in virtual time, and looks after each step whether what must hold
 does: no guest runs twice or starts without its node's lease, every wanted guest runs again in the end, no start is tried more often than
@@ -19,7 +19,8 @@ allowed, and nobody is fenced because API server, agents or controllers failed.
   --seed S      which random numbers, a whole number; the same seed gives the same worlds [1]
   --disks       guests have local disks and jobs, pools fail, and the rules on data must hold too
   --sites       two sites with all features; prints how often each pair of operations overlapped
-  --all         all three kinds of worlds
+  --sync        one synchronous guest, which is changed and moved while its target is away
+  --all         all four kinds of worlds
   --break RULE  plants a known defect, which the search has to find; "list" shows all
   --out DIR     where a violation is written as a scenario for quorate simulate [.]
 
@@ -74,6 +75,7 @@ function parse(args: string[]): SearchRequest | undefined {
       seed: { type: "string", default: "1" },
       disks: { type: "boolean", default: false },
       sites: { type: "boolean", default: false },
+      sync: { type: "boolean", default: false },
       all: { type: "boolean", default: false },
       break: { type: "string" },
       out: { type: "string", default: "." },

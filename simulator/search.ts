@@ -20,15 +20,16 @@ import { randomSiteWorld } from "./sites/random-sites.ts";
 import { withStorageMoves } from "./storage-moves/random-storage-moves.ts";
 import { SYNC_DEFECTS } from "./sync/defects.ts";
 import { withSynchronous } from "./sync/faults.ts";
+import { randomSessionWorld } from "./sync/random-sessions.ts";
 
-/** One cluster without disks, one with disks, or two sites with all features. */
-export const KINDS = ["cluster", "disks", "sites"] as const;
+/** One cluster without disks, one with disks, two sites with all features, or one synchronous guest. */
+export const KINDS = ["cluster", "disks", "sites", "sync"] as const;
 export type Kind = (typeof KINDS)[number];
 
 /** How a search of several kinds divides its time. */
-const SHARES: Readonly<Record<Kind, number>> = { cluster: 1, disks: 1, sites: 4 };
+const SHARES: Readonly<Record<Kind, number>> = { cluster: 1, disks: 1, sites: 4, sync: 1 };
 /** The most replays for shrinking. A world with two sites takes seconds. */
-const REPLAYS: Readonly<Record<Kind, number>> = { cluster: 200, disks: 200, sites: 50 };
+const REPLAYS: Readonly<Record<Kind, number>> = { cluster: 200, disks: 200, sites: 50, sync: 50 };
 
 export interface SearchOptions {
   readonly seed: number;
@@ -116,6 +117,7 @@ export function worldOf(
   const random = new Random(seed, index);
   if (kind === "sites") return randomSiteWorld(random, overlaps, defect);
   if (kind === "cluster") return randomWorld(random, defect);
+  if (kind === "sync") return randomSessionWorld(random, defect);
   const isSync = defect === undefined ? index % 6 === 5 : Object.hasOwn(SYNC_DEFECTS, defect);
   const isLive = defect === undefined ? index % 3 === 2 : isSync || Object.hasOwn(LIVE_DEFECTS, defect);
   const plain = (isLive ? randomLiveWorld : randomDiskWorld)(random, defect);

@@ -1,5 +1,13 @@
 import { PATHS } from "../../agent/runtime/index.ts";
-import { BACKUP_IN_USE_LABEL, BACKUPS, DRILL_LABEL, GUEST_SNAPSHOTS, GUESTS, type Guest } from "../../crds/index.ts";
+import {
+  BACKUP_IN_USE_LABEL,
+  BACKUPS,
+  DRILL_LABEL,
+  GUEST_SNAPSHOTS,
+  GUESTS,
+  type Guest,
+  syncInForce,
+} from "../../crds/index.ts";
 import { OPEN } from "../disks/memory-snapshots.ts";
 import type { Stage } from "../stage.ts";
 import { type Leak, leftOfMoves } from "../storage-moves/move-rules.ts";
@@ -17,6 +25,10 @@ export function leaksOf(world: Stage, lacksData: (guest: string) => boolean): Le
       ...pools.flatMap(({ clones }) => [...clones.keys()]).filter((name) => name.includes(OPEN)),
       ...pools.flatMap(({ volumes }) => [...volumes]).flatMap(([name, { id }]) => (isKnown(id.vmid) ? [] : name)),
       ...[...guests.runningOn(node)].filter((name) => name.startsWith("drill-")),
+      ...[...disks.sync.clones.values()]
+        .filter((clones) => clones.node === node && guests.nodesOf(clones.guest).length > 0)
+        .filter(({ id }) => !all.some((guest) => syncInForce(guest)?.id === id))
+        .map(({ guest }) => `synchronous clones of ${guest}`),
       ...TEMPORARY.filter((folder) => disk.below(folder).size > 0),
     ].map((what) => ({ node, what }));
   });

@@ -1,5 +1,5 @@
 /** The sessions of synchronous replication in a world: what QEMU, the relays and the exports do without any agent. */
-import type { VolumeRef } from "../../agent/storage/index.ts";
+import { type VolumeRef, volumeName } from "../../agent/storage/index.ts";
 import type { Session, SyncTarget, TargetStatus } from "../../agent/sync/index.ts";
 import type { Pool, Volume } from "../disks/pool.ts";
 import { type Content, numberOf, TORN } from "../disks/records.ts";
@@ -18,7 +18,7 @@ export interface Clones extends Session {
   isKnownInSync?: boolean;
   /** Stands for the stamps in the journal of a promotion. */
   stampOf?: Parameters<SyncTarget["promote"]>[1];
-  readonly disks: { readonly ref: VolumeRef; readonly copy: Volume; content: Content; flushed: Content }[];
+  readonly disks: { readonly ref: VolumeRef; content: Content; flushed: Content }[];
   /** They have no clones, and are promoted as they are. */
   readonly others: readonly VolumeRef[];
 }
@@ -40,6 +40,11 @@ interface Disks {
   openOn(guest: string, node: string): object | undefined;
 }
 
+/** In `Pool.clones`. As on btrfs, it depends on no snapshot, and outlasts its copy. */
+export function cloneName(ref: VolumeRef): string {
+  return `sync-${volumeName(ref)}`;
+}
+
 /** A guest flushes after every second record. */
 export function isFlushed(content: Content): boolean {
   return numberOf(content) % 2 === 0;
@@ -50,6 +55,8 @@ export class SyncLinks {
   readonly links = new Map<string, Link>();
   readonly clones = new Map<string, Clones>();
   readonly held = new WeakSet<object>();
+  /** Nodes whose pools are not full, but lack the space for a promotion. */
+  readonly nearlyFull = new Set<string>();
   /** By node: its last agent. */
   readonly peers = new Map<string, { agent: Process; prepare: (from: string, session: Session) => Promise<unknown> }>();
   defect: "resumes" | "reconnects" | "unflushed" | undefined;
@@ -72,7 +79,7 @@ export class SyncLinks {
   }
 
   exist({ node, disks }: Clones): boolean {
-    return disks.every(({ ref, copy }) => this.#disks.pool(node, ref.storage).find(ref) === copy);
+    return disks.every(({ ref }) => this.#disks.pool(node, ref.storage).clones.has(cloneName(ref)));
   }
 
   /** Whether a write would reach the clones. */

@@ -1,4 +1,5 @@
 /** The mechanics of synchronous replication on a simulated host. The protocol and the runs are the shipped ones. */
+import type { VolumeRef } from "../../agent/storage/index.ts";
 import type {
   JoinOptions,
   PrepareOptions,
@@ -14,7 +15,7 @@ import type { Disks } from "../disks/disks.ts";
 import type { PoolAccess } from "../disks/pool-access.ts";
 import { TORN } from "../disks/records.ts";
 import type { Process } from "../process.ts";
-import type { Link, SYNC_STEPS } from "./links.ts";
+import { cloneName, type Link, type SYNC_STEPS } from "./links.ts";
 
 interface Here extends SyncParts {
   readonly disks: Disks;
@@ -145,12 +146,9 @@ class MemoryTarget implements SyncTarget {
   async prepare({ guest, id }: Session, { disks: refs, others, address }: PrepareOptions) {
     const { access, caches, disks, machine, node } = this.#here;
     await access.allocate();
-    const cloned = refs.map((ref) => ({
-      ref,
-      copy: disks.pool(node, ref.storage).get(ref),
-      content: TORN,
-      flushed: TORN,
-    }));
+    this.#requireCopies(refs);
+    for (const ref of refs) disks.pool(node, ref.storage).clones.set(cloneName(ref), "");
+    const cloned = refs.map((ref) => ({ ref, content: TORN, flushed: TORN }));
     const source = caches.guest(guest)?.status?.nodeName ?? "";
     disks.sync.clones.set(`${guest}@${node}`, {
       guest,
@@ -177,10 +175,13 @@ class MemoryTarget implements SyncTarget {
     await access.allocate();
     const clones = disks.sync.clones.get(`${guest}@${node}`);
     if (clones?.id !== id || !disks.sync.exist(clones)) throw new QuorateError("DataMissing", "a clone is missing");
+    if (disks.sync.nearlyFull.has(node)) throw new QuorateError("NoSpace", `the pool of ${node} is full`);
+    const refs = [...clones.disks.map(({ ref }) => ref), ...clones.others];
+    if (clones.stampOf === undefined) this.#requireCopies(refs);
     for (const disk of clones.disks) disk.flushed = disk.content;
     clones.state = "Promoting";
     clones.stampOf = stampOf;
-    for (const ref of [...clones.disks.map(({ ref }) => ref), ...clones.others]) {
+    for (const ref of refs) {
       const [state] = (await storages.of(ref.storage)?.inspect([ref])) ?? [];
       if (state?.replicaOf === undefined) continue;
       const copy = disks.pool(node, ref.storage).get(ref);
@@ -203,5 +204,12 @@ class MemoryTarget implements SyncTarget {
     disks.sync.clones.delete(`${guest}@${node}`);
     for (const { ref, content } of clones.isKnownInSync && disks.sync.exist(clones) ? clones.disks : [])
       access.pool.world.onRemoved(node, ref, [content]);
+    for (const { ref } of clones.disks) disks.pool(node, ref.storage).clones.delete(cloneName(ref));
+  }
+
+  #requireCopies(refs: readonly VolumeRef[]): void {
+    const { disks, node } = this.#here;
+    if (refs.some((ref) => disks.pool(node, ref.storage).find(ref)?.replicaOf === undefined))
+      throw new QuorateError("StaleData", "a volume is no copy on this host");
   }
 }
