@@ -264,7 +264,15 @@ export {
   hardwareOfCopy,
   withoutReferences,
 } from "./rules/snapshots.ts";
-export { IN_SYNC, SYNC_REASONS, syncCondition, syncInForce, syncJobOf, whyNotSynchronous } from "./rules/sync.ts";
+export {
+  DISCARD_SYNC_COPY_ANNOTATION,
+  IN_SYNC,
+  SYNC_REASONS,
+  syncCondition,
+  syncInForce,
+  syncJobOf,
+  whyNotSynchronous,
+} from "./rules/sync.ts";
 export { awaitsTemplate, TEMPLATE_FIELDS, templateRecord } from "./rules/templates.ts";
 export { byAge, CLUSTER_UID, continuesCluster, corosyncName, theCluster } from "./rules/the-cluster.ts";
 export { cloudConfigOf, overriddenFields } from "./rules/user-data.ts";

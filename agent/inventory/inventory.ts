@@ -253,7 +253,7 @@ export class Inventory {
     for (const [vmid, all] of Map.groupBy(held, ({ state }) => state.id.vmid)) {
       const guest = byVmid.get(vmid);
       const plain = diskReports(all, guest, guest && this.#options.locks.isHeld(guest.metadata.name, "Standby"));
-      const reports = (guest?.status?.synchronous && (await this.#options.syncCopies?.shownIn(plain, guest))) ?? plain;
+      const reports = (guest && (await this.#options.syncCopies?.shownIn(plain, guest))) ?? plain;
       const hasBranch = branches.some((branch) => branch.vmid === vmid);
       // A start reports a damaged record.
       const handover = hasBranch ? await readHandover(this.#options.host, vmid).catch(() => undefined) : undefined;

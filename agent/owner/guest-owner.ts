@@ -130,6 +130,7 @@ export class GuestOwner {
     const data = chosen && { verify: async () => inventory && requireChosen(known, chosen, inventory, storages) };
     await this.#options.promote?.(name).catch(async (error: unknown) => {
       // A storage that is full or has failed refuses the start, and the guest is placed again.
+      if (data && classify(error).reason === "NoSpace") throw new QuorateError("WrongData", classify(error).message);
       await data?.verify();
       throw error;
     });

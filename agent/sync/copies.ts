@@ -3,7 +3,7 @@ import { type DiskReport, type Guest, syncInForce } from "../../crds/index.ts";
 import { rfc3339 } from "../../kube/index.ts";
 import type { NodeAgentOptions } from "../options.ts";
 import { boolean, list, number, PATHS, record, StateFile, text } from "../runtime/index.ts";
-import { type Stamp, stampOfSalvaged, type VolumeRef } from "../storage/index.ts";
+import { type JobId, type Stamp, stampOfSalvaged, type VersionRef, type VolumeRef } from "../storage/index.ts";
 import type { Session } from "./mechanics/index.ts";
 
 export const READ_EVERY_MS = 5_000;
@@ -21,6 +21,12 @@ export interface Reading {
   readonly restores: string;
 }
 
+/** A copy's job and newest snapshot. */
+export interface Base extends VersionRef {
+  readonly volume: string;
+  readonly job: JobId;
+}
+
 /** Its reading is the last one that confirmed it. */
 export interface SyncCopy extends Session, Reading {
   readonly source: string;
@@ -33,6 +39,8 @@ export interface SyncCopy extends Session, Reading {
   readonly wasInSync?: boolean;
   /** What the volumes get the clones' content for. It is stored before they do. */
   readonly use?: "Start" | "RecoveryPoint" | undefined;
+  /** What the volumes were before that. */
+  readonly bases?: readonly Base[];
   /** The clones are gone. */
   readonly isPromoted?: true;
 }
@@ -76,6 +84,8 @@ export function unconfirmedStamp({ askedWallMs, doubt }: SyncCopy, newest: Stamp
 }
 
 export class SyncCopies {
+  /** By guest: when a promotion last lacked space, on the clock's elapsedMs. No guest can start from those copies. */
+  readonly noSpaceAt = new Map<string, number>();
   readonly #options: Pick<NodeAgentOptions, "host" | "namespace">;
   #all = new Map<string, SyncCopy>();
   #loaded: Promise<void> | undefined;
@@ -110,6 +120,7 @@ export class SyncCopies {
     return reports.map((report) => {
       const { role, run = 0, sequence = 0, dataTime = "", final, storageName, volume } = report;
       const isCloned = copy.volumes.some((ref) => ref.storage === storageName && ref.volume === volume);
+      if (role === "Copy" && this.noSpaceAt.has(copy.guest)) return { ...report, role: "Incomplete" };
       if (role !== "Copy" || final || !isCloned) return report;
       if (copy.isConfirmed) return { ...report, syncId: copy.id };
       const isOnRecord = record?.id === copy.id && record.state === "InSync" && record.run === run;

@@ -1,7 +1,7 @@
 /** What a target does with the data of a session that has ended there (docs/internals/sync-protocol.md). Pure. */
 import { type DiskInventory, type Guest, volumesOf } from "../../crds/index.ts";
-import { isOwnerId, type Version, type VolumeState } from "../storage/index.ts";
-import type { SyncCopy } from "./copies.ts";
+import type { VolumeState } from "../storage/index.ts";
+import type { Base, SyncCopy } from "./copies.ts";
 
 /** `AskSource`: they stay until the source has shown that it holds their writes. */
 export type Fate = "Discard" | "SetAside" | "Wait" | "AskSource";
@@ -9,8 +9,10 @@ export type Fate = "Discard" | "SetAside" | "Wait" | "AskSource";
 /** @param volumes the session's volumes on this node */
 export function fateOf(copy: SyncCopy, guest: Guest | undefined, node: string, volumes: readonly VolumeState[]): Fate {
   const { nodeName, lastNodeName = copy.source, run } = guest?.status ?? {};
-  if (guest === undefined || lastNodeName === node || !copy.wasInSync) return "Discard";
+  if (!copy.wasInSync) return "Discard";
   if (copy.use === "RecoveryPoint") return "SetAside";
+  // The volumes keep the content.
+  if (copy.isPromoted && (guest === undefined || lastNodeName === node)) return "Discard";
   const laterRuns = (run?.number ?? 0) - copy.run;
   // Until the guest has started elsewhere, these disks may be its newest.
   if (copy.isPromoted && laterRuns <= 0) return nodeName === copy.source ? "AskSource" : "Wait";
@@ -18,6 +20,8 @@ export function fateOf(copy: SyncCopy, guest: Guest | undefined, node: string, v
   // A migration has brought newer disks.
   if (volumes.some(({ exists, replicaOf }) => exists && replicaOf === undefined)) return "Discard";
   if (haveAllOfRun(volumes, copy.run)) return "Discard";
+  // A live migration may be writing to the copies. After an adoption, the start sets the clones aside.
+  if (lastNodeName === node) return "Wait";
   // After two starts, the guest may have returned to its source by way of an older copy.
   return lastNodeName === copy.source && laterRuns <= 1 ? "AskSource" : "SetAside";
 }
@@ -27,26 +31,39 @@ export function haveAllOfRun(volumes: readonly VolumeState[], run: number): bool
 }
 
 /** Whether the source reports the disks with which the guest ran in this session. */
-export function holdsWrites(inventory: DiskInventory | undefined, guest: Guest, copy: SyncCopy): boolean {
+export function holdsWrites(inventory: DiskInventory | undefined, guest: Guest | undefined, copy: SyncCopy): boolean {
   const { disks = [], storages = [] } = inventory?.status ?? {};
   const isWell = (storage: string) =>
     storages.some(({ name, state, failureTime }) => name === storage && state === "Available" && !failureTime);
   const held = disks.filter(
     ({ vmid, role, storageName }) => vmid === copy.volumes[0]?.vmid && role === "Own" && isWell(storageName),
   );
-  return volumesOf(guest)
-    .filter(({ name }) => copy.volumes.some(({ volume }) => volume === name))
-    .every(({ name }) => held.some(({ volume }) => volume === name));
+  return copy.volumes
+    .filter(({ volume }) => guest === undefined || volumesOf(guest).some(({ name }) => name === volume))
+    .every(({ volume }) => held.some((disk) => disk.volume === volume));
 }
 
 /**
- * The last snapshot that a promoted volume has received. Undefined if it is an ordinary copy, or has a later run. A
- * start that was interrupted may have added a snapshot of no job, and made the volume a copy of that.
+ * Whether the disks on the source can only have continued from the session. In a later run, a stopped guest may have
+ * restored disks, or have returned from an older copy. Its next start would be a second run.
  */
-export function lastReceived(volume: VolumeState, run: number): Version | undefined {
+export function continuesSession(guest: Guest | undefined, copy: SyncCopy): boolean {
+  const { run, state } = guest?.status ?? {};
+  return (run?.number ?? 0) <= copy.run || state === "Running";
+}
+
+export function basesOf(volumes: readonly VolumeState[]): Base[] {
+  return volumes.flatMap(({ id: { volume }, replicaOf: job, versions }) =>
+    job === undefined ? [] : versions.slice(-1).map(({ id, name }) => ({ volume, job, id, name })),
+  );
+}
+
+/** What a promoted volume is to become again. Undefined if it is an ordinary copy, or has a later run. */
+export function baseToRestore(volume: VolumeState, { run, bases }: SyncCopy): Base | undefined {
   const { id, replicaOf, versions } = volume;
-  const noJob = `${id.vmid}-0`;
-  const { stamp } = replicaOf === undefined ? volume : (versions.at(-1) ?? {});
-  if ((replicaOf ?? noJob) !== noJob || (stamp?.run ?? 0) > run) return undefined;
-  return versions.findLast(({ job = noJob }) => job !== noJob && !isOwnerId(job));
+  const base = bases?.find((each) => each.volume === id.volume && versions.some((version) => version.id === each.id));
+  const newest = versions.at(-1);
+  // A start that was interrupted may have added a snapshot of no job, and made the volume a copy of that.
+  if (replicaOf !== undefined && (replicaOf !== `${id.vmid}-0` || newest?.id === base?.id)) return undefined;
+  return ((replicaOf === undefined ? volume : newest)?.stamp?.run ?? 0) > run ? undefined : base;
 }

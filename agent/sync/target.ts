@@ -15,15 +15,16 @@ import { classify, QuorateError } from "../../lib/errors.ts";
 import { KeyedMutex } from "../runtime/index.ts";
 import { type Stamp, stampOfRun, type VolumeRef, type VolumeState } from "../storage/index.ts";
 import { afterReading, type Reading, type SyncCopy, unconfirmedStamp } from "./copies.ts";
-import { fateOf, haveAllOfRun, holdsWrites, lastReceived } from "./fate.ts";
+import { basesOf, baseToRestore, continuesSession, fateOf, haveAllOfRun, holdsWrites } from "./fate.ts";
 import type { Session, SyncExport, SyncTarget, TargetStatus } from "./mechanics/index.ts";
+import { AFTER_NO_SPACE_MS, isGivenUp, noSpace } from "./no-space.ts";
 import { type SyncParts, syncVolumes } from "./parts.ts";
 
 /** After a failure, the source may be failing too. It reports a lost pool only after a minute. */
 const SOURCE_HOLDS_MS = 90_000;
 
 interface Found {
-  readonly guest: Guest;
+  readonly guest: Guest | undefined;
   readonly copy: SyncCopy;
 }
 
@@ -53,8 +54,9 @@ export class Target {
       const network = syncJobOf(name, caches.jobs())?.spec.transfer.network ?? caches.cluster()?.spec.migration.network;
       const [address] = replication.addresses(network);
       if (address === undefined) throw new QuorateError("NetworkUnreachable", `${node} has no address in ${network}`);
-      await this.#check(name, caches.cluster());
-      // The source has just sent a snapshot, which has the writes of any clones that are left.
+      const left = await this.#check(name, caches.cluster());
+      if (left && left.guest === undefined) await this.#setAside(left.copy);
+      // The source has just sent a snapshot, which has the writes of any clones that this guest has left.
       await this.#discard(name);
       const exported = await this.#clones.prepare(session, { ...syncVolumes(this.#parts, guest), address });
       const origin = { source: from, run: record.run ?? 0, volumes: storages.replicatedVolumes(guest) };
@@ -81,11 +83,11 @@ export class Target {
     await this.#turns.run(name, async () => {
       const cluster = await client.get(CLUSTERS, { namespace, name: caches.cluster()?.metadata.name ?? "" });
       const { guest, copy } = (await this.#check(name, cluster)) ?? {};
-      if (copy === undefined || copy.isPromoted) return;
-      if (guest?.status?.nodeName !== node) throw new QuorateError("WrongNode", `Guest "${name}" has left ${node}`);
+      if (guest === undefined || copy === undefined || copy.isPromoted) return;
+      if (guest.status?.nodeName !== node) throw new QuorateError("WrongNode", `Guest "${name}" has left ${node}`);
       const volumes = await this.#inspect(copy.volumes);
       const stamp = this.#stampFor(guest, copy, volumes);
-      if (stamp !== undefined) await this.#promote({ ...copy, use: "Start" }, () => stamp);
+      if (stamp !== undefined) await this.#promote({ ...copy, use: "Start" }, stamp);
       else if (fateOf(copy, guest, node, volumes) === "Discard") await this.#discard(name);
       else await this.#setAside(copy);
       log.info({ guest: name, isConfirmed: copy.isConfirmed, stamp }, "the synchronous session has ended here");
@@ -106,10 +108,20 @@ export class Target {
 
   /** @returns undefined if nothing is left of the session */
   async #check(name: string, cluster: Cluster | undefined): Promise<Found | undefined> {
-    const { node, clock, syncCopies, report } = this.#parts;
+    const { node, clock, log, syncCopies, report } = this.#parts;
     const before = await this.#stored(name);
     if (before === undefined) return void (await this.#discard(name));
-    const { guest, reading } = await this.#read(name, cluster);
+    if (isGivenUp(this.#parts, before)) {
+      log.warn(
+        { guest: name, id: before.id },
+        "the synchronous copy is discarded, as its ClusterNode's annotation asks",
+      );
+      return void (await this.#discard(name));
+    }
+    // Only another start repeats this promotion, so the copies are offered again.
+    if (before.use === "Start" && !this.#awaitsSpace(before) && syncCopies.noSpaceAt.delete(name)) await report();
+    const { guest: named, reading } = await this.#read(name, cluster);
+    const guest = named?.status?.vmid === before.volumes[0]?.vmid ? named : undefined;
     const { id, state, reason } = guest?.status?.synchronous ?? {};
     const read = afterReading(before, reading, clock.elapsedMs());
     const isInForce = syncInForce(guest)?.id === read.id && !read.isPromoted && read.use !== "RecoveryPoint";
@@ -121,10 +133,15 @@ export class Target {
     if (hasEnded && haveAllOfRun(await this.#inspect(copy.volumes), copy.run)) return void (await this.#discard(name));
     const fate = isInForce ? "Wait" : fateOf(copy, guest, node, await this.#inspect(copy.volumes));
     if (fate === "SetAside") return void (await this.#setAside(copy));
-    if (fate === "Discard" || guest === undefined) return void (await this.#discard(name));
-    const waitMs = read.isConfirmed && reason !== "TargetFailed" && reason !== "Renewing" ? 0 : SOURCE_HOLDS_MS;
-    if (fate === "Wait" || !(await this.#sourceHolds({ guest, copy }, waitMs))) return { guest, copy };
-    return void (await (copy.isPromoted ? this.#setAside(copy) : this.#discard(name)));
+    if (fate === "Discard") return void (await this.#discard(name));
+    if (fate === "Wait") return { guest, copy };
+    const continues = continuesSession(guest, copy);
+    const isOrderly = continues && read.isConfirmed && reason !== "TargetFailed" && reason !== "Renewing";
+    const heldMs = await this.#heldBySource({ guest, copy });
+    // Without a Guest, nothing else would end the wait.
+    if (heldMs === undefined && guest === undefined) return void (await this.#setAside(copy));
+    if (heldMs === undefined || (!isOrderly && heldMs < SOURCE_HOLDS_MS)) return { guest, copy };
+    return void (await (copy.isPromoted || !continues ? this.#setAside(copy) : this.#discard(name)));
   }
 
   /** The session, if its clones or their promoted content are here. It completes a promotion that was interrupted. */
@@ -135,8 +152,8 @@ export class Target {
     return copy?.use && (await this.#promoted(copy));
   }
 
-  /** Whether the source has been a member, and has reported its disks, for this long. */
-  async #sourceHolds({ guest, copy }: Found, forMs: number): Promise<boolean> {
+  /** For how many milliseconds the source has been a member that reports its disks. Undefined if it is none. */
+  async #heldBySource({ guest, copy }: Found): Promise<number | undefined> {
     const { caches, client, clock, corosync, namespace } = this.#parts;
     const [{ quorum }, sourceId] = [corosync, caches.node(copy.source)?.status?.nodeId];
     const isMember = quorum?.state === "Running" && quorum.members.some(({ nodeId }) => nodeId === sourceId);
@@ -145,19 +162,34 @@ export class Target {
     const since = this.#heldSince.get(copy.guest) ?? clock.elapsedMs();
     if (holds) this.#heldSince.set(copy.guest, since);
     else this.#heldSince.delete(copy.guest);
-    return holds && clock.elapsedMs() - since >= forMs;
+    return holds ? clock.elapsedMs() - since : undefined;
   }
 
-  async #promote(copy: SyncCopy, stampOf: (volume: VolumeState) => Stamp | undefined): Promise<void> {
-    const { log, syncCopies } = this.#parts;
+  /** @throws QuorateError NoSpace */
+  async #promote(found: SyncCopy, stamp: Stamp): Promise<SyncCopy> {
+    const { clock, log, report, syncCopies } = this.#parts;
+    if (this.#awaitsSpace(found)) throw noSpace(this.#parts, found);
+    const copy = { ...found, bases: basesOf(await this.#inspect(found.volumes)) };
     await syncCopies.set(copy.guest, copy);
-    await this.#clones.promote(copy, stampOf).catch((error: unknown) => {
+    try {
+      await this.#clones.promote(copy, () => stamp);
+    } catch (error) {
       const { reason, message } = classify(error);
+      if (reason === "NoSpace") {
+        syncCopies.noSpaceAt.set(copy.guest, clock.elapsedMs());
+        await report();
+        throw noSpace(this.#parts, copy, error);
+      }
       // Without its clones, the node reports its snapshots, and the guest is placed again.
       if (reason !== "DataMissing" && reason !== "StaleData") throw error;
       log.error({ guest: copy.guest }, `the synchronous copy is lost: ${message}`);
-    });
-    await this.#promoted(copy);
+    }
+    return this.#promoted(copy);
+  }
+
+  #awaitsSpace({ guest }: SyncCopy): boolean {
+    const { clock, syncCopies } = this.#parts;
+    return clock.elapsedMs() - (syncCopies.noSpaceAt.get(guest) ?? -Infinity) < AFTER_NO_SPACE_MS;
   }
 
   async #promoted(copy: SyncCopy): Promise<SyncCopy> {
@@ -168,20 +200,21 @@ export class Target {
     return promoted;
   }
 
-  /** Keeps the clones' content as recovery points, and leaves ordinary copies. It can be interrupted and repeated. */
+  /** Keeps the clones' content as recovery points, and restores the copies. It can be interrupted and repeated. */
   async #setAside(found: SyncCopy): Promise<void> {
-    const { clock, log, replication, storages, syncCopies } = this.#parts;
-    const copy = { ...found, isConfirmed: false, use: "RecoveryPoint" } as const;
+    const { clock, locks, log, replication, storages, syncCopies } = this.#parts;
+    if (locks.isHeld(found.guest, "Arrival")) throw new QuorateError("Locked", "a live migration writes to its copies");
+    let copy: SyncCopy = { ...found, isConfirmed: false, use: "RecoveryPoint" };
     await replication.abortReceives(copy.volumes[0]?.vmid ?? 0);
     // The snapshots may be of a later run, and their stamp would make this content count as the newest.
     const stamp = { run: copy.run, sequence: 1, dataTime: rfc3339(copy.askedWallMs) };
     if (copy.isPromoted) await syncCopies.set(copy.guest, copy);
-    else await this.#promote(copy, () => stamp);
+    else copy = await this.#promote(copy, stamp);
     for (const ref of copy.volumes) {
       const storage = storages.of(ref.storage)?.replication;
       await storage?.finishBranch(ref);
-      const [base] = (await this.#inspect([ref])).map((volume) => lastReceived(volume, copy.run));
-      if (base?.job === undefined) continue;
+      const [base] = (await this.#inspect([ref])).map((volume) => baseToRestore(volume, copy));
+      if (base === undefined) continue;
       const kept = await storage?.branchOff(ref, base.job, base, clock.wallMs(), true);
       replication.onKept();
       log.warn({ guest: copy.guest, kept }, "the synchronous copy may have writes that the guest lacks, and is kept");
@@ -193,6 +226,7 @@ export class Target {
     const { syncCopies, report } = this.#parts;
     const copy = (await syncCopies.all()).get(name);
     this.#heldSince.delete(name);
+    syncCopies.noSpaceAt.delete(name);
     if (copy) await syncCopies.set(name, undefined);
     await this.#removeClones(name);
     if (copy && !copy.isPromoted) await report();

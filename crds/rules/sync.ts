@@ -5,6 +5,9 @@ import { byAge } from "./the-cluster.ts";
 
 export const IN_SYNC = "InSync";
 
+/** Annotation of a ClusterNode: a session whose clones are discarded if their promotion has failed. */
+export const DISCARD_SYNC_COPY_ANNOTATION = "quorate.dev/discard-sync-copy";
+
 /** Reasons of the condition InSync on which others act. */
 export const SYNC_REASONS = {
   /** The target does not confirm the session on record, so the source begins another. */

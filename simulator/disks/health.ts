@@ -28,7 +28,7 @@ export class Health {
       const { name, agentRuns, link, life, goesDown } = host;
       note(`agent ${name}`, agentRuns && isQuick(link), life);
       note(`member ${name}`, !goesDown && !network.isUneven && this.#world.isMember(name));
-      note(`pool ${name}`, disks.pool(name).state === "Available");
+      note(`pool ${name}`, disks.pool(name).state === "Available" && !disks.sync.nearlyFull.has(name));
       note(`link ${name}`, !disks.transfers.cut.has(name) && !disks.transfers.slow.has(name));
       const isSlow = disks.transfers.slow.has(name) && !disks.transfers.slowWhenFull.has(name);
       note(`differences ${name}`, !disks.transfers.cut.has(name) && !isSlow);

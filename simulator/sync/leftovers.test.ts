@@ -1,0 +1,81 @@
+/** What becomes of the clones of an ended session, beside other operations. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { CLUSTER_NODES, GUESTS, REPLICATION_JOBS } from "../../crds/index.ts";
+import { LONG } from "../../lib/testing/long.ts";
+import { change } from "../administration.ts";
+import { World } from "../world.ts";
+import { deleteJob, link, play, pool, power, service } from "./testing.ts";
+
+const want = (state) => ({ op: "service.want", service, state });
+const move = (target) => ({ op: "service.move", service, target, mode: "restart" });
+/** The others are snapshots from the join. */
+const ofClones = (kept) => kept.filter((record) => record > 15).length;
+const up = { power: true, network: true };
+const third = {
+  guest: { jobs: { node2: { schedule: "daily", synchronous: "Continue" }, node3: { schedule: "daily" } } },
+};
+const five = { ...third, nodes: { node4: up, node5: up } };
+
+test("clones that are set aside leave the snapshots of a move without a job", async () => {
+  const away = { 25: link(false), 32: { ...deleteJob, keep: true }, 35: want("stopped"), 45: want("started") };
+  assert.deepEqual((await play({ ...away, 60: [link(true), move("node2")] }, 100)).start, ["node2", 0]);
+});
+
+if (LONG) {
+  const bothDie = { 40: [power("node1"), power("node2")] };
+  const newDisks = { 60: [pool("mend", "node1", { empty: true }), power("node1", true)] };
+
+  test("clones are kept when the guest returns to its source, stopped, from an older copy", async () => {
+    const steps = { ...bothDie, ...newDisks, 100: want("stopped"), 115: move("node1"), 140: power("node2", true) };
+    assert.equal(ofClones((await play(steps, 260, five)).kept), 2);
+  });
+
+  test("clones are kept when their Guest is recreated without its source", async () => {
+    const steps = {
+      40: [power("node1"), pool("lose", "node1")],
+      58: { op: "objects.reapply", kind: "Guest", seconds: 10 },
+    };
+    await play({ ...steps, 39: power("node2"), 62: power("node2", true) }, 110);
+  });
+
+  test("the recreation of a Guest on a healthy source leaves no recovery point", async () => {
+    assert.deepEqual((await play({ 25: { op: "objects.reapply", kind: "Guest", seconds: 10 } }, 140)).kept, []);
+  });
+
+  /** node2 cannot promote its clones. */
+  const nearlyFull = (at, act) => async (scenario) => {
+    const world = await World.make(scenario);
+    world.disks.sync.nearlyFull.add("node2");
+    world.time.at(at * 1000, () => act(world));
+    return world.run();
+  };
+  const freeSpace = ({ disks }) => disks.sync.nearlyFull.clear();
+  /** Runs the command that the status of such an object names. */
+  const giveUp = (type) => (world) => {
+    const shown = JSON.stringify(world.api.all(type));
+    const [, node, key, id] = /Free space.*? clusternode (\S+) .*?--overwrite (\S+)=(\w+)/.exec(shown);
+    change(world, CLUSTER_NODES, node, { metadata: { annotations: { [key]: id } } });
+  };
+
+  for (const [name, act, count] of [
+    ["it has space", freeSpace, 2],
+    ["its clones are given up", giveUp(REPLICATION_JOBS), 0],
+  ])
+    test(`a guest starts elsewhere if its target lacks space, and joins when ${name}`, async () => {
+      const run = nearlyFull(100, act);
+      const { start, claims, kept, state, records } = await play({ 35: power("node1") }, 190, { ...third, run });
+      assert.deepEqual([start[0], claims, ofClones(kept), state], ["node3", [false], count, "InSync"]);
+      assert.ok(records.at(-1).t > 100);
+    });
+
+  for (const [name, steps, act, expected] of [
+    ["it can promote its clones", {}, freeSpace, [true, 0]],
+    ["it can set its clones aside", { 25: link(false) }, freeSpace, [false, 2]],
+    ["its clones are given up", {}, giveUp(GUESTS), [false, 0]],
+  ])
+    test(`a guest without another copy waits for a target that lacks space, until ${name}`, async () => {
+      const { start, kept } = await play({ ...steps, 35: power("node1") }, 200, { run: nearlyFull(130, act) });
+      assert.deepEqual([start[0], start[1] === 0, ofClones(kept)], ["node2", ...expected]);
+    });
+}
