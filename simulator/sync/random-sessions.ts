@@ -37,8 +37,10 @@ export function randomSessionWorld(random: Random, defect?: string): World {
     }
   };
   const [begins, ends] = random.pick(INTERRUPTIONS);
-  const changes = Array.from({ length: random.int(2, 4) }, () => randomChange(random, job));
-  const restores = changes.flat().filter(({ op }) => op.endsWith(".restore"));
+  const picked = Array.from({ length: random.int(2, 4) }, () => randomChange(random, job));
+  const restores = picked.flat().filter(({ op }) => op.endsWith(".restore"));
+  // Without the recovery point of a restore, ordinary pruning would remove the last holder of the replaced data.
+  const changes = picked.map((ops) => ops.filter(({ empty }) => !empty || restores.length === 0));
   for (const { op } of restores) add([{ op: op.replace("restore", "take") }], 5, 5);
   add([begins], 0, 10);
   // Then the clones have writes that the guest continues without.
