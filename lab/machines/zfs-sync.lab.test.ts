@@ -1,7 +1,3 @@
-/**
- * The target of synchronous replication on ZFS in the kernel. Nested emulation is too slow for a database, so the guest
- * runs outside, on a file. Each round begins from the copy's newest snapshot.
- */
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { readFileSync, writeFileSync } from "node:fs";
@@ -16,9 +12,10 @@ import { newSession } from "../../agent/sync/mechanics/testing/index.ts";
 import { systemClock as clock } from "../../lib/clock.ts";
 import { ensureGuestImages, run, waitFor } from "../index.ts";
 import { sqliteRecordsIn, writeSqliteGuest } from "../sqlite-guest.ts";
-import { machineWith, onKernelZfs, PROGRAM } from "./play-on-zfs.ts";
+import { machineWith, onKernelZfs, PROGRAM, playOnZfs } from "./play-on-zfs.ts";
 import { openSsh } from "./ssh.ts";
 
+const SOURCE = resolve(import.meta.dirname, "../../agent/sync/mechanics/testing/zvol-source.ts");
 const TARGET = resolve(import.meta.dirname, "../../agent/sync/mechanics/testing/zfs-target.ts");
 const ROUNDS = { File: 1, Block: Number(process.env.QUORATE_ROUNDS ?? 20) };
 const PATIENCE_MS = 300_000;
@@ -27,6 +24,15 @@ const tiny = tinyMachine({ image: "sqlite.raw", agent: "Enabled" });
 const data = { storage: "pool", vmid: tiny.vmid, volume: "data", sizeBytes: 2 ** 23 };
 const guest = { ...tiny, volumes: [...tiny.volumes, data] };
 
+test("a confined machine on a zvol joins twice, is killed, and starts from its clone", onKernelZfs, async (t) => {
+  const printed = await playOnZfs("zvol-source", SOURCE, ["n1", "n2"]);
+  const [line, acknowledged, found] = /(\d+) acknowledged, (\d+) found/.exec(printed);
+  t.diagnostic(line);
+  assert.ok(Number(acknowledged) > 0 && Number(found) >= Number(acknowledged), line);
+});
+
+// Nested emulation is too slow for a database, so this guest runs outside, on a file. Each round begins from the copy's
+// newest snapshot.
 describe("synchronous replication to ZFS in the kernel", onKernelZfs, () => {
   let [machine, ssh, target, answers, source, disks, disk, snapshot] = [];
   const made = new AsyncDisposableStack();
