@@ -7,7 +7,7 @@ import { machineHost, tinyMachine } from "../../guests/testing/machine-host.ts";
 import { btrfsMissing } from "../../storage/testing/index.ts";
 import { btrfsSyncNode, joinOptions, newSession } from "./testing/index.ts";
 
-test("space that a joined Linux discards is freed by the next join, once a day", {
+test("space that a joined Linux discards is freed once a day, and space that it zeroes at once", {
   skip: btrfsMissing(),
 }, async (t) => {
   const guest = tinyMachine({ image: "tiny-agent.raw", agent: "Enabled" });
@@ -34,13 +34,14 @@ test("space that a joined Linux discards is freed by the next join, once a day",
 
   const waste = "yes $(seq 99) | head -c 16777216 >/data/big; sync; rm /data/big; sync";
   // Without the witness's deletions, ext4 remembers each trim.
-  const full = await usedAfter(`kill -STOP $(pidof witness); ${waste}`);
+  const full = await usedAfter(`kill -STOP $(pidof witness); ${waste}; fstrim /`);
   const isFreeAfter = async (line: string) => (await usedAfter(line)) <= full - 14;
-  assert.equal(await isFreeAfter("fstrim /"), false);
-  assert.equal(await isFreeAfter("true"), true);
-  await usedAfter(`${waste}; fstrim /`);
+  n1.restartAgent();
   assert.equal(await isFreeAfter("true"), false);
   const { elapsedMs } = systemClock;
   t.mock.method(systemClock, "elapsedMs", () => elapsedMs() + 86_400_000);
   assert.equal(await isFreeAfter("true"), true);
+  await usedAfter(`${waste}; fstrim /`);
+  assert.equal(await isFreeAfter("true"), false);
+  assert.equal(await isFreeAfter("cat /dev/zero >/data/zeros 2>/dev/null; sync; rm /data/zeros"), true);
 });

@@ -22,10 +22,6 @@ export function syncLinkOf(node: string): string {
   return named("link", node);
 }
 
-export function syncHereOf(node: string): string {
-  return named("here", node);
-}
-
 /** Each link must have its disk's content, and the machine must be paused. This also flushes the links. */
 export async function insertQuorums(qmp: MigrationMonitor, disks: readonly DiskNode[]): Promise<void> {
   const files = await filesBelow(qmp);

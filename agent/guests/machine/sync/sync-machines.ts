@@ -91,7 +91,7 @@ export class SyncMachines {
       try {
         using qmp = await this.#connect(key);
         const mark = await this.#begin(qmp, key, id, volumes);
-        await this.#trimIfDue(key, signal);
+        await this.#trimIfDue(key, mark.pid, signal);
         await holdMirrors(qmp, mark.disks, signal);
         const endpoint = await unlessAborted(prepare, signal);
         const links = this.#linksOf(mark, endpoint);
@@ -240,12 +240,12 @@ export class SyncMachines {
   }
 
   /** Before the mirrors, which would copy each discarded range. */
-  async #trimIfDue(key: GuestKey, signal: AbortSignal): Promise<void> {
+  async #trimIfDue(key: GuestKey, pid: number, signal: AbortSignal): Promise<void> {
     const { holds, monitors } = this.#parts;
-    if (!this.#trims.isDue(key) || (await this.#isHeld(key))) return;
+    if ((await this.#isHeld(key)) || !this.#trims.takeTurn(key, pid)) return;
     const work = async () => {
       using agent = await monitors.agent(key);
-      await unlessAborted(() => this.#trims.trim(key, agent), signal);
+      await unlessAborted(() => this.#trims.trim(agent), signal);
     };
     // A guest joins with or without a guest agent.
     await holds.afterHolds(key, work).catch(() => {});
@@ -285,7 +285,6 @@ export class SyncMachines {
     await dropMirrors(qmp, signal);
     this.#writeErrors.delete(guestId(mark));
     await insertQuorums(qmp, mark.disks);
-    await this.#trims.watch(qmp, mark.disks);
     // A write between the mirror and the quorum would reach only the local disk.
     if (wasRunning || wasResumed) throw new QuorateError("Aborted", `guest "${mark.name}" was resumed while it joined`);
     if (resumes && !(await this.#isHeld(mark))) await qmp.run("cont");
@@ -298,7 +297,6 @@ export class SyncMachines {
     const resumes = isHeld || (await hasQuorums(qmp, mark.disks)) ? await this.#pause(qmp, mark) : mark.resumes;
     await limitWrites(qmp.run, 0);
     await dropMirrors(qmp, signal);
-    await this.#trims.unwatch(qmp, mark, mark.disks);
     await removeQuorums(qmp, mark.disks, signal);
     if (resumes && !isHeld && ["paused", "io-error"].includes(await qmp.runState())) await qmp.run("cont");
     await qmp.run("object-del", { id: CREDENTIALS }).catch((error: unknown) => {
