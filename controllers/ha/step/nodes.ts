@@ -25,7 +25,8 @@ function followNode(node: string, world: World): NodeChange[] {
   // A node may go through several states in one step, such as Online and then Maintenance. Each gets its event.
   let state = known?.state ?? "Unknown";
   for (let next = stateAfter(state, view, world); next !== state; next = stateAfter(state, view, world)) {
-    changes.push({ node, record: { state: next } });
+    const returns = state === "Unknown" && known?.fencedAt !== undefined;
+    changes.push({ node, record: { state: next, ...(returns && { returnedAt: world.now }) } });
     state = next;
   }
   return changes;

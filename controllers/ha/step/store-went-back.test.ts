@@ -153,6 +153,14 @@ describe("a guest of which another node says that it runs there", () => {
     assert.equal(step(state(record("RequestStart", "n1")), said(["n1"]), 11_000).state.guests.web?.state, "Started");
   });
 
+  test("gets the same time from the return of a fenced node", () => {
+    const begun = state(record("Started", "n1"));
+    const fenced = { ...begun, nodes: { ...begun.nodes, n2: { state: "Unknown", lastOnline: 0, fencedAt: 0 } } };
+    const returned = step(fenced, said(["n2"]), 60_000).state;
+    assert.equal(returned.guests.web.state, "Started");
+    assert.equal(step(returned, said(["n2"]), 71_000).state.guests.web.state, "Error");
+  });
+
   test("is an alarm when it runs where it belongs too; its record stays, by which the other one is ended", () => {
     const result = step(state(record("Started", "n1")), said(["n1", "n2"]), 11_000);
     assert.equal(result.state.guests.web?.state, "Started");

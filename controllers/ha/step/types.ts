@@ -150,6 +150,8 @@ export interface NodeRecord {
   readonly lastOnline: Milliseconds;
   /** When it was fenced last. */
   readonly fencedAt?: Milliseconds;
+  /** Volatile: when it last came back online, if it was ever fenced. */
+  readonly returnedAt?: Milliseconds;
 }
 
 export interface DisarmRecord {

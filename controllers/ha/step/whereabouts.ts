@@ -2,7 +2,7 @@
 import { type Change, WAIT } from "./change.ts";
 import { haEvent } from "./events.ts";
 import type { Case } from "./guest-case.ts";
-import type { World } from "./world.ts";
+import { isOnline, type World } from "./world.ts";
 
 /** Within this time, agents correct what they say of a guest that has just started or ended. */
 const SAID_GRACE = 10_000;
@@ -18,8 +18,14 @@ export function waitWhileElsewhere({ id, record, view }: Case, world: World): Ch
   const { node } = record;
   const elsewhere = view.runsOn.filter((each) => each !== node);
   if (elsewhere.length === 0) return undefined;
-  if (world.now - record.since <= SAID_GRACE) return WAIT;
+  if (world.now - record.since <= SAID_GRACE || elsewhere.every((each) => isReturning(each, world))) return WAIT;
   return { events: [haEvent("guest.runs-elsewhere", id, { node, elsewhere: elsewhere.join(", ") })], to: "Error" };
+}
+
+/** After a fence, a host names the guest of an interrupted live migration until it has settled that migration. */
+function isReturning(node: string, world: World): boolean {
+  const { fencedAt, returnedAt = -Infinity } = world.nodes.get(node) ?? {};
+  return fencedAt !== undefined && (!isOnline(world, node) || world.now - returnedAt <= SAID_GRACE);
 }
 
 /**
