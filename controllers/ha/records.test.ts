@@ -81,10 +81,10 @@ it("shows the loss of a failover when a guest that was recovered while stopped i
   status.lastFailover = { ...lastFailover, lossless: true, ageOfDataSeconds: 0 };
   const refused = guestStatus(resource, record, "2026-01-01T00:01:22Z", undefined, { runsOn: [], heard: true });
   assert.deepEqual(refused.lastFailover, shown.lastFailover);
-  for (const diverted of [{ state: "Recovery" }, { node: "n3" }]) {
-    const placed = guestStatus(resource, { ...record, ...diverted }, "", undefined, { runsOn: [], heard: true });
-    assert.deepEqual(placed.lastFailover, lastFailover);
-  }
+  const diverted = (change) =>
+    guestStatus(resource, { ...record, ...change }, "2026-01-01T00:01:22Z", undefined, { runsOn: [], heard: true });
+  assert.deepEqual(diverted({ state: "Recovery" }).lastFailover, lastFailover);
+  assert.deepEqual(diverted({ node: "n3" }).lastFailover, { ...shown.lastFailover, targetNodeName: "n3" });
 });
 
 it("completes a failover although the time of its fence has shifted", () => {

@@ -269,6 +269,11 @@ function withStart(
 ): Failover {
   if (failover.startTime !== undefined) return failover;
   const isThere = failover.targetNodeName === record.node && record.state !== "Recovery";
+  // The start has failed there, and the guest starts from another node's copy.
+  if (!isThere && record.state === "Started" && record.command.data?.dataTime !== undefined) {
+    const { lossless: _, ageOfDataSeconds: _age, ...lossy } = failover;
+    return withStart({ ...lossy, targetNodeName: record.node }, record, status, wall);
+  }
   // The node has refused to start without loss, or has failed before the start.
   if (failover.lossless && (!isThere || (record.state === "Started" && record.command.data?.newest !== true))) {
     const { lossless: _, ageOfDataSeconds: _age, ...lossy } = failover;
