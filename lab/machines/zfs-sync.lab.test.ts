@@ -17,6 +17,7 @@ import { openSsh } from "./ssh.ts";
 
 const SOURCE = resolve(import.meta.dirname, "../../agent/sync/mechanics/testing/zvol-source.ts");
 const TARGET = resolve(import.meta.dirname, "../../agent/sync/mechanics/testing/zfs-target.ts");
+const UDEV_RULES = resolve(import.meta.dirname, "../../packaging/host/usr/lib/udev/rules.d/59-quorate-zvols.rules");
 const ROUNDS = { File: 1, Block: Number(process.env.QUORATE_ROUNDS ?? 20) };
 const PATIENCE_MS = 300_000;
 const KEY = { namespace: "lab", name: "web1" };
@@ -41,6 +42,8 @@ describe("synchronous replication to ZFS in the kernel", onKernelZfs, () => {
   before(async () => {
     machine = await machineWith("zfs-sync", TARGET, made);
     await inMachine("ip link set lo up; truncate -s 1G /srv/tank; zpool create tank /srv/tank");
+    const install = 'printf %s "$1" >/etc/udev/rules.d/59-quorate-zvols.rules; udevadm control --reload';
+    await machine.run(["sh", "-ec", install, "sh", readFileSync(UDEV_RULES, "utf8")], { timeoutMs: PATIENCE_MS });
     ssh = await openSsh(machine);
     source = made.use(await machineHost(await ensureGuestImages(() => {}), "Shared"));
     await writeSqliteGuest(source.host.path("/var/lib/quorate/images/sqlite.raw"));
@@ -116,6 +119,13 @@ describe("synchronous replication to ZFS in the kernel", onKernelZfs, () => {
       .finally(() => slow.mock.restore());
   }
 
+  /** Volume groups and arrays are activated by the type that udev finds. */
+  async function assertHiddenFromUdev() {
+    const { stdout } = await inMachine("udevadm settle; udevadm info /dev/zvol/tank/Block/n2/sync-*");
+    assert.match(stdout, /UDEV_DISABLE_PERSISTENT_STORAGE_RULES_FLAG=1/);
+    assert.doesNotMatch(stdout, /ID_FS_TYPE/);
+  }
+
   async function cutPowerOfTarget(format) {
     await run(["ssh", "-O", "exit", ...ssh]);
     await machine.cutPower();
@@ -135,6 +145,7 @@ describe("synchronous replication to ZFS in the kernel", onKernelZfs, () => {
         const [session, client] = [newSession(), { acknowledged: 0, answers: 0 }];
         await join(session, client);
         await commits(client);
+        if (format === "Block" && round === 1) await assertHiddenFromUdev();
         // The copy gets newer snapshots than the clone's origin.
         for (let runs = round === 1 ? 2 : 0; runs > 0; runs--) {
           await source.qmp("stop");
