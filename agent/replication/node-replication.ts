@@ -20,7 +20,7 @@ import { transferAddresses } from "./addresses.ts";
 import { Bandwidth } from "./bandwidth.ts";
 import { JobRunner } from "./job-runner.ts";
 import { nodesOf, targetOf } from "./job-status.ts";
-import { type MirroredGuests, Reception } from "./reception.ts";
+import { type CloneGuard, type MirroredGuests, Reception } from "./reception.ts";
 import type { QuiesceLevel, ReplicationParts, ReplicationRequest } from "./request.ts";
 import { type LeftBehind, RunsBack } from "./runs-back.ts";
 import { startTransferServer, TransferClient, type TransferPeer } from "./transfer/index.ts";
@@ -259,9 +259,8 @@ export class NodeReplication {
     this.#reception.channels = { handler, isAwaited };
   }
 
-  /** See `Reception.beforeRun`. */
-  beforeRuns(prepare: (vmid: number) => Promise<void>): void {
-    this.#reception.beforeRun = prepare;
+  guardClones(guard: CloneGuard): void {
+    this.#reception.clones = guard;
   }
 
   serveChannel(name: string, handler: ChannelHandler): void {

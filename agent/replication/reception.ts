@@ -2,7 +2,7 @@ import type { NodeCaches } from "../caches.ts";
 import type { NodeAgentOptions } from "../options.ts";
 import { type ChannelHandler, DEFAULT_PORT, type TlsIdentity } from "../peer/index.ts";
 import { KeyedMutex } from "../runtime/index.ts";
-import type { Storages } from "../storage/index.ts";
+import type { Storages, VolumeRef } from "../storage/index.ts";
 import type { Bandwidth } from "./bandwidth.ts";
 import type { RunsBack } from "./runs-back.ts";
 import { Admission, type TransferServer, type Verdict } from "./transfer/index.ts";
@@ -38,6 +38,13 @@ interface ReceptionOptions extends Pick<NodeAgentOptions, "node" | "host" | "clo
  */
 const IDENTITY_EVERY_MS = 30_000;
 
+/** Protects the clones of synchronous replication, which depend on their copies. */
+export interface CloneGuard {
+  /** Awaited before a guest's owner learns what this node has. */
+  beforeRun(vmid: number): Promise<void>;
+  beforeRemoval(volume: VolumeRef): Promise<void>;
+}
+
 /** The node's transfer server, and whom it admits. */
 export class Reception {
   mirrored: MirroredGuests | undefined;
@@ -45,8 +52,7 @@ export class Reception {
   channels: { readonly handler: ChannelHandler; readonly isAwaited: (peer: string) => boolean } | undefined;
   /** Other channels, by the name that they have in place of a migration's uid. */
   readonly named = new Map<string, ChannelHandler>();
-  /** Awaited before a guest's owner learns what this node has. */
-  beforeRun: ((vmid: number) => Promise<void>) | undefined;
+  clones: CloneGuard | undefined;
   branchesKept = 0;
   readonly #options: ReceptionOptions;
   readonly #starts = new KeyedMutex();
@@ -109,11 +115,12 @@ export class Reception {
       vmidOf: (uid) => admission.vmidOf(uid) ?? this.mirrored?.vmidOf(uid),
       mayList: async (vmid, from) => {
         const verdict = this.mirrored?.mayForward(vmid, from) ?? admission.mayList(vmid, from);
-        if (verdict.allowed) await this.beforeRun?.(vmid);
+        if (verdict.allowed) await this.clones?.beforeRun(vmid);
         if (verdict.allowed) await runsBack.begins(vmid, from, () => admission.mayReceive(vmid, from).allowed);
         return verdict;
       },
       mayReceive: async (vmid, from) => this.mirrored?.mayForward(vmid, from) ?? admission.mayReceive(vmid, from),
+      beforeRemoval: (volume) => this.clones?.beforeRemoval(volume),
       onChanged: (vmid) => {
         this.mirrored?.onReceived(vmid);
         void runsBack.received(vmid);

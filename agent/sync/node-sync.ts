@@ -1,6 +1,7 @@
 import { syncInForce } from "../../crds/index.ts";
 import { ConflictError } from "../../kube/index.ts";
 import { classify, QuorateError } from "../../lib/errors.ts";
+import type { VolumeRef } from "../storage/index.ts";
 import { READ_EVERY_MS } from "./copies.ts";
 import { hostMechanics } from "./host-mechanics.ts";
 import type { SyncMechanics, SyncParts } from "./parts.ts";
@@ -36,7 +37,20 @@ export class NodeSync {
         throw new QuorateError("GuestNotFound", `${parts.node} knows no such Guest`);
       return this.#target.prepare(from, session).finally(() => this.#cloned.set(session.guest, undefined));
     });
-    parts.replication.beforeRuns((vmid) => this.#beforeRun(vmid));
+    parts.replication.guardClones({
+      beforeRun: (vmid) => this.#beforeRun(vmid),
+      beforeRemoval: (volume) => this.#beforeRemoval(volume),
+    });
+  }
+
+  /** Without their copies, clones can become neither disks nor recovery points. */
+  async #beforeRemoval({ vmid, volume, storage }: VolumeRef): Promise<void> {
+    const { node, syncCopies } = this.#parts;
+    const isSame = (ref: VolumeRef) => ref.vmid === vmid && ref.volume === volume && ref.storage === storage;
+    const copy = [...(await syncCopies.all()).values()].find(({ volumes }) => volumes.some(isSame));
+    if (copy === undefined || !(await this.#target.reconcile(copy.guest))) return;
+    const message = `${node} keeps the synchronous copy of "${copy.guest}" until its writes are safe elsewhere`;
+    throw new QuorateError("Locked", message);
   }
 
   /** What a session has left is set aside before a run changes the copies. */

@@ -29,6 +29,15 @@ if (LONG) {
   test("clones are kept when the guest returns to its source, stopped, from an older copy", async () => {
     const steps = { ...bothDie, ...newDisks, 100: want("stopped"), 115: move("node1"), 140: power("node2", true) };
     assert.equal(ofClones((await play(steps, 260, five)).kept), 2);
+    assert.equal(ofClones((await play({ ...steps, 170: deleteJob }, 300, five)).kept), 2);
+  });
+
+  test("a pending volume that leaves the spec again does not cost the clones", async () => {
+    const guest = { hot_plug: true, jobs: { ...third.guest.jobs, node2: { interval: 10, synchronous: "Continue" } } };
+    const [add, remove] = ["add", "remove"].map((verb) => ({ op: `volume.${verb}`, service }));
+    const steps = { 25: { ...link(false), node: "node3" }, 30: add, 70: remove, 110: power("node1") };
+    const { start, claims } = await play(steps, 140, { guest });
+    assert.deepEqual([start, claims], [["node2", 0], [true]]);
   });
 
   test("clones are kept when their Guest is recreated without its source", async () => {

@@ -43,6 +43,8 @@ export interface ServedVolumes {
    * guest, and this node neither owns nor runs it. An error counts as a refusal.
    */
   readonly mayReceive: (vmid: number, from: string) => Promise<Verdict>;
+  /** Throws if the copy must stay for now. */
+  readonly beforeRemoval?: (volume: VolumeRef) => Promise<void> | undefined;
   /** Whether the volumes of this guest are file systems. A source has no say in that. */
   readonly hasFileSystems?: (vmid: number) => boolean;
   /** What a stream to this address of the node shares with other streams. */
@@ -127,6 +129,7 @@ export async function answer(
     case "branch-off":
       return { kept: await exclusively(volume, receives, () => keep(request, volume, options)) };
     case "remove":
+      await options.beforeRemoval?.(volume);
       await exclusively(volume, receives, () => storage.remove(volume, job));
       return {};
   }
@@ -243,7 +246,7 @@ async function requireAllowed(
   const verdict = await ask(vmid, peer).catch(
     (error: unknown): Verdict => ({
       allowed: false,
-      reason: "NotAllowed",
+      reason: classify(error).reason === "NoSpace" ? "NoSpace" : "NotAllowed",
       message: `could not be decided: ${classify(error).message}`,
     }),
   );

@@ -1,4 +1,4 @@
-import { QuorateError } from "../../../lib/errors.ts";
+import { classify, QuorateError } from "../../../lib/errors.ts";
 import { diskAt, guestId } from "../../guests/index.ts";
 import { KeyedMutex, list, PATHS, record, StateFile, sideBySide, text } from "../../runtime/index.ts";
 import { newestOfCopy, type Stamp, type VolumeRef, type VolumeState } from "../../storage/index.ts";
@@ -65,7 +65,11 @@ export class HostSyncTarget implements SyncTarget {
       const copies = await statesOf(this.#parts, volumesOf(journal));
       copies.forEach(newestOfCopy);
       const stamps = Object.fromEntries(copies.map((copy) => [copy.id.volume, stampOf(copy)]));
-      await this.#takeOver(await this.#save({ ...journal, stamps, state: "Closed" }));
+      await this.#takeOver(await this.#save({ ...journal, stamps, state: "Closed" })).catch(async (error: unknown) => {
+        // What was staged would keep the pool full for its other guests.
+        if (classify(error).reason === "NoSpace") await this.#unstage(guest).catch(() => {});
+        throw error;
+      });
     });
   }
 
@@ -75,12 +79,17 @@ export class HostSyncTarget implements SyncTarget {
       if (journal?.id !== id) return;
       await parts.drivers.sync.exports.close(this.#key(guest));
       if (journal.state === "Promoting") await this.#takeOver(journal);
-      if (journal.state === "Closed")
-        for (const ref of volumesOf(journal)) await storageOf(parts, ref).incoming.drop(ref);
+      await this.#unstage(guest);
       await this.#save({ ...journal, state: "Incomplete" });
       for (const ref of journal.disks) await storageOf(parts, ref).clones.remove(ref);
       await parts.host.removeFile(this.#file(guest));
     });
+  }
+
+  async #unstage(guest: string): Promise<void> {
+    const journal = await JOURNAL.read(this.#parts.host, this.#file(guest));
+    if (journal?.state !== "Closed") return;
+    for (const ref of volumesOf(journal)) await storageOf(this.#parts, ref).incoming.drop(ref);
   }
 
   /** What takes time and space comes first, so that its failure leaves all volumes copies. */
