@@ -84,6 +84,7 @@ it("shows the loss of a failover when a guest that was recovered while stopped i
   const diverted = (change) =>
     guestStatus(resource, { ...record, ...change }, "2026-01-01T00:01:22Z", undefined, { runsOn: [], heard: true });
   assert.deepEqual(diverted({ state: "Recovery" }).lastFailover, lastFailover);
+  status.result = { ...status.result, nodeName: "n3" };
   assert.deepEqual(diverted({ node: "n3" }).lastFailover, { ...shown.lastFailover, targetNodeName: "n3" });
 });
 
