@@ -103,12 +103,13 @@ describe("the container image", { skip }, () => {
     assert.match(execFileSync(link, ["--help"], { encoding: "utf8" }), /^usage: quorate PART/);
   });
 
-  it("is the same bytes when it is made again from nothing", async () => {
+  it("is the same bytes when it is made again from the same packages and programs", async () => {
     const realCache = process.env.QUORATE_CACHE;
-    const packages = cacheFolder("debian");
+    // A restic that was built here differs from that of conda-forge.
+    const inputs = ["debian", "tools"].map((name) => [name, cacheFolder(name)]);
     process.env.QUORATE_CACHE = join(folder, "cache");
     try {
-      symlinkSync(packages, join(cacheFolder(), "debian"));
+      for (const [name, path] of inputs) symlinkSync(path, join(cacheFolder(), name));
       const again = await buildImage({ tag: "quorate/quorate:test", progress: () => {} });
       assert.notEqual(again.archive, image.archive);
       assert.equal(await sha256(again.archive), await sha256(image.archive));
