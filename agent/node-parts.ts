@@ -184,6 +184,7 @@ function observedParts(options: PartsOptions & Replaced, parts: HostParts) {
     members: () => otherMembers(parts.corosync.quorum, []).length,
     forget: (removal) => memory.forget(removal),
     isInUse: async (vmid) => {
+      if (await made.syncCopies.ofVmid(vmid)) return true;
       const known = (await remembered(host, namespace)).filter((each) => each.vmid === vmid);
       const here = known.length === 0 ? undefined : await drivers.here(caches.guests(), namespace, options.node);
       return known.some(({ guest }) => (here?.get(guest)?.state ?? "Stopped") !== "Stopped");

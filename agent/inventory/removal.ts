@@ -8,7 +8,7 @@ interface RemovalParts {
   readonly caches: Pick<NodeCaches, "guests" | "readable">;
   readonly storages: Storages;
   readonly log: Logger;
-  /** Whether a guest with this vmid may have a process on this host. */
+  /** Whether a guest with this vmid may have a process or synchronous clones on this host. */
   readonly isInUse: (vmid: number) => Promise<boolean>;
   /** Removes the host's records of the guest, so that its name can be used again. */
   readonly forget: (removal: DiskRemoval) => Promise<void>;

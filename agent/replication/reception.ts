@@ -42,7 +42,7 @@ const IDENTITY_EVERY_MS = 30_000;
 export interface CloneGuard {
   /** Awaited before a guest's owner learns what this node has. */
   beforeRun(vmid: number): Promise<void>;
-  beforeRemoval(volume: VolumeRef): Promise<void>;
+  beforeRemoval(volume: VolumeRef, job: string): Promise<void>;
 }
 
 /** The node's transfer server, and whom it admits. */
@@ -120,7 +120,7 @@ export class Reception {
         return verdict;
       },
       mayReceive: async (vmid, from) => this.mirrored?.mayForward(vmid, from) ?? admission.mayReceive(vmid, from),
-      beforeRemoval: (volume) => this.clones?.beforeRemoval(volume),
+      beforeRemoval: (volume, job) => this.clones?.beforeRemoval(volume, job),
       onChanged: (vmid) => {
         this.mirrored?.onReceived(vmid);
         void runsBack.received(vmid);

@@ -104,6 +104,10 @@ export class SyncCopies {
     return this.#all;
   }
 
+  async ofVmid(vmid: number): Promise<SyncCopy | undefined> {
+    return [...(await this.all()).values()].find(({ volumes }) => volumes[0]?.vmid === vmid);
+  }
+
   async set(guest: string, copy: SyncCopy | undefined): Promise<void> {
     const { host, namespace } = this.#options;
     const path = `${PATHS.syncCopies}/${namespace}.${guest}.json`;

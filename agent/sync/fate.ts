@@ -1,6 +1,6 @@
 /** What a target does with the data of a session that has ended there (docs/internals/sync-protocol.md). Pure. */
 import { type DiskInventory, type Guest, volumesOf } from "../../crds/index.ts";
-import type { VolumeState } from "../storage/index.ts";
+import { isOwnerId, type VolumeState } from "../storage/index.ts";
 import type { Base, SyncCopy } from "./copies.ts";
 
 /** `AskSource`: they stay until the source has shown that it holds their writes. */
@@ -58,10 +58,19 @@ export function basesOf(volumes: readonly VolumeState[]): Base[] {
   );
 }
 
+/** For a promotion whose agent has stored no bases. */
+function lastReceived(volume: VolumeState): Base[] {
+  const noJob = `${volume.id.vmid}-0`;
+  const last = volume.versions.findLast(({ job = noJob }) => job !== noJob && !isOwnerId(job));
+  return last?.job === undefined ? [] : [{ ...last, volume: volume.id.volume, job: last.job }];
+}
+
 /** What a promoted volume is to become again. Undefined if it is an ordinary copy, or has a later run. */
 export function baseToRestore(volume: VolumeState, { run, bases }: SyncCopy): Base | undefined {
   const { id, replicaOf, versions } = volume;
-  const base = bases?.find((each) => each.volume === id.volume && versions.some((version) => version.id === each.id));
+  const base = (bases ?? lastReceived(volume)).find(
+    (each) => each.volume === id.volume && versions.some((version) => version.id === each.id),
+  );
   const newest = versions.at(-1);
   // A start that was interrupted may have added a snapshot of no job, and made the volume a copy of that.
   if (replicaOf !== undefined && (replicaOf !== `${id.vmid}-0` || newest?.id === base?.id)) return undefined;

@@ -39,16 +39,18 @@ export class NodeSync {
     });
     parts.replication.guardClones({
       beforeRun: (vmid) => this.#beforeRun(vmid),
-      beforeRemoval: (volume) => this.#beforeRemoval(volume),
+      beforeRemoval: (volume, job) => this.#beforeRemoval(volume, job),
     });
   }
 
   /** Without their copies, clones can become neither disks nor recovery points. */
-  async #beforeRemoval({ vmid, volume, storage }: VolumeRef): Promise<void> {
-    const { node, syncCopies } = this.#parts;
-    const isSame = (ref: VolumeRef) => ref.vmid === vmid && ref.volume === volume && ref.storage === storage;
-    const copy = [...(await syncCopies.all()).values()].find(({ volumes }) => volumes.some(isSame));
-    if (copy === undefined || !(await this.#target.reconcile(copy.guest))) return;
+  async #beforeRemoval({ vmid, volume, storage }: VolumeRef, job: string): Promise<void> {
+    const { node, storages, syncCopies } = this.#parts;
+    const copy = await syncCopies.ofVmid(vmid);
+    if (!copy?.volumes.some((ref) => ref.volume === volume && ref.storage === storage)) return;
+    if (!(await this.#target.reconcile(copy.guest))) return;
+    // The driver tells any other job that this is not its copy.
+    if ((await storages.of(storage)?.inspect([{ vmid, volume }]))?.[0]?.replicaOf !== job) return;
     const message = `${node} keeps the synchronous copy of "${copy.guest}" until its writes are safe elsewhere`;
     throw new QuorateError("Locked", message);
   }
@@ -56,7 +58,7 @@ export class NodeSync {
   /** What a session has left is set aside before a run changes the copies. */
   async #beforeRun(vmid: number): Promise<void> {
     const { caches, syncCopies } = this.#parts;
-    const copy = [...(await syncCopies.all()).values()].find(({ volumes }) => volumes[0]?.vmid === vmid);
+    const copy = await syncCopies.ofVmid(vmid);
     if (copy && syncInForce(caches.guest(copy.guest))?.id !== copy.id) await this.#target.reconcile(copy.guest);
   }
 

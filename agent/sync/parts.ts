@@ -1,9 +1,9 @@
-import { type Guest, pendingVolumes, stateVolumes } from "../../crds/index.ts";
+import { type Guest, pendingVolumes, stateVolumes, syncJobOf } from "../../crds/index.ts";
 import type { NodeCaches } from "../caches.ts";
 import type { CorosyncObserver } from "../corosync/index.ts";
 import type { Guests, GuestWatch } from "../guests/index.ts";
 import type { NodeAgentOptions } from "../options.ts";
-import type { NodeReplication } from "../replication/index.ts";
+import { copyOnTarget, type NodeReplication } from "../replication/index.ts";
 import type { GuestLocks } from "../runtime/index.ts";
 import type { GuestVolume, Storages } from "../storage/index.ts";
 import type { SyncCopies } from "./copies.ts";
@@ -33,11 +33,16 @@ export interface SyncMechanics {
 
 /**
  * The replicated volumes. Only runs send the `others`: UEFI variables, TPM state, and pending volumes, which the guest
- * cannot get during a session.
+ * cannot get during a session. A pending one is left out until its first copy is complete, which may take hours.
  */
-export function syncVolumes({ storages }: SyncParts, guest: Guest): Record<"disks" | "others", GuestVolume[]> {
-  const all = storages.replicatedVolumes(guest);
-  const names = [...Object.values(stateVolumes(guest.spec.machine)), ...pendingVolumes(guest)];
+export function syncVolumes(
+  { caches, storages }: SyncParts,
+  guest: Guest,
+): Record<"volumes" | "disks" | "others", GuestVolume[]> {
+  const [job, pending] = [syncJobOf(guest.metadata.name, caches.jobs()), pendingVolumes(guest)];
+  const copied = (job && copyOnTarget(job)?.volumeNames) ?? [];
+  const all = storages.replicatedVolumes(guest).filter(({ volume }) => !pending.has(volume) || copied.includes(volume));
+  const names = [...Object.values(stateVolumes(guest.spec.machine)), ...pending];
   const others = all.filter(({ volume }) => names.includes(volume));
-  return { disks: all.filter((each) => !others.includes(each)), others };
+  return { volumes: all, disks: all.filter((each) => !others.includes(each)), others };
 }

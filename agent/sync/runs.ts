@@ -2,7 +2,7 @@
 import { bytesOf, type Guest, type ReplicationJob, syncInForce, syncJobOf } from "../../crds/index.ts";
 import { targetOf } from "../replication/index.ts";
 import type { GuestLock } from "../runtime/index.ts";
-import type { SyncParts } from "./parts.ts";
+import { type SyncParts, syncVolumes } from "./parts.ts";
 
 export function turnToRun({ locks }: SyncParts, job: ReplicationJob, signal: AbortSignal): Promise<GuestLock> {
   const request = { operation: "Replication", name: job.metadata.name, target: targetOf(job) } as const;
@@ -12,7 +12,7 @@ export function turnToRun({ locks }: SyncParts, job: ReplicationJob, signal: Abo
 export function sendRun(parts: SyncParts, guest: Guest, job: ReplicationJob, signal: AbortSignal): Promise<void> {
   const { bandwidth } = job.spec;
   const limit = bandwidth === undefined ? {} : { bytesPerSecond: bytesOf(bandwidth) };
-  const volumes = parts.storages.replicatedVolumes(guest);
+  const { volumes } = syncVolumes(parts, guest);
   return parts.replication.sendRunning(guest, targetOf(job), signal, { way: {}, onBytes() {}, volumes, ...limit });
 }
 

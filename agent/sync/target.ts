@@ -43,7 +43,7 @@ export class Target {
 
   /** @param from the authenticated peer */
   prepare(from: string, session: Session): Promise<SyncExport> {
-    const { node, caches, replication, storages, syncCopies, report } = this.#parts;
+    const { node, caches, replication, syncCopies, report } = this.#parts;
     const { guest: name, id } = session;
     return this.#turns.run(name, async () => {
       const { guest, reading } = await this.#read(name, caches.cluster());
@@ -58,8 +58,9 @@ export class Target {
       if (left && left.guest === undefined) await this.#setAside(left.copy);
       // The source has just sent a snapshot, which has the writes of any clones that this guest has left.
       await this.#discard(name);
-      const exported = await this.#clones.prepare(session, { ...syncVolumes(this.#parts, guest), address });
-      const origin = { source: from, run: record.run ?? 0, volumes: storages.replicatedVolumes(guest) };
+      const { volumes, disks, others } = syncVolumes(this.#parts, guest);
+      const exported = await this.#clones.prepare(session, { disks, others, address });
+      const origin = { source: from, run: record.run ?? 0, volumes };
       await syncCopies.set(name, { ...session, ...reading, ...origin, isConfirmed: true });
       void report();
       return exported;
@@ -111,6 +112,8 @@ export class Target {
     const { node, clock, log, syncCopies, report } = this.#parts;
     const before = await this.#stored(name);
     if (before === undefined) return void (await this.#discard(name));
+    // A discard undoes what a promotion has staged, in the place where a live migration writes.
+    if (before.use && !before.isPromoted) this.#requireNoArrival(name);
     if (isGivenUp(this.#parts, before)) {
       log.warn(
         { guest: name, id: before.id },
@@ -122,6 +125,7 @@ export class Target {
     if (before.use === "Start" && !this.#awaitsSpace(before) && syncCopies.noSpaceAt.delete(name)) await report();
     const { guest: named, reading } = await this.#read(name, cluster);
     const guest = named?.status?.vmid === before.volumes[0]?.vmid ? named : undefined;
+    if (guest === undefined && (await this.#isRemoved(before))) return void (await this.#discard(name));
     const { id, state, reason } = guest?.status?.synchronous ?? {};
     const read = afterReading(before, reading, clock.elapsedMs());
     const isInForce = syncInForce(guest)?.id === read.id && !read.isPromoted && read.use !== "RecoveryPoint";
@@ -136,12 +140,21 @@ export class Target {
     if (fate === "Discard") return void (await this.#discard(name));
     if (fate === "Wait") return { guest, copy };
     const continues = continuesSession(guest, copy);
-    const isOrderly = continues && read.isConfirmed && reason !== "TargetFailed" && reason !== "Renewing";
+    const isOrderly =
+      guest !== undefined && continues && read.isConfirmed && reason !== "TargetFailed" && reason !== "Renewing";
     const heldMs = await this.#heldBySource({ guest, copy });
     // Without a Guest, nothing else would end the wait.
     if (heldMs === undefined && guest === undefined) return void (await this.#setAside(copy));
     if (heldMs === undefined || (!isOrderly && heldMs < SOURCE_HOLDS_MS)) return { guest, copy };
     return void (await (copy.isPromoted || !continues ? this.#setAside(copy) : this.#discard(name)));
+  }
+
+  /** Whether an administrator has asked to destroy this guest's disks here. */
+  async #isRemoved({ volumes }: SyncCopy): Promise<boolean> {
+    const { client, namespace, node } = this.#parts;
+    const { remove = [] } = (await client.get(DISK_INVENTORIES, { namespace, name: node }))?.spec ?? {};
+    const [first] = await this.#inspect(volumes);
+    return remove.some(({ vmid, uid }) => vmid === first?.id.vmid && uid === first.guest);
   }
 
   /** The session, if its clones or their promoted content are here. It completes a promotion that was interrupted. */
@@ -202,8 +215,8 @@ export class Target {
 
   /** Keeps the clones' content as recovery points, and restores the copies. It can be interrupted and repeated. */
   async #setAside(found: SyncCopy): Promise<void> {
-    const { clock, locks, log, replication, storages, syncCopies } = this.#parts;
-    if (locks.isHeld(found.guest, "Arrival")) throw new QuorateError("Locked", "a live migration writes to its copies");
+    const { clock, log, replication, storages, syncCopies } = this.#parts;
+    this.#requireNoArrival(found.guest);
     let copy: SyncCopy = { ...found, isConfirmed: false, use: "RecoveryPoint" };
     await replication.abortReceives(copy.volumes[0]?.vmid ?? 0);
     // The snapshots may be of a later run, and their stamp would make this content count as the newest.
@@ -220,6 +233,11 @@ export class Target {
       log.warn({ guest: copy.guest, kept }, "the synchronous copy may have writes that the guest lacks, and is kept");
     }
     await this.#discard(copy.guest);
+  }
+
+  #requireNoArrival(name: string): void {
+    if (this.#parts.locks.isHeld(name, "Arrival"))
+      throw new QuorateError("Locked", "a live migration writes to its copies");
   }
 
   async #discard(name: string): Promise<void> {

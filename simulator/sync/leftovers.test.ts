@@ -1,11 +1,11 @@
 /** What becomes of the clones of an ended session, beside other operations. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { CLUSTER_NODES, GUESTS, REPLICATION_JOBS } from "../../crds/index.ts";
+import { CLUSTER_NODES, DISK_INVENTORIES, GUESTS, REPLICATION_JOBS } from "../../crds/index.ts";
 import { LONG } from "../../lib/testing/long.ts";
 import { change } from "../administration.ts";
 import { World } from "../world.ts";
-import { deleteJob, link, play, pool, power, service } from "./testing.ts";
+import { deleteJob, link, of, play, pool, power, service } from "./testing.ts";
 
 const want = (state) => ({ op: "service.want", service, state });
 const move = (target) => ({ op: "service.move", service, target, mode: "restart" });
@@ -46,10 +46,44 @@ if (LONG) {
       58: { op: "objects.reapply", kind: "Guest", seconds: 10 },
     };
     await play({ ...steps, 39: power("node2"), 62: power("node2", true) }, 110);
+    assert.equal(ofClones((await play({ 40: pool("lose", "node1"), 45: steps[58] }, 170)).kept), 2);
+  });
+
+  test("a guest is in sync during the long first copy of a new volume", async () => {
+    const guest = { hot_plug: true, jobs: { node2: { interval: 5, synchronous: "Continue" } } };
+    for (const seconds of [600, 60]) {
+      const steps = { 25: { ...link(true), seconds, only_full: true }, 30: { op: "volume.add", service } };
+      const { start, claims, events } = await play({ ...steps, 150: power("node1") }, 180, { guest });
+      assert.deepEqual([start, claims], [["node2", 0], [true]]);
+      assert.equal(of(events, "data.plug").length, seconds === 60 ? 1 : 0);
+    }
+  });
+
+  test("clones do not hold up the deletion of a job that once had their copy", async () => {
+    const jobs = { node2: { interval: 10 }, node3: { schedule: "daily", synchronous: "Continue" } };
+    const run = async (scenario) => {
+      const world = await World.make(scenario);
+      return world.run().finally(() => assert.equal(world.api.all(REPLICATION_JOBS).length, 1));
+    };
+    await play({ 25: move("node2"), 60: move("node3"), 110: deleteJob }, 150, { guest: { jobs }, run });
   });
 
   test("the recreation of a Guest on a healthy source leaves no recovery point", async () => {
     assert.deepEqual((await play({ 25: { op: "objects.reapply", kind: "Guest", seconds: 10 } }, 140)).kept, []);
+  });
+
+  test("the removal of a deleted guest's disks does not wait for its source", async () => {
+    const run = async (scenario) => {
+      const world = await World.make(scenario);
+      const disks = () =>
+        world.api.all(DISK_INVENTORIES).find(({ metadata }) => metadata.name === "node2").status.disks;
+      world.time.at(45_000, () => {
+        const [{ vmid, uid }] = disks();
+        change(world, DISK_INVENTORIES, "node2", { spec: { remove: [{ vmid, uid }] } });
+      });
+      return world.run().finally(() => assert.deepEqual([disks(), world.disks.sync.clones.size], [[], 0]));
+    };
+    await play({ 25: { op: "objects.reapply", kind: "Guest", seconds: 100 } }, 65, { run });
   });
 
   /** node2 cannot promote its clones. */

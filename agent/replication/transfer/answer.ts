@@ -44,7 +44,7 @@ export interface ServedVolumes {
    */
   readonly mayReceive: (vmid: number, from: string) => Promise<Verdict>;
   /** Throws if the copy must stay for now. */
-  readonly beforeRemoval?: (volume: VolumeRef) => Promise<void> | undefined;
+  readonly beforeRemoval?: (volume: VolumeRef, job: string) => Promise<void> | undefined;
   /** Whether the volumes of this guest are file systems. A source has no say in that. */
   readonly hasFileSystems?: (vmid: number) => boolean;
   /** What a stream to this address of the node shares with other streams. */
@@ -129,7 +129,7 @@ export async function answer(
     case "branch-off":
       return { kept: await exclusively(volume, receives, () => keep(request, volume, options)) };
     case "remove":
-      await options.beforeRemoval?.(volume);
+      await options.beforeRemoval?.(volume, job);
       await exclusively(volume, receives, () => storage.remove(volume, job));
       return {};
   }
