@@ -41,6 +41,8 @@ export class Attempt {
   #sources: readonly Source[] = [];
   #disks: Disk[] = [];
   #mirrors: DiskMirrors | undefined;
+  /** Those of the last runs. */
+  #targets: readonly string[] = [];
 
   constructor(parts: MoveParts, journals: Journals, guest: Guest, lock: GuestLock) {
     this.moves = volumeMoves(guest);
@@ -250,6 +252,7 @@ export class Attempt {
     const [{ guest }, moved] = [view, this.#replicated(view)];
     const present = storages.replicatedVolumes(guest).filter(({ volume }) => nodeOfDisk(guest, volume) === node);
     const own = this.#mirrors ? { quiesce: () => this.#pauseInSync() } : {};
+    this.#targets = copyingJobs(view).map(targetOf);
     for (const job of moved.length === 0 ? [] : copyingJobs(view)) {
       await this.#converge();
       // The new disks come first, so a copy that has this snapshot of the others has it of them too.
@@ -265,6 +268,8 @@ export class Attempt {
     for (const { pair, snapshots } of this.#sources)
       if (!isDeepStrictEqual((await sourceOf(this.#parts, view, pair)).snapshots, snapshots))
         throw failure(waiting(`the snapshots of volume "${pair.from.volume}" have changed; it is copied again`));
+    const late = copyingJobs(view).find((job) => !this.#targets.includes(targetOf(job)));
+    if (late !== undefined) throw failure(waiting(`ReplicationJob "${late.metadata.name}" lacks the new disks`));
     if ((view.guest.status?.run?.number ?? 0) !== journal.run) throw failure(waiting("the guest was restarted"));
     if (this.#mirrors === undefined) await this.#requireStopped();
     this.#lock.signal.throwIfAborted();

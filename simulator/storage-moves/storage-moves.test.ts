@@ -76,6 +76,13 @@ test("a host that returns destroys its half-copied disks, although the move was 
   assert.deepEqual(moved(of), ["node3 fast", "node3 fast"]);
 });
 
+test("a job that takes over a kept copy during the last runs gets the new disks before the switch", async () => {
+  const [target, daily] = ["node2", { schedule: "daily" }];
+  const late = at("last", op("job.add", { target, ...daily }));
+  const steps = { 10: op("job.delete", { target, keep: true }), 15: [late, move()] };
+  assert.equal(moved(await play(steps, 80, { jobs: { node2: daily, node3: daily } })).length, 2);
+});
+
 const SHORT = [
   ...["copy", "last", "switched", "recorded"].map((step) => ["the source loses power", step]),
   ...["switch", "switched"].map((step) => ["the source's agent dies", step]),
