@@ -225,7 +225,7 @@ describe("synchronous replication", { skip: whyNoLab() ?? false }, () => {
     };
     const { id } = await untilInSync();
     await installed.patch("guest", GUEST, { machine: { tpm: "Enabled" } });
-    await installed.plugin("restart", GUEST);
+    await installed.plugin("restart", GUEST, "--wait");
     await reconnect();
     const { target, id: session } = await untilInSync(id);
     const copied = async () => {
