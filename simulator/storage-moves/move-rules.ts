@@ -11,7 +11,7 @@ import {
 } from "../../crds/index.ts";
 import { NAMESPACE } from "../cluster-objects.ts";
 import type { Writer } from "../disks/disks.ts";
-import { isTorn } from "../disks/records.ts";
+import { isTorn, numberOf } from "../disks/records.ts";
 import type { Stage } from "../stage.ts";
 
 export interface Leak {
@@ -75,14 +75,20 @@ export function leftOfMoves(world: Stage, lacksData: (guest: string) => boolean)
   });
 }
 
-/** A complete disk on a former storage may stay on a host that has no other. A half-copied one may stay nowhere. */
-function strays({ disks, nodes }: Stage, { volumes }: Writer, guest: Guest): Leak[] {
+/**
+ * A complete disk on a former storage may stay on a host that has no other, or only an older copy that no job updates.
+ * A half-copied one may stay nowhere.
+ */
+function strays({ api, disks, nodes }: Stage, { volumes }: Writer, guest: Guest): Leak[] {
   const ids = volumes.filter(({ volume }) => volumesOf(guest).some(({ name }) => name === volume));
+  const jobs = api.all(REPLICATION_JOBS).filter(({ spec }) => spec.guestName === guest.metadata.name);
+  const updated = [guest.status?.nodeName, ...jobs.map(({ status }) => status?.targetNodeName)];
   return disks.pools.flatMap((pool) =>
     ids.flatMap((id) => {
       const [stray, valid] = [pool.find(id), disks.at(pool.node).find(id)];
       if (!nodes.has(pool.node) || stray === undefined) return [];
-      if ((valid === undefined || stray === valid) && !isTorn(stray.content)) return [];
+      const isNewest = !updated.includes(pool.node) && numberOf(stray.content) > numberOf(valid?.content);
+      if ((valid === undefined || stray === valid || isNewest) && !isTorn(stray.content)) return [];
       return { node: pool.node, what: `${volumeName(id)} on ${pool.storage}` };
     }),
   );
