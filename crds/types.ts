@@ -5489,7 +5489,7 @@ export interface ReplicationJobSpec {
    */
   onTargetFailure?: "Continue" | "Pause";
   /**
-   * Do not run by schedule. Default false. A run that is under way is finished.
+   * Do not run by schedule, or synchronously. Default false. A run that is under way is finished.
    */
   suspend: boolean;
   /**

@@ -165,7 +165,7 @@ export class Target {
     return copy?.use && (await this.#promoted(copy));
   }
 
-  /** For how many milliseconds the source has been a member that reports its disks. Undefined if it is none. */
+  /** For how many milliseconds the source has been a member that reports its disks. Undefined if it is not. */
   async #heldBySource({ guest, copy }: Found): Promise<number | undefined> {
     const { caches, client, clock, corosync, namespace } = this.#parts;
     const [{ quorum }, sourceId] = [corosync, caches.node(copy.source)?.status?.nodeId];

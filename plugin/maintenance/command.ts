@@ -23,7 +23,8 @@ export function addMaintenance(top: Command): void {
       const { client, namespace } = at;
       const nodes = await selectedNames(client, CLUSTER_NODES, namespace, words.slice(0, -1), flags);
       const [on, waiter] = [isOn(words), waiterOf(flags)];
-      // It loads the placement of the HA controller.
+      // These load the placement of the HA controller.
+      if (on) await (await import("./pauses.ts")).warnOfPauses(at, nodes);
       const wait = async (node: string) => (await import("./wait.ts")).waitForMaintenance(at, node, on, waiter);
       const setOne = async (node: string) => {
         print(`${await setMaintenance(client, namespace, node, on)}\n`);

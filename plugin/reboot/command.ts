@@ -1,5 +1,6 @@
 import type { Command } from "commander";
 import { CLUSTER_NODES } from "../../crds/index.ts";
+import { warnOfPauses } from "../maintenance/pauses.ts";
 import { withConnection } from "../shared/command-line.ts";
 import type { Connection } from "../shared/connection.ts";
 import { EXIT } from "../shared/failures.ts";
@@ -23,12 +24,10 @@ export function addReboot(top: Command): void {
   ).action(withConnection(reboot));
 }
 
-async function reboot(
-  { client, namespace }: Connection,
-  given: readonly string[],
-  options: SelectionFlags & WaitFlags,
-): Promise<void> {
+async function reboot(at: Connection, given: readonly string[], options: SelectionFlags & WaitFlags): Promise<void> {
+  const { client, namespace } = at;
   const names = [...new Set(await selectedNames(client, CLUSTER_NODES, namespace, given, options))];
+  await warnOfPauses(at, names);
   const interrupt = new AbortController();
   const { signal } = interrupt;
   // The request is withdrawn before the command ends.

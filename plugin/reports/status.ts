@@ -4,6 +4,7 @@ import {
   findCondition,
   type Guest,
   type HAResource,
+  IN_SYNC,
   isBad,
   manualLock,
   NOT_CONFIRMED,
@@ -321,6 +322,13 @@ function guestReport(name: string, guest: Guest | undefined, resource: HAResourc
   };
 }
 
+function syncMessage(job: ReplicationJob): string | undefined {
+  const { mode, onTargetFailure, suspend } = job.spec;
+  if (mode !== "Synchronous" && onTargetFailure === "Pause") return "onTargetFailure needs mode: Synchronous";
+  const { status, message } = findCondition(job, IN_SYNC) ?? {};
+  return status === "False" && !suspend ? `not in sync: ${message}` : undefined;
+}
+
 export function jobReports({ jobs }: ClusterView): JobReport[] {
   return jobs.map((job) => {
     const { metadata, spec, status } = job;
@@ -338,7 +346,7 @@ export function jobReports({ jobs }: ClusterView): JobReport[] {
       fresh: holds(job, "Fresh"),
       ...(sync && { inSync: sync.status === "True" }),
       nextSyncTime: status?.nextSyncTime,
-      message: jobMessage(job) ?? (sync?.status === "False" ? `not in sync: ${sync.message}` : undefined),
+      message: jobMessage(job) ?? syncMessage(job),
     };
   });
 }

@@ -20,6 +20,18 @@ describe("kubectl quorate simulate", () => {
     assert.equal(simulate({ lose: ["n3"] }), "No running guest is affected.\n");
   });
 
+  it("names the guests that lose their synchronous target, or are paused for it", () => {
+    const sync = (onTargetFailure) => (drafts) =>
+      changed(drafts, "ReplicationJob", "web1.n2", ({ spec }) => ({
+        spec: { ...spec, mode: "Synchronous", onTargetFailure },
+      }));
+    assert.match(simulate({ lose: ["n2"] }, sync("Continue")), /^web1 runs without its synchronous copy while n2 /m);
+    assert.doesNotMatch(simulate({ drain: ["n2"] }, sync("Continue")), /web1/);
+    assert.match(simulate({ drain: ["n2"] }, sync("Pause")), /^web1 is paused while n2 is down/m);
+    assert.match(simulate({ lose: ["n1"] }, sync("Pause")), /Recovered.*^web1 is paused while n1 is down/ms);
+    assert.equal(simulate({ lose: ["n3"] }, sync("Pause")), "No running guest is affected.\n");
+  });
+
   it("says who stays down, and why", () => {
     assert.match(simulate({ lose: ["n2"] }), /^db1 +n2 +- +Down +- +it is not under HA$/m);
     assert.match(

@@ -17,6 +17,11 @@ import { notFound, usageError } from "../shared/failures.ts";
 import { examples } from "../shared/help.ts";
 import type { Style } from "../shared/palette.ts";
 import { table } from "../shared/table.ts";
+import { type LostTarget, lostTargets, lostTargetText } from "./sync-targets.ts";
+
+interface FullForecast extends Forecast {
+  readonly lostTargets?: readonly LostTarget[];
+}
 
 export function addSimulating(top: Command): void {
   const more = (name: string, names: string[]) => [...names, objectName(name)];
@@ -37,15 +42,17 @@ export function addSimulating(top: Command): void {
 }
 
 /** @throws QuorateError ClusterNodeNotFound */
-export function forecastOf(view: ClusterView, supposed: Supposition): Forecast {
+export function forecastOf(view: ClusterView, supposed: Supposition): FullForecast {
   for (const name of [...supposed.lose, ...supposed.drain])
     if (!view.nodes.some(({ metadata }) => metadata.name === name))
       throw notFound("ClusterNode", "clusternodes", name, view.namespace);
   const objects = { ...view, leases: view.leases ?? [] };
-  return whatIf(objects, onRecord(objects, view.nowMs), supposed, view.nowMs);
+  const forecast = whatIf(objects, onRecord(objects, view.nowMs), supposed, view.nowMs);
+  const lost = lostTargets(view, supposed, forecast.guests);
+  return { ...forecast, ...(lost.length > 0 && { lostTargets: lost }) };
 }
 
-export function showForecast({ quorate, guests, overcommitted }: Forecast, style: Style): string {
+export function showForecast({ quorate, guests, overcommitted, lostTargets = [] }: FullForecast, style: Style): string {
   const { colours } = style;
   const rows = guests.map((fate) => {
     const { guest, from, to = "", outcome, ageOfDataSeconds: age } = fate;
@@ -56,9 +63,9 @@ export function showForecast({ quorate, guests, overcommitted }: Forecast, style
   const gibibytes = (bytes: number) => `${(bytes / 2 ** 30).toFixed(1)} GiB`;
   return `${[
     ...(quorate ? [] : [colours.bad("The cluster loses its quorum.")]),
-    rows.length === 0
-      ? "No running guest is affected."
-      : table(["GUEST", "FROM", "TO", "OUTCOME", "DATA", "WHY"], rows, style),
+    ...(rows.length + lostTargets.length === 0 ? ["No running guest is affected."] : []),
+    ...(rows.length === 0 ? [] : [table(["GUEST", "FROM", "TO", "OUTCOME", "DATA", "WHY"], rows, style)]),
+    ...lostTargets.map(lostTargetText),
     ...overcommitted.map(({ node, neededBytes, memoryBytes }) =>
       colours.bad(`${node} has ${gibibytes(memoryBytes)} of memory, and its guests need ${gibibytes(neededBytes)}.`),
     ),

@@ -70,7 +70,10 @@ export class RunStates {
     if (held !== undefined)
       return {
         state: "Paused",
-        fault: { reason: "WaitingForCopy", message: `it is paused for synchronous replication: ${held}` },
+        fault: {
+          reason: "WaitingForCopy",
+          message: `it is paused for synchronous replication (${held}). If this lasts, repair the target of its ReplicationJob, or set onTargetFailure: Continue there`,
+        },
       };
     const fault = await this.#parts.faults.of(key, runState);
     const state = STATES[runState] ?? (fault && "Paused");

@@ -4,6 +4,7 @@ import type { GuestReport, NodeReport } from "../../reports/status.ts";
 import { bytes, duration } from "../../shared/age.ts";
 import { notFound } from "../../shared/failures.ts";
 import { forecastOf, whyNowhere } from "../../simulate/command.ts";
+import { lostTargetText } from "../../simulate/sync-targets.ts";
 import { offer } from "../actions.ts";
 import type { Badge, Host, HostView, Loss, Meter, Tone } from "../model.ts";
 import { guestRows, guestState } from "./guest-rows.ts";
@@ -97,7 +98,7 @@ export async function hostView(scene: Scene, name: string): Promise<HostView> {
 }
 
 function lossOf({ cluster, kubectl }: Scene, name: string): Loss {
-  const { quorate, guests, overcommitted } = forecastOf(cluster, { lose: [name], drain: [] });
+  const { quorate, guests, overcommitted, lostTargets = [] } = forecastOf(cluster, { lose: [name], drain: [] });
   const down = guests.filter(({ to }) => to === undefined).length;
   const fates = guests.map((fate) => {
     const { guest, to, outcome, ageOfDataSeconds: age } = fate;
@@ -111,7 +112,7 @@ function lossOf({ cluster, kubectl }: Scene, name: string): Loss {
     return { guest, to, outcome: { text: outcome, tone }, note: outcome === "Recovered" ? data : whyNowhere(fate) };
   });
   const rest =
-    guests.length === 0
+    guests.length + lostTargets.length === 0
       ? "No running guest is affected."
       : `${counted(guests.length, "guest fails", "guests fail")} over.`;
   const stay = `${down} of ${counted(guests.length, "guest")} ${down === 1 ? "stays" : "stay"} down.`;
@@ -119,10 +120,12 @@ function lossOf({ cluster, kubectl }: Scene, name: string): Loss {
     summary: !quorate
       ? { text: "The cluster loses its quorum.", tone: "bad" }
       : { text: `The cluster keeps its quorum. ${down > 0 ? stay : rest}`, tone: down > 0 ? "warn" : "good" },
-    warnings: overcommitted.map(
-      (each) =>
-        `${each.node} has ${bytes(each.memoryBytes)} of memory, and its guests would need ${bytes(each.neededBytes)}.`,
-    ),
+    warnings: overcommitted
+      .map(
+        (each) =>
+          `${each.node} has ${bytes(each.memoryBytes)} of memory, and its guests would need ${bytes(each.neededBytes)}.`,
+      )
+      .concat(lostTargets.map(lostTargetText)),
     fates: fates.sort((a, b) => Number(a.to !== undefined) - Number(b.to !== undefined) || byNumber(a.guest, b.guest)),
     command: kubectl(`quorate simulate --lose ${name}`),
   };

@@ -1,0 +1,15 @@
+import { readCluster } from "../shared/cluster-view.ts";
+import { clock, printProblem } from "../shared/command-line.ts";
+import type { Connection } from "../shared/connection.ts";
+import { forecastOf } from "../simulate/command.ts";
+import { lostTargetText } from "../simulate/sync-targets.ts";
+
+/** Names the guests that a reboot of these nodes would pause. */
+export async function warnOfPauses({ client, namespace }: Connection, nodes: readonly string[]): Promise<void> {
+  // A warning must not need more rights than its command.
+  const view = await readCluster(client, namespace, clock.wallMs()).catch(() => undefined);
+  if (!view?.jobs.some(({ spec }) => spec.onTargetFailure === "Pause")) return;
+  for (const { metadata } of view.nodes.filter(({ metadata }) => nodes.includes(metadata.name)))
+    for (const lost of forecastOf(view, { lose: [], drain: [metadata.name] }).lostTargets ?? [])
+      printProblem(`warning: ${lostTargetText(lost)}`);
+}
