@@ -58,6 +58,13 @@ describe("what a host has of a cluster whose objects are gone", () => {
     assert.deepEqual(await found.observe(), { guests: [], disks: [] });
   });
 
+  it("has the disks as soon as the Cluster names their storage", async () => {
+    storages = {};
+    await found.observe();
+    storages = { tank: [volume(100)] };
+    assert.equal((await found.observe()).disks.length, 1);
+  });
+
   it("is corosync's configuration, and of its key no more than tells it from others", async () => {
     await host.writeFileAtomic("/etc/corosync/corosync.conf", "totem {\n\tkey: secret\n}\n", { mode: 0o644 });
     await host.writeFileAtomic("/etc/corosync/authkey", "secret key", { mode: 0o400 });

@@ -48,7 +48,7 @@ const MOST_DISKS = 4096;
  */
 export class FoundHere {
   readonly #options: FoundOptions;
-  #disks: { readonly atMs: number; readonly found: Listing } | undefined;
+  #disks: { readonly atMs: number; readonly storages: string; readonly found: Listing } | undefined;
   /** Read once for each listing, and only of the disks that are reported. */
   readonly #lineages = new WeakMap<FoundDisk, Partial<FoundDisk>>();
 
@@ -143,7 +143,9 @@ export class FoundHere {
   async #findDisks(): Promise<Listing> {
     const { clock, cluster, storage, log } = this.#options;
     const known = this.#disks;
-    if (known !== undefined && clock.elapsedMs() - known.atMs < RESCAN_MS) return known.found;
+    // An export has the Cluster last, so the first listing may be of no storage at all.
+    const storages = JSON.stringify(cluster()?.spec.storages ?? []);
+    if (known?.storages === storages && clock.elapsedMs() - known.atMs < RESCAN_MS) return known.found;
     const found: FoundDisk[] = [];
     const missingStorages: string[] = [];
     for (const { name } of cluster()?.spec.storages ?? []) {
@@ -174,7 +176,7 @@ export class FoundHere {
       .sort((a, b) => a.vmid - b.vmid || (`${a.storageName}/${a.volume}` < `${b.storageName}/${b.volume}` ? -1 : 1))
       .slice(0, MOST_DISKS);
     const listing = { disks: sorted, ...(missingStorages.length > 0 && { missingStorages }) };
-    this.#disks = { atMs: clock.elapsedMs(), found: listing };
+    this.#disks = { atMs: clock.elapsedMs(), storages, found: listing };
     return listing;
   }
 }

@@ -93,7 +93,9 @@ export function adoptGuest(
   if (left !== undefined && runsOn.length === 0)
     return `${home.node} has ${[...new Set(own.map(({ what }) => `vm-${vmid}-${what.volume}`))].join(", ")} from an earlier import, which did not adopt vm-${vmid}-${left.what.volume}; rename those, or take their marks off (docs/change-from-proxmox.md, "The way back")`;
   const volumes = isRecorded ? undefined : volumesOnDisks(guest, atHome);
-  return { guest: name, ...home, vmid, uids: uids.filter((one) => one !== uid), ...(volumes && { volumes }) };
+  // A guest may run with disks that no host has listed yet.
+  const earlier = own.length === 0 && volumesOf(guest).length > 0 ? [...rememberedUids] : uids;
+  return { guest: name, ...home, vmid, uids: earlier.filter((one) => one !== uid), ...(volumes && { volumes }) };
 }
 
 function missingStorageOf(guest: Guest, missing: readonly On<string>[]): string | undefined {

@@ -31,6 +31,12 @@ test("an export from before a move finds the disk on its new storage", () => {
   assert.deepEqual(adopted("old", [disk("old", { run: 2 }), disk("new", { run: 3 })], EXPORTED), ["n1", "new"]);
 });
 
+test("a running guest keeps its disks, although no host has listed them", () => {
+  const guest = { metadata: { name: "web", uid: "new" }, spec: { volumes: [{ name: "root", storageName: "old" }] } };
+  const known = [{ node: "n1", what: { name: "web", running: true, vmid: 100, uids: ["u"] } }];
+  assert.deepEqual(bindingOf(adoptGuest(guest, known, [])).adoptedFrom, ["u"]);
+});
+
 test("the unfinished disk of a move is not adopted, although the spec names it", () => {
   for (const unfinished of [{}, { run: 3, sequence: 9 }])
     assert.deepEqual(adopted("new", [disk("new", unfinished), disk("old", { run: 3 })]), ["n1", "old"]);
