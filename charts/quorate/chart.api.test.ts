@@ -11,6 +11,7 @@ import { serveHealth } from "../../kube/index.ts";
 import { type ControlPlane, startControlPlane, whyNoControlPlane } from "../../kube/testing/control-plane/index.ts";
 import { until } from "../../kube/testing/until.ts";
 import { LONG } from "../../lib/testing/long.ts";
+import manifest from "../../package.json" with { type: "json" };
 import { ensureBinaries, SHORT_LIVED_GO, whyNotAvailable } from "../../tools/index.ts";
 
 const chart = import.meta.dirname;
@@ -204,7 +205,10 @@ describe("the chart with helm", { skip }, () => {
   });
 
   it("installs, shows its kinds to kubectl, and marks them to be kept", async () => {
-    assert.match(await install(...EVERYTHING), /Quorate 0\.1\.0 is installed in namespace quorate-system/);
+    assert.match(
+      await install(...EVERYTHING),
+      new RegExp(`Quorate ${manifest.version} is installed in namespace quorate-system`),
+    );
     await kubectl(
       "wait",
       "--for=condition=Established",
@@ -257,7 +261,7 @@ describe("the chart with helm", { skip }, () => {
         .split(/ +/)
         .slice(1);
       await kubectl(...command);
-      assert.match(await again(), /Quorate 0\.1\.0 is installed in namespace elsewhere/);
+      assert.match(await again(), new RegExp(`Quorate ${manifest.version} is installed in namespace elsewhere`));
       assert.match(await kubectl("get", "quorate", "--namespace=default"), /cluster\.quorate\.dev\/lab/);
       const policies = await kubectl("get", "validatingadmissionpolicies", "-o", "yaml");
       assert.match(policies, /system:serviceaccount:elsewhere:quorate-agent/);
