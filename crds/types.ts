@@ -5871,7 +5871,7 @@ export interface ReplicationPolicySpec {
    */
   onTargetFailure?: "Continue" | "Pause";
   /**
-   * Do not run by schedule. Default false. A run that is under way is finished.
+   * Do not run by schedule, or synchronously. Default false. A run that is under way is finished.
    */
   suspend: boolean;
   /**

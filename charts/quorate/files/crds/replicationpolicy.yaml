@@ -312,7 +312,7 @@ spec:
                 suspend:
                   type: boolean
                   default: false
-                  description: Do not run by schedule. Default false. A run that is under way is finished.
+                  description: Do not run by schedule, or synchronously. Default false. A run that is under way is finished.
                 existingSnapshots:
                   type: string
                   enum: [Skip, Send, Refuse]
