@@ -24,6 +24,17 @@ describe("what a host remembers of a guest", () => {
     assert.deepEqual([memoryOf(often)?.uids.length, memoryOf(often)?.uids[0]], [16, "u"]);
   });
 
+  it("keeps the volumes of a stopped guest through two adoptions, and not for another guest of its name", async () => {
+    using host = new FakeHost();
+    const volumes = [{ name: "root", storageName: "tank" }];
+    await remember(host, "lab", { guest: "web", vmid: 100, uids: ["u1"], volumes, generation: 7 });
+    await new HostMemory(host, "lab").adopted(guest({ uid: "u2", vmid: 100, adoptedFrom: ["u1"] }));
+    await new HostMemory(host, "lab").adopted(guest({ uid: "x2", vmid: 100, adoptedFrom: ["x1"] }));
+    assert.deepEqual(await remembered(host, "lab"), [{ guest: "web", vmid: 100, uids: ["u2", "u1"], volumes }]);
+    const third = guest({ uid: "u3", vmid: 100, adoptedFrom: ["u2"] });
+    assert.deepEqual((await new HostMemory(host, "lab").complete(third, false)).status.volumes, volumes);
+  });
+
   it("is nothing while the object has no id", () => {
     assert.equal(memoryOf(guest({ uid: "u1" })), undefined);
     assert.equal(memoryOf(guest({ vmid: 100 })), undefined);

@@ -32,6 +32,8 @@ export interface GuestMemory {
   readonly generation?: number;
 }
 
+const MAX_UIDS = 16;
+
 /** A damaged record is replaced from the Guest's status. The disks carry their guest's uid themselves. */
 const RECORD = new StateFile<GuestMemory>(record({ guest: text, vmid: count, uids: list(text) }), { use: undefined });
 const DETAILS = record({
@@ -60,7 +62,7 @@ export function memoryOf(guest: Guest): GuestMemory | undefined {
   const { name, uid } = metadata;
   if (vmid === undefined || uid === undefined) return undefined;
   const before = adoptedFrom.filter((one) => one !== uid);
-  return { guest: name, vmid, uids: [uid, ...before].slice(0, 16), volumes, ...(template && { template }) };
+  return { guest: name, vmid, uids: [uid, ...before].slice(0, MAX_UIDS), volumes, ...(template && { template }) };
 }
 
 export async function remember(host: Host, namespace: string, memory: GuestMemory): Promise<void> {
@@ -133,6 +135,19 @@ export class HostMemory {
       const volumes = before.volumes.map((each) => ({ ...each, ...moved.find((one) => one.name === each.name) }));
       await remember(this.#host, this.#namespace, { ...before, volumes });
       this.#known.set(name, { ...before, volumes });
+    });
+  }
+
+  /** A later adoption knows only the uid on the disks, so the record needs it even if the guest never runs here again. */
+  adopted(guest: Guest): Promise<void> {
+    const { name, uid } = guest.metadata;
+    return this.#turns.run(name, async () => {
+      const before = await this.#of(guest);
+      if (before === undefined || uid === undefined || before.uids.includes(uid)) return;
+      const { generation: _, ...kept } = before;
+      const memory = { ...kept, uids: [uid, ...before.uids].slice(0, MAX_UIDS) };
+      await remember(this.#host, this.#namespace, memory);
+      this.#known.set(name, memory);
     });
   }
 

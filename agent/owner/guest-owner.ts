@@ -328,6 +328,7 @@ export class GuestOwner {
       const { name, uid = "" } = guest.metadata;
       const from = (guest.status?.adoptedFrom ?? []).join();
       if (from !== "" && this.#given.get(name) !== `${uid} ${from}`) {
+        await memory.adopted(guest);
         const volumes = await giveAdopted(guest, (storage) => this.#options.storages.of(storage));
         if (volumes.length > 0)
           log.info({ guest: name, volumes }, "disks were given to the Guest object that was adopted");

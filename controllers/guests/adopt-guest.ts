@@ -75,9 +75,12 @@ export function adoptGuest(
   if ("problem" in home) return [home.problem, whichStorage(guest, used, isExported) ?? []].flat().join(". ");
   const atHome = used.filter(({ node }) => node === home.node);
   // The host of the last run has recorded the storages, and its agent reports them.
+  const record = records.find(({ node, what }) => node === home.node && what.vmid === vmid)?.what;
   const isRecorded =
-    records.some(({ node, what }) => node === home.node && what.vmid === vmid) &&
-    (runsOn.length > 0 || atHome.every(({ what }) => what.replicaOf === undefined));
+    record !== undefined &&
+    (runsOn.length > 0 ||
+      (atHome.every(({ what }) => what.replicaOf === undefined) &&
+        (record.uids?.some((one) => one === uid || uids.includes(one)) ?? true)));
   const choice = isRecorded || chosen === home.node ? undefined : whichStorage(guest, atHome, isExported);
   if (choice !== undefined && runsOn.length === 0)
     return `${choice}. To confirm: kubectl quorate adopt ${name} -n ${namespace} --node ${home.node}`;

@@ -37,6 +37,13 @@ test("a running guest keeps its disks, although no host has listed them", () => 
   assert.deepEqual(bindingOf(adoptGuest(guest, known, [])).adoptedFrom, ["u"]);
 });
 
+test("a stopped guest gets its volumes from its disks, if its host has no record of their uid", () => {
+  const disks = ["root", "data"].map((volume) => disk("old", { volume, run: 3 }));
+  const record = (uid) => [{ node: "n1", what: { name: "web", vmid: 100, uids: [uid] } }];
+  for (const known of [[], record("earlier")]) assert.deepEqual(adopted("old", disks, EXPORTED, known), ["n1", "old"]);
+  assert.deepEqual(adopted("old", disks, EXPORTED, record("u")), ["n1", undefined]);
+});
+
 test("the unfinished disk of a move is not adopted, although the spec names it", () => {
   for (const unfinished of [{}, { run: 3, sequence: 9 }])
     assert.deepEqual(adopted("new", [disk("new", unfinished), disk("old", { run: 3 })]), ["n1", "old"]);

@@ -27,13 +27,18 @@ function plausible(disks: readonly On<FoundDisk>[]): On<FoundDisk>[] {
   return disks.filter(({ what }) => what.shared === true || best === undefined || best(what));
 }
 
-/** `status.volumes` for a Guest without any, if one of these disks is not on the storage of its spec. */
+/**
+ * `status.volumes` for a Guest without any, if one of these disks is not on the storage of its spec, or if the guest
+ * has run with them. Its jobs would wait for its next start otherwise.
+ */
 export function volumesOnDisks(guest: Guest, disks: readonly UsedDisk[]) {
   if ((guest.status?.volumes ?? []).length > 0) return undefined;
   const storageOf = (volume: string) => disks.find(({ what }) => what.volume === volume)?.what.storageName;
   // A volume that is left out would count as new, and get an empty disk.
   const had = volumesOf(guest).filter(({ name }) => storageOf(name) || !hadDisks(guest) || !isNewVolume(guest, name));
-  if (had.every(({ name, storageName }) => (storageOf(name) ?? storageName) === storageName)) return undefined;
+  const hasMoved = had.some(({ name, storageName }) => (storageOf(name) ?? storageName) !== storageName);
+  const areOwn = disks.every(({ what }) => what.replicaOf === undefined) && disks.some(({ what }) => what.run);
+  if (!hasMoved && !(areOwn && had.every(({ name }) => storageOf(name)))) return undefined;
   return had.map(({ name, storageName }) => ({ name, storageName: storageOf(name) ?? storageName }));
 }
 

@@ -143,7 +143,13 @@ describe("a stopped guest with disks on several nodes", () => {
     hosts: Object.fromEntries(Object.entries(held).map(([name, disks]) => [name, { disks: [disks].flat() }])),
     ...more,
   });
-  const on = (node, number) => ({ nodeName: node, vmid: 100, lastNodeName: node, run: { number } });
+  const on = (node, number, found = own(number)) => ({
+    nodeName: node,
+    vmid: 100,
+    lastNodeName: node,
+    run: { number },
+    ...(found.run && !found.replicaOf && { volumes: [{ name: "root", storageName: "tank" }] }),
+  });
 
   test("is bound to the disks of its last run", () => {
     assert.deepEqual(given(told({ n1: own(1), n2: copy(2, 7), n3: own(2) })), on("n3", 2));
@@ -163,7 +169,7 @@ describe("a stopped guest with disks on several nodes", () => {
     for (const [held, cause] of cases) {
       assert.match(says(told(held)), cause);
       assert.match(says(told(held, "n9")), /^PlaceUnclear: .* kubectl quorate adopt web -n lab --node NODE$/);
-      assert.deepEqual(given(told(held, "n1")), on("n1", 1002));
+      assert.deepEqual(given(told(held, "n1")), on("n1", 1002, held.n1));
     }
   });
   test("is not bound to older data, or to copies of different moments, even by choice", () => {
