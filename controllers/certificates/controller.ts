@@ -120,8 +120,11 @@ export function planRequest(
   if ("needs" in decided) return decided;
   if ("first" in decided) return { work: decided.first, requeueAfterMs: 0 };
   if (certificate === undefined) return { needs: ["certificate"] };
-  const { name, uid } = request.metadata;
-  const signed = { metadata: { uid }, status: { certificate: Buffer.from(certificate).toString("base64") } };
+  const { name, uid, resourceVersion } = request.metadata;
+  // The cache may show the approval, but not yet the certificate that followed it.
+  const isApproved = request.status?.conditions?.some(({ type }) => type === "Approved");
+  const metadata = { uid, ...(isApproved && { resourceVersion }) };
+  const signed = { metadata, status: { certificate: Buffer.from(certificate).toString("base64") } };
   return {
     work: inOrder(
       decided.work,
