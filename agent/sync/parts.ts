@@ -39,7 +39,8 @@ export function syncVolumes(
   { caches, storages }: SyncParts,
   guest: Guest,
 ): Record<"volumes" | "disks" | "others", GuestVolume[]> {
-  const [job, pending] = [syncJobOf(guest.metadata.name, caches.jobs()), pendingVolumes(guest)];
+  const pending = pendingVolumes(guest);
+  const job = pending.size === 0 ? undefined : syncJobOf(guest.metadata.name, caches.jobs());
   const copied = (job && copyOnTarget(job)?.volumeNames) ?? [];
   const all = storages.replicatedVolumes(guest).filter(({ volume }) => !pending.has(volume) || copied.includes(volume));
   const names = [...Object.values(stateVolumes(guest.spec.machine)), ...pending];

@@ -269,16 +269,13 @@ function withStart(
 ): Failover {
   if (failover.startTime !== undefined) return failover;
   const isThere = failover.targetNodeName === record.node && record.state !== "Recovery";
+  const { lossless, ageOfDataSeconds: _, ...lossy } = failover;
   // The start has failed there, and the guest starts from another node's copy.
-  if (!isThere && record.state === "Started" && record.command.data?.dataTime !== undefined) {
-    const { lossless: _, ageOfDataSeconds: _age, ...lossy } = failover;
+  if (!isThere && record.state === "Started" && record.command.data?.dataTime !== undefined)
     return withStart({ ...lossy, targetNodeName: record.node }, record, status, wall);
-  }
   // The node has refused to start without loss, or has failed before the start.
-  if (failover.lossless && (!isThere || (record.state === "Started" && record.command.data?.newest !== true))) {
-    const { lossless: _, ageOfDataSeconds: _age, ...lossy } = failover;
+  if (lossless && (!isThere || (record.state === "Started" && record.command.data?.newest !== true)))
     return withStart(lossy, record, status, wall);
-  }
   if (!isThere || record.state !== "Started" || answerOf(record, status?.result)?.outcome !== "Ok") return failover;
   // A guest that was recovered while it was stopped has its data chosen only with its start.
   const ageMs = Date.parse(failover.cutTime ?? "") - Date.parse(record.command.data?.dataTime ?? "");

@@ -1,3 +1,4 @@
+import { REPLICATION_JOBS } from "../../crds/index.ts";
 import { readCluster } from "../shared/cluster-view.ts";
 import { clock, printProblem } from "../shared/command-line.ts";
 import type { Connection } from "../shared/connection.ts";
@@ -7,8 +8,10 @@ import { lostTargetText } from "../simulate/sync-targets.ts";
 /** Names the guests that a reboot of these nodes would pause. */
 export async function warnOfPauses({ client, namespace }: Connection, nodes: readonly string[]): Promise<void> {
   // A warning must not need more rights than its command.
+  const jobs = await client.list(REPLICATION_JOBS, { namespace }).catch(() => undefined);
+  if (!jobs?.items.some(({ spec }) => spec.onTargetFailure === "Pause")) return;
   const view = await readCluster(client, namespace, clock.wallMs()).catch(() => undefined);
-  if (!view?.jobs.some(({ spec }) => spec.onTargetFailure === "Pause")) return;
+  if (view === undefined) return;
   for (const { metadata } of view.nodes.filter(({ metadata }) => nodes.includes(metadata.name)))
     for (const lost of forecastOf(view, { lose: [], drain: [metadata.name] }).lostTargets ?? [])
       printProblem(`warning: ${lostTargetText(lost)}`);
