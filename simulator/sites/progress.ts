@@ -7,7 +7,7 @@
  * - progress.copy-behind: by then a job or a mirror has not caught up.
  * - progress.timed-out: a restore failed by a timeout, although nothing had a fault.
  * - progress.host-without-agent: a guest stays down because its host has booted without an agent, although another host
- *   has its data.
+ *   has its data. A guest that came under HA only after that boot is unguarded, and must wait.
  * - progress.promotion-downtime: a planned promotion keeps a guest down whose data have arrived, while another of its
  *   guests still runs at the peer.
  */
@@ -61,6 +61,8 @@ export class Progress {
   readonly #stopped = new Set<string>();
   /** Ids of the boots in which an agent has run. */
   readonly #bootsWithAgent = new Set<string>();
+  /** Uids of the HAResources that have been on a node with an agent since their site became the primary. */
+  readonly #guardable = new Set<string | undefined>();
   /** By kind and guest, in virtual milliseconds. */
   #stalledSince = new Map<string, number>();
   #faultAt = 0;
@@ -139,17 +141,21 @@ export class Progress {
   #withoutAgent(cluster: World): Stall[] {
     const { api, guests, nodes, names } = cluster;
     for (const { agentRuns, bootId } of nodes.values()) if (agentRuns) this.#bootsWithAgent.add(bootId);
+    const resources = api.all(HA_RESOURCES);
+    for (const { metadata, status } of resources)
+      if (!cluster.isPrimary(metadata.name)) this.#guardable.delete(metadata.uid);
+      else if (nodes.get(status?.nodeName ?? "")?.agentRuns) this.#guardable.add(metadata.uid);
     const [host] = [...nodes.values()].filter(({ power, bootId }) => power && !this.#bootsWithAgent.has(bootId));
     if (host === undefined) return [];
     const others = names.filter((node) => node !== host.name);
     const isArmed = api.peek(CLUSTERS, { namespace: NAMESPACE, name: CLUSTER })?.spec.ha.disarm === undefined;
     const isReady = (node: string) => isHealthy(cluster, node) && !cluster.host(node).isInMaintenance(api);
     if (!isArmed || !hasControllers(cluster) || others.length < 2 || !others.every(isReady)) return [];
-    return api.all(HA_RESOURCES).flatMap(({ metadata: { name: guest }, spec }): Stall[] => {
+    return resources.flatMap(({ metadata: { name: guest, uid }, spec }): Stall[] => {
       const here = newestOn(cluster, guest, others);
       const hasData = spec.maxDataAgeSeconds === undefined && here >= 0 && !cluster.isFarBehindPeer(guest, here);
       const isDown = spec.state === "Started" && cluster.isPrimary(guest) && guests.nodesOf(guest).length === 0;
-      const waits = isDown && hasData && boundNode(cluster, guest) === host.name;
+      const waits = isDown && hasData && this.#guardable.has(uid) && boundNode(cluster, guest) === host.name;
       return waits ? [{ kind: "progress.host-without-agent", cluster, guest, shown: { node: host.name } }] : [];
     });
   }
