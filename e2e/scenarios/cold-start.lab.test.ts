@@ -5,6 +5,7 @@ import { describe, it } from "node:test";
 import { findCondition } from "../../crds/index.ts";
 import { type LabHost, waitFor, whyNoLab } from "../../lab/index.ts";
 import { systemClock } from "../../lib/clock.ts";
+import { sized } from "../../lib/testing/long.ts";
 import { neverTwo } from "./membership.ts";
 import { sceneOf } from "./scene.ts";
 import { hostOf, installSharedGuest, processOf, untilOnline } from "./shared-guest.ts";
@@ -12,7 +13,7 @@ import { Timeline, untilRecovered } from "./timeline.ts";
 
 const skip = whyNoLab() ?? false;
 const SLOWLY = { intervalMs: 500 };
-const CUTS = 20;
+const CUTS = sized(4, 20);
 
 /** Services of n1, in the order of their start. Only `db` is under HA. */
 const SERVICES = {

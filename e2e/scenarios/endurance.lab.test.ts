@@ -1,5 +1,5 @@
 /**
- * Replication under random faults. `QUORATE_MINUTES` says for how long [12]. `QUORATE_SEED` repeats the faults of an
+ * Replication under random faults. `QUORATE_MINUTES` says for how long. `QUORATE_SEED` repeats the faults of an
  * earlier run, but not their timing. The guests stay on their nodes: there-and-back.lab.test.ts has the failovers.
  */
 import assert from "node:assert/strict";
@@ -8,13 +8,14 @@ import { describe, it } from "node:test";
 import { type Lab, type LabHost, waitFor, whyNoLab } from "../../lab/index.ts";
 import { Installed } from "../../lab/installed/index.ts";
 import { systemClock } from "../../lib/clock.ts";
+import { sized } from "../../lib/testing/long.ts";
 import { Random } from "../../simulator/random.ts";
 import { killAgent } from "./killed-agent.ts";
 import { BLOCK_BYTES, LabVolume, STORAGES } from "./lab-volume.ts";
 import { sceneOf } from "./scene.ts";
 
 const skip = whyNoLab() ?? false;
-const MINUTES = Number(process.env.QUORATE_MINUTES ?? 12);
+const MINUTES = Number(process.env.QUORATE_MINUTES ?? sized(3, 12));
 const SEED = Number(process.env.QUORATE_SEED ?? randomInt(2 ** 31));
 const PATIENCE_MS = 15 * 60_000;
 /**

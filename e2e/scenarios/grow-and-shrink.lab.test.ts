@@ -3,6 +3,7 @@ import { describe, it } from "node:test";
 import { findCondition } from "../../crds/index.ts";
 import { type Lab, type LabHost, waitFor, whyNoLab } from "../../lab/index.ts";
 import { systemClock } from "../../lib/clock.ts";
+import { sized } from "../../lib/testing/long.ts";
 import { untilVotes } from "./lab-corosync.ts";
 import { addNetwork, moveLink, neverTwo, removeNodes, undisturbed } from "./membership.ts";
 import { sceneOf } from "./scene.ts";
@@ -15,7 +16,7 @@ const CONF = "/etc/corosync/corosync.conf";
 const KEY = "/etc/corosync/authkey";
 const STRANGER = "quorate-guest-elsewhere.web9.service";
 const FIRST = ["n1", "n2", "n3"];
-const DEAF_MS = 300_000;
+const DEAF_MS = sized(60_000, 300_000);
 const CLOCK_AHEAD = "/run/clock-ahead";
 /** Longer than an agent needs to do what it should not. */
 const REFUSED_MS = 20_000;

@@ -3,12 +3,13 @@ import { before, it } from "node:test";
 import { type Lab, type LabHost, waitFor } from "../../lab/index.ts";
 import type { Installed } from "../../lab/installed/index.ts";
 import { systemClock } from "../../lib/clock.ts";
+import { sized } from "../../lib/testing/long.ts";
 import type { Scene } from "./scene.ts";
 import { hostOf, processOf, SHARED, untilOnline } from "./shared-guest.ts";
 import { Timeline, untilRecovered } from "./timeline.ts";
 import { witnessOf } from "./twice.ts";
 
-const WITHOUT_NETWORK_MS = 600_000;
+const WITHOUT_NETWORK_MS = sized(60_000, 600_000);
 const CLUSTER_NETWORK = { traffic: "corosync" } as const;
 
 /**

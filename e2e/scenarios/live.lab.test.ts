@@ -2,12 +2,13 @@ import assert from "node:assert/strict";
 import { afterEach, describe, it, type TestContext } from "node:test";
 import { type DiskInventory, findCondition, type GuestSnapshot } from "../../crds/index.ts";
 import { whyNoLab } from "../../lab/index.ts";
+import { sized } from "../../lib/testing/long.ts";
 import { Pings, RecordClient } from "./live-clients.ts";
 import { beginMove, installLiveCluster, PATIENCE_MS, startLiveGuest, untilMoveEnds } from "./live-guest.ts";
 import { sceneOf } from "./scene.ts";
 import { explainFailures, typeInto, until } from "./web1.ts";
 
-const MOVES = Number(process.env.QUORATE_ROUNDS ?? 20);
+const MOVES = Number(process.env.QUORATE_ROUNDS ?? sized(5, 20));
 
 const summary = (ms: number[]) => `median ${ms.toSorted((a, b) => a - b)[ms.length >> 1]} ms of ${ms.join(" ")}`;
 

@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { type LabHost, waitFor, whyNoLab } from "../../lab/index.ts";
 import { systemClock } from "../../lib/clock.ts";
+import { sized } from "../../lib/testing/long.ts";
 import { neverTwo, undisturbed } from "./membership.ts";
 import { concentrate, pullPlug, resets, SLOWLY, untilHealthy } from "./own-control-plane.ts";
 import { saturated } from "./saturation.ts";
@@ -10,7 +11,7 @@ import { hostOf, installSharedGuest, processOf } from "./shared-guest.ts";
 import { Timeline, untilRecovered } from "./timeline.ts";
 
 const skip = whyNoLab() ?? false;
-const SATURATED_SECONDS = Number(process.env.QUORATE_SATURATED_SECONDS ?? 600);
+const SATURATED_SECONDS = Number(process.env.QUORATE_SATURATED_SECONDS ?? sized(90, 600));
 const LOSSES = { "loses power": pullPlug, "is cut off": (host: LabHost) => host.cut() };
 
 describe("a control plane on the hosts, set up by kubeadm", { skip }, () => {

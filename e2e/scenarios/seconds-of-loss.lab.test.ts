@@ -5,12 +5,13 @@ import { describe, it } from "node:test";
 import { type Lab, waitFor, whyNoLab } from "../../lab/index.ts";
 import { Installed } from "../../lab/installed/index.ts";
 import { systemClock } from "../../lib/clock.ts";
+import { sized } from "../../lib/testing/long.ts";
 import { LabVolume, STORAGES } from "./lab-volume.ts";
 import { sceneOf } from "./scene.ts";
 import { untilOnline } from "./shared-guest.ts";
 
 const skip = whyNoLab() ?? false;
-const ROUNDS = Number(process.env.QUORATE_ROUNDS ?? 10);
+const ROUNDS = Number(process.env.QUORATE_ROUNDS ?? sized(3, 10));
 const MOST_LOST_MS = 10_000;
 const { disk } = new LabVolume("trees", 100);
 

@@ -6,6 +6,7 @@ import { type DiskInventory, findCondition, type HAResource, IN_SYNC } from "../
 import { type LabHost, whyNoLab, writeSqliteGuest } from "../../lab/index.ts";
 import { NAMESPACE } from "../../lab/installed/index.ts";
 import { systemClock as clock } from "../../lib/clock.ts";
+import { sized } from "../../lib/testing/long.ts";
 import { upgradeToCheckout } from "../compatibility/release.ts";
 import { profileTimings } from "./failover-profile.ts";
 import { RecordClient } from "./live-clients.ts";
@@ -13,7 +14,7 @@ import { beginMove, installLiveCluster, PATIENCE_MS, startLiveGuest, untilMoveEn
 import { sceneOf } from "./scene.ts";
 import { explainFailures, typeInto, until } from "./web1.ts";
 
-const ROUNDS = Number(process.env.QUORATE_ROUNDS ?? 20);
+const ROUNDS = Number(process.env.QUORATE_ROUNDS ?? sized(3, 20));
 const [GUEST, JOB] = ["db1", "db1.n2"];
 const EXPORT = `quorate-export-${NAMESPACE}.${GUEST}.service`;
 const BACKUPS = "/srv/shared/backups";

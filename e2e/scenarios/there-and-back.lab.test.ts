@@ -4,13 +4,14 @@ import type { Guest, RecoveryPoint } from "../../crds/index.ts";
 import { type Lab, type LabHost, waitFor, whyNoLab } from "../../lab/index.ts";
 import { Installed } from "../../lab/installed/index.ts";
 import { systemClock } from "../../lib/clock.ts";
+import { sized } from "../../lib/testing/long.ts";
 import { STORAGES } from "./lab-volume.ts";
 import { addNetwork, moveLink } from "./membership.ts";
 import { sceneOf } from "./scene.ts";
 import { Timeline, untilRecovered } from "./timeline.ts";
 
 const skip = whyNoLab() ?? false;
-const ROUNDS = 10;
+const ROUNDS = sized(3, 10);
 const JOB = "web1.n2";
 /** The guest's third and fourth disk, as its host has them. Its second one is the witness. */
 const DISKS = { zfs: "/srv/tank/vm-100-zfs/disk.raw", btrfs: "/srv/btrfs/vm-100-btrfs/live/disk.raw" };

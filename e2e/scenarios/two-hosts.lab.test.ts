@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { type Lab, waitFor, whyNoLab } from "../../lab/index.ts";
+import { sized } from "../../lib/testing/long.ts";
 import { flappingScenario } from "./flapping.ts";
 import { withControllersKilled } from "./killed-controllers.ts";
 import { untilVotes } from "./lab-corosync.ts";
@@ -10,7 +11,7 @@ import { hostOf, installSharedGuest, SHARED, untilOnline } from "./shared-guest.
 import { Timeline, untilRecovered } from "./timeline.ts";
 
 const skip = whyNoLab() ?? false;
-const ROUNDS = 10;
+const ROUNDS = sized(2, 10);
 const PAIR = ["n1", "n2"];
 const QNETD = ["-n", "quorate-system", "pod", "quorate-qnetd-0"];
 

@@ -7,6 +7,7 @@ import { after, afterEach, before, beforeEach, describe, it } from "node:test";
 import { type FailoverTest, findCondition, type RecoveryPoint } from "../../crds/index.ts";
 import { sitesDown, sitesUp, whyNoLab } from "../../lab/index.ts";
 import { systemClock } from "../../lib/clock.ts";
+import { sized } from "../../lib/testing/long.ts";
 import { PATIENCE_MS } from "./live-guest.ts";
 import { dashboardQueries, isOfMirrors, startPrometheus } from "./prometheus.ts";
 import { ProcessWatch } from "./twice.ts";
@@ -14,7 +15,7 @@ import { ACCEPT, BALLAST_BYTES, createGuest, GUEST, installSites, promote } from
 import { until } from "./web1.ts";
 
 const NAMES = ["two-sites-east", "two-sites-west"] as const;
-const ROUNDS = Number(process.env.QUORATE_ROUNDS ?? 5);
+const ROUNDS = Number(process.env.QUORATE_ROUNDS ?? sized(2, 5));
 /** Far longer than HA takes to start a guest on a host that is online. */
 const HELD_MS = 15_000;
 

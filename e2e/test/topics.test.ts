@@ -25,7 +25,7 @@ test("each file of a topic exists", () => {
 
 test("an argument names a topic, a group of topics, or nothing", () => {
   assert.deepEqual(topicsNamed("btrfs"), ["btrfs"]);
-  assert.ok(topicsNamed("zfs").includes("zfs-killed"));
+  assert.ok(topicsNamed("zfs").includes("zfs-cases"));
   assert.deepEqual(topicsNamed("live-lab"), ["live", "live-faults"]);
   assert.deepEqual(topicsNamed("two"), ["two-sites", "two-hosts"]);
   assert.deepEqual(topicsNamed("all"), Object.keys(TOPICS));

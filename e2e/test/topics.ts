@@ -35,9 +35,12 @@ function kernelZfs(storage: "zfs" | "zvol"): Record<string, Topic> {
       only: replication("cases", "handover-disks"),
       env,
     },
-    [`${storage}-copies`]: { about: `copies on several nodes ${on}`, only: replication("copies"), env },
-    [`${storage}-killed`]: { about: `killed transfers ${on}`, only: replication("killed"), env },
-    [`${storage}-mirrors`]: { about: `the data path of mirrors ${on}`, only: [MIRROR_DATA], env },
+    // For files, zfs-fuse covers these.
+    ...(storage === "zvol" && {
+      "zvol-copies": { about: `copies on several nodes ${on}`, only: replication("copies"), env },
+      "zvol-killed": { about: `killed transfers ${on}`, only: replication("killed"), env },
+      "zvol-mirrors": { about: `the data path of mirrors ${on}`, only: [MIRROR_DATA], env },
+    }),
     [`${storage}-driver`]: {
       about: `the storage contract, resume, bookmarks and encryption ${on}`,
       only: replication("kernel-zfs"),
@@ -185,7 +188,7 @@ export const TOPICS: Readonly<Record<string, Topic>> = {
   },
   "zvol-live": { about: "live moves between two real QEMUs on zvols", only: ["lab/machines/zvol-live.lab.test.ts"] },
   "zvol-sync": {
-    about: "twenty promotions of a synchronous copy with a database, on ZFS in the kernel (QUORATE_ROUNDS=20)",
+    about: "promotions of a synchronous copy with a database, on ZFS in the kernel (QUORATE_ROUNDS=n)",
     only: ["lab/machines/zfs-sync.lab.test.ts"],
   },
   "zfs-container": {
@@ -193,7 +196,7 @@ export const TOPICS: Readonly<Record<string, Topic>> = {
     only: ["lab/machines/zfs-container.lab.test.ts"],
   },
   "two-sites": {
-    about: "mirrors and promotions between two labs (QUORATE_ROUNDS=5)",
+    about: "mirrors and promotions between two labs (QUORATE_ROUNDS=n)",
     only: ["plugin/mirrors/mirrors.api.test.ts", ...labs("two-sites", "second-site-page")],
   },
   watchdogs: {
@@ -201,7 +204,7 @@ export const TOPICS: Readonly<Record<string, Topic>> = {
     isTimed: true,
     only: ["lab/machines/watchdog.lab.test.ts"],
   },
-  live: { about: "20 live moves among three hosts, on btrfs and ZFS (QUORATE_ROUNDS=20)", only: labs("live") },
+  live: { about: "live moves among three hosts, on btrfs and ZFS (QUORATE_ROUNDS=n)", only: labs("live") },
   libvirt: {
     about: "domains under a real libvirtd, and one that moves live and fails over",
     only: ["agent/guests/libvirt/libvirt.host.test.ts", ...labs("libvirt")],
@@ -301,17 +304,17 @@ export const TOPICS: Readonly<Record<string, Topic>> = {
   "two-hosts": { about: "two hosts with a QDevice", only: labs("two-hosts") },
   "grow-and-shrink": { about: "from three hosts to nine and back", only: labs("grow-and-shrink") },
   procedures: { about: "changes of members while the controllers are killed", only: labs("procedures") },
-  "there-and-back": { about: "ten failovers, with every record accounted for", only: labs("there-and-back") },
+  "there-and-back": { about: "repeated failovers, with every record accounted for", only: labs("there-and-back") },
   "newest-data": {
     about: "the data rules: a power cycle, a shutdown, two failures, a lost pool, a removal",
     only: labs("newest-data"),
   },
   synchronous: {
-    about: "twenty power cuts under synchronous replication (QUORATE_ROUNDS=20), and faults of the target",
+    about: "power cuts under synchronous replication (QUORATE_ROUNDS=n), and faults of the target",
     only: labs("synchronous"),
   },
   "seconds-of-loss": {
-    about: "ten power cuts under replication every 5 seconds (QUORATE_ROUNDS=10); needs an idle machine",
+    about: "power cuts under replication every 5 seconds (QUORATE_ROUNDS=n); needs an idle machine",
     only: labs("seconds-of-loss"),
   },
   "no-agent": { about: "a host that returns from a reboot or a power loss without its agent", only: labs("no-agent") },
@@ -325,7 +328,7 @@ export const TOPICS: Readonly<Record<string, Topic>> = {
     about: "all operations and host faults at random, with every record accounted for (QUORATE_SEED=n)",
     only: labs("soak/soak"),
   },
-  endurance: { about: "replication under random faults (QUORATE_MINUTES=12)", only: labs("endurance") },
+  endurance: { about: "replication under random faults (QUORATE_MINUTES=n)", only: labs("endurance") },
   ui: {
     about: "the web page with its forms, the dashboard and `check`, through a failover",
     only: ["plugin/ui/forms/forms.api.test.ts", "plugin/ui/load/load.api.test.ts", ...labs("ui")],
