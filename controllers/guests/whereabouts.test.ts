@@ -158,7 +158,10 @@ describe("a stopped guest with disks on several nodes", () => {
     assert.deepEqual(given(told({ n1: partial, n2: own(2) })), on("n2", 2), "a failover that never started it");
   });
   test("is bound to the standby copy of a mirror", () =>
-    assert.deepEqual(given(told({ n1: own(1), n2: copy(2, 3), n3: copy(2, 3, "100-mirror") })), on("n3", 2)));
+    assert.deepEqual(
+      given(told({ n1: own(1), n2: copy(2, 3), n3: copy(2, 3, "100-mirror") })),
+      on("n3", 2, copy(2, 3)),
+    ));
   test("waits for a choice where the disks do not decide, and then begins a later run", () => {
     const cases = [
       [{ n1: own(2), n2: own(2) }, /do not record which is newer/],
@@ -208,7 +211,7 @@ describe("a stopped guest with disks on several nodes", () => {
   test("is found by the uid of its export where no host remembers it", () => {
     const annotations = { "quorate.dev/exported-uid": "old", "quorate.dev/adopt": "u@n2" };
     const found = given(told({ n2: { ...copy(2, 7), uid: "old" } }, undefined, { annotations }));
-    assert.deepEqual(found, { ...on("n2", 1002), adoptedFrom: ["old"] });
+    assert.deepEqual(found, { ...on("n2", 1002, copy(2, 7)), adoptedFrom: ["old"] });
   });
 });
 
