@@ -96,6 +96,12 @@ export async function ask(client: Api, namespace: string, name: string, action: 
       "NotPromoted",
       `${mirror.spec.peerName} is the primary of ${name}; to run it here: kubectl quorate promote ${name} -n ${namespace}`,
     );
+  // The peer gets the state from before the handover, and a failback overwrites the one here.
+  if (action !== "Stop" && (mirror?.status?.phase === "Stopping" || mirror?.status?.phase === "Sending"))
+    throw new QuorateError(
+      "NotPromoted",
+      `${name} is being handed over to ${mirror.spec.peerName}; ${action.toLowerCase()} it there after the promotion`,
+    );
   const state = action === "Stop" ? "Stopped" : "Started";
   const isNew = resource !== undefined && resource.spec.state !== state;
   if (isNew) await client.mergePatch(HA_RESOURCES, key, { spec: { state } }, BY_PLUGIN);
