@@ -277,7 +277,14 @@ export { awaitsTemplate, TEMPLATE_FIELDS, templateRecord } from "./rules/templat
 export { byAge, CLUSTER_UID, continuesCluster, corosyncName, theCluster } from "./rules/the-cluster.ts";
 export { cloudConfigOf, overriddenFields } from "./rules/user-data.ts";
 export { type VmidTwins, vmidNotUnique, vmidTwins } from "./rules/vmid-twins.ts";
-export { keepsSnapshots, VOLUMES_MOVED, type VolumeMove, volumeMoves, whyNotMovable } from "./rules/volume-moves.ts";
+export {
+  hadMoves,
+  keepsSnapshots,
+  VOLUMES_MOVED,
+  type VolumeMove,
+  volumeMoves,
+  whyNotMovable,
+} from "./rules/volume-moves.ts";
 export { isInFuture } from "./rules/wrong-clock.ts";
 export { STABLE_AFTER_MS } from "./stable-run.ts";
 export * from "./types.ts";

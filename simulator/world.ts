@@ -362,6 +362,7 @@ export class World implements Stage {
         running_on: this.guests.nodesOf(name)[0] ?? null,
         ...(state === undefined ? {} : { state }),
         ...(this.disks.writers.has(name) && { branches: this.disks.branchesOf(name) }),
+        ...(this.scenario.cluster.movesVolumes && { pools: this.disks.poolsWith(name) }),
       });
     }
   }

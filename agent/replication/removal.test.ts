@@ -59,6 +59,22 @@ test("a copy with one written block, as after a rollback of a zvol, is removed o
   assert.equal((await nodes.n2.storage.inspect([root]))[0]?.exists, false);
 });
 
+test("a copy on a former storage is set aside, unless it may have the newest data", async (t) => {
+  const setAside = t.mock.fn();
+  const copy = { exists: true, replicaOf: job, versions: [{ stamp: { run: 2 } }] };
+  const describe = async ([{ storage }]) => [storage === "former" ? copy : { exists: false }];
+  const removeWith = (disk) =>
+    removeCopies({
+      ...{ job, source: "n1", targets: ["n2"], nodes: ["n1", "n2"], volumes: [root], strayStorages: ["former"] },
+      storage: () => ({ inspect: async () => [disk] }),
+      client: async () => ({ describe, setAside, remove: async () => {} }),
+    });
+  for (const disk of [{ exists: false }, { exists: true }, copy, { exists: true, stamp: { run: 1 } }])
+    await assert.rejects(removeWith(disk), { reason: "DataMissing" });
+  await removeWith({ exists: true, stamp: { run: 2 } });
+  assert.equal(setAside.mock.callCount(), 1);
+});
+
 const losses: [what: string, reason: string, after: (nodes: ToyNodes) => unknown][] = [
   ["is missing", "StorageMissing", () => {}],
   ["was recreated empty", "DataMissing", ({ n1 }) => mkdirSync(n1.path)],

@@ -1,4 +1,5 @@
-import { type Cluster, findCondition, type Guest, type ReplicationJob } from "../../crds/index.ts";
+import { isDeepStrictEqual } from "node:util";
+import { type Cluster, findCondition, type Guest, hadMoves, type ReplicationJob } from "../../crds/index.ts";
 import { rfc3339 } from "../../kube/index.ts";
 import type { Clock } from "../../lib/clock.ts";
 import { classify, QuorateError } from "../../lib/errors.ts";
@@ -127,8 +128,13 @@ export class Removals {
       for (const target of targets.filter((each) => each !== node && nodes().includes(each)))
         await (await parts(target, guest)).target.describe(volumes(guest));
       lock = await acquire("Removal");
-      const now = this.#options.guest(job.spec.guestName)?.status;
-      if (now?.nodeName !== node || now.lastNodeName !== node) return;
+      const now = this.#options.guest(job.spec.guestName);
+      if (now?.status?.nodeName !== node || now.status.lastNodeName !== node) return;
+      // A move that began before the deletion may still send its new disks.
+      const isMoving =
+        locks.isHeld(job.spec.guestName, "VolumeMove", "VolumeMoveRestart", "UnfinishedSwitch") ||
+        !isDeepStrictEqual(volumes(now), volumes(guest));
+      const storages = hadMoves(now) && !isMoving ? this.#options.cluster()?.spec.storages : undefined;
       const left = await removeCopies({
         job: job.status?.jobId ?? "",
         source: node,
@@ -138,10 +144,12 @@ export class Removals {
         ),
         nodes: nodes(),
         volumes: volumes(guest),
+        strayStorages: storages?.map((each) => each.name) ?? [],
         storage,
         client: async (target) => (await parts(target, guest)).target,
         send,
       });
+      if (isMoving) throw new QuorateError("Locked", "a storage move of the guest may leave further copies");
       log.info({ job: name, namespace, left }, "the copies of a deleted job are removed");
       await answer(true, "Removed", left.length === 0 ? "the copies are gone" : `left alone: ${left.join("; ")}`);
     } catch (error) {
@@ -155,6 +163,8 @@ export class Removals {
   }
 }
 
+type Client = Pick<ReplicationTarget, "describe" | "remove" | "setAside">;
+
 export interface RemovalParts {
   readonly job: JobId;
   /** This node. The caller has checked that the guest lives here and last ran here. */
@@ -166,8 +176,10 @@ export interface RemovalParts {
   /** The nodes that may have a copy of another job of the guest. */
   readonly mayHave: readonly string[];
   readonly volumes: readonly GuestVolume[];
+  /** The storages on which a storage move may have left copies. */
+  readonly strayStorages?: readonly string[];
   readonly storage: (name: string) => StorageDriver | undefined;
-  readonly client: (target: string) => Promise<Pick<ReplicationTarget, "describe" | "remove">>;
+  readonly client: (target: string) => Promise<Client>;
   /** One run of the job to this node. */
   readonly send: (target: string) => Promise<void>;
 }
@@ -182,7 +194,7 @@ export interface RemovalParts {
 export async function removeCopies(parts: RemovalParts): Promise<string[]> {
   const { job, source, targets, nodes, volumes } = parts;
   const others = targets.filter((node) => node !== source);
-  const clients = new Map<string, Awaited<ReturnType<RemovalParts["client"]>>>();
+  const clients = new Map<string, Client>();
   for (const node of others.filter((each) => nodes.includes(each))) clients.set(node, await parts.client(node));
   const check = async () => {
     const written = [];
@@ -201,13 +213,14 @@ export async function removeCopies(parts: RemovalParts): Promise<string[]> {
   if (written !== undefined)
     throw new QuorateError("Diverged", `no copy is removed: ${written.name} on ${written.node} was written to`);
   const left: string[] = [];
-  for (const client of clients.values())
+  for (const [node, client] of clients)
     for (const volume of volumes) {
       try {
         await client.remove(job, volume);
+        await setStraysAside(parts, client, volume, node);
       } catch (error) {
         const { reason, message } = classify(error);
-        if (reason !== "NotOurs") throw error;
+        if (reason !== "NotOurs" && reason !== "OtherGuest") throw error;
         left.push(message);
       }
     }
@@ -241,6 +254,31 @@ function isRedundant(
   if (plan.kind !== "incremental") return true;
   if (plan.beyond === "Branch" || !mayBeRolledBack(copy)) throw refusal("Diverged", why);
   return (copy.writtenBytes ?? 0) === 0;
+}
+
+/**
+ * A target sweeps such copies only while it has one on the volume's storage. They need not share a snapshot with the
+ * guest's disk, so they become RecoveryPoints.
+ * @throws QuorateError when one may have the newest data
+ */
+async function setStraysAside(parts: RemovalParts, client: Client, volume: GuestVolume, node: string): Promise<void> {
+  const { job, source, strayStorages = [] } = parts;
+  for (const storage of strayStorages.filter((each) => each !== volume.storage && !parts.storage(each)?.shared)) {
+    const stray = { ...volume, storage };
+    const [copy] = await client.describe([stray]).catch((error: unknown) => {
+      if (classify(error).reason !== "StorageMissing") throw error;
+      return [];
+    });
+    if (copy?.partial !== undefined && !copy.exists) await client.remove(job, stray);
+    if (copy?.exists !== true || copy.replicaOf !== job) continue;
+    const [disk] = await driverOf(parts, volume).inspect([volume]);
+    const isNewer = (copy.versions.at(-1)?.stamp?.run ?? 0) > (disk?.stamp?.run ?? 0);
+    if (disk?.exists !== true || disk.replicaOf !== undefined || isNewer) {
+      const message = `${volumeName(volume)} on storage "${storage}" of ${node} has data that ${source} lacks`;
+      throw new QuorateError("DataMissing", message);
+    }
+    await client.setAside(job, stray);
+  }
 }
 
 function driverOf({ storage }: RemovalParts, volume: GuestVolume): StorageDriver {

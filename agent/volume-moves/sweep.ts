@@ -1,13 +1,13 @@
 /** Removes what this host has of a guest's volumes on storages that they have left, or were going to move to. */
-import { GUESTS, type Guest, rankOf, volumeMoves, volumesOf } from "../../crds/index.ts";
+import { GUESTS, type Guest, hadMoves, rankOf, volumeMoves, volumesOf } from "../../crds/index.ts";
 import type { Stamp, VolumeState } from "../storage/index.ts";
 import { areOnePlace } from "./obstacles.ts";
 import { type MoveParts, retire, storageInStatus } from "./parts.ts";
 
 /** Changes whenever a sweep may have new work. Undefined for a guest that never had a move. */
 export function sweepFingerprint({ node, inventory }: MoveParts, guest: Guest): string | undefined {
-  const { volumeMoves: shown, volumes = [], nodeName } = guest.status ?? {};
-  if (shown === undefined && !volumes.some(({ moveCount }) => moveCount)) return undefined;
+  const { volumes = [], nodeName } = guest.status ?? {};
+  if (!hadMoves(guest)) return undefined;
   const [disks, moves] = [inventory.disksOf(guest), possibleMoves(guest)];
   const isStray = (volume: string, storage: string) =>
     storage !== storageInStatus(guest, volume) &&

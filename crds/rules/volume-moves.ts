@@ -27,6 +27,11 @@ export function volumeMoves(guest: Guest): VolumeMove[] {
   return moves((name, present) => inSpec(name) ?? ofState(present));
 }
 
+/** Whether a move was ever begun, even one that was reverted. */
+export function hadMoves({ status }: Guest): boolean {
+  return status?.volumeMoves !== undefined || status?.volumes?.some(({ moveCount }) => moveCount) === true;
+}
+
 /** Snapshots travel as streams, which keep the format and the key of their volume. */
 export function keepsSnapshots(source: ClusterStorage, target: ClusterStorage): boolean {
   const kindOf = ({ type, volumeFormat = "File", keyFile }: ClusterStorage) => [type, volumeFormat, keyFile].join();

@@ -258,6 +258,12 @@ export class Disks {
     guest.volumes = volumes.flatMap(({ vmid, volume }) => (guest.removed.has(volume) ? [] : { vmid, volume }));
   }
 
+  /** The node and storage of each pool with a disk or copy of the guest. */
+  poolsWith(name: string): string[] {
+    const { volumes = [] } = this.writers.get(name) ?? {};
+    return this.pools.flatMap((pool) => (volumes.some((id) => pool.find(id)) ? `${pool.node} ${pool.storage}` : []));
+  }
+
   /** How many kept branches the guest has on all hosts. */
   branchesOf(name: string): number {
     const vmid = this.writers.get(name)?.volumes[0]?.vmid;

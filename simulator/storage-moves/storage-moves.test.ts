@@ -83,6 +83,20 @@ test("a job that takes over a kept copy during the last runs gets the new disks 
   assert.equal(moved(await play(steps, 80, { jobs: { node2: daily, node3: daily } })).length, 2);
 });
 
+const deleteJob = op("job.delete", { target: "node3" });
+const link = (fields) => ({ op: "transfer.link", node: "node3", ...fields });
+const slowSeed = [link({ seconds: 10, only_full: true }), at("seed", deleteJob), move()];
+const DELETIONS = [
+  ["while the new disks are sent", "fast", { 12: slowSeed }],
+  ["during a move that is reverted", "tank", { 12: slowSeed, 29: move("tank") }],
+  ["while its target misses the move", "fast", { 10: [link({ up: false }), deleteJob], 12: move(), 30: link() }],
+];
+for (const [when, storage, steps] of DELETIONS)
+  test(`a job that is deleted ${when} leaves no copy`, async () => {
+    const of = await play(steps, 70);
+    assert.deepEqual(of("final").find(({ subject }) => subject === service).pools, [`node1 ${storage}`]);
+  });
+
 const SHORT = [
   ...["copy", "last", "switched", "recorded"].map((step) => ["the source loses power", step]),
   ...["switch", "switched"].map((step) => ["the source's agent dies", step]),
