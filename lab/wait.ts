@@ -1,5 +1,9 @@
 import { type Clock, systemClock } from "../lib/clock.ts";
 import { classify, QuorateError } from "../lib/errors.ts";
+import { LONG } from "../lib/testing/long.ts";
+
+/** Long tests print such waits, to show where their minutes go. */
+const SLOW_MS = 20_000;
 
 export interface WaitOptions {
   /** How often to look [100 ms]. */
@@ -27,7 +31,11 @@ export async function waitFor<T>(
     let lastError: string | undefined;
     try {
       const value = await condition();
-      if (value !== undefined && value !== null && value !== false) return value as NonNullable<Exclude<T, false>>;
+      if (value !== undefined && value !== null && value !== false) {
+        const ms = clock.elapsedMs() - started;
+        if (LONG && ms >= SLOW_MS) console.error(`waited ${Math.round(ms / 1000)} s for ${what}`);
+        return value as NonNullable<Exclude<T, false>>;
+      }
     } catch (error) {
       if (options.ignoreErrors === false) throw error;
       lastError = classify(error).message;
