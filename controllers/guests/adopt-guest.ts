@@ -97,7 +97,7 @@ export function adoptGuest(
     return `${home.node} has ${[...new Set(own.map(({ what }) => `vm-${vmid}-${what.volume}`))].join(", ")} from an earlier import, which did not adopt vm-${vmid}-${left.what.volume}; rename those, or take their marks off (docs/change-from-proxmox.md, "The way back")`;
   const volumes = isRecorded ? undefined : volumesOnDisks(guest, atHome);
   // A guest may run with disks that no host has listed yet.
-  const earlier = own.length === 0 && volumesOf(guest).length > 0 ? [...rememberedUids] : uids;
+  const earlier = own.length === 0 && volumesOf(guest).length > 0 ? (record?.uids ?? [...rememberedUids]) : uids;
   return { guest: name, ...home, vmid, uids: earlier.filter((one) => one !== uid), ...(volumes && { volumes }) };
 }
 

@@ -44,6 +44,13 @@ test("a stopped guest gets its volumes from its disks, if its host has no record
   assert.deepEqual(adopted("old", disks, EXPORTED, record("u")), ["n1", undefined]);
 });
 
+test("a disk that the spec lacks does not become a new volume", () => {
+  const spec = { vmid: 100, volumes: [{ name: "root", storageName: "old" }] };
+  const disks = ["root", "extra"].map((volume) => disk("old", { volume, run: 3 }));
+  const { volumes } = adoptGuest({ metadata: { name: "web", uid: "u" }, spec }, [], disks);
+  assert.deepEqual(volumes, [...spec.volumes, { name: "extra", storageName: "old" }]);
+});
+
 test("the unfinished disk of a move is not adopted, although the spec names it", () => {
   for (const unfinished of [{}, { run: 3, sequence: 9 }])
     assert.deepEqual(adopted("new", [disk("new", unfinished), disk("old", { run: 3 })]), ["n1", "old"]);

@@ -39,7 +39,10 @@ export function volumesOnDisks(guest: Guest, disks: readonly UsedDisk[]) {
   const hasMoved = had.some(({ name, storageName }) => (storageOf(name) ?? storageName) !== storageName);
   const areOwn = disks.every(({ what }) => what.replicaOf === undefined) && disks.some(({ what }) => what.run);
   if (!hasMoved && !(areOwn && had.every(({ name }) => storageOf(name)))) return undefined;
-  return had.map(({ name, storageName }) => ({ name, storageName: storageOf(name) ?? storageName }));
+  const storages = new Map(had.map(({ name, storageName }) => [name, storageName]));
+  // Also of volumes that the spec lacks, and may get again.
+  for (const { what } of disks) storages.set(what.volume, what.storageName);
+  return [...storages].map(([name, storageName]) => ({ name, storageName }));
 }
 
 /** Undefined if no disk has a rival, or the Guest tells which one counts: by its status, or as an export. */
