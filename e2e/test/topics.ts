@@ -197,7 +197,7 @@ export const TOPICS: Readonly<Record<string, Topic>> = {
   },
   "two-sites": {
     about: "mirrors and promotions between two labs (QUORATE_ROUNDS=n)",
-    only: ["plugin/mirrors/mirrors.api.test.ts", ...labs("two-sites", "second-site-page")],
+    only: labs("two-sites", "second-site-page"),
   },
   watchdogs: {
     about: "real watchdogs in virtual machines",

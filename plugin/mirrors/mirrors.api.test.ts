@@ -157,7 +157,7 @@ describe("kubectl quorate peer, mirror and promote", { skip: whyNoControlPlane()
     const transfer = { state: "Running", bytes: 2 ** 20, total: 2 ** 22 };
     await putAll(client, "east", [record("web1", "west", { transfer }), record("db1", "west", {})]);
     await status("east", "Mirror", "all", { observedGeneration: 1, guests: 2 });
-    await plugin.untilPrinted("stdout", /web1: sending, 25 %/);
+    await plugin.untilPrinted("stderr", /web1: sending, 25 %/);
     const sent = {
       epoch: 0,
       snapshotName: "quorate-1",
@@ -233,7 +233,7 @@ describe("kubectl quorate peer, mirror and promote", { skip: whyNoControlPlane()
       [{ guestNames: ["web1"], type: "Unplanned", confirmPeerIsOff: "east", acceptDataAgeSeconds: 3600 }],
     );
     await status("west", "Promotion", name, { guests: [{ name: "web1", phase: "Waiting", message: "east is asked" }] });
-    await plugin.untilPrinted("stdout", /web1: Waiting: east is asked/);
+    await plugin.untilPrinted("stderr", /web1: Waiting: east is asked/);
     await status("west", "Promotion", name, {
       phase: "Failed",
       conditions: [condition("Ready", "False", "TooOld", "too old")],
