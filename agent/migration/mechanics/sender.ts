@@ -201,7 +201,9 @@ export class Sender {
     return sizes.reduce((sum, bytes) => sum + bytes, 0);
   }
 
-  async #cachedDisks({ definition: { volumes, uid } }: RunningMachine): Promise<string[]> {
+  async #cachedDisks({ definition: { volumes } }: RunningMachine): Promise<string[]> {
+    // After an adoption, the definition has the uid of the earlier object.
+    const { uid } = this.guest.metadata;
     const disks = volumes.filter(({ isState }) => !isState);
     const active = await Promise.all(disks.map((ref) => storageOf(this.#parts, ref).activate(ref, uid)));
     return active.flatMap(({ path, direct }) => (direct ? [] : path));
