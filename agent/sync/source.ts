@@ -262,7 +262,7 @@ export class Source {
     if (!guest || !job || session?.state !== "Joined" || now - this.#state.checkedAt < STATE_EVERY_MS) return;
     this.#state.checkedAt = now;
     if (syncVolumes(this.#parts, guest).others.length === 0) return;
-    const fingerprint = await this.#mechanics.source.stateFingerprint(this.#name);
+    const fingerprint = await this.#mechanics.source.stateFingerprint(this.#name, guest.metadata.uid);
     if (fingerprint === this.#state.sent) return;
     void this.#replicate(guest, job, signal).then((succeeded) => {
       if (succeeded) this.#state.sent = fingerprint;

@@ -70,10 +70,7 @@ export class QemuDriver extends MachineLifecycle<MachineSpec, Monitors> implemen
       monitors: this.monitors,
       holds: this.quiesce,
       disksOf: (key) => this.switcher.nodes(key),
-      stateVolumesOf: async (key) => {
-        const { volumes = [], uid: guest } = (await readStarted(host, key)) ?? {};
-        return volumes.filter(({ isState }) => isState).map((ref) => ({ ...ref, ...(guest && { guest }) }));
-      },
+      stateVolumesOf: async (key) => (await readStarted(host, key))?.volumes.filter(({ isState }) => isState) ?? [],
     });
   }
 

@@ -184,7 +184,7 @@ for (const [kind, { config, startHost, skip }] of Object.entries(STORAGES))
       for (const node of [n1, n2]) node.restartAgent();
       await writes();
       assert.deepEqual([await stateOf(n1.source), await stateOf(n2.target)], ["Joined", "Exported"]);
-      assert.notEqual(await n1.source.stateFingerprint("web1"), "");
+      assert.notEqual(await n1.source.stateFingerprint("web1", guest.uid), "");
       await signal(n1, MACHINE, "SIGKILL");
       await becomes("Broken");
       await n1.drivers.stop(guest, { timeoutSeconds: 0 });
@@ -344,7 +344,7 @@ for (const [kind, { config, startHost, skip }] of Object.entries(STORAGES))
       await launch({ firmware: "UEFI", tpm: "Enabled" }, "128Mi");
       await qmp("stop");
       await join();
-      const sums = async () => (await n1.source.stateFingerprint("web1")).trim().split("\n");
+      const sums = async () => (await n1.source.stateFingerprint("web1", guest.uid)).trim().split("\n");
       const first = await sums();
       await run(n1, n2);
       assert.deepEqual([await sums(), first.length], [first, 2]);

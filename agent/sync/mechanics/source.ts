@@ -70,13 +70,13 @@ export class HostSyncSource implements SyncSource {
     return drivers.sync.release({ namespace, name });
   }
 
-  async stateFingerprint(name: string): Promise<string> {
+  async stateFingerprint(name: string, uid: string | undefined): Promise<string> {
     const { host, drivers, namespace } = this.#parts;
     const { id = "", volumes = [] } = (await drivers.sync.stateVolumes({ namespace, name })) ?? {};
     if (volumes.length === 0) return "";
     let known = this.#statePaths.get(name);
     if (known?.id !== id) {
-      const active = await sideBySide(volumes, (ref) => storageOf(this.#parts, ref).driver.activate(ref, ref.guest));
+      const active = await sideBySide(volumes, (ref) => storageOf(this.#parts, ref).driver.activate(ref, uid));
       known = { id, paths: active.map(({ path }) => path) };
       this.#statePaths.set(name, known);
     }

@@ -74,8 +74,11 @@ export interface SyncSource {
   held(): Promise<string[]>;
   /** @throws QuorateError Locked until an interrupted `leave` is repeated */
   release(guest: string): Promise<void>;
-  /** Changes with the UEFI variables and the TPM state. Empty without them, or without a session. */
-  stateFingerprint(guest: string): Promise<string>;
+  /**
+   * Changes with the UEFI variables and the TPM state. Empty without them, or without a session.
+   * @param uid of the present Guest object. After an adoption, it is not the one that started the machine.
+   */
+  stateFingerprint(guest: string, uid: string | undefined): Promise<string>;
   /** The agent ends. Sessions continue. */
   close(): void;
 }

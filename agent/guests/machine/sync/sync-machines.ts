@@ -1,7 +1,7 @@
 import { classify, QuorateError } from "../../../../lib/errors.ts";
 import type { NbdEndpoint } from "../../../peer/index.ts";
 import { KeyedMutex, PATHS } from "../../../runtime/index.ts";
-import type { GuestVolume } from "../../../storage/index.ts";
+import type { VolumeRef } from "../../../storage/index.ts";
 import type { GuestKey } from "../../driver.ts";
 import { guestId, unitOf } from "../../names.ts";
 import { HostUnits } from "../../units.ts";
@@ -38,7 +38,7 @@ interface Parts extends HelperParts {
   readonly holds: SnapshotHolds;
   /** The disks of a running machine, by volume. */
   readonly disksOf: (key: GuestKey) => Promise<ReadonlyMap<string, DiskNode>>;
-  readonly stateVolumesOf: (key: GuestKey) => Promise<readonly GuestVolume[]>;
+  readonly stateVolumesOf: (key: GuestKey) => Promise<readonly VolumeRef[]>;
 }
 
 interface Join {
@@ -171,7 +171,7 @@ export class SyncMachines {
   }
 
   /** The volumes with UEFI variables and TPM state, if this process has a session. */
-  async stateVolumes(key: GuestKey): Promise<{ id: string; volumes: readonly GuestVolume[] } | undefined> {
+  async stateVolumes(key: GuestKey): Promise<{ id: string; volumes: readonly VolumeRef[] } | undefined> {
     const mark = await this.#read(key);
     if (mark === undefined || (await this.#pidOf(key)) !== mark.pid) return undefined;
     return { id: mark.id, volumes: await this.#parts.stateVolumesOf(key) };
