@@ -7,6 +7,7 @@ import {
   newVolumes,
   type VmidTwins,
   vmidNotUnique,
+  volumesOf,
 } from "../../crds/index.ts";
 import { ConflictError } from "../../kube/index.ts";
 import { classify, QuorateError } from "../../lib/errors.ts";
@@ -80,7 +81,7 @@ export interface StartPermit {
  */
 export class GuestOwner {
   readonly #options: GuestOwnerOptions;
-  /** By guest, the uids for which the disks on this host have been checked. */
+  /** By guest, the uids and volumes for which the disks on this host have been checked. */
   readonly #given = new Map<string, string>();
 
   constructor(options: GuestOwnerOptions) {
@@ -323,18 +324,29 @@ export class GuestOwner {
    * @param here guests that have a process on this host
    */
   async recognise(guests: readonly Guest[], here: readonly string[]): Promise<void> {
-    const { node, log, memory } = this.#options;
+    const { node, memory } = this.#options;
     for (const guest of guests) {
-      const { name, uid = "" } = guest.metadata;
-      const from = (guest.status?.adoptedFrom ?? []).join();
-      if (from !== "" && this.#given.get(name) !== `${uid} ${from}`) {
-        await memory.adopted(guest);
-        const volumes = await giveAdopted(guest, (storage) => this.#options.storages.of(storage));
-        if (volumes.length > 0)
-          log.info({ guest: name, volumes }, "disks were given to the Guest object that was adopted");
-        this.#given.set(name, `${uid} ${from}`);
-      }
-      if (guest.status?.nodeName === node && here.includes(name)) await memory.keepRunning(guest);
+      if (guest.status?.adoptedFrom?.length) await this.#giveDisks(guest);
+      if (guest.status?.nodeName === node && here.includes(guest.metadata.name)) await memory.keepRunning(guest);
+    }
+  }
+
+  async #giveDisks(guest: Guest): Promise<void> {
+    const { log, memory, storages } = this.#options;
+    const { name, uid } = guest.metadata;
+    // An outdated manifest may lack a volume, or name the storage that it has left.
+    const places = volumesOf(guest).map((volume) => [volume.name, volume.storageName]);
+    const checked = JSON.stringify([uid, guest.status?.adoptedFrom, places]);
+    if (this.#given.get(name) === checked) return;
+    await memory.adopted(guest);
+    try {
+      const volumes = await giveAdopted(guest, (storage) => storages.of(storage));
+      if (volumes.length > 0)
+        log.info({ guest: name, volumes }, "disks were given to the Guest object that was adopted");
+      this.#given.set(name, checked);
+    } catch (error) {
+      // It must not hold up other guests. The next pass tries again.
+      if (classify(error).reason !== "StorageMissing") throw error;
     }
   }
 

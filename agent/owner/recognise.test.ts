@@ -3,6 +3,7 @@ import { describe, it } from "node:test";
 import { pino } from "pino";
 import type { Guest } from "../../crds/index.ts";
 import { systemClock } from "../../lib/clock.ts";
+import { QuorateError } from "../../lib/errors.ts";
 import { type Guests, remembered } from "../guests/index.ts";
 import { FakeHost } from "../host/testing/fake-host.ts";
 import { OwnerOfPlayedDisks } from "./testing/owner.ts";
@@ -60,5 +61,31 @@ describe("what a host recognises of its guests", () => {
     assert.deepEqual(given, ["u1 -> u2"]);
     await made.recognise([guest("web", { node: "n2", uid: "u3", adoptedFrom: ["u2", "u1"] })], []);
     assert.deepEqual(given, ["u1 -> u2", "u2,u1 -> u3"]);
+  });
+
+  it("is searched for again when the status names another storage, or a volume returns to the spec", async () => {
+    using host = new FakeHost();
+    const given = new Set();
+    const made = owner(host, []);
+    made.storages.played = (storage) => ({ giveTo: async ({ volume }) => given.add(`${storage}/${volume}`) });
+    const adopted = guest("web", { adoptedFrom: ["u1"] });
+    const moved = { ...adopted, status: { ...adopted.status, volumes: [{ name: "root", storageName: "fast" }] } };
+    const edited = { ...moved, spec: { volumes: [...moved.spec.volumes, { name: "data", storageName: "tank" }] } };
+    for (const each of [adopted, moved, edited]) await made.recognise([each], []);
+    assert.deepEqual([...given], ["tank/root", "fast/root", "tank/data"]);
+  });
+
+  it("is searched for again on a missing storage, which holds up no other guest", async () => {
+    using host = new FakeHost();
+    const given: string[] = [];
+    const made = owner(host, given);
+    const { played } = made.storages;
+    const guests = [guest("db", { adoptedFrom: ["u1"] }), guest("web")];
+    made.storages.played = () => ({ giveTo: () => Promise.reject(new QuorateError("StorageMissing", "not mounted")) });
+    await made.recognise(guests, ["web"]);
+    assert.equal((await remembered(host, "lab"))[0].guest, "web");
+    made.storages.played = played;
+    await made.recognise(guests, ["web"]);
+    assert.deepEqual(given, ["u1 -> uid-db"]);
   });
 });
