@@ -13,6 +13,9 @@ import type { Given } from "../binding.ts";
 import { type Home, homeOf, type On } from "./adopt-home.ts";
 import { usedDisks, volumesOnDisks, whichStorage } from "./adopt-storages.ts";
 
+/** The limit of `Guest.status.adoptedFrom`. */
+const MAX_UIDS = 16;
+
 /** What the Guest object takes over. */
 export interface GuestAdoption extends Home {
   readonly guest: string;
@@ -98,7 +101,17 @@ export function adoptGuest(
   const volumes = isRecorded ? undefined : volumesOnDisks(guest, atHome);
   // A guest may run with disks that no host has listed yet.
   const earlier = own.length === 0 && volumesOf(guest).length > 0 ? (record?.uids ?? [...rememberedUids]) : uids;
-  return { guest: name, ...home, vmid, uids: earlier.filter((one) => one !== uid), ...(volumes && { volumes }) };
+  return { guest: name, ...home, vmid, uids: withOlderUids(earlier, records, uid), ...(volumes && { volumes }) };
+}
+
+/**
+ * Recovery points, and the disks of a host that was off, keep the uids from before earlier adoptions. Those come last,
+ * because a mirror takes the first uid as its id.
+ */
+function withOlderUids(uids: readonly string[], records: readonly On<FoundGuest>[], own?: string): string[] {
+  const found = uids.filter((uid) => uid !== own).sort();
+  const older = records.flatMap(({ what: { uids = [] } }) => (uids.some((uid) => found.includes(uid)) ? uids : []));
+  return [...new Set([...found, ...older])].filter((uid) => uid !== own).slice(0, MAX_UIDS);
 }
 
 function missingStorageOf(guest: Guest, missing: readonly On<string>[]): string | undefined {
@@ -113,7 +126,7 @@ export function bindingOf({ node, vmid, uids, run, volumes }: GuestAdoption): Gi
   return {
     nodeName: node,
     ...(vmid !== undefined && { vmid }),
-    ...(uids.length > 0 && { adoptedFrom: uids.toSorted() }),
+    ...(uids.length > 0 && { adoptedFrom: [...uids] }),
     ...(volumes && { volumes }),
     ...(run !== undefined && { lastNodeName: node, run: { number: run } }),
   };

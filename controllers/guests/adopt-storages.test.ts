@@ -37,6 +37,17 @@ test("a running guest keeps its disks, although no host has listed them", () => 
   assert.deepEqual(bindingOf(adoptGuest(guest, known, [])).adoptedFrom, ["u"]);
 });
 
+test("a guest keeps the uids that its disks had before, but not those of a namesake", () => {
+  const guest = { metadata: { name: "web", uid: "new" }, spec: { volumes: [{ name: "root", storageName: "old" }] } };
+  const earlier = (uids, onDisk = "u") => {
+    const known = [uids, ["other"]].map((uids, i) => ({ node: `n${i + 1}`, what: { name: "web", vmid: 100, uids } }));
+    return bindingOf(adoptGuest(guest, known, [disk("old", { run: 3, uid: onDisk })])).adoptedFrom;
+  };
+  assert.deepEqual(earlier(["u", "first"]), ["u", "first"]);
+  assert.deepEqual(earlier(["u", ..."abcdefghijklmnop"]), ["u", ..."abcdefghijklmno"]);
+  assert.equal(earlier(["new", "u"], "new"), undefined, "its own disks need no consent");
+});
+
 test("a stopped guest gets its volumes from its disks, if its host has no record of their uid", () => {
   const disks = ["root", "data"].map((volume) => disk("old", { volume, run: 3 }));
   const record = (uid) => [{ node: "n1", what: { name: "web", vmid: 100, uids: [uid] } }];

@@ -111,6 +111,27 @@ describe("after the loss of all objects", () => {
     assert.deepEqual([sites.runsAt, sites.starts.length], ["a", 1]);
   });
 
+  it("a copy that has missed two adoptions is given to the guest", async () => {
+    using sites = await begin();
+    await sites.until("a copy", () => sites.a.api.all(REPLICATION_JOBS)[0].status?.copies?.length > 0);
+    await stop(sites);
+    const pool = sites.disks.pool("a2");
+    const first = guestOf(sites).metadata.uid;
+    const copies = new Map(pool.volumes);
+    sites.disks.transfers.cut.add("a2");
+    pool.volumes.clear();
+    await recover(sites);
+    await sites.run(15);
+    await recover(sites);
+    for (const [name, copy] of copies) pool.volumes.set(name, copy);
+    const owners = () => [...new Set([...pool.volumes.values()].map(({ guest }) => guest))];
+    assert.deepEqual(owners(), [first]);
+    sites.a.powerOff([sites.a.nodes[1]]);
+    sites.a.powerOn([sites.a.nodes[1]]);
+    await sites.until("the new owner", () => owners().join() === guestOf(sites).metadata.uid, 90);
+    await startsWithAllData(sites, "a1");
+  });
+
   it("the Guest of a former primary is adopted as a standby, and can be promoted back", async () => {
     using sites = await begin();
     sites.promote(sites.b);
