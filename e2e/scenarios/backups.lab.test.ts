@@ -180,7 +180,7 @@ describe("a machine is backed up", { skip }, () => {
     assert.equal(findCondition(await store("folder"), "Verified")?.status, "True");
   });
 
-  it("during a move, and with only the changes after it and after a failover", async (t) => {
+  it("during a relocation, and with only the changes after it and after a failover", async (t) => {
     const { lab, installed } = scene();
     await installed.kubectl(["delete", "backuppolicy", "often", "--ignore-not-found"]);
     await plugin(installed, "start", "web1");
@@ -202,11 +202,12 @@ describe("a machine is backed up", { skip }, () => {
     await installed.apply({
       kind: "Migration",
       metadata: { name: "away" },
-      spec: { guestName: "web1", targetNodeName: "n2" },
+      spec: { guestName: "web1", targetNodeName: "n2", mode: "Relocate" },
     });
-    await until("the move", async () => {
-      const { nodeName, targetNodeName } = (await installed.resource()).status ?? {};
-      return [nodeName, targetNodeName].includes("n2");
+    // During the first transfer, the old node would still take the backup.
+    await until("the cutover", async () => {
+      const { nodeName, state } = (await installed.guest("web1")).status ?? {};
+      return nodeName === "n2" || state !== "Running";
     });
     await begin("moved");
     await endsOn("moved", "n2");
