@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { describe, it } from "node:test";
 import { type DiskInventory, type FailoverTest, findCondition, type GuestSnapshot } from "../../crds/index.ts";
-import { buildKernel, type LabHost, whyNoLab } from "../../lab/index.ts";
+import { buildKernel, fetchKernel, type LabHost, whyNoLab } from "../../lab/index.ts";
 import { sceneOf } from "./scene.ts";
 import { Timeline, untilRecovered } from "./timeline.ts";
 import { controllerMetrics, explainFailures, installWeb1, JOB, stop, typeInto, until } from "./web1.ts";
@@ -24,7 +24,8 @@ async function addUefiKernel(hosts: readonly LabHost[]): Promise<void> {
   try {
     const modules = ["virtio_pci", "virtio_blk", "virtio_net", "button", "evdev", "efivarfs"];
     const files = { kernel: join(work, "vmlinux"), initrd: join(work, "uefi-initrd") };
-    const unpacked = await buildKernel(work, { debianPackage: "linux-image-cloud-amd64", modules, ...files });
+    const unpacked = await fetchKernel("linux-image-cloud-amd64", work);
+    await buildKernel(work, { unpacked, modules, ...files });
     for (const host of hosts) {
       const folder = await host.livePath("/var/lib/quorate/images");
       copyFileSync(globSync(join(unpacked, "boot/vmlinuz-*"))[0], join(folder, "uefi-vmlinuz"));
