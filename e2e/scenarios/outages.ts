@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { mkdirSync } from "node:fs";
+import { copyFileSync, mkdirSync } from "node:fs";
 import { join } from "node:path";
 import { before, it } from "node:test";
 import { execa } from "execa";
@@ -26,7 +26,7 @@ const COROSYNC_PACKAGES = [
   "libcmap4",
   "libcorosync-common4",
   "libcpg4",
-  "libknet1",
+  "libknet1*",
   "libquorum5",
 ];
 
@@ -170,9 +170,7 @@ export function outageScenarios(scene: () => Scene): void {
   });
 
   it("corosync's packages reinstalled on each host, all busy: no host resets, the guest runs on", async () => {
-    const folder = join(lab.shared, "packages");
-    mkdirSync(folder, { recursive: true });
-    await execa("apt-get", ["download", "--quiet", ...COROSYNC_PACKAGES], { cwd: folder, timeout: 120_000 });
+    await downloadCorosync(lab.host("n1"), join(lab.shared, "packages"));
     const burn = [
       "--unit=burn",
       "--collect",
@@ -311,4 +309,22 @@ export function outageScenarios(scene: () => Scene): void {
     assert.equal(watch.most, 1);
     witnessed();
   });
+}
+
+/** Uses the host's apt sources and package names, because this machine may have another release of Debian. */
+async function downloadCorosync(host: LabHost, folder: string): Promise<void> {
+  mkdirSync(join(folder, "lists"), { recursive: true });
+  copyFileSync(host.diskPath("/etc/apt/sources.list"), join(folder, "sources.list"));
+  const names = (await host.output("dpkg", ["--get-selections", ...COROSYNC_PACKAGES])).match(/^\S+/gm) ?? [];
+  assert.equal(names.length, COROSYNC_PACKAGES.length, `${host.name} has ${names.join(", ")}`);
+  const options = [
+    `Dir::Etc::SourceList=${folder}/sources.list`,
+    "Dir::Etc::SourceParts=-",
+    `Dir::State::Lists=${folder}/lists`,
+    "Dir::State::status=/dev/null",
+    `Dir::Cache=${folder}`,
+    "Acquire::Languages=none",
+  ].flatMap((option) => ["-o", option]);
+  for (const command of [["update"], ["download", ...names]])
+    await execa("apt-get", ["--quiet", ...options, ...command], { cwd: folder, timeout: 120_000 });
 }
