@@ -25,6 +25,9 @@ const XML = `<domain type='kvm'>
   </devices>
 </domain>`;
 
+/** The packages of Debian 13 start their services. */
+const STOP_LIBVIRT = "systemctl stop 'libvirtd*' 'virtlogd*'; rm -f /run/libvirt/*-sock*";
+
 /** Without the system bus: a container has no systemd-machined. */
 const START_LIBVIRT = `cat >${IMAGES}/ledger.xml
 ${SET_UP_LIBVIRT}
@@ -43,6 +46,7 @@ async function install(lab: Lab) {
     await host.run("sh", ["-ec", START_LIBVIRT], { input: XML });
     await until("libvirtd", () => virsh(host, "capabilities").then(Boolean, () => false), PATIENCE_MS);
   };
+  await lab.host("n3").run("sh", ["-ec", STOP_LIBVIRT]);
   const [installed] = await Promise.all([installLiveCluster(lab), ...lab.hosts.slice(0, 2).map(startLibvirt)]);
   return installed;
 }
