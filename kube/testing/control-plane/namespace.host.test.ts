@@ -37,11 +37,10 @@ describe("a control plane inside a network namespace", { skip }, () => {
     ]);
     assert.equal(stdout, "10.6.0.254", "pods reach it by the Service kubernetes");
     await controlPlane.kubectl(["get", "namespaces", "--tls-server-name=api.lab"]);
-    const outside = () =>
-      execFileSync(controlPlane.binaries.kubectl ?? "", ["get", "namespaces", "--request-timeout=2s"], {
-        env: { KUBECONFIG: controlPlane.kubeconfig },
-        stdio: "pipe",
-      });
-    assert.throws(outside);
+    // Outside, the address may be that of a real host, so nothing connects to it.
+    const listening = ["-Hltn", "sport = :6443"];
+    assert.match(`${ip("netns", "exec", namespace, "ss", ...listening)}`, /:6443/);
+    assert.doesNotMatch(`${ip("addr")}`, /10\.6\.0\.254/);
+    assert.equal(`${execFileSync("ss", listening)}`, "");
   });
 });
