@@ -183,13 +183,16 @@ describe("guests of 10 GiB that always write, copied to two nodes each minute", 
     }
     const endMs = systemClock.elapsedMs() + MINUTES * 60_000;
     const minutesLeft = () => Math.max(0, Math.ceil((endMs - systemClock.elapsedMs()) / 60_000));
-    while (minutesLeft() > 0) {
+    // A few faults can miss the transfers by chance.
+    const isSufficient = () => counts.inTransfer >= counts.faults / 3 && counts.compared > 0;
+    const continues = () => minutesLeft() > 0 || (!isSufficient() && counts.faults < 12);
+    while (continues()) {
       await withAllOn(() => strangers.ofVolumes(lab));
-      for (let more = random.int(2, 5); more > 0 && minutesLeft() > 0; more--) await playFault(random);
+      for (let more = random.int(2, 5); more > 0 && continues(); more--) await playFault(random);
       await untilHealed();
       say(`healed, ${minutesLeft()} minutes left: ${JSON.stringify(counts)}`);
     }
-    assert.ok(counts.inTransfer >= counts.faults / 3 && counts.compared > 0, JSON.stringify(counts));
+    assert.ok(isSufficient(), JSON.stringify(counts));
   });
 
   it("have copies that equal their last snapshots, bit for bit, and no heap of old ones", async () => {
