@@ -289,6 +289,12 @@ describe("what is removed", () => {
     assert.deepEqual(names(leftovers(job, marked(side("1", "2", "3"), { n3: "2" }), replica("1"), ONE)), ["3"]);
   });
 
+  test("a snapshot that another run has marked on the source meanwhile stays on the target, until the mark moves", () => {
+    const old = (n3: string) => cleanup(marked(side("1", "2", "3"), { n3 }), replica("1", "2", "3"))[1];
+    assert.deepEqual(old("2"), ["1"]);
+    assert.deepEqual(old("3"), ["1", "2"]);
+  });
+
   test("what the guest was recovered from stays until every node that may have a copy was sent something newer", () => {
     const from = (marks: Record<string, string>) => {
       const state = marked(side("1", "2", "3"), marks);

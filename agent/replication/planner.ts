@@ -336,10 +336,12 @@ export function planCleanup(
   const olderOnSource = before(source.versions, base);
   const olderOnTarget = before(target.versions, base);
   const inGrid = keptByGrids(job, source, target, retention);
+  // The target has the marks from the start of this run. Another run may have begun to send the old base since.
+  const bases = new Set(neededBy(source, others).map(({ id }) => id));
   const removed = (volume: VolumeState, ...old: readonly Version[][]) =>
     old
       .flat()
-      .filter((version) => !inGrid.has(version) && !isNeeded(version, volume, others))
+      .filter((version) => !inGrid.has(version) && !bases.has(version.id) && !isNeeded(version, volume, others))
       .map(ref);
   const takenOver = olderOnSource.filter((version) => own(version) && isTakenOver(version, source));
   // The base is on the target as well.

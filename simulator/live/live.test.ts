@@ -199,6 +199,21 @@ test("a job continues after a long memory phase, and leaves no recovery point", 
   assert.deepEqual([violations(events), final(events).running_on, final(events).branches], [[], "node2", 0]);
 });
 
+test("a second migration that aborts the first reverse run leaves no recovery point", async () => {
+  const link = (node, more = {}) => ({ op: "transfer.link", node, ...more });
+  const steps = {
+    15: [{ op: "migration.at", step: "leave", ops: [link("node1", { up: false })] }, move("node2")],
+    25: [link("node3", { seconds: 5 }), move("node3")],
+    // It begins during the migration's first run, and delivers only the base of that run.
+    29: [link("node1", { seconds: 3 }), { op: "job.run", service, target: "node2" }],
+    37: [link("node1"), link("node3")],
+    69: { op: "delay" },
+  };
+  const jobs = { node2: { schedule: "daily" }, node3: { schedule: "daily" } };
+  const events = await play(steps, { until: 70, guest: { jobs, writes_every: 1 } });
+  assert.deepEqual([violations(events), places(events), final(events).branches], [[], ["node2", "node3"], 0]);
+});
+
 for (const [node, at] of LONG
   ? [
       ["node1", 50],
