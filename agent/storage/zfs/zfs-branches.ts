@@ -55,7 +55,7 @@ export class ZfsBranches {
     const [dataset, staged] = [datasetOf(this.#dataset, id), stagedOf(this.#dataset, id)];
     const kept = await this.setAside(id, wallMs);
     await this.#zfs.change("promote", staged);
-    await this.#zfs.change("rename", staged, dataset);
+    await this.#zfs.rename(staged, dataset);
     return kept;
   }
 
@@ -65,7 +65,7 @@ export class ZfsBranches {
     const own = await this.#zfs.own(dataset);
     if (own !== undefined) await this.#formatOf(own).close(dataset, own);
     await dropPartial(this.#zfs, dataset, own);
-    await this.#zfs.change("rename", dataset, kept);
+    await this.#zfs.rename(dataset, kept);
     return kept;
   }
 
@@ -84,7 +84,7 @@ export class ZfsBranches {
     const staged = await this.#nameless(id);
     if (staged === undefined) return false;
     const promoted = [...(await this.#zfs.origins(this.#dataset)).values()].some((of) => of.startsWith(`${staged}@`));
-    if (promoted) await this.#zfs.change("rename", staged, datasetOf(this.#dataset, id));
+    if (promoted) await this.#zfs.rename(staged, datasetOf(this.#dataset, id));
     return promoted;
   }
 

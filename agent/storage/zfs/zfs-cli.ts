@@ -102,6 +102,20 @@ export class ZfsCli {
     return this.listings.change(isLocal ? args : "All", () => this.#change(args));
   }
 
+  /**
+   * ZFS mounts the dataset's open clones again, and fails after the rename if the agent was quicker. A swap must not
+   * end there, or the volume would be sent in full.
+   */
+  async rename(from: string, to: string): Promise<void> {
+    try {
+      await this.change("rename", from, to);
+    } catch (error) {
+      if (!classify(error).message.includes("cannot mount")) throw error;
+      const known = await this.propertiesOnlyOf([from, to]);
+      if (known.has(from) || !known.has(to)) throw error;
+    }
+  }
+
   /** Changes the snapshot that is the last argument. @param apply see `ZfsListings.change` */
   changeListed(args: string[], apply: (listing: Listing) => void): Promise<void> {
     return this.listings.change(args.slice(-1), () => this.#change(args), apply);

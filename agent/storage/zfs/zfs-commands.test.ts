@@ -4,6 +4,7 @@ import { test } from "node:test";
 import { ManualClock } from "../../../kube/testing/index.ts";
 import { FakeHost } from "../../host/testing/fake-host.ts";
 import { openStorage } from "../testing/open-storage.ts";
+import { ZfsCli } from "./zfs-cli.ts";
 import { type Listing, ZfsListings } from "./zfs-listings.ts";
 
 const root = { vmid: 100, volume: "root" };
@@ -125,4 +126,15 @@ test("a listing is dropped by an unknown or failed change, by one that overlaps 
     () => clock.advance(30_000),
   ])
     assert.equal(await survives(event), false, String(event));
+});
+
+test("a rename that only fails to mount a clone again has succeeded", async () => {
+  using host = new FakeHost();
+  const zfs = ZfsCli.of(host);
+  host.on(["zpool"], "").on(["zfs"], "");
+  host.on(["zfs", "rename"], { exitCode: 1, stderr: "cannot mount '/tank/clone': directory is not empty" });
+  host.on(["zfs", "get"], "tank/new\tguid\t7\t-");
+  await zfs.rename("tank/old", "tank/new");
+  host.on(["zfs", "get"], "tank/old\tguid\t7\t-");
+  await assert.rejects(zfs.rename("tank/old", "tank/new"), /cannot mount/);
 });
