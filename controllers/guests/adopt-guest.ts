@@ -77,13 +77,8 @@ export function adoptGuest(
   const home = runsOn[0] === undefined ? homeOf(guest, records, used, chosen) : { node: runsOn[0] };
   if ("problem" in home) return [home.problem, whichStorage(guest, used, isExported) ?? []].flat().join(". ");
   const atHome = used.filter(({ node }) => node === home.node);
-  // The host of the last run has recorded the storages, and its agent reports them.
   const record = records.find(({ node, what }) => node === home.node && what.vmid === vmid)?.what;
-  const isRecorded =
-    record !== undefined &&
-    (runsOn.length > 0 ||
-      (atHome.every(({ what }) => what.replicaOf === undefined) &&
-        (record.uids?.some((one) => one === uid || uids.includes(one)) ?? true)));
+  const isRecorded = record !== undefined && (runsOn.length > 0 || isOfLastRun(record, atHome, [uid, ...uids]));
   const choice = isRecorded || chosen === home.node ? undefined : whichStorage(guest, atHome, isExported);
   if (choice !== undefined && runsOn.length === 0)
     return `${choice}. To confirm: kubectl quorate adopt ${name} -n ${namespace} --node ${home.node}`;
@@ -102,6 +97,12 @@ export function adoptGuest(
   // A guest may run with disks that no host has listed yet.
   const earlier = own.length === 0 && volumesOf(guest).length > 0 ? (record?.uids ?? [...rememberedUids]) : uids;
   return { guest: name, ...home, vmid, uids: withOlderUids(earlier, records, uid), ...(volumes && { volumes }) };
+}
+
+/** Such a record has the storages, and its agent reports them. */
+function isOfLastRun(record: FoundGuest, disks: readonly On<FoundDisk>[], uids: (string | undefined)[]): boolean {
+  const isSameGuest = record.uids?.some((uid) => uids.includes(uid)) ?? true;
+  return isSameGuest && disks.every(({ what }) => what.replicaOf === undefined);
 }
 
 /**
