@@ -318,6 +318,26 @@ test("the hold on another job's snapshot goes, also that of a run that failed", 
   assert.equal(await holds(), 1);
 });
 
+test(
+  "the hold of an interrupted run keeps no snapshot on a copy, and does not prevent its removal",
+  anyStorage,
+  async () => {
+    const { storage } = lab.node("n2");
+    const holdBase = async () => {
+      await run(1, "n1", "n3");
+      const { snapshot } = await run(0, "n1", "n2");
+      await storage.replication?.hold(root, `${vmid}-1`, [snapshot]);
+      return snapshot;
+    };
+    const names = async () => (await storage.inspect([root]))[0]?.versions.map(({ name }) => name);
+    const first = await holdBase();
+    await holdBase();
+    assert.equal((await names())?.includes(first), false);
+    await lab.parts(lab.node("n1"), lab.node("n2")).target.remove(`${vmid}-0`, root);
+    assert.deepEqual(await names(), []);
+  },
+);
+
 describe("a copy that has diverged is rolled back", { skip }, () => {
   const job = () => `${vmid}-1`;
   const dataset = () => `tank/guests/vm-${vmid}-root`;

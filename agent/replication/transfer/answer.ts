@@ -17,6 +17,7 @@ import type { Verdict } from "./admission.ts";
 import { bare, framed } from "./incoming.ts";
 import type { Request, Result, WireVolume } from "./protocol.ts";
 import { receiveStream } from "./receive.ts";
+import { releaseStaleHolds } from "./stale-holds.ts";
 
 /** The parts of this node that peers can use, with the checks for that. */
 export interface ServedVolumes {
@@ -100,6 +101,8 @@ export async function answer(
   await earlierChange(volume, receives, options.clock ?? systemClock);
   await admit();
   using _changed = { [Symbol.dispose]: () => options.onChanged?.(volume.vmid) };
+  const destroying = (change: () => Promise<void>) =>
+    exclusively(volume, receives, () => releaseStaleHolds(storageOf(volume, options), volume).then(change));
   switch (request.op) {
     case "receive": {
       const { marks, volume: sent } = request;
@@ -121,18 +124,28 @@ export async function answer(
       if (request.stamp.final) await options.report?.();
       return {};
     case "discard":
-      return await storage.discard(volume, job, request.versions);
+      return await discard(request, volume, options);
     case "roll-back":
-      await exclusively(volume, receives, () => storage.rollBack(volume, job, request.to));
+      await destroying(() => storage.rollBack(volume, job, request.to));
       return {};
     case "set-aside":
     case "branch-off":
       return { kept: await exclusively(volume, receives, () => keep(request, volume, options)) };
     case "remove":
       await options.beforeRemoval?.(volume, job);
-      await exclusively(volume, receives, () => storage.remove(volume, job));
+      await destroying(() => storage.remove(volume, job));
       return {};
   }
+}
+
+async function discard(
+  { job, versions }: Extract<Request, { op: "discard" }>,
+  volume: VolumeRef,
+  options: ServedVolumes,
+): Promise<{ kept: string[] }> {
+  const attempt = () => replicationOf(volume, options).discard(volume, job, versions);
+  const { kept } = await attempt();
+  return kept.length > 0 && (await releaseStaleHolds(storageOf(volume, options), volume, kept)) ? attempt() : { kept };
 }
 
 /** @returns the name of the branch; empty if none was needed */
