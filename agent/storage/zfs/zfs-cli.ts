@@ -2,6 +2,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import { systemClock } from "../../../lib/clock.ts";
 import { classify, QuorateError } from "../../../lib/errors.ts";
 import type { Host, RunResult } from "../../host/index.ts";
+import { KeyedMutex } from "../../runtime/index.ts";
 import type { Ability, Inspection } from "../driver.ts";
 import { batched } from "./batched.ts";
 import { BUSY, zfsFailure } from "./zfs-failures.ts";
@@ -15,6 +16,7 @@ const QUERY_TIMEOUT_MS = 30_000;
 const CHANGE_TIMEOUT_MS = 60_000;
 /** Without `-r`, these change only the datasets that they name. */
 const LOCAL_CHANGES = ["snapshot", "hold", "release", "set", "inherit", "bookmark", "destroy"];
+const MOUNTING = ["mount", "create", "clone", "rename"];
 const BUSY_ATTEMPTS = 6;
 const BUSY_PAUSE_MS = 250;
 /** Some 800 bytes a snapshot, and a dataset may have 65,000 of them. */
@@ -85,6 +87,7 @@ export class ZfsCli {
   /** By pool. */
   readonly #abilities = new Map<string, readonly Ability[]>();
   readonly #listBatched = batched((datasets: string[]) => this.list([...new Set(datasets)]));
+  readonly #mounts = new KeyedMutex();
   #features: Promise<ZfsFeatures> | undefined;
 
   private constructor(host: Host) {
@@ -132,9 +135,12 @@ export class ZfsCli {
    * tried again. So is an unmount everywhere, and the end of a dataset: udev opens each new device for a moment.
    */
   async #change(args: string[]): Promise<void> {
+    const run = () => this.#run(args, CHANGE_TIMEOUT_MS);
+    // Two concurrent mounts can hang all file systems of userland ZFS.
+    const isSerial = MOUNTING.includes(args[0] ?? "") && !(await this.features()).openZfs;
     for (let attempt = 1; ; attempt++) {
       try {
-        await this.#run(args, CHANGE_TIMEOUT_MS);
+        await (isSerial ? this.#mounts.run("", run) : run());
         return;
       } catch (error) {
         if (attempt === BUSY_ATTEMPTS || !BUSY.test(classify(error).message)) throw error;

@@ -36,7 +36,6 @@ export class HostSyncTarget implements SyncTarget {
       (await statesOf(parts, [...disks, ...others])).forEach(newestOfCopy);
       const journal = await this.#save({ guest, id, disks, others, state: "Incomplete" });
       const clones = [];
-      // One at a time: zfs-fuse can hang when clones are created and mounted concurrently.
       for (const ref of disks) {
         const { version, scratch, ...clone } = await storageOf(parts, ref).clones.create(ref);
         clones.push({ ...(await diskAt(parts.host, ref.volume, clone)), version, scratch });
