@@ -164,6 +164,12 @@ function driverParts(options: NodeAgentOptions & Replaced, { caches, events }: H
 
 const TO_START: ReadonlySet<string> = new Set(["Queued", "RequestStart", "Started", "Fence", "Recovery"]);
 
+/** With `rebalanceOnStart`, the CRM waits for a new guest's first status, so that must not wait for the start. */
+function startsWithoutReport(name: string, caches: HostParts["caches"]): boolean {
+  const isAwaited = caches.cluster()?.spec.ha?.scheduler?.rebalanceOnStart && !caches.guest(name)?.status?.state;
+  return !isAwaited && TO_START.has(caches.record(name)?.state ?? "Queued");
+}
+
 /** What runs on the host, and what its disks hold. */
 function observedParts(options: PartsOptions & Replaced, parts: HostParts) {
   const { clock, host, log, namespace } = options;
@@ -200,7 +206,7 @@ function observedParts(options: PartsOptions & Replaced, parts: HostParts) {
     health,
     guests: () => caches.guests(),
     migrations: marks,
-    isToStart: (name) => isKeptRunning(name) && TO_START.has(caches.record(name)?.state ?? "Queued"),
+    isToStart: (name) => isKeptRunning(name) && startsWithoutReport(name, caches),
     runOnDisks: (guest) => Math.max(0, ...inventory.disksOf(guest).map(({ run = 0 }) => run)),
     whySpared: (guest) =>
       whyHangIsSpared(guest, caches.cluster(), caches.resource(guest.metadata.name), inventory.storages),
