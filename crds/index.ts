@@ -85,6 +85,7 @@ export {
   decidedOf,
   exportedUidOf,
   isAdopted,
+  MAX_UIDS,
   startAsNew,
 } from "./rules/adoption.ts";
 export {

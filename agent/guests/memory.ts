@@ -4,6 +4,7 @@ import {
   findCondition,
   type Guest,
   type GuestVolumeStatus,
+  MAX_UIDS,
   STORE_WENT_BACK,
   templateRecord,
   volumesOf,
@@ -31,8 +32,6 @@ export interface GuestMemory {
   /** The highest `metadata.generation` of the first of `uids` since the guest's last start here. */
   readonly generation?: number;
 }
-
-const MAX_UIDS = 16;
 
 /** A damaged record is replaced from the Guest's status. The disks carry their guest's uid themselves. */
 const RECORD = new StateFile<GuestMemory>(record({ guest: text, vmid: count, uids: list(text) }), { use: undefined });

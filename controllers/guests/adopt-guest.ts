@@ -7,14 +7,12 @@ import {
   type FoundDisk,
   type FoundGuest,
   type Guest,
+  MAX_UIDS,
   volumesOf,
 } from "../../crds/index.ts";
 import type { Given } from "../binding.ts";
 import { type Home, homeOf, type On } from "./adopt-home.ts";
 import { usedDisks, volumesOnDisks, whichStorage } from "./adopt-storages.ts";
-
-/** The limit of `Guest.status.adoptedFrom`. */
-const MAX_UIDS = 16;
 
 /** What the Guest object takes over. */
 export interface GuestAdoption extends Home {

@@ -10,6 +10,9 @@ export const ADOPT_ANNOTATION = "quorate.dev/adopt";
 /** The condition that says whether a Cluster object has its hosts. */
 export const ADOPTED = "Adopted";
 
+/** The limit of `Guest.status.adoptedFrom`. */
+export const MAX_UIDS = 16;
+
 /**
  * Whether anything may be begun for this Cluster object. One of which nothing is said yet, and which had no
  * configuration before, may turn out to be one that was restored: its guests may run where no object says.
