@@ -21,3 +21,9 @@ export async function giveAdopted(
   }
   return given;
 }
+
+/** Changes when `giveAdopted` may have new work. An outdated manifest may lack a volume, or name a former storage. */
+export function adoptionFingerprint(guest: Guest): string {
+  const places = volumesOf(guest).map(({ name, storageName }) => [name, storageName]);
+  return JSON.stringify([guest.metadata.uid, guest.status?.adoptedFrom, places]);
+}

@@ -7,13 +7,12 @@ import {
   newVolumes,
   type VmidTwins,
   vmidNotUnique,
-  volumesOf,
 } from "../../crds/index.ts";
-import { ConflictError } from "../../kube/index.ts";
+import { ConflictError, TaskRunner } from "../../kube/index.ts";
 import { classify, QuorateError } from "../../lib/errors.ts";
 import { activateVolumes, type Guests, guestDefinition, type Media, StartRefused, vmidOf } from "../guests/index.ts";
 import type { GuestVolume } from "../storage/index.ts";
-import { giveAdopted } from "./adopted-disks.ts";
+import { adoptionFingerprint, giveAdopted } from "./adopted-disks.ts";
 import type { Departures } from "./departures.ts";
 import { stampRun, unstamped } from "./lineage.ts";
 import { activateAll, prepareDisks, type StartDisksOptions, takeOver } from "./start-disks.ts";
@@ -21,6 +20,9 @@ import { CHANGING, knownGuest, runsHere, type StoppedGuestsOptions } from "./sto
 import { isAfterLastRun, readTakeOver, removeTakeOver, takenOver } from "./take-over.ts";
 import { withoutUnusedGaps } from "./unused-volumes.ts";
 import { dataHere, type Holdings, requireChosen } from "./wrong-data.ts";
+
+/** Short, because copies refuse transfers until they have the new uid. */
+const GIVE_BACKOFF = { baseMs: 2_000, maxMs: 15_000 };
 
 export interface GuestOwnerOptions extends StartDisksOptions, StoppedGuestsOptions {
   readonly drivers: Pick<Guests, "canPause" | "provision" | "start" | "states" | "stop">;
@@ -81,11 +83,13 @@ export interface StartPermit {
  */
 export class GuestOwner {
   readonly #options: GuestOwnerOptions;
-  /** By guest, the uids and volumes for which the disks on this host have been checked. */
-  readonly #given = new Map<string, string>();
+  readonly #adoptions: TaskRunner;
+  /** The result of `adoptionFingerprint` for each revision of a Guest. */
+  readonly #fingerprints = new WeakMap<Guest, string>();
 
   constructor(options: GuestOwnerOptions) {
     this.#options = options;
+    this.#adoptions = new TaskRunner({ name: "adopted-disks", clock: options.clock, backoff: () => GIVE_BACKOFF });
   }
 
   /**
@@ -333,21 +337,19 @@ export class GuestOwner {
 
   async #giveDisks(guest: Guest): Promise<void> {
     const { log, memory, storages } = this.#options;
-    const { name, uid } = guest.metadata;
-    // An outdated manifest may lack a volume, or name the storage that it has left.
-    const places = volumesOf(guest).map((volume) => [volume.name, volume.storageName]);
-    const checked = JSON.stringify([uid, guest.status?.adoptedFrom, places]);
-    if (this.#given.get(name) === checked) return;
-    await memory.adopted(guest);
-    try {
+    const { name } = guest.metadata;
+    const fingerprint = this.#fingerprints.get(guest) ?? adoptionFingerprint(guest);
+    this.#fingerprints.set(guest, fingerprint);
+    if (!this.#adoptions.isDue(name, fingerprint)) return;
+    const task = this.#adoptions.start(name, fingerprint, async () => {
+      await memory.adopted(guest);
       const volumes = await giveAdopted(guest, (storage) => storages.of(storage));
       if (volumes.length > 0)
         log.info({ guest: name, volumes }, "disks were given to the Guest object that was adopted");
-      this.#given.set(name, checked);
-    } catch (error) {
-      // It must not hold up other guests. The next pass tries again.
-      if (classify(error).reason !== "StorageMissing") throw error;
-    }
+    });
+    await task.done;
+    // A missing storage must not hold up other guests.
+    if (task.error !== undefined && task.error.reason !== "StorageMissing") throw task.error;
   }
 
   /** Stores the virtual hardware of all these guests on this host, wherever they run. */

@@ -20,9 +20,9 @@ const guest = (name: string, more: { node?: string; uid?: string; adoptedFrom?: 
   }) as unknown as Guest;
 
 /** @param given what was asked of the storage: `<from> -> <to>` */
-function owner(host: FakeHost, given: string[]): OwnerOfPlayedDisks {
+function owner(host: FakeHost, given: string[], clock = systemClock): OwnerOfPlayedDisks {
   const made = new OwnerOfPlayedDisks({
-    clock: systemClock,
+    clock,
     log: pino({ level: "silent" }),
     host,
     node: "n1",
@@ -75,16 +75,20 @@ describe("what a host recognises of its guests", () => {
     assert.deepEqual([...given], ["tank/root", "fast/root", "tank/data"]);
   });
 
-  it("is searched for again on a missing storage, which holds up no other guest", async () => {
+  it("is searched for again after a backoff on a missing storage, which holds up no other guest", async () => {
     using host = new FakeHost();
     const given: string[] = [];
-    const made = owner(host, given);
+    let now = 0;
+    const made = owner(host, given, { ...systemClock, elapsedMs: () => now });
     const { played } = made.storages;
     const guests = [guest("db", { adoptedFrom: ["u1"] }), guest("web")];
     made.storages.played = () => ({ giveTo: () => Promise.reject(new QuorateError("StorageMissing", "not mounted")) });
     await made.recognise(guests, ["web"]);
     assert.equal((await remembered(host, "lab"))[0].guest, "web");
     made.storages.played = played;
+    await made.recognise(guests, ["web"]);
+    assert.deepEqual(given, []);
+    now += 2_000;
     await made.recognise(guests, ["web"]);
     assert.deepEqual(given, ["u1 -> uid-db"]);
   });
