@@ -15,7 +15,7 @@ import { type GuestVolume, stampOfRun } from "../storage/index.ts";
 import type { CopyOptions, DiskPair, SyncMode } from "./disk-copier.ts";
 import type { Journal, Journals } from "./journal.ts";
 import { copyingJobs, type MoveView, obstacleTo, obstacleToRuns, waiting } from "./obstacles.ts";
-import { driverOf, type MoveParts, retire } from "./parts.ts";
+import { adoptLeftover, driverOf, type MoveParts, retire } from "./parts.ts";
 import { requireSpace, type Source, sourceOf } from "./preflight.ts";
 import type { Obstacle } from "./reports.ts";
 import { confirmedView } from "./view.ts";
@@ -119,6 +119,7 @@ export class Attempt {
     await requireNoRestore(parts.host, this.#definition.vmid);
     this.#sources = await Promise.all(pairs.map((pair) => sourceOf(parts, view, pair)));
     await requireSpace(parts, this.#sources);
+    for (const { to } of pairs) await adoptLeftover(parts, guest, to);
     // It is from an earlier move. If that was complete on a node that then failed, it has the guest's last writes
     // there.
     for (const { to } of pairs) if ((await driverOf(parts, to).inspect([to]))[0]?.exists) await retire(parts, to);

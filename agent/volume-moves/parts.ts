@@ -47,3 +47,13 @@ export async function retire(parts: MoveParts, ref: VolumeRef & { readonly guest
 export function storageInStatus({ status }: Guest, volume: string): string | undefined {
   return status?.volumes?.find(({ name }) => name === volume)?.storageName;
 }
+
+/** An adoption renews the uid only on the storage that a volume is on, and a move may have left a disk on another. */
+export async function adoptLeftover(
+  parts: MoveParts,
+  { metadata: { uid }, status }: Guest,
+  ref: VolumeRef,
+): Promise<void> {
+  if (uid !== undefined && status?.adoptedFrom?.length)
+    await parts.storages.of(ref.storage)?.giveTo(ref, status.adoptedFrom, uid);
+}

@@ -77,8 +77,11 @@ async function destroyNewDisks(
     const isOwner = guest?.metadata.uid === guestUid && guest.status?.nodeName === parts.node;
     if (driver.shared && !isOwner) continue;
     const found = (await driver.list()).find(({ id }) => id.vmid === to.vmid && id.volume === to.volume);
-    if (found?.guest !== guestUid || found.replicaOf !== undefined) continue;
-    if (guest !== undefined && storageInStatus(guest, to.volume) === to.storage) {
+    const isNamed = guest !== undefined && storageInStatus(guest, to.volume) === to.storage;
+    // An adoption renews the uid of the disk that the status names, even of a half-copied one.
+    const uids = isNamed && guest.status?.adoptedFrom?.includes(guestUid) ? [guestUid, guest.metadata.uid] : [guestUid];
+    if (found?.guest === undefined || !uids.includes(found.guest) || found.replicaOf !== undefined) continue;
+    if (isNamed) {
       const [state] = await driver.inspect([to]);
       const isReplaced = state?.tookOverAt !== undefined || (state?.stamp?.run ?? 0) > run;
       if (isReplaced || driver.shared || driver.replication === undefined) continue;

@@ -2,18 +2,19 @@
 import { GUESTS, type Guest, hadMoves, rankOf, volumeMoves, volumesOf } from "../../crds/index.ts";
 import type { Stamp, VolumeState } from "../storage/index.ts";
 import { areOnePlace } from "./obstacles.ts";
-import { type MoveParts, retire, storageInStatus } from "./parts.ts";
+import { adoptLeftover, type MoveParts, retire, storageInStatus } from "./parts.ts";
 
 /** Changes whenever a sweep may have new work. Undefined for a guest that never had a move. */
 export function sweepFingerprint({ node, inventory }: MoveParts, guest: Guest): string | undefined {
-  const { volumes = [], nodeName } = guest.status ?? {};
+  const { volumes = [], nodeName, adoptedFrom } = guest.status ?? {};
   if (!hadMoves(guest)) return undefined;
   const [disks, moves] = [inventory.disksOf(guest), possibleMoves(guest)];
   const isStray = (volume: string, storage: string) =>
     storage !== storageInStatus(guest, volume) &&
     !moves.some((it) => it.name === volume && it.targetStorageName === storage);
   const hasStrays = disks.some(({ volume, storageName }) => isStray(volume, storageName));
-  return JSON.stringify([volumes.map(({ storageName }) => storageName), moves, nodeName === node, hasStrays && disks]);
+  const places = volumes.map(({ storageName }) => storageName);
+  return JSON.stringify([places, moves, adoptedFrom, nodeName === node, hasStrays && disks]);
 }
 
 export async function sweep(parts: MoveParts, { metadata: { name, uid } }: Guest): Promise<void> {
@@ -24,6 +25,9 @@ export async function sweep(parts: MoveParts, { metadata: { name, uid } }: Guest
   // After a restore of etcd, the status may name the storage that was left.
   const [guest, isOwner] = [await memory.complete(read, false), read.status?.nodeName === node];
   const moves = possibleMoves(guest);
+  // The move sets these aside, which is refused under an earlier uid.
+  for (const { name: volume, targetStorageName: storage } of moves)
+    if (!storages.of(storage)?.shared) await adoptLeftover(parts, guest, { vmid, volume, storage });
   for (const { name: volume, storageName } of volumesOf(guest)) {
     if (storageInStatus(read, volume) !== storageName) continue;
     const [valid] = (await storages.of(storageName)?.inspect([{ vmid, volume }])) ?? [];
@@ -38,6 +42,7 @@ export async function sweep(parts: MoveParts, { metadata: { name, uid } }: Guest
       const [stray] = await driver.inspect([ref]).catch(() => []);
       if (stray?.partial !== undefined && !stray.exists) await driver.replication?.remove(ref, `${vmid}-0`);
       if (stray?.exists !== true || isNewer(stray, valid)) continue;
+      await adoptLeftover(parts, guest, ref);
       if ((await driver.list()).find(({ id }) => id.vmid === vmid && id.volume === volume)?.guest !== uid) continue;
       if (stray.replicaOf !== undefined && addsNothing(stray, valid))
         await driver.replication?.remove(ref, stray.replicaOf);
