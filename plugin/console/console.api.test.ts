@@ -260,6 +260,18 @@ describe("consoles through the API server", { skip }, () => {
     await logs.untilPrinted("stdout", /x07\npower down\nboots\n$/);
   });
 
+  it("exits when its piped input ends after the guest has stopped", async () => {
+    await noSessions();
+    using serial = startPlugin(carla, "console", "web1");
+    await serial.untilPrinted("stderr", /connected to web1/);
+    await setStatus({ state: "Stopped" });
+    for (const socket of sockets) socket.destroy();
+    await serial.untilPrinted("stderr", /waiting: guest "web1" is not running/);
+    serial.stdin.end();
+    assert.equal((await serial.ended).exitCode, 0);
+    await setStatus({ state: "Running" });
+  });
+
   it("says why a machine has no screen", async () => {
     const opening = openGuest(await placeOf("carla"), { name: "web1", type: "VNC" });
     await assert.rejects(opening, { reason: "NotStarted", message: /has no screen yet; if an older release/ });

@@ -63,7 +63,10 @@ function fromTerminal(leave: AbortController): Attach {
  */
 function fromPipe(leave: AbortController, idleMs: number): Attach {
   const { stdin } = process;
+  const end = () => leave.abort();
+  const putBack = (input: Buffer) => stdin.pause().unshift(input);
   return async (tunnel) => {
+    stdin.off("end", end).off("data", putBack);
     let idle: NodeJS.Timeout | undefined;
     const awaitSilence = () => {
       idle = setTimeout(() => (tunnel.isPaused() ? idle?.refresh() : leave.abort()), idleMs);
@@ -74,7 +77,9 @@ function fromPipe(leave: AbortController, idleMs: number): Attach {
     await closed(tunnel);
     stdin.off("end", awaitSilence).unpipe(tunnel);
     clearTimeout(idle);
-    if (stdin.readableEnded) leave.abort();
+    if (stdin.readableEnded) return end();
+    // The input may end before the next connection, and a paused stream does not report that.
+    stdin.once("end", end).once("data", putBack).resume();
   };
 }
 
