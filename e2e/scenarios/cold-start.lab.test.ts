@@ -114,6 +114,9 @@ describe("hosts that boot", { skip }, () => {
     await systemClock.sleep(Date.parse(expirationTime) - systemClock.wallMs());
     await controllers(3);
     await untilQuorate(2);
+    // Until it reports the end of the override, time cannot prove it off.
+    const atRisk = async () => (await installed.cluster()).status?.config?.overrideRisk?.nodeNames ?? [];
+    await waitFor(async () => !(await atRisk()).includes(host.name), 60_000, "the host's report", SLOWLY);
     neverTwo(scene());
   });
 
