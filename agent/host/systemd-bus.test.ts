@@ -105,10 +105,11 @@ describe("systemd's socket", () => {
       socket.on("data", (chunk) => {
         bytes = Buffer.concat([bytes, chunk]);
         if (!began) {
-          if (bytes.includes("AUTH EXTERNAL 30\r\n") && !bytes.includes("BEGIN\r\n"))
-            return void socket.write(`OK ${"0".repeat(32)}\r\n`);
-          began = true;
-          bytes = bytes.subarray(bytes.indexOf("BEGIN\r\n") + 7);
+          if (chunk.includes("AUTH EXTERNAL 30\r\n")) socket.write(`OK ${"0".repeat(32)}\r\n`);
+          began = bytes.includes("BEGIN\r\n");
+          if (began) bytes = bytes.subarray(bytes.indexOf("BEGIN\r\n") + 7);
+          // As in systemd, a call that came with BEGIN waits until more bytes arrive.
+          return;
         }
         for (let next = readMessage(bytes); next !== undefined; next = readMessage(bytes)) {
           const call = bytes.subarray(0, next.length);
@@ -124,6 +125,11 @@ describe("systemd's socket", () => {
   }
   const bus = (timeoutMs = 60_000) => new SystemdBus(() => path, { timeoutMs });
   const isRoot = process.getuid?.() === 0;
+
+  test("answers the first call of a connection", { skip: !isRoot }, async () => {
+    await systemd((serial) => reply(serial, "s", values("running")));
+    assert.equal(await bus(5_000).state(), "running");
+  });
 
   test("tells properties as systemctl show does, of each unit by its own path", { skip: !isRoot }, async () => {
     await systemd((serial, call) => {

@@ -170,7 +170,8 @@ class Connection {
       if (!this.#isGreeted || this.#waiting.size > 0) this.close(new Error("systemd does not answer"));
     });
     const user = Buffer.from(String(process.getuid?.() ?? 0)).toString("hex");
-    this.#socket.write(`\0AUTH EXTERNAL ${user}\r\n`);
+    // BEGIN must not wait for the OK: a call that systemd reads together with it stays unanswered in its buffer.
+    this.#socket.write(`\0AUTH EXTERNAL ${user}\r\nBEGIN\r\n`);
     this.#socket.on("data", (chunk) => this.#receive(chunk));
     this.#socket.on("error", (error) => this.close(error));
     this.#socket.on("close", () => this.close(new Error("systemd closed the connection")));
@@ -254,7 +255,6 @@ class Connection {
     const line = this.#bytes.toString("latin1", 0, end);
     if (!line.startsWith("OK ")) throw new Error(`systemd refused the connection: ${line.slice(0, 100)}`);
     this.#bytes = this.#bytes.subarray(end + 2);
-    this.#socket.write("BEGIN\r\n");
     this.#isGreeted = true;
     // From now on, an idle connection does not keep the process alive.
     this.#socket.unref();
