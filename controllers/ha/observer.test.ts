@@ -107,6 +107,17 @@ class Watched {
 
 const both = { n1: { members: [1, 2], qdeviceVotes: 1 }, n2: { members: [1, 2], qdeviceVotes: 1 } };
 
+test("a member is in doubt until a renewed report names it", () => {
+  const watched = new Watched().pass(1, both);
+  const seen = () => [watched.observed.member, watched.observed.memberInDoubt];
+  assert.deepEqual(seen(), [true, true]);
+  const { verdict } = watched.pass(1, { n2: { members: [2] } }).observer;
+  assert.deepEqual(seen(), [true, true]);
+  watched.pass(1, { n2: both.n2 });
+  assert.deepEqual(seen(), [true, undefined]);
+  assert.notEqual(watched.observer.verdict, verdict, "a quiet CRM wakes up");
+});
+
 describe("of two nodes and a quorum device, the lost node", () => {
   test("is proven gone when the device votes with the other", () => {
     const cut = new Watched().pass(10, both).pass(18, { n2: { members: [2], qdeviceVotes: 1 } });

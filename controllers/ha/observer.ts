@@ -131,7 +131,16 @@ export class LeaseObserver {
     const since = (node: string) => [node, this.#vacantSince.get(node) ?? now] as const;
     this.#vacantSince = new Map(vacant.map(since));
     const abandoned = vacant.filter((node) => this.#abandoned(node, input.leases, now));
-    this.#verdict = [quorate, [...members], [...alive], this.returns, abandoned].join("|");
+    this.#verdict = [quorate, [...members], [...this.#confirmedMembers(now)], [...alive], this.returns, abandoned].join(
+      "|",
+    );
+  }
+
+  /** Members by the reports that were seen to be renewed. */
+  #confirmedMembers(now: Milliseconds): ReadonlySet<string> {
+    if (this.#parameters === undefined) return NOBODY.members;
+    const renewed = Object.entries(this.#observations).filter(([, seen]) => seen.renewed);
+    return currentMembership(Object.fromEntries(renewed), now, this.#parameters).members;
   }
 
   /** See `NodeView.abandoned`. */
@@ -236,6 +245,7 @@ export class LeaseObserver {
 
   observations(input: ObserverInput, now: Milliseconds): Map<string, NodeObservation> {
     const { members, alive, spokeAt } = this.membership(now);
+    const confirmed = this.#confirmedMembers(now);
     return new Map(
       input.nodes.map((node) => {
         const { name } = node.metadata;
@@ -246,6 +256,7 @@ export class LeaseObserver {
         const fenceTime = input.mayRunOverride?.includes(name) ? undefined : this.#parametersOf(name)?.fenceDelay;
         const observed = {
           member: isMember,
+          ...(isMember && !confirmed.has(name) && { memberInDoubt: true }),
           agentAlive: alive.has(name),
           fence,
           ...(abandoned && { abandoned }),

@@ -57,6 +57,7 @@ export interface NodeObservation {
   readonly maySwitchOff?: boolean;
   /** See NodeView. */
   readonly guestsWait?: boolean;
+  readonly memberInDoubt?: boolean;
   readonly abandoned?: readonly string[];
 }
 
@@ -131,6 +132,7 @@ function nodeView(name: string, input: ViewInput): NodeView {
   const guests = observed?.spokeAt === undefined ? undefined : listed;
   return {
     member: observed?.member ?? false,
+    ...(observed?.memberInDoubt && { memberInDoubt: true }),
     agentAlive: observed?.agentAlive ?? false,
     agentMode: MODES.has(mode) ? (mode as AgentMode) : "Idle",
     maintenance: wantsMaintenance(node),

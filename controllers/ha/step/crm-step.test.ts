@@ -34,6 +34,15 @@ test("a node that is gone but not proven dead is left alone", () => {
   assert.deepEqual(kinds(result.effects), ["setNode"]);
 });
 
+test("a report that may be left over changes no node's state", () => {
+  const after = (n1: "Online" | "Unknown" | "Fence", memberInDoubt: boolean) => {
+    const given = view({ nodes: { n1: node({ agentAlive: false, memberInDoubt }) }, guests: {} });
+    return step(initialCrmState({}, { n1 }, 0), given).state.nodes.n1?.state;
+  };
+  for (const state of ["Online", "Unknown", "Fence"] as const) assert.equal(after(state, true), state);
+  assert.equal(after("Unknown", false), "Online");
+});
+
 test("nothing is recovered to a node that came back while its lease is in the CRM's hands", () => {
   const nodes = { n1: node({ ...gone, lease: "crm" }), n2: node({ lease: "crm" }), n3: node() };
   const result = step(started(), view({ nodes }), 60_000);

@@ -35,7 +35,7 @@ function followNode(node: string, world: World): NodeChange[] {
 function stateAfter(state: NodeState, view: NodeView, { policy }: World): NodeState {
   if (!view.member) return state === "Online" || state === "Gone" ? "Unknown" : state;
   const isHeld = policy.takenLeaseKeepsNodeOut && view.lease === "crm";
-  if (state === "Unknown" || state === "Gone") return isHeld ? state : "Online";
+  if (state === "Unknown" || state === "Gone") return isHeld || view.memberInDoubt ? state : "Online";
   if (state === "Online") return view.agentMode === "Maintenance" ? "Maintenance" : state;
   // The last report of a lost agent stays in force. Silence does not end maintenance.
   const isTold = view.agentMode !== "Maintenance" && (view.agentAlive || !policy.lastReportStays);

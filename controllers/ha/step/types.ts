@@ -227,6 +227,8 @@ export interface FenceVerdict {
 export interface NodeView {
   /** The quorate agents report it as a member. False without any quorate report. */
   readonly member: boolean;
+  /** No report that names it was seen to be renewed, so all of them may be left over from hosts that are off. */
+  readonly memberInDoubt?: boolean;
   /**
    * The agent renews its lease (or has released it in order). False for a member: only the agent is lost, and nothing
    * moves.
