@@ -139,7 +139,7 @@ export class LeaseObserver {
   /** Members by the reports that were seen to be renewed. */
   #confirmedMembers(now: Milliseconds): ReadonlySet<string> {
     if (this.#parameters === undefined) return NOBODY.members;
-    const renewed = Object.entries(this.#observations).filter(([, seen]) => seen.renewed);
+    const renewed = Object.entries(this.#observations).filter(([, seen]) => seen.spoke);
     return currentMembership(Object.fromEntries(renewed), now, this.#parameters).members;
   }
 
