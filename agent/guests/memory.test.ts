@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
+import { setImmediate } from "node:timers/promises";
 import type { Guest } from "../../crds/index.ts";
 import { FakeHost } from "../host/testing/fake-host.ts";
 import { HostMemory, memoryOf, remember, remembered } from "./memory.ts";
@@ -33,6 +34,25 @@ describe("what a host remembers of a guest", () => {
     assert.deepEqual(await remembered(host, "lab"), [{ guest: "web", vmid: 100, uids: ["u2", "u1"], volumes }]);
     const third = guest({ uid: "u3", vmid: 100, adoptedFrom: ["u2"] });
     assert.deepEqual((await new HostMemory(host, "lab").complete(third, false)).status.volumes, volumes);
+  });
+
+  it("keeps the storages of a start when the adoption is recorded at the same time", async () => {
+    using host = new FakeHost();
+    const on = (storageName: string) => [{ name: "root", storageName }];
+    await remember(host, "lab", { guest: "web", vmid: 100, uids: ["u1"], volumes: on("former") });
+    const started = guest({ uid: "u2", vmid: 100, adoptedFrom: ["u1"] });
+    started.status.volumes = on("tank");
+    const [memory, writeFile] = [new HostMemory(host, "lab"), host.writeFileAtomic.bind(host)];
+    let adoption: Promise<void> | undefined;
+    let writes = Promise.resolve();
+    host.writeFileAtomic = (...args) => {
+      adoption ??= memory.adopted(started);
+      writes = writes.then(() => setImmediate()).then(() => writeFile(...args));
+      return writes;
+    };
+    await memory.keep(started, { isStart: true });
+    await (adoption ?? assert.fail());
+    assert.deepEqual((await memory.complete(started, true)).status.volumes, on("tank"));
   });
 
   it("is nothing while the object has no id", () => {

@@ -104,7 +104,11 @@ export class HostMemory {
   }
 
   /** Writes what the Guest says, if that is new. */
-  async keep(guest: Guest, { isStart = false } = {}): Promise<void> {
+  keep(guest: Guest, { isStart = false } = {}): Promise<void> {
+    return this.#turns.run(guest.metadata.name, () => this.#keep(guest, isStart));
+  }
+
+  async #keep(guest: Guest, isStart = false): Promise<void> {
     await this.hardware.keep(guest);
     const generation = Math.max(guest.metadata.generation ?? 0, isStart ? 0 : await this.#generation(guest));
     const said = memoryOf(guest);
@@ -121,7 +125,7 @@ export class HostMemory {
     if (isKept && edit === unedited && !this.#turns.isTaken(name)) return;
     return this.#turns.run(name, async () => {
       const known = await this.complete(guest, true);
-      await this.keep({ ...known, status: { ...known.status, volumes: [...edit(known.status?.volumes ?? [])] } });
+      await this.#keep({ ...known, status: { ...known.status, volumes: [...edit(known.status?.volumes ?? [])] } });
       if (edit === unedited) this.#kept.set(guest, this.#known.get(name));
     });
   }
