@@ -66,3 +66,21 @@ test("a half-copied disk does not become the guest's by getting the adopted uid"
   for (const replaced of [{ tookOverAt: 1 }, { stamp: { run: 2 } }, { replicaOf: "100-0" }])
     assert.equal(await endOf({ guest: "new", ...replaced }), undefined);
 });
+
+test("a half-copied disk is also destroyed if it got the adopted uid by the storage in the spec", async () => {
+  const endOf = async (tank) => {
+    const { parts, guest } = adopted({ tank });
+    // A guest that was adopted from a copy has none until it starts.
+    guest.status.volumes = undefined;
+    const pairs = [{ to: { ...id, storage: "tank", guest: "old" } }];
+    await finish(
+      parts,
+      { remove() {} },
+      { phase: "Copying", process: { name: "web1" }, guestUid: "old", run: 1, pairs },
+    );
+    return tank.end;
+  };
+  assert.equal(await endOf({ guest: "new", stamp: { run: 1 } }), "destroyed");
+  for (const kept of [{ tookOverAt: 1 }, { stamp: { run: 2 } }, { replicaOf: "100-0" }, { guest: "other" }])
+    assert.equal(await endOf({ guest: "new", ...kept }), undefined);
+});

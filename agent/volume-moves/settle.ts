@@ -78,10 +78,10 @@ async function destroyNewDisks(
     if (driver.shared && !isOwner) continue;
     const found = (await driver.list()).find(({ id }) => id.vmid === to.vmid && id.volume === to.volume);
     const isNamed = guest !== undefined && storageInStatus(guest, to.volume) === to.storage;
-    // An adoption renews the uid of the disk that the status names, even of a half-copied one.
-    const uids = isNamed && guest.status?.adoptedFrom?.includes(guestUid) ? [guestUid, guest.metadata.uid] : [guestUid];
+    // An adoption renews the uid of the disk that the status or else the spec names, even of a half-copied one.
+    const uids = guest?.status?.adoptedFrom?.includes(guestUid) ? [guestUid, guest.metadata.uid] : [guestUid];
     if (found?.guest === undefined || !uids.includes(found.guest) || found.replicaOf !== undefined) continue;
-    if (isNamed) {
+    if (isNamed || found.guest !== guestUid) {
       const [state] = await driver.inspect([to]);
       const isReplaced = state?.tookOverAt !== undefined || (state?.stamp?.run ?? 0) > run;
       if (isReplaced || driver.shared || driver.replication === undefined) continue;
