@@ -8,6 +8,7 @@ import {
   INSTANCE_ID_ANNOTATION,
   isOnDemand,
   MANAGERS,
+  MAX_UIDS,
   MIRROR_ANNOTATION,
   type MirroredDefinition,
   POLICY_LABEL,
@@ -179,7 +180,8 @@ function withDisks(
           disk.vmid === vmid && volumeNames.includes(disk.volume) ? disk.uid : [],
         ),
   );
-  const uids = new Set([...(status.adoptedFrom ?? []), record.spec.id, guestUid, ...onDisks]);
+  const needed = new Set([record.spec.id, guestUid, ...onDisks]);
+  const uids = new Set([...(status.adoptedFrom ?? []).slice(0, MAX_UIDS - needed.size), ...needed]);
   const adoptedFrom = [...uids].filter((uid) => uid !== undefined && uid !== metadata.uid);
   // The CRM moves a guest under HA to its data itself.
   const isBound = status.nodeName !== undefined && site.resources.has(metadata.name);
