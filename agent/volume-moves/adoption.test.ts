@@ -19,6 +19,7 @@ function adopted(disks, wanted = "tank") {
     destroy: async () => Object.assign(disk, { end: "destroyed" }),
     branches: { retire: async () => Object.assign(disk, { end: "retired" }) },
     replication: {},
+    shared: disk.shared,
   });
   const parts = {
     node: "n1",
@@ -44,6 +45,17 @@ test("a disk that a move left before an adoption is retired, unless it is newer 
   assert.deepEqual(disks.foreign, disk("other", 1));
 });
 
+test("under an earlier uid, a copy is never destroyed, and a shared disk stays", async () => {
+  const disks = {
+    tank: { guest: "new" },
+    fast: { guest: "old", replicaOf: "100-0" },
+    nfs: { guest: "old", shared: true },
+  };
+  const { parts, guest } = adopted(disks);
+  await sweep(parts, guest);
+  assert.deepEqual([disks.fast.end, disks.nfs], ["retired", { guest: "old", shared: true }]);
+});
+
 test("a copy on the target storage gets the adopted uid, so that the repeated move can set it aside", async () => {
   const disks = { tank: { guest: "new" }, fast: { guest: "old", replicaOf: "100-0" } };
   const { parts, guest } = adopted(disks, "fast");
@@ -61,13 +73,13 @@ test("a half-copied disk does not become the guest's by getting the adopted uid"
     return tank.end;
   };
   assert.equal(await endOf({ guest: "old" }), "destroyed");
-  assert.equal(await endOf({ guest: "new" }), "destroyed");
+  assert.equal(await endOf({ guest: "new" }), "retired");
   assert.equal(await endOf({ guest: "new" }, "other"), undefined);
   for (const replaced of [{ tookOverAt: 1 }, { stamp: { run: 2 } }, { replicaOf: "100-0" }])
     assert.equal(await endOf({ guest: "new", ...replaced }), undefined);
 });
 
-test("a half-copied disk is also destroyed if it got the adopted uid by the storage in the spec", async () => {
+test("a half-copied disk is also retired if it got the adopted uid by the storage in the spec", async () => {
   const endOf = async (tank) => {
     const { parts, guest } = adopted({ tank });
     // A guest that was adopted from a copy has none until it starts.
@@ -80,7 +92,7 @@ test("a half-copied disk is also destroyed if it got the adopted uid by the stor
     );
     return tank.end;
   };
-  assert.equal(await endOf({ guest: "new", stamp: { run: 1 } }), "destroyed");
+  assert.equal(await endOf({ guest: "new", stamp: { run: 1 } }), "retired");
   for (const kept of [{ tookOverAt: 1 }, { stamp: { run: 2 } }, { replicaOf: "100-0" }, { guest: "other" }])
     assert.equal(await endOf({ guest: "new", ...kept }), undefined);
 });

@@ -48,12 +48,15 @@ export function storageInStatus({ status }: Guest, volume: string): string | und
   return status?.volumes?.find(({ name }) => name === volume)?.storageName;
 }
 
-/** An adoption renews the uid only on the storage that a volume is on, and a move may have left a disk on another. */
+/**
+ * An adoption renews the uid only on the storage that a volume is on, and a move may have left a disk on another.
+ * @returns whether the disk had an earlier uid
+ */
 export async function adoptLeftover(
   parts: MoveParts,
   { metadata: { uid }, status }: Guest,
   ref: VolumeRef,
-): Promise<void> {
-  if (uid !== undefined && status?.adoptedFrom?.length)
-    await parts.storages.of(ref.storage)?.giveTo(ref, status.adoptedFrom, uid);
+): Promise<boolean> {
+  if (uid === undefined || !status?.adoptedFrom?.length) return false;
+  return (await parts.storages.of(ref.storage)?.giveTo(ref, status.adoptedFrom, uid)) ?? false;
 }

@@ -86,6 +86,7 @@ async function destroyNewDisks(
       const isReplaced = state?.tookOverAt !== undefined || (state?.stamp?.run ?? 0) > run;
       if (isReplaced || driver.shared || driver.replication === undefined) continue;
     }
-    await driver.destroy?.(to);
+    // Run numbers can repeat after an adoption, so they do not prove that this disk is the half-copied one.
+    await (found.guest === guestUid ? driver.destroy?.(to) : retire(parts, { ...to, guest: found.guest }));
   }
 }
