@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { after, describe, test } from "node:test";
 import { CONF_PATH } from "../../agent/corosync/config-file.ts";
 import { makeRing, ringUnavailable, until } from "../../agent/corosync/testing/ring.ts";
-import { LONG } from "../../lib/testing/long.ts";
+import { LONG, sized } from "../../lib/testing/long.ts";
 import { fc } from "../../lib/testing/properties.ts";
 import { readConf, writeConf } from "./index.ts";
 import { someTexts } from "./testing/generated.ts";
@@ -71,7 +71,7 @@ describe("against the parser of the installed corosync", { skip: absent }, () =>
       fc.property(someTexts, (text) => {
         counts[assertAgreement(text) ? "taken" : "refused"] += 1;
       }),
-      { numRuns: LONG ? 4_000 : 200, examples: [[USES_FREED_MEMORY]] },
+      { numRuns: LONG ? sized(1_000, 4_000) : 200, examples: [[USES_FREED_MEMORY]] },
     );
     assert.ok(counts.taken > 20 && counts.refused > 20, JSON.stringify(counts));
   });
