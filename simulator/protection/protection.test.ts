@@ -86,10 +86,11 @@ const HISTORIES = {
       8: op("backup.take"),
       12: power("node1", false),
       13: op("volume.remove"),
-      50: power("node1", true),
+      // A node that returns within a minute of its fence resumes the backup.
+      100: power("node1", true),
     },
     long: true,
-    end: 140,
+    end: 190,
     ends: ["backup NodeLost"],
     starts: ["m101 node2"],
   },
