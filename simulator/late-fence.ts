@@ -20,6 +20,7 @@ import {
   findCondition,
   HA_RESOURCES,
   type IsolationPolicy,
+  isAdopted,
   MEMBERSHIP_ANNOTATION,
   nodeLeaseName,
   parseNodeMembership,
@@ -157,6 +158,8 @@ export class LateFence {
     const cluster = api.peek(CLUSTERS, { namespace: NAMESPACE, name: CLUSTER });
     // Timings that are not safe promise nothing.
     if (cluster?.status?.timings?.recoveryBound === undefined) return undefined;
+    // The CRM does not act for a recreated Cluster before its adoption.
+    if (!isAdopted(cluster)) return undefined;
     const { quorumOverride, ha } = cluster?.spec ?? {};
     const isOverridden = quorumOverride !== undefined || findCondition(cluster, "QuorumOverridden")?.status === "True";
     const isDisarmed = ha?.disarm !== undefined || findCondition(cluster, ARMED)?.reason?.startsWith("Disarm") === true;
