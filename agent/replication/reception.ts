@@ -95,11 +95,12 @@ export class Reception {
     const address = this.#address();
     const now = this.#options.clock.elapsedMs();
     if (address === undefined || (this.#server !== undefined && now - this.#identityAt < IDENTITY_EVERY_MS)) return;
-    const { identity, renewed } = await this.#options.transport.identity.current([address]);
+    const { identity } = await this.#options.transport.identity.current([address]);
     this.#identityAt = now;
     await this.#starts.run("server", async () => {
       if (this.#server === undefined) await this.#startServer(identity, address);
-      else if (renewed) this.#server.setIdentity(identity);
+      // A sender may have renewed the certificate since the last check.
+      else this.#server.setIdentity(identity);
     });
   }
 
