@@ -1,6 +1,6 @@
 import { type Guest, MIRROR_ANNOTATION } from "../../crds/index.ts";
 import { TaskRunner } from "../../kube/index.ts";
-import { classify } from "../../lib/errors.ts";
+import { classify, QuorateError } from "../../lib/errors.ts";
 import { SourceTurns } from "../replication/index.ts";
 import { isNeeded, ownerId } from "../storage/index.ts";
 import type { MirrorParts } from "./parts.ts";
@@ -51,6 +51,7 @@ export class Endings {
     const others = { counts: (each: string) => each !== node && nodes.includes(each), mayHave };
     using _lock = await locks.acquire(name, { operation: "Mirror", timeoutMs: 0 });
     const turns = SourceTurns.of(host, vmid);
+    const kept: string[] = [];
     try {
       await turns.take(async () => {
         const volumes = storages.replicatedVolumes(guest).filter(({ storage }) => storages.of(storage)?.replication);
@@ -58,10 +59,11 @@ export class Endings {
           const { replication } = driverOf(this.#parts, volume);
           // One may be the only base of another node's copy.
           const old = state.versions.filter((version) => version.job === job && !isNeeded(version, state, others));
-          await replication.discard(volume, job, turns.unused(old));
+          kept.push(...(await replication.discard(volume, job, turns.unused(old))).kept);
           await replication.moveCursor?.(volume, undefined, state.cursors?.filter((one) => one.job === job) ?? []);
         }
       });
+      if (kept.length > 0) throw new QuorateError("Locked", `a RecoveryPoint or a hold depends on ${kept[0]}`);
       this.#seen.delete(uid);
     } catch (error) {
       log.warn({ guest: name }, `the snapshots of its ended mirror stay for the moment: ${classify(error).message}`);

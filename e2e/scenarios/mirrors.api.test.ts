@@ -361,6 +361,8 @@ describe("mirrors between two sites", { skip: whyNoControlPlane() ?? anyStorage.
     await east.patch(CLUSTER_PEERS, "west", { spec: { trustRoots: [root] } });
     await write(east).then(() => send(east));
     await until("Ready", async () => findCondition(await east.get(CLUSTER_PEERS, "west"), "Ready")?.status === "True");
+    // The standby's hosts must also accept each other's new certificates.
+    await untilCopied(east, west);
   });
 
   it("start the guests of one Promotion in their order", async () => {
@@ -423,6 +425,9 @@ describe("mirrors between two sites", { skip: whyNoControlPlane() ?? anyStorage.
     const vmid = (await status(east)).vmid ?? 0;
     await east.admin.delete(MIRRORS, { namespace: east.name, name: "all" });
     await east.admin.delete(GUEST_MIRRORS, { namespace: east.name, name: "web" });
+    // On ZFS, a recovery point keeps the snapshot from which it branches.
+    for (const { metadata } of await east.list(RECOVERY_POINTS))
+      await east.patch(RECOVERY_POINTS, metadata.name, { spec: { state: "Discarded" } });
     await until("the snapshots to go", async () => {
       const disks = await host.storage.inspect(VOLUMES.map((volume) => ({ vmid, volume })));
       return disks.every(({ exists, versions }) => exists && !versions.some(({ job }) => job === `${vmid}-mirror`));
