@@ -142,7 +142,7 @@ async function discard(
   { job, versions }: Extract<Request, { op: "discard" }>,
   volume: VolumeRef,
   options: ServedVolumes,
-): Promise<{ kept: string[] }> {
+): Promise<{ kept: readonly string[] }> {
   const attempt = () => replicationOf(volume, options).discard(volume, job, versions);
   const { kept } = await attempt();
   return kept.length > 0 && (await releaseStaleHolds(storageOf(volume, options), volume, kept)) ? attempt() : { kept };
