@@ -203,7 +203,8 @@ describe("the status of a guest", () => {
     const written: ShownStatus[] = [];
     const client = recording(object, written);
     let renewedAt: number | undefined;
-    const watcher = watch(host, [object], client, () => renewedAt);
+    const clock = new ManualClock();
+    const watcher = watch(host, [object], client, () => renewedAt, clock);
     const done = watcher.observe();
     await host.answer();
     await done;
@@ -219,7 +220,7 @@ describe("the status of a guest", () => {
     object.status = { ...object.status, ...written[0], state: "Unknown", conditions: [lost] };
     await watcher.report();
     assert.equal(written.length, 1);
-    renewedAt = systemClock.elapsedMs();
+    renewedAt = clock.elapsedMs();
     await watcher.report();
     assert.deepEqual([written.length, written[1]?.state, written[1]?.conditions?.[0]?.status], [2, "Running", "True"]);
   });
