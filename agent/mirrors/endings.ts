@@ -2,6 +2,7 @@ import { type Guest, MIRROR_ANNOTATION } from "../../crds/index.ts";
 import { TaskRunner } from "../../kube/index.ts";
 import { classify, QuorateError } from "../../lib/errors.ts";
 import { SourceTurns } from "../replication/index.ts";
+import { list, PATHS, record, StateFile, text } from "../runtime/index.ts";
 import { isNeeded, ownerId } from "../storage/index.ts";
 import type { MirrorParts } from "./parts.ts";
 import { heldOf, isOwn } from "./roles.ts";
@@ -9,6 +10,10 @@ import { driverOf } from "./volumes.ts";
 
 /** A GuestMirror that a Mirror still wants is back within seconds, and needs its snapshots. */
 const GRACE_MS = 30_000;
+
+/** The uids of the guests that were seen mirrored. Without it, their snapshots stay. */
+const SEEN = new StateFile<{ guests: readonly string[] }>(record({ guests: list(text) }), { use: undefined });
+const SAVE = "save";
 
 /**
  * Removes the snapshots of a mirror that has ended from the disks of a guest here. They would hold old data for ever.
@@ -19,6 +24,8 @@ export class Endings {
   readonly #tasks: TaskRunner;
   /** By the uid of a Guest: when it was last seen mirrored, on the clock's elapsedMs. */
   readonly #seen = new Map<string, number>();
+  /** The uids in the file. Undefined until it is read. */
+  #saved: readonly string[] | undefined;
 
   constructor(parts: MirrorParts) {
     this.#parts = parts;
@@ -34,16 +41,33 @@ export class Endings {
       const seenMs = this.#seen.get(uid) ?? Number.POSITIVE_INFINITY;
       if (annotations?.[MIRROR_ANNOTATION] !== undefined) this.#seen.set(uid, clock.elapsedMs());
       else if (clock.elapsedMs() - seenMs >= GRACE_MS && !mirror(name) && this.#tasks.isDue(uid, `${seenMs}`))
-        this.#tasks.start(uid, `${seenMs}`, () => this.#forget(guest));
+        this.#tasks.start(uid, `${seenMs}`, (_, failures) => this.#forget(guest, failures));
     }
-    void this.#tasks.cancelAll((uid) => !this.#seen.has(uid));
+    void this.#tasks.cancelAll((key) => key !== SAVE && !this.#seen.has(key));
+    const change = JSON.stringify([this.#saved, [...this.#seen.keys()]]);
+    if (this.#tasks.isDue(SAVE, change)) this.#tasks.start(SAVE, change, () => this.#save());
   }
 
   close(): Promise<void> {
     return this.#tasks.cancelAll();
   }
 
-  async #forget(guest: Guest): Promise<void> {
+  /** The first call takes over what an earlier agent has seen. */
+  async #save(): Promise<void> {
+    const { host, clock, namespace } = this.#parts;
+    const path = `${PATHS.mirrored}/${namespace}.json`;
+    if (this.#saved === undefined) {
+      this.#saved = (await SEEN.read(host, path))?.guests ?? [];
+      for (const uid of this.#saved) this.#seen.set(uid, clock.elapsedMs());
+    }
+    const guests = [...this.#seen.keys()].sort();
+    if (guests.join() === this.#saved.join()) return;
+    await host.folders.make(PATHS.mirrored, 0o700);
+    await SEEN.write(host, path, { guests });
+    this.#saved = guests;
+  }
+
+  async #forget(guest: Guest, failures: number): Promise<void> {
     const { host, locks, log, node, storages, replication: ofNode } = this.#parts;
     const [{ name, uid = "" }, vmid] = [guest.metadata, guest.status?.vmid ?? 0];
     const job = ownerId(vmid, "mirror");
@@ -66,7 +90,10 @@ export class Endings {
       if (kept.length > 0) throw new QuorateError("Locked", `a RecoveryPoint or a hold depends on ${kept[0]}`);
       this.#seen.delete(uid);
     } catch (error) {
-      log.warn({ guest: name }, `the snapshots of its ended mirror stay for the moment: ${classify(error).message}`);
+      log[failures === 0 ? "warn" : "debug"](
+        { guest: name },
+        `the snapshots of its ended mirror stay for the moment: ${classify(error).message}`,
+      );
       throw error;
     }
   }

@@ -21,6 +21,7 @@ export const PATHS = {
   images: `${STATE}/images`,
   imageStore: `${STATE}/image-store`,
   migrations: `${STATE}/moves`,
+  mirrored: `${STATE}/mirrored`,
   pinned: `${STATE}/pinned`,
   restores: `${STATE}/restores`,
   snapshots: `${STATE}/snapshots`,
