@@ -218,6 +218,7 @@ describe("the status of a guest", () => {
     } as const;
     object.metadata.resourceVersion = "9";
     object.status = { ...object.status, ...written[0], state: "Unknown", conditions: [lost] };
+    await clock.advance(1_000);
     await watcher.report();
     assert.equal(written.length, 1);
     renewedAt = clock.elapsedMs();

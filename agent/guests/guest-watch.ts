@@ -349,7 +349,9 @@ export class GuestWatch {
     if (migrations?.isUnsettled(name)) return;
     const status = await this.#status(guest, this.#states.get(name), rfc3339(clock.wallMs()));
     const text = JSON.stringify(status);
-    const isWritten = this.#written.get(name) === text && guest.status?.state !== undefined;
+    // A withdrawn condition gets another transition time in each report.
+    const comparable = findCondition(guest, "Ready")?.reason === NOT_CONFIRMED ? withoutTransitionTimes : String;
+    const isWritten = comparable(this.#written.get(name)) === comparable(text) && guest.status?.state !== undefined;
     if (isWritten && !this.#wasWithdrawn(guest)) return;
     if (isToStart?.(name) && this.#pending.defers(guest, status, clock.elapsedMs())) return;
     try {
@@ -433,6 +435,10 @@ export class GuestWatch {
     if (status.volumes?.some(isStale))
       await patchStatus(this.#options, GUESTS, written, { volumes: status.volumes }, written.metadata);
   }
+}
+
+function withoutTransitionTimes(json = ""): string {
+  return json.replaceAll(/"lastTransitionTime":"[^"]*"/g, "");
 }
 
 function runOf(number: number, startTime: string | undefined): NonNullable<GuestStatus["run"]> {
