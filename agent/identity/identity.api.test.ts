@@ -140,28 +140,30 @@ describe("the identity of an agent", { skip }, () => {
     const options = { client, host, clock, log, node: "n1", namespace: "lab" };
     const identity = new Identity(options);
     const [first] = await Promise.all([identity.current(["10.6.0.1"]), signAll()]);
-    assert.equal(first.renewed, true);
-    assert.equal(first.identity.ca, authority.cert);
-    assert.ok(new X509Certificate(first.identity.cert).checkPrivateKey(createPrivateKey(first.identity.key)));
+    assert.equal(first.ca, authority.cert);
+    assert.ok(new X509Certificate(first.cert).checkPrivateKey(createPrivateKey(first.key)));
     assert.equal(statSync(host.path(FILE)).mode & 0o777, 0o600);
     assert.ok(
       !(await requests()).some(({ spec }) => Buffer.from(spec.request, "base64").toString().includes("PRIVATE")),
     );
 
     const restarted = new Identity(options);
-    assert.deepEqual((await restarted.current([])).identity, first.identity, "an agent that restarts asks for nothing");
+    assert.deepEqual(await restarted.current([]), first, "an agent that restarts asks for nothing");
     clock.days = 59;
-    assert.equal((await restarted.current([])).renewed, false);
+    assert.deepEqual(await restarted.current([]), first);
     clock.days = 61;
     const [second] = await Promise.all([restarted.current([]), signAll()]);
-    assert.equal(second.renewed, true);
-    assert.notEqual(second.identity.key, first.identity.key, "with another key");
+    assert.notEqual(second.key, first.key, "with another key");
 
     clock.days = 400;
     const afterLongOff = new Identity(options);
     const [third] = await Promise.all([afterLongOff.current([]), signAll()]);
-    assert.equal(third.renewed, true, "a host that was off for longer than its certificate lives asks anew");
-    assert.ok(Date.parse(new X509Certificate(third.identity.cert).validTo) > clock.wallMs());
+    assert.notEqual(
+      third.key,
+      second.key,
+      "a host that was off for longer than its certificate lives requests a new one",
+    );
+    assert.ok(Date.parse(new X509Certificate(third.cert).validTo) > clock.wallMs());
 
     await client.mergePatch(
       CONFIG_MAPS,

@@ -60,7 +60,7 @@ export class Identity {
    * @param addresses the node's own addresses, for the certificate. May be empty when there is a valid certificate.
    * @throws QuorateError NoAuthority, NotSigned (transient)
    */
-  current(addresses: readonly string[]): Promise<{ identity: TlsIdentity; renewed: boolean }> {
+  current(addresses: readonly string[]): Promise<TlsIdentity> {
     const turn = this.#turn.then(() => this.#current(addresses));
     this.#turn = turn.catch(() => undefined);
     return turn;
@@ -76,7 +76,7 @@ export class Identity {
     throw new QuorateError("NotSigned", `node "${this.#options.node}" has no certificate for transfers yet`);
   }
 
-  async #current(addresses: readonly string[]): Promise<{ identity: TlsIdentity; renewed: boolean }> {
+  async #current(addresses: readonly string[]): Promise<TlsIdentity> {
     const { client, namespace, host, clock, log, node } = this.#options;
     const config = await client.get(CONFIG_MAPS, { namespace, name: "quorate-ca" });
     const authority = config?.data?.["ca.crt"];
@@ -94,7 +94,7 @@ export class Identity {
       held.authority === authority &&
       now < held.notBefore + (held.notAfter - held.notBefore) * RENEW_AT
     ) {
-      return { identity: held.identity, renewed: false };
+      return held.identity;
     }
     this.#pending ??= await this.#ask(addresses);
     const { name, keyPem } = this.#pending;
@@ -105,7 +105,7 @@ export class Identity {
     await IDENTITY.write(host, `${folder}/identity.json`, { key: keyPem, cert, authority });
     log.info({ node }, "a certificate for transfers was issued");
     this.#held = holding(keyPem, cert, authority);
-    return { identity: this.#held.identity, renewed: true };
+    return this.#held.identity;
   }
 
   get #folder(): string {

@@ -139,7 +139,7 @@ export class NodeReplication {
   }
 
   async identity() {
-    return (await this.#transport.identity.current(this.addresses().slice(-1))).identity;
+    return await this.#transport.identity.current(this.addresses().slice(-1));
   }
 
   /** This node's, in the network or on its links. */
@@ -407,7 +407,7 @@ export class NodeReplication {
       const message = `node "${targetName}" has no address in ${network ?? "the links"}; give it one, or choose another network for copies`;
       throw new QuorateError("NetworkUnreachable", message);
     }
-    const { identity } = await this.#transport.identity.current([]);
+    const identity = await this.#transport.identity.current([]);
     return {
       node: targetName,
       addresses,

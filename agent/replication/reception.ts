@@ -57,6 +57,7 @@ export class Reception {
   readonly #options: ReceptionOptions;
   readonly #starts = new KeyedMutex();
   #server: TransferServer | undefined;
+  #served: TlsIdentity | undefined;
   #identityAt = Number.NEGATIVE_INFINITY;
 
   constructor(options: ReceptionOptions) {
@@ -95,12 +96,13 @@ export class Reception {
     const address = this.#address();
     const now = this.#options.clock.elapsedMs();
     if (address === undefined || (this.#server !== undefined && now - this.#identityAt < IDENTITY_EVERY_MS)) return;
-    const { identity } = await this.#options.transport.identity.current([address]);
+    const identity = await this.#options.transport.identity.current([address]);
     this.#identityAt = now;
     await this.#starts.run("server", async () => {
       if (this.#server === undefined) await this.#startServer(identity, address);
       // A sender may have renewed the certificate since the last check.
-      else this.#server.setIdentity(identity);
+      else if (identity !== this.#served) this.#server.setIdentity(identity);
+      this.#served = identity;
     });
   }
 

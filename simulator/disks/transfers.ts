@@ -66,7 +66,7 @@ export class Transfers {
     const { agent, pool } = access;
     const identity = { ca: "", cert: "", key: "" };
     return {
-      identity: { current: async () => ({ identity, renewed: false }), last: async () => identity },
+      identity: { current: async () => identity, last: async () => identity },
       serve: async (options) => this.#serve(pool.node, { ...options, clock: agent }, agent, options.listen.port),
       connect: ({ node }) => this.to(access, node, () => this.#servers.get(node)),
     };
