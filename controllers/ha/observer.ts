@@ -118,7 +118,7 @@ export class LeaseObserver {
     this.#observations = observeLeases(this.#observations, samples, nodes, now, parameters);
     this.#gate = input.quorumOverride ? {} : observeLeases(this.#gate, samples, nodes, now, parameters);
     const membership = currentMembership(this.#observations, now, parameters);
-    const { quorate, members, alive, spokeAt } = membership;
+    const { quorate, members, confirmed, alive, spokeAt } = membership;
     const observations = this.#observations;
     const votes = { votes: input.votes.byNode, totalVotes: leastTotal(input.votes, observations) };
     const { leases, quorumOverride } = input;
@@ -131,16 +131,7 @@ export class LeaseObserver {
     const since = (node: string) => [node, this.#vacantSince.get(node) ?? now] as const;
     this.#vacantSince = new Map(vacant.map(since));
     const abandoned = vacant.filter((node) => this.#abandoned(node, input.leases, now));
-    this.#verdict = [quorate, [...members], [...this.#confirmedMembers(now)], [...alive], this.returns, abandoned].join(
-      "|",
-    );
-  }
-
-  /** Members by the reports that were seen to be renewed. */
-  #confirmedMembers(now: Milliseconds): ReadonlySet<string> {
-    if (this.#parameters === undefined) return NOBODY.members;
-    const renewed = Object.entries(this.#observations).filter(([, seen]) => seen.spoke);
-    return currentMembership(Object.fromEntries(renewed), now, this.#parameters).members;
+    this.#verdict = [quorate, [...members], [...confirmed], [...alive], this.returns, abandoned].join("|");
   }
 
   /** See `NodeView.abandoned`. */
@@ -244,8 +235,7 @@ export class LeaseObserver {
   }
 
   observations(input: ObserverInput, now: Milliseconds): Map<string, NodeObservation> {
-    const { members, alive, spokeAt } = this.membership(now);
-    const confirmed = this.#confirmedMembers(now);
+    const { members, confirmed, alive, spokeAt } = this.membership(now);
     return new Map(
       input.nodes.map((node) => {
         const { name } = node.metadata;
@@ -341,7 +331,13 @@ function overriddenAway(node: string): FenceVerdict {
   return { proven: false, reasons: [why] };
 }
 
-const NOBODY: MembershipView = { quorate: false, members: new Set(), alive: new Set(), spokeAt: new Map() };
+const NOBODY: MembershipView = {
+  quorate: false,
+  members: new Set(),
+  confirmed: new Set(),
+  alive: new Set(),
+  spokeAt: new Map(),
+};
 
 const UNSAFE: FenceVerdict = {
   proven: false,

@@ -414,6 +414,8 @@ export interface MembershipView {
   readonly alive: ReadonlySet<string>;
   /** Node -> when the newest renewal by its agent was seen, if that is fresh. The agent need not hold the Lease. */
   readonly spokeAt: ReadonlyMap<string, Milliseconds>;
+  /** The members by those reports that were seen to be renewed. */
+  readonly confirmed: ReadonlySet<string>;
 }
 
 /**
@@ -426,6 +428,7 @@ export function currentMembership(
   parameters: GateParameters,
 ): MembershipView {
   const members = new Set<string>();
+  const confirmed = new Set<string>();
   const alive = new Set<string>();
   const spokeAt = new Map<string, Milliseconds>();
   let quorate = false;
@@ -436,6 +439,7 @@ export function currentMembership(
     if (seen.report?.quorate !== true || !seen.report.members.includes(reporter)) continue;
     quorate = true;
     for (const member of seen.report.members) members.add(member);
+    if (seen.spoke) for (const member of seen.report.members) confirmed.add(member);
   }
-  return { quorate, members, alive, spokeAt };
+  return { quorate, members, confirmed, alive, spokeAt };
 }
