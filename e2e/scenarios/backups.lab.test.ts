@@ -230,6 +230,8 @@ describe("a machine is backed up", { skip }, () => {
     await until("the removal", async () =>
       (await backups(installed)).every(({ metadata }) => metadata.name !== "first"),
     );
+    // A lab that ends during the prune would leave restic's exclusive lock to the next one.
+    await until("the prune", async () => (await store("s3")).status?.lastPruneTime);
   });
 });
 
