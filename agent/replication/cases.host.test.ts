@@ -220,13 +220,14 @@ test(
 );
 
 test("properties of the source stay there; the copy inherits from where it lies", anyZfs, async () => {
-  await lab.n1.machine.zfs("set", "compression=on", dataset());
+  await lab.n1.machine.zfs("set", "compression=gzip", dataset());
   await lab.n1.machine.zfs("set", "org.example:mine=yes", dataset());
   assert.equal(reasonOf(await run()), "Succeeded");
   const [compression, mine] = (
     await shell(lab.n2, `zfs get -H -o value,source compression,org.example:mine ${dataset()}`)
   ).split("\n");
-  assert.equal(compression, "off\tdefault");
+  // The default depends on the release of ZFS.
+  assert.match(compression, /^(on|off)\tdefault$/);
   assert.equal(mine, "-\t-");
 });
 
