@@ -66,7 +66,7 @@ test("shares are mounted only around a run, and their failures have reasons", { 
     ...["qemu-system-x86_64", "-nodefaults", "-display", "none", "-nic", "none", "-no-reboot"],
     ...["-M", "q35", "-accel", "tcg", "-cpu", "Westmere", "-m", "1536", "-serial", `file:${folder}/console`],
     ...["-kernel", `${images}/vmlinux`, "-initrd", `${images}/initrd`],
-    ...["-append", "console=ttyS0 quiet mitigations=off cryptomgr.notests panic=-1"],
+    ...["-append", "console=ttyS0 quiet mitigations=off norandmaps cryptomgr.notests panic=-1"],
     ...[images, folder].flatMap((at) => ["-drive", `if=virtio,format=raw,snapshot=on,file=${at}/disk.raw`]),
   ];
   await run(["setpriv", "--pdeathsig", "KILL", ...qemu], { timeoutMs: 1_200_000 });

@@ -7,11 +7,11 @@ import { type MachineImages, SECOND_DISK_BYTES } from "./disk-image.ts";
  * a cheap one.
  */
 const HARDWARE = {
-  Watchdogs: { mebibytes: 1024, clock: "tsc=unstable clocksource=acpi_pm", cpu: ["Nehalem"] },
-  Storage: { mebibytes: 3072, clock: "tsc=reliable", cpu: ["Nehalem"] },
+  Watchdogs: { mebibytes: 1024, kernel: "tsc=unstable clocksource=acpi_pm", cpu: ["Nehalem"] },
+  Storage: { mebibytes: 3072, kernel: "tsc=reliable init_on_alloc=0", cpu: ["Nehalem"] },
   // Each instruction takes a nanosecond, and there are some for AES. Real time would measure the emulator, and what
   // else this machine does.
-  Bench: { mebibytes: 3072, clock: "tsc=reliable", cpu: ["Westmere", "-icount", "shift=0"] },
+  Bench: { mebibytes: 3072, kernel: "tsc=reliable", cpu: ["Westmere", "-icount", "shift=0"] },
 };
 
 export type Purpose = keyof typeof HARDWARE;
@@ -29,7 +29,7 @@ interface Layout {
 
 /** The command that runs a machine. */
 export function qemuArguments({ purpose, images, folder, console, secondDisk, state }: Layout): string[] {
-  const { mebibytes, clock, cpu } = HARDWARE[purpose];
+  const { mebibytes, kernel, cpu } = HARDWARE[purpose];
   const second = secondDisk ?? join(folder, "empty.raw");
   if (!existsSync(second)) {
     writeFileSync(second, "");
@@ -44,7 +44,8 @@ export function qemuArguments({ purpose, images, folder, console, secondDisk, st
     ...["-M", "q35", "-accel", "tcg,tb-size=256", "-cpu", ...cpu, "-smp", "1", "-m", String(mebibytes)],
     ...["-rtc", "clock=vm", "-nic", "none", "-device", "virtio-rng-pci"],
     ...["-kernel", images.kernel, "-initrd", images.initrd],
-    ...["-append", `console=ttyS0 mitigations=off random.trust_cpu=on ${clock}`],
+    // With random addresses, the emulator translates a program again on each start.
+    ...["-append", `console=ttyS0 mitigations=off random.trust_cpu=on norandmaps ${kernel}`],
     ...["-chardev", `file,id=console,path=${console}`, "-serial", "chardev:console"],
     ...["-qmp", `unix:${join(folder, "control")},server=on,wait=off`],
     ...["-chardev", `socket,id=agent,path=${join(folder, "agent")},server=on,wait=off`, "-device", "virtio-serial-pci"],
