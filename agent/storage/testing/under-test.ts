@@ -2,6 +2,7 @@
  * The storage on which the tests of replication run. `QUORATE_STORAGE` chooses it; `make test-long` goes through all.
  */
 import assert from "node:assert/strict";
+import { randomUUID } from "node:crypto";
 import { basename } from "node:path";
 import { Machine, whyNoMachine } from "../../../lab/machines/machine.ts";
 import { openSsh } from "../../../lab/machines/ssh.ts";
@@ -74,6 +75,12 @@ export function hostAt(reach: StorageHost["reach"]): Host {
   return commands as Host;
 }
 
+/**
+ * All machines resume from one saved state, and would give unrelated snapshots the same GUID. ZFS takes its seed from
+ * the kernel when it is loaded. 0x5207 is RNDRESEEDCRNG.
+ */
+const RESEED = 'open(my $f, ">", "/dev/urandom") or die; syswrite($f, $ARGV[0]); ioctl($f, 0x5207, 0) or die';
+
 let machines = 0;
 
 /** A virtual machine. Its crash is a power cut. */
@@ -87,6 +94,8 @@ async function startKernelZfs(poolBytes: number): Promise<StorageHost> {
   const host = hostAt(reach);
   const run = async (command: string, ...args: string[]) =>
     (await host.run(command, args, { timeoutMs: 300_000 })).stdout;
+  await run("perl", "-e", RESEED, randomUUID());
+  await run("sh", "-ec", "rmmod zfs spl; modprobe zfs");
   await run(
     "sh",
     "-ec",
