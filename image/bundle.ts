@@ -6,7 +6,7 @@ import { pageFiles } from "../plugin/ui/files.ts";
 const repository = join(import.meta.dirname, "..");
 
 /** Parts of the program that only make sense in a checkout: they build and start things for tests. */
-const ONLY_IN_CHECKOUT = /^(lab|kube\/testing)\//;
+const ONLY_IN_CHECKOUT = /^(lab|kube\/testing\/control-plane)\//;
 
 /**
  * Bundles main.ts into `folder` as ES modules, one chunk a part, so that the keeper still loads little, with koffi and

@@ -6,7 +6,7 @@ import { chmodSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "nod
 import { open } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { after, afterEach, before, describe, test } from "node:test";
-import { ManualClock } from "../../../kube/testing/index.ts";
+import { ManualClock } from "../../../kube/testing/manual-clock.ts";
 import { systemClock } from "../../../lib/clock.ts";
 import { processLog } from "../../../lib/log.ts";
 import { Seeds } from "../../cloud-init/index.ts";
