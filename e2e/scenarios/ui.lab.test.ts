@@ -310,7 +310,7 @@ describe("the page and the dashboard on a lab", { skip: whyNoLab() ?? false }, (
     };
     await suspendJobs(true);
     await n2.run("rm", ["-rf", staging]);
-    await n2.run("touch", [staging]);
+    await n2.run("install", ["-D", "/dev/null", staging]);
     const used = Number(await n1.output("zfs", ["get", "-Hpo", "value", "used", "tank/guests"]));
     await n1.run("zfs", ["set", `quota=${used + 2 ** 20}`, "tank/guests"]);
     try {
