@@ -10,7 +10,9 @@ test("a restarted agent cleans up once after a mirror that its predecessor saw, 
     metadata: { name, uid: name, annotations: index === 0 ? { [MIRROR_ANNOTATION]: "west" } : {} },
     status: { nodeName: "n1", lastNodeName: "n1", vmid: 100 + index },
   }));
+  const warnings = [];
   const parts = {
+    log: { warn: (_, message) => warnings.push(message) },
     clock,
     node: "n1",
     namespace: "lab",
@@ -18,7 +20,10 @@ test("a restarted agent cleans up once after a mirror that its predecessor saw, 
     mirror: () => undefined,
     host: {
       readFile: async (path) => files.get(path),
-      writeFileAtomic: async (path, text) => files.set(path, text),
+      writeFileAtomic: async (path, text) => {
+        if (warnings.length === 0) throw new Error("disk full");
+        files.set(path, text);
+      },
       folders: { make: async () => {} },
     },
     locks: { acquire: async (name) => void cleaned.push(name) },
@@ -35,6 +40,7 @@ test("a restarted agent cleans up once after a mirror that its predecessor saw, 
   };
   await runAgent();
   assert.deepEqual(cleaned, []);
+  assert.match(warnings.join(), /cannot save the mirrored guests: .*disk full/);
   guests[0].metadata.annotations = {};
   await runAgent();
   await runAgent();

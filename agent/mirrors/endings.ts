@@ -2,18 +2,14 @@ import { type Guest, MIRROR_ANNOTATION } from "../../crds/index.ts";
 import { TaskRunner } from "../../kube/index.ts";
 import { classify, QuorateError } from "../../lib/errors.ts";
 import { SourceTurns } from "../replication/index.ts";
-import { list, PATHS, record, StateFile, text } from "../runtime/index.ts";
 import { isNeeded, ownerId } from "../storage/index.ts";
+import { MirroredGuests } from "./mirrored-guests.ts";
 import type { MirrorParts } from "./parts.ts";
 import { heldOf, isOwn } from "./roles.ts";
 import { driverOf } from "./volumes.ts";
 
 /** A GuestMirror that a Mirror still wants is back within seconds, and needs its snapshots. */
 const GRACE_MS = 30_000;
-
-/** The uids of the guests that were seen mirrored. Without it, their snapshots stay. */
-const SEEN = new StateFile<{ guests: readonly string[] }>(record({ guests: list(text) }), { use: undefined });
-const SAVE = "save";
 
 /**
  * Removes the snapshots of a mirror that has ended from the disks of a guest here. They would hold old data for ever.
@@ -22,49 +18,32 @@ const SAVE = "save";
 export class Endings {
   readonly #parts: MirrorParts;
   readonly #tasks: TaskRunner;
-  /** By the uid of a Guest: when it was last seen mirrored, on the clock's elapsedMs. */
-  readonly #seen = new Map<string, number>();
-  /** The uids in the file. Undefined until it is read. */
-  #saved: readonly string[] | undefined;
+  readonly #mirrored: MirroredGuests;
 
   constructor(parts: MirrorParts) {
     this.#parts = parts;
     this.#tasks = new TaskRunner({ name: "mirror-endings", clock: parts.clock });
+    this.#mirrored = new MirroredGuests(parts);
   }
 
   reconcile(): void {
     const { caches, clock, node, mirror } = this.#parts;
+    const { seenAt } = this.#mirrored;
     const here = caches.guests().filter(({ status }) => status?.nodeName === node && status.lastNodeName === node);
-    for (const uid of this.#seen.keys()) if (!here.some(({ metadata }) => metadata.uid === uid)) this.#seen.delete(uid);
+    for (const uid of seenAt.keys()) if (!here.some(({ metadata }) => metadata.uid === uid)) seenAt.delete(uid);
     for (const guest of here) {
       const { name, uid = "", annotations } = guest.metadata;
-      const seenMs = this.#seen.get(uid) ?? Number.POSITIVE_INFINITY;
-      if (annotations?.[MIRROR_ANNOTATION] !== undefined) this.#seen.set(uid, clock.elapsedMs());
+      const seenMs = seenAt.get(uid) ?? Number.POSITIVE_INFINITY;
+      if (annotations?.[MIRROR_ANNOTATION] !== undefined) seenAt.set(uid, clock.elapsedMs());
       else if (clock.elapsedMs() - seenMs >= GRACE_MS && !mirror(name) && this.#tasks.isDue(uid, `${seenMs}`))
         this.#tasks.start(uid, `${seenMs}`, (_, failures) => this.#forget(guest, failures));
     }
-    void this.#tasks.cancelAll((key) => key !== SAVE && !this.#seen.has(key));
-    const change = JSON.stringify([this.#saved, [...this.#seen.keys()]]);
-    if (this.#tasks.isDue(SAVE, change)) this.#tasks.start(SAVE, change, () => this.#save());
+    void this.#tasks.cancelAll((uid) => !seenAt.has(uid));
+    this.#mirrored.reconcile();
   }
 
-  close(): Promise<void> {
-    return this.#tasks.cancelAll();
-  }
-
-  /** The first call takes over what an earlier agent has seen. */
-  async #save(): Promise<void> {
-    const { host, clock, namespace } = this.#parts;
-    const path = `${PATHS.mirrored}/${namespace}.json`;
-    if (this.#saved === undefined) {
-      this.#saved = (await SEEN.read(host, path))?.guests ?? [];
-      for (const uid of this.#saved) this.#seen.set(uid, clock.elapsedMs());
-    }
-    const guests = [...this.#seen.keys()].sort();
-    if (guests.join() === this.#saved.join()) return;
-    await host.folders.make(PATHS.mirrored, 0o700);
-    await SEEN.write(host, path, { guests });
-    this.#saved = guests;
+  async close(): Promise<void> {
+    await Promise.all([this.#tasks.cancelAll(), this.#mirrored.close()]);
   }
 
   async #forget(guest: Guest, failures: number): Promise<void> {
@@ -88,7 +67,7 @@ export class Endings {
         }
       });
       if (kept.length > 0) throw new QuorateError("Locked", `a RecoveryPoint or a hold depends on ${kept[0]}`);
-      this.#seen.delete(uid);
+      this.#mirrored.seenAt.delete(uid);
     } catch (error) {
       log[failures === 0 ? "warn" : "debug"](
         { guest: name },
