@@ -1,11 +1,11 @@
-import { type Guest, MIRROR_ANNOTATION } from "../../crds/index.ts";
+import { type Guest, MIRROR_ANNOTATION, missingRecordHold } from "../../crds/index.ts";
 import { TaskRunner } from "../../kube/index.ts";
 import { classify, QuorateError } from "../../lib/errors.ts";
 import { SourceTurns } from "../replication/index.ts";
-import { isNeeded, ownerId } from "../storage/index.ts";
-import { MirroredGuests } from "./mirrored-guests.ts";
+import { isNeeded, mirrorEpochOn, ownerId } from "../storage/index.ts";
 import type { MirrorParts } from "./parts.ts";
 import { heldOf, isOwn } from "./roles.ts";
+import { SeenGuests } from "./seen-guests.ts";
 import { driverOf } from "./volumes.ts";
 
 /** A GuestMirror that a Mirror still wants is back within seconds, and needs its snapshots. */
@@ -18,12 +18,12 @@ const GRACE_MS = 30_000;
 export class Endings {
   readonly #parts: MirrorParts;
   readonly #tasks: TaskRunner;
-  readonly #mirrored: MirroredGuests;
+  readonly #mirrored: SeenGuests;
 
   constructor(parts: MirrorParts) {
     this.#parts = parts;
     this.#tasks = new TaskRunner({ name: "mirror-endings", clock: parts.clock });
-    this.#mirrored = new MirroredGuests(parts);
+    this.#mirrored = new SeenGuests(parts);
   }
 
   reconcile(): void {
@@ -58,7 +58,11 @@ export class Endings {
     try {
       await turns.take(async () => {
         const volumes = storages.replicatedVolumes(guest).filter(({ storage }) => storages.of(storage)?.replication);
-        for (const { volume, state } of (await heldOf(volumes, this.#parts)).filter(isOwn)) {
+        const held = await heldOf(volumes, this.#parts);
+        // A restore of etcd removes the annotation too. Then only these snapshots tell that it may run at the peer.
+        const hold = missingRecordHold(guest, undefined, mirrorEpochOn(held.map(({ state }) => state)));
+        if (hold !== undefined) throw new QuorateError("Locked", hold.message);
+        for (const { volume, state } of held.filter(isOwn)) {
           const { replication } = driverOf(this.#parts, volume);
           // One may be the only base of another node's copy.
           const old = state.versions.filter((version) => version.job === job && !isNeeded(version, state, others));

@@ -6,7 +6,7 @@ import type { MirrorParts } from "./parts.ts";
 const FILE = new StateFile<{ guests: readonly string[] }>(record({ guests: list(text) }), { use: undefined });
 
 /** The guests of this node that were seen mirrored. A file keeps them across restarts of the agent. */
-export class MirroredGuests {
+export class SeenGuests {
   /** By the uid of a Guest: when it was last seen mirrored, on the clock's elapsedMs. */
   readonly seenAt = new Map<string, number>();
   readonly #parts: MirrorParts;
