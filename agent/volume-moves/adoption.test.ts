@@ -45,6 +45,15 @@ test("a disk that a move left before an adoption is retired, unless it is newer 
   assert.deepEqual(disks.foreign, disk("other", 1));
 });
 
+test("a copy that got the adopted uid for a move is retired when the move is withdrawn", async () => {
+  const disks = { tank: { guest: "new" }, fast: { guest: "old", replicaOf: "100-0" } };
+  for (const wanted of ["fast", "tank"]) {
+    const { parts, guest } = adopted(disks, wanted);
+    await sweep(parts, guest);
+  }
+  assert.equal(disks.fast.end, "retired");
+});
+
 test("under an earlier uid, a copy is never destroyed, and a shared disk stays", async () => {
   const disks = {
     tank: { guest: "new" },

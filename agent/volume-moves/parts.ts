@@ -48,15 +48,12 @@ export function storageInStatus({ status }: Guest, volume: string): string | und
   return status?.volumes?.find(({ name }) => name === volume)?.storageName;
 }
 
-/**
- * An adoption renews the uid only on the storage that a volume is on, and a move may have left a disk on another.
- * @returns whether the disk had an earlier uid
- */
+/** An adoption renews the uid only on the storage that a volume is on, and a move may have left a disk on another. */
 export async function adoptLeftover(
   parts: MoveParts,
   { metadata: { uid }, status }: Guest,
   ref: VolumeRef,
-): Promise<boolean> {
-  if (uid === undefined || !status?.adoptedFrom?.length) return false;
-  return (await parts.storages.of(ref.storage)?.giveTo(ref, status.adoptedFrom, uid)) ?? false;
+): Promise<void> {
+  if (uid === undefined || !status?.adoptedFrom?.length) return;
+  await parts.storages.of(ref.storage)?.giveTo(ref, status.adoptedFrom, uid);
 }

@@ -43,10 +43,10 @@ export async function sweep(parts: MoveParts, { metadata: { name, uid } }: Guest
       if (stray?.partial !== undefined && !stray.exists) await driver.replication?.remove(ref, `${vmid}-0`);
       if (stray?.exists !== true || isNewer(stray, valid)) continue;
       // A shared disk has no lineage, so it may be newer than the adopted one.
-      const isAdopted = !driver.shared && (await adoptLeftover(parts, guest, ref));
+      if (!driver.shared) await adoptLeftover(parts, guest, ref);
       if ((await driver.list()).find(({ id }) => id.vmid === vmid && id.volume === volume)?.guest !== uid) continue;
-      // Run numbers can repeat after an adoption.
-      if (!isAdopted && stray.replicaOf !== undefined && addsNothing(stray, valid))
+      // Run numbers can repeat after an adoption, and an earlier sweep may have renewed the uid.
+      if (!guest.status?.adoptedFrom?.length && stray.replicaOf !== undefined && addsNothing(stray, valid))
         await driver.replication?.remove(ref, stray.replicaOf);
       else await retire(parts, ref);
       log.info({ guest: name, volume, storage }, "the volume was removed from a storage that it does not use");
