@@ -6,6 +6,7 @@ import { isNeeded, mirrorEpochOn, ownerId } from "../storage/index.ts";
 import type { MirrorParts } from "./parts.ts";
 import { heldOf, isOwn } from "./roles.ts";
 import { SeenGuests } from "./seen-guests.ts";
+import type { SpentReleases } from "./spent-releases.ts";
 import { driverOf } from "./volumes.ts";
 
 /** A GuestMirror that a Mirror still wants is back within seconds, and needs its snapshots. */
@@ -19,9 +20,11 @@ export class Endings {
   readonly #parts: MirrorParts;
   readonly #tasks: TaskRunner;
   readonly #mirrored: SeenGuests;
+  readonly #releases: SpentReleases;
 
-  constructor(parts: MirrorParts) {
+  constructor(parts: MirrorParts, releases: SpentReleases) {
     this.#parts = parts;
+    this.#releases = releases;
     this.#tasks = new TaskRunner({ name: "mirror-endings", clock: parts.clock });
     this.#mirrored = new SeenGuests(parts);
   }
@@ -59,8 +62,9 @@ export class Endings {
       await turns.take(async () => {
         const volumes = storages.replicatedVolumes(guest).filter(({ storage }) => storages.of(storage)?.replication);
         const held = await heldOf(volumes, this.#parts);
+        const current = await this.#releases.strip(guest);
         // A restore of etcd removes the annotation too. Then only these snapshots tell that it may run at the peer.
-        const hold = missingRecordHold(guest, undefined, mirrorEpochOn(held.map(({ state }) => state)));
+        const hold = missingRecordHold(current, undefined, mirrorEpochOn(held.map(({ state }) => state)));
         if (hold !== undefined) throw new QuorateError("Locked", hold.message);
         for (const { volume, state } of held.filter(isOwn)) {
           const { replication } = driverOf(this.#parts, volume);

@@ -27,6 +27,7 @@ import type { MirrorOptions, MirrorParts } from "./parts.ts";
 import { Receiver } from "./receiver.ts";
 import { heldOf } from "./roles.ts";
 import { Sender } from "./sender.ts";
+import { SpentReleases } from "./spent-releases.ts";
 import { targetAt } from "./target.ts";
 import { isContainer, isReleased, mirroredGuest } from "./volumes.ts";
 
@@ -35,6 +36,7 @@ const IDENTITY_EVERY_MS = 30_000;
 /** As for the last run of a job. */
 const LAST_WITHIN_MS = 60_000;
 const LAST_POLL_MS = 100;
+const SPENT_HINT = " (its present value was used before the last mirror: set a new one, with --overwrite)";
 
 /** This node's part in all mirrors: links with peers, statements, sending, receiving, and the roles of the volumes. */
 export class NodeMirrors {
@@ -46,6 +48,7 @@ export class NodeMirrors {
   readonly #sender: Sender;
   readonly #holder: Holder;
   readonly #endings: Endings;
+  readonly #releases: SpentReleases;
   readonly #demotions: Demotions;
   readonly #contacts = new Map<string, Contact>();
   #identity: { readonly value: TlsIdentity; readonly atMs: number } | undefined;
@@ -72,7 +75,8 @@ export class NodeMirrors {
     const changed = (vmid: number) => this.#holder.changed(vmid);
     this.#holder = new Holder(this.#parts, wake);
     this.#demotions = new Demotions(this.#parts);
-    this.#endings = new Endings(this.#parts);
+    this.#releases = new SpentReleases(this.#parts);
+    this.#endings = new Endings(this.#parts, this.#releases);
     this.#receiver = new Receiver(this.#parts, changed);
     this.#links = (network ?? ((ends) => this.#sockets(ends, wake)))({
       answer: (link, op, body) => this.#answer(link, op, body),
@@ -112,7 +116,7 @@ export class NodeMirrors {
       }),
     ]);
     unsubscribe();
-    await Promise.all([this.#endings.close(), this.#demotions.close()]);
+    await Promise.all([this.#endings.close(), this.#releases.close(), this.#demotions.close()]);
     await Promise.all([this.#sender.close(), this.#holder.close(), this.#links.close(), this.#receiver.abort()]);
     await Promise.all([...this.#contacts.values()].map((contact) => contact.close()));
     await Promise.all([this.#peers.stop(), this.#mirrors.stop()]);
@@ -143,13 +147,16 @@ export class NodeMirrors {
       // A storage that fails is the matter of the start's next steps.
       const copies = await held.catch(() => []);
       const isStandby = copies.some(({ volume, state }) => state.replicaOf === ownerId(volume.vmid, "mirror"));
-      if (!isStandby || annotations[WITHOUT_PEER_ANNOTATION] !== undefined) {
-        const hold = missingRecordHold(guest, undefined, mirrorEpochOn(copies.map(({ state }) => state)));
+      const current = await this.#releases.strip(guest);
+      const confirmation = current.metadata.annotations?.[WITHOUT_PEER_ANNOTATION];
+      const hint = confirmation === annotations[WITHOUT_PEER_ANNOTATION] ? "" : SPENT_HINT;
+      if (!isStandby || confirmation !== undefined) {
+        const hold = missingRecordHold(current, undefined, mirrorEpochOn(copies.map(({ state }) => state)));
         if (hold === undefined) return;
-        throw new StartRefused(hold.reason, hold.message);
+        throw new StartRefused(hold.reason, hold.message + hint);
       }
       const message = `Guest "${name}" is not started: its disks on ${node} are the standby copy of a mirror, so it may run at the peer. Pair the sites and promote it; or, if it runs nowhere else: kubectl annotate guest ${name} -n ${namespace} ${WITHOUT_PEER_ANNOTATION}=true`;
-      throw new StartRefused("WaitsForPeer", message);
+      throw new StartRefused("WaitsForPeer", message + hint);
     }
     const epoch = epochOn((await held).map(({ state }) => state));
     const { status } = (await client.get(GUEST_MIRRORS, { namespace, name })) ?? {};
@@ -196,6 +203,7 @@ export class NodeMirrors {
     const peers = this.#peers.list(namespace);
     for (const name of this.#contacts.keys()) if (this.#parts.peer(name) === undefined) this.#contacts.delete(name);
     if (isInTouch()) for (const peer of peers) this.#contactOf(peer.metadata.name).reconcile(peer);
+    if (isInTouch()) this.#releases.reconcile();
     if (isInTouch()) this.#demotions.reconcile(this.#mayAct());
     // When all hosts shut down together, the last ones have no quorum.
     if (this.#mayAct() || (isInTouch() && this.#parts.shutdown.requested)) this.#sender.reconcile();

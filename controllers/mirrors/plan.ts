@@ -167,7 +167,10 @@ function finalize(site: Site, record: GuestMirror): Work {
   const isFree =
     guest !== undefined && status?.phase === "Active" && isCleared(record, site.cluster, site.overlap.renewed);
   const note = `the mirror of "${metadata.name}" has ended at this site; ${status?.role === "Standby" ? `its copy (vmid ${status.vmid}) stays until kubectl quorate remove destroys it` : "the peer keeps its copy"}`;
-  const ended = { [MIRROR_ANNOTATION]: null, [MIRROR_ENDED_ANNOTATION]: `${record.spec.id}/${status?.epoch}` };
+  const ended = {
+    [MIRROR_ANNOTATION]: null,
+    [MIRROR_ENDED_ANNOTATION]: `${record.spec.id}/${status?.epoch}/${metadata.deletionTimestamp}`,
+  };
   return inOrder(
     isFree ? annotate(GUESTS, guest, ended) : NOTHING,
     setFinalizers(

@@ -22,8 +22,8 @@ export const MIRROR_PORT = 8474;
  */
 export const MIRROR_ANNOTATION = "quorate.dev/mirror";
 /**
- * Annotation of a Guest whose mirror has ended while this site was its primary: `<spec.id>/<epoch>`. The disks forget
- * the epoch with the mirror's snapshots.
+ * Annotation of a Guest whose mirror has ended while this site was its primary: `<spec.id>/<epoch>/<time>`. The disks
+ * forget the epoch with the mirror's snapshots. The time only tells one end from another, and may be absent.
  */
 export const MIRROR_ENDED_ANNOTATION = "quorate.dev/mirror-ended";
 /**
@@ -33,7 +33,8 @@ export const MIRROR_ENDED_ANNOTATION = "quorate.dev/mirror-ended";
 export const PROMOTION_ANNOTATION = "quorate.dev/promotion";
 /**
  * Annotation of a GuestMirror: a person confirms that the peer does not run the guest. The value is
- * `status.contactRequest`, so that it counts once. On a Guest without a GuestMirror, any value confirms the same.
+ * `status.contactRequest`, so that it counts once. On a Guest without a GuestMirror, any value confirms the same,
+ * unless the Guest had it before its last mirror.
  */
 export const WITHOUT_PEER_ANNOTATION = "quorate.dev/without-peer";
 

@@ -11,6 +11,7 @@ import {
   GUESTS,
   HA_RESOURCES,
   MIRROR_ANNOTATION,
+  MIRROR_ENDED_ANNOTATION,
   MIRRORS,
   REPLICATION_JOBS,
   WITHOUT_PEER_ANNOTATION,
@@ -105,6 +106,63 @@ describe("a guest whose disks were mirrored", () => {
       await reapply(sites, sites.a, manifestsOf(sites.a, [...KINDS, CLUSTER_PEERS, MIRRORS, GUEST_MIRRORS], "Backup"));
       await sites.run(25);
       assert.equal(shown(sites, "Fresh"), "Copied");
+      sites.a.powerOff(sites.a.nodes.slice(0, 1));
+      await sites.until("the failover", () => sites.guests.nodesOf(GUEST).join() === "a2");
+    });
+});
+
+describe("a guest that is mirrored a second time", () => {
+  const BACKUPS = {
+    "no annotation": { [MIRROR_ENDED_ANNOTATION]: null },
+    "the end of the first mirror": {},
+    "a confirmation": { [MIRROR_ENDED_ANNOTATION]: null, [WITHOUT_PEER_ANNOTATION]: "true" },
+  };
+
+  async function endMirror(sites: TwoSites): Promise<void> {
+    await edit(sites.a, MIRRORS, "all", { spec: { guestNames: ["other"] } });
+    // The clearance counts once the controllers have seen the Leases renewed.
+    await sites.run(15);
+    await sites.a.admin.delete(GUEST_MIRRORS, keyOf(GUEST));
+    await sites.run(2);
+    assert.ok(sites.a.api.peek(GUESTS, keyOf(GUEST))?.metadata.annotations?.[MIRROR_ENDED_ANNOTATION]);
+  }
+
+  async function mirrorAgain(sites: TwoSites): Promise<void> {
+    await edit(sites.a, MIRRORS, "all", { spec: { guestNames: [GUEST], setAside: true } });
+    await sites.until("the new mirror", () => sites.a.record(GUEST)?.status?.sent !== undefined);
+    await sites.run(5);
+  }
+
+  for (const [what, annotations] of Object.entries(BACKUPS))
+    for (const hasHa of LONG ? [true, false] : [true])
+      it(`is held after a promotion and an etcd restore with ${what}${hasHa ? "" : ", without HA"}`, async () => {
+        using sites = await TwoSites.mirrored(hasHa ? {} : { service: { run_strategy: "Always" } });
+        const { a, b, link } = sites;
+        await endMirror(sites);
+        await sites.run(40);
+        await edit(a, GUESTS, GUEST, { metadata: { annotations } });
+        await sites.run(2);
+        const restore = a.api.backup();
+        await mirrorAgain(sites);
+        link.isUp = false;
+        a.powerOff();
+        assert.equal(await outcomeOf(sites, sites.promote(b, "Unplanned")), "Completed");
+        restore();
+        a.powerOn();
+        await sites.run(180);
+        assert.deepEqual([sites.runsAt, sites.violations], ["b", []]);
+        assert.equal(findCondition(a.api.peek(GUESTS, keyOf(GUEST)), "Ready")?.reason, "MirrorMissing");
+        b.powerOff();
+        await edit(a, GUESTS, GUEST, { metadata: { annotations: { [WITHOUT_PEER_ANNOTATION]: "again" } } });
+        await sites.until("the confirmed start", () => sites.runsAt === "a");
+      });
+
+  if (LONG)
+    it("fails over right after the second end", async () => {
+      using sites = await TwoSites.mirrored(REPLICATED);
+      await endMirror(sites);
+      await mirrorAgain(sites);
+      await endMirror(sites);
       sites.a.powerOff(sites.a.nodes.slice(0, 1));
       await sites.until("the failover", () => sites.guests.nodesOf(GUEST).join() === "a2");
     });

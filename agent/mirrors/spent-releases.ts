@@ -1,0 +1,98 @@
+import { type Guest, MIRROR_ANNOTATION, MIRROR_ENDED_ANNOTATION, WITHOUT_PEER_ANNOTATION } from "../../crds/index.ts";
+import { TaskRunner } from "../../kube/index.ts";
+import { list, longText, PATHS, record, StateFile, text } from "../runtime/index.ts";
+import type { MirrorParts } from "./parts.ts";
+
+/** An annotation that lets a Guest start without a GuestMirror. */
+interface Release {
+  readonly uid: string;
+  readonly key: string;
+  readonly value: string;
+  /** The guest was mirrored again afterwards. */
+  readonly isSpent?: true;
+}
+
+const LONGEST_ANNOTATION = 256 * 1024;
+const KEYS = [MIRROR_ENDED_ANNOTATION, WITHOUT_PEER_ANNOTATION];
+const FILE = new StateFile<{ releases: readonly Release[] }>(
+  record({ releases: list(record({ uid: text, key: text, value: longText(LONGEST_ANNOTATION) })) }),
+  { remedy: "Remove it, if no formerly mirrored guest runs at the other site" },
+);
+
+/**
+ * Recognizes a release that an etcd restore has brought back. Hosts that boot into a restored store do not notice the
+ * restore, and a second mirror has the epoch of the first. It covers the guests of all nodes, because they fail over.
+ */
+export class SpentReleases {
+  readonly #parts: MirrorParts;
+  readonly #tasks: TaskRunner;
+  readonly #path: string;
+
+  constructor(parts: MirrorParts) {
+    this.#parts = parts;
+    this.#path = `${PATHS.mirrored}/${parts.namespace}.releases.json`;
+    this.#tasks = new TaskRunner({
+      name: "mirror-releases",
+      clock: parts.clock,
+      onEnd: (path, { error, failures }) => {
+        if (error && failures === 1) parts.log.warn({ path }, `cannot save the ends of mirrors: ${error.message}`);
+      },
+    });
+  }
+
+  /** Updates the file in the background. */
+  reconcile(): void {
+    const guests = this.#parts.caches.guests();
+    const change = JSON.stringify([guests.flatMap(releasesOf), guests.filter(isMirrored).map(uidOf)]);
+    if (this.#tasks.isDue(this.#path, change)) this.#tasks.start(this.#path, change, () => this.#save(guests));
+  }
+
+  /** The Guest without the releases that are spent. */
+  async strip(guest: Guest): Promise<Guest> {
+    if (releasesOf(guest).length === 0) return guest;
+    const annotations = { ...guest.metadata.annotations };
+    for (const release of await this.#read())
+      if (release.isSpent && has(guest, release)) delete annotations[release.key];
+    return { ...guest, metadata: { ...guest.metadata, annotations } };
+  }
+
+  close(): Promise<void> {
+    return this.#tasks.cancelAll();
+  }
+
+  async #read(): Promise<readonly Release[]> {
+    return (await FILE.read(this.#parts.host, this.#path))?.releases ?? [];
+  }
+
+  async #save(guests: readonly Guest[]): Promise<void> {
+    const { host } = this.#parts;
+    const known = await this.#read();
+    const releases = nextReleases(known, guests);
+    if (JSON.stringify(releases) === JSON.stringify(known)) return;
+    await host.folders.make(PATHS.mirrored, 0o700);
+    await FILE.write(host, this.#path, { releases });
+  }
+}
+
+/** Those of deleted Guests stay, because a restore brings them back too. */
+function nextReleases(known: readonly Release[], guests: readonly Guest[]): Release[] {
+  const mirrored = new Map(guests.filter(isMirrored).map((guest) => [uidOf(guest), guest]));
+  const isNew = ({ uid, key, value }: Release) =>
+    !known.some((one) => one.uid === uid && one.key === key && one.value === value);
+  return [...known, ...guests.flatMap(releasesOf).filter(isNew)].map((release): Release => {
+    const guest = mirrored.get(release.uid);
+    return guest === undefined || has(guest, release) ? release : { ...release, isSpent: true };
+  });
+}
+
+function releasesOf({ metadata: { uid = "", annotations } }: Guest): Release[] {
+  return KEYS.flatMap((key) => {
+    const value = annotations?.[key];
+    return value === undefined ? [] : { uid, key, value };
+  });
+}
+
+const uidOf = ({ metadata }: Guest) => metadata.uid;
+const isMirrored = ({ metadata }: Guest) => metadata.annotations?.[MIRROR_ANNOTATION] !== undefined;
+const has = ({ metadata }: Guest, { uid, key, value }: Release) =>
+  metadata.uid === uid && metadata.annotations?.[key] === value;
