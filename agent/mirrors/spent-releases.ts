@@ -1,6 +1,6 @@
 import { type Guest, MIRROR_ANNOTATION, MIRROR_ENDED_ANNOTATION, WITHOUT_PEER_ANNOTATION } from "../../crds/index.ts";
-import { TaskRunner } from "../../kube/index.ts";
-import { list, longText, PATHS, record, StateFile, text } from "../runtime/index.ts";
+import { list, longText, record, StateFile, text } from "../runtime/index.ts";
+import { BackgroundFile } from "./background-file.ts";
 import type { MirrorParts } from "./parts.ts";
 
 /** An annotation that lets a Guest start without a GuestMirror. */
@@ -24,53 +24,34 @@ const FILE = new StateFile<{ releases: readonly Release[] }>(
  * restore, and a second mirror has the epoch of the first. It covers the guests of all nodes, because they fail over.
  */
 export class SpentReleases {
-  readonly #parts: MirrorParts;
-  readonly #tasks: TaskRunner;
-  readonly #path: string;
+  readonly #caches: MirrorParts["caches"];
+  readonly #file: BackgroundFile<{ releases: readonly Release[] }>;
 
   constructor(parts: MirrorParts) {
-    this.#parts = parts;
-    this.#path = `${PATHS.mirrored}/${parts.namespace}.releases.json`;
-    this.#tasks = new TaskRunner({
-      name: "mirror-releases",
-      clock: parts.clock,
-      onEnd: (path, { error, failures }) => {
-        if (error && failures === 1) parts.log.warn({ path }, `cannot save the ends of mirrors: ${error.message}`);
-      },
-    });
+    this.#caches = parts.caches;
+    this.#file = new BackgroundFile(parts, FILE, `${parts.namespace}.releases`);
   }
 
-  /** Updates the file in the background. */
   reconcile(): void {
-    const guests = this.#parts.caches.guests();
-    const change = JSON.stringify([guests.flatMap(releasesOf), guests.filter(isMirrored).map(uidOf)]);
-    if (this.#tasks.isDue(this.#path, change)) this.#tasks.start(this.#path, change, () => this.#save(guests));
+    const guests = this.#caches.guests();
+    this.#file.update([guests.flatMap(releasesOf), guests.filter(isMirrored).map(uidOf)], (stored) => {
+      const known = stored?.releases ?? [];
+      const releases = nextReleases(known, guests);
+      return JSON.stringify(releases) === JSON.stringify(known) ? undefined : { releases };
+    });
   }
 
   /** The Guest without the releases that are spent. */
   async strip(guest: Guest): Promise<Guest> {
     if (releasesOf(guest).length === 0) return guest;
     const annotations = { ...guest.metadata.annotations };
-    for (const release of await this.#read())
+    for (const release of (await this.#file.read())?.releases ?? [])
       if (release.isSpent && has(guest, release)) delete annotations[release.key];
     return { ...guest, metadata: { ...guest.metadata, annotations } };
   }
 
   close(): Promise<void> {
-    return this.#tasks.cancelAll();
-  }
-
-  async #read(): Promise<readonly Release[]> {
-    return (await FILE.read(this.#parts.host, this.#path))?.releases ?? [];
-  }
-
-  async #save(guests: readonly Guest[]): Promise<void> {
-    const { host } = this.#parts;
-    const known = await this.#read();
-    const releases = nextReleases(known, guests);
-    if (JSON.stringify(releases) === JSON.stringify(known)) return;
-    await host.folders.make(PATHS.mirrored, 0o700);
-    await FILE.write(host, this.#path, { releases });
+    return this.#file.close();
   }
 }
 
