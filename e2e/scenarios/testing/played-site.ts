@@ -208,7 +208,9 @@ export class PlayedSite implements AsyncDisposable {
     this.name = name;
     this.plane = plane;
     this.admin = KubeClient.fromKubeconfig(plane.kubeconfig);
-    this.prefix = `127.${100 + (process.pid % 100)}.${number}.`;
+    // The agents' ports are fixed, so topics that run side by side need different networks.
+    const network = 256 + 2 * (process.pid % 32_600) + number;
+    this.prefix = `127.${network >> 8}.${network & 255}.`;
     this.log = processLog("test").child({ site: name });
   }
 
