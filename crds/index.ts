@@ -190,6 +190,7 @@ export {
   startHold,
   storeMark,
   waitsForPeer,
+  withoutPeerCommand,
   withoutStandbys,
 } from "./rules/mirror-holds.ts";
 export * from "./rules/mirrors.ts";

@@ -9,6 +9,7 @@ import {
   receives,
   volumeUidOf,
   WITHOUT_PEER_ANNOTATION,
+  withoutPeerCommand,
 } from "../../crds/index.ts";
 import type { WatchCache } from "../../kube/index.ts";
 import { QuorateError } from "../../lib/errors.ts";
@@ -36,7 +37,6 @@ const IDENTITY_EVERY_MS = 30_000;
 /** As for the last run of a job. */
 const LAST_WITHIN_MS = 60_000;
 const LAST_POLL_MS = 100;
-const SPENT_HINT = " (its present value was used before the last mirror: set a new one, with --overwrite)";
 
 /** This node's part in all mirrors: links with peers, statements, sending, receiving, and the roles of the volumes. */
 export class NodeMirrors {
@@ -149,14 +149,13 @@ export class NodeMirrors {
       const isStandby = copies.some(({ volume, state }) => state.replicaOf === ownerId(volume.vmid, "mirror"));
       const current = await this.#releases.strip(guest);
       const confirmation = current.metadata.annotations?.[WITHOUT_PEER_ANNOTATION];
-      const hint = confirmation === annotations[WITHOUT_PEER_ANNOTATION] ? "" : SPENT_HINT;
       if (!isStandby || confirmation !== undefined) {
         const hold = missingRecordHold(current, undefined, mirrorEpochOn(copies.map(({ state }) => state)));
         if (hold === undefined) return;
-        throw new StartRefused(hold.reason, hold.message + hint);
+        throw new StartRefused(hold.reason, hold.message);
       }
-      const message = `Guest "${name}" is not started: its disks on ${node} are the standby copy of a mirror, so it may run at the peer. Pair the sites and promote it; or, if it runs nowhere else: kubectl annotate guest ${name} -n ${namespace} ${WITHOUT_PEER_ANNOTATION}=true`;
-      throw new StartRefused("WaitsForPeer", message + hint);
+      const message = `Guest "${name}" is not started: its disks on ${node} are the standby copy of a mirror, so it may run at the peer. Pair the sites and promote it; or, if it runs nowhere else: ${withoutPeerCommand(guest)}`;
+      throw new StartRefused("WaitsForPeer", message);
     }
     const epoch = epochOn((await held).map(({ state }) => state));
     const { status } = (await client.get(GUEST_MIRRORS, { namespace, name })) ?? {};

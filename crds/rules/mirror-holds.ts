@@ -70,9 +70,13 @@ export function missingRecordHold(guest: Guest, mirror: GuestMirror | undefined,
   return isReleased && !(MIRROR_ANNOTATION in annotations) ? undefined : mirrorMissing(guest);
 }
 
-function mirrorMissing({ metadata: { name, namespace } }: Guest): Hold {
-  const remedy = `kubectl annotate guest ${name} -n ${namespace} ${MIRROR_ANNOTATION}- ${WITHOUT_PEER_ANNOTATION}=true`;
-  const message = `Guest "${name}" was mirrored and has no GuestMirror, so it cannot start or fail over. Restore its ClusterPeer and Mirror. Or, if it does not run at the other site: ${remedy}`;
+/** Confirms that a guest does not run at the peer. The value is unique, because agents ignore one that is spent. */
+export function withoutPeerCommand({ metadata: { name, namespace } }: Guest): string {
+  return `kubectl annotate guest ${name} -n ${namespace} --overwrite ${MIRROR_ANNOTATION}- ${WITHOUT_PEER_ANNOTATION}=$(date +%s)`;
+}
+
+function mirrorMissing(guest: Guest): Hold {
+  const message = `Guest "${guest.metadata.name}" was mirrored and has no GuestMirror, so it cannot start or fail over. Restore its ClusterPeer and Mirror. Or, if it does not run at the other site: ${withoutPeerCommand(guest)}`;
   return { reason: "MirrorMissing", message };
 }
 
