@@ -84,9 +84,10 @@ export function planReplication(
   if (facts.surroundings === undefined && jobs.some((job) => mayBeAlone(job, view))) return { needs: ["surroundings"] };
 
   const requeueAfter = jobs.some(({ status }) => isInFuture(status?.lastAttemptTime, wallMs)) ? [AHEAD_REQUEUE_MS] : [];
+  const viewOf = viewsByGuest(view);
   const brought = jobs.map((job) =>
     attempt(() => {
-      const { work, requeueAfterMs } = bring(job, view, facts.surroundings?.get(job.metadata.name));
+      const { work, requeueAfterMs } = bring(job, viewOf(job), facts.surroundings?.get(job.metadata.name));
       if (requeueAfterMs !== undefined) requeueAfter.push(requeueAfterMs);
       return work;
     }),
@@ -96,6 +97,18 @@ export function planReplication(
     work: apart(...brought),
     requeueAfterMs: requeueAfter.length > 0 ? Math.min(...requeueAfter) : undefined,
   };
+}
+
+/** A job depends only on its guest, that guest's jobs, and guests with the same vmid. Searching all is quadratic. */
+function viewsByGuest(view: JobsView): (job: ReplicationJob) => JobsView {
+  const jobs = Map.groupBy(view.jobs, ({ spec }) => spec.guestName);
+  const vmids = new Map(view.guests.map(({ metadata, status }) => [metadata.name, status?.vmid]));
+  const guests = Map.groupBy(view.guests, ({ status }) => status?.vmid);
+  return ({ spec: { guestName } }) => ({
+    ...view,
+    jobs: jobs.get(guestName) ?? [],
+    guests: guests.get(vmids.get(guestName)) ?? [],
+  });
 }
 
 function clusterOf({ clusters, config }: Snapshot): Cluster | undefined {

@@ -63,7 +63,8 @@ export function dataByNode(guest: Guest, nodes: readonly string[], sources: Data
   const highest = Math.max(0, ...runs);
   // The disks are the truth, also where they know of runs that the status lacks.
   const unknownRun = highest > (guest.status?.run?.number ?? 0) ? highest : undefined;
-  const found = new Map(nodes.map((node) => [node, dataOn(node, guest, sources, unknownRun)]));
+  const facts = { volumes: volumesOf(guest), fresh: newVolumes(guest), pending: pendingVolumes(guest), unknownRun };
+  const found = new Map(nodes.map((node) => [node, dataOn(node, guest, sources, facts)]));
   // One copy without a lineage leaves only the clocks to compare.
   if ([...found.values()].some((data) => data.is === "Older" && data.chosen.run === undefined))
     for (const [node, data] of found) if (data.is === "Older") found.set(node, { ...data, rank: data.time });
@@ -78,15 +79,23 @@ export function isChosenData(data: NodeData | undefined, chosen: ChosenData): bo
   return Date.parse(data.chosen.dataTime ?? "") >= Date.parse(chosen.dataTime ?? "");
 }
 
-function dataOn(node: string, guest: Guest, sources: DataSources, unknownRun: number | undefined): NodeData {
+/** The same for every node, so they are computed once. */
+interface GuestFacts {
+  readonly volumes: readonly GuestVolume[];
+  readonly fresh: ReadonlySet<string>;
+  readonly pending: ReadonlySet<string>;
+  readonly unknownRun: number | undefined;
+}
+
+function dataOn(node: string, guest: Guest, sources: DataSources, facts: GuestFacts): NodeData {
+  const { volumes, fresh, pending, unknownRun } = facts;
   const report = sources.inventories.find(({ metadata }) => metadata.name === node)?.status;
   const held = report?.disks === undefined ? copiesOfJobs(node, guest, sources.jobs) : disksOf(guest, report.disks);
-  const [fresh, pending] = [newVolumes(guest), pendingVolumes(guest)];
   const older: DiskReport[] = [];
   let isOutdated = false;
   // What other nodes have under the names of its disks are old replicas, so it stays until it has adopted its own.
   const isBarred = awaitsImport(guest) && node !== (guest.status?.nodeName ?? node);
-  for (const volume of volumesOf(guest)) {
+  for (const volume of volumes) {
     const { name, storageName } = volume;
     const storage = sources.cluster.spec.storages?.find((each) => each.name === storageName);
     if (isBarred || storage === undefined || storage.nodeNames?.includes(node) === false)
