@@ -40,7 +40,7 @@ const USAGE = `usage: node bench/run.ts [BENCH ...]     (default: all)
   start-latency    kubectl apply to a running guest, and the idle parts, in a lab (root; minutes)
       --resources N    how many guests [20]; the documented run has 100
   failover         how long a guest is away when its host is lost, medians and worst, in a lab (root; a minute for each run)
-      --runs N         of each loss [3]; the documented run has 20
+      --runs N         of each loss [3]
       --hosts N        how many; two get a QDevice [3]
       --losses LIST    of cut, power, frozen, network, corosync [all]
       --failover NAME  Quorate's profile, fast or default [default]
@@ -67,10 +67,10 @@ const USAGE = `usage: node bench/run.ts [BENCH ...]     (default: all)
       --hosts N        up to so many [9 here]
       --seconds N      measured for so long at each size [10 here]
   many-clusters    one controllers process and many clusters on a real kube-apiserver, with agents that are played
-      --clusters N     how many [20]; the documented run has 200
+      --clusters N     how many [20]
       --nodes N        in each [16]
       --services N     in each [100]
-      --minutes N      of steady state [1]; the documented run has 30
+      --minutes N      of steady state [1]
       --renewal N      seconds between the renewals of a Lease [10]
       --running        the services run already when the controllers begin, as an earlier leader left them
       --lost N         in how many clusters a node is lost at the end [all]
