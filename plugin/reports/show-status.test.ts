@@ -43,6 +43,21 @@ web1.n2   100-2   web1    n1     n2   */5        41s   in 4m   Idle    -
     );
   });
 
+  it("shows the age of the disks that a move has left on the target", () => {
+    const view = labView(NOW, (drafts) =>
+      changed(drafts, "ReplicationJob", "web1.n2", () => ({ status: { sourceNodeName: "n1", state: "Idle" } })),
+    );
+    assert.match(statusOf(view, plain), /^web1\.n2 .* never /m);
+    const [{ metadata, status, ...web1 }] = view.guests;
+    const lineage = { run: 1, final: true, dataTime: "2026-11-21T00:09:53Z" };
+    const disks = [{ vmid: 100, uid: metadata.uid, volume: "root", storageName: "tank", role: "Own", ...lineage }];
+    const inventories = [{ metadata: { name: "n2" }, status: { disks } }];
+    for (const number of [1, 2]) {
+      const guests = [{ ...web1, metadata, status: { ...status, run: { number } } }];
+      assert.match(statusOf({ ...view, guests, inventories }, plain), /^web1\.n2 .* 7s /m);
+    }
+  });
+
   it("warns first when all hosts went silent, and no controller is left to say so", () => {
     const later = { ...labView(NOW), nowMs: NOW + 70_000 };
     assert.match(statusOf(later, plain), /^WARNING: the status is out of date: no agent has reported for 71s/);

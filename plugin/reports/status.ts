@@ -1,6 +1,7 @@
 import {
   type ClusterNode,
   type Condition,
+  dataByNode,
   findCondition,
   type Guest,
   type HAResource,
@@ -329,8 +330,19 @@ function syncMessage(job: ReplicationJob): string | undefined {
   return status === "False" && !suspend ? `not in sync: ${message}` : undefined;
 }
 
-export function jobReports({ jobs }: ClusterView): JobReport[] {
-  return jobs.map((job) => {
+/** After a move, the target holds the guest's former disks before the reversed job has run. */
+function formerDisksTime({ spec, status }: ReplicationJob, view: ClusterView): string | undefined {
+  const target = status?.targetNodeName ?? spec.targetNodeName;
+  const guest = view.guests.find(({ metadata }) => metadata.name === spec.guestName);
+  if (guest === undefined || guest.status?.nodeName === target) return undefined;
+  const data = dataByNode(guest, [target], { ...view, jobs: [], wallMs: view.nowMs }).get(target);
+  if (data?.is !== "Newest") return data?.is === "Older" ? data.chosen.dataTime : undefined;
+  const disks = view.inventories.find(({ metadata }) => metadata.name === target)?.status?.disks;
+  return disks?.find(({ uid, role }) => uid === guest.metadata.uid && role === "Own")?.dataTime;
+}
+
+export function jobReports(view: ClusterView): JobReport[] {
+  return view.jobs.map((job) => {
     const { metadata, spec, status } = job;
     const sync = syncCondition(job);
     return {
@@ -342,7 +354,7 @@ export function jobReports({ jobs }: ClusterView): JobReport[] {
       schedule: spec.schedule,
       intervalSeconds: spec.intervalSeconds,
       state: status?.state,
-      lastSyncTime: status?.lastSyncTime,
+      lastSyncTime: status?.lastSyncTime ?? formerDisksTime(job, view),
       fresh: holds(job, "Fresh"),
       ...(sync && { inSync: sync.status === "True" }),
       nextSyncTime: status?.nextSyncTime,
