@@ -6,6 +6,7 @@ import {
   type HAState,
   hadDisks,
   isActiveJob,
+  NODE_CHANGED,
   type ReplicationJob,
   resourcesOf,
   wantsMaintenance,
@@ -90,5 +91,9 @@ export function untilSettled(view: ClusterView, name: string): string | undefine
   const node = nodeIn(view, name);
   if (!wantsMaintenance(node) && node.status?.state !== "Online") return "the maintenance has not ended";
   const moving = resourcesOf(view).filter(({ status }) => MOVING.has(status?.state));
-  return moving.length === 0 ? undefined : `${moving.map(({ metadata }) => metadata.name).join(", ")} still moving`;
+  const unreported = view.guests.filter(
+    (guest) => guest.status?.nodeName === name && findCondition(guest, "Ready")?.reason === NODE_CHANGED,
+  );
+  const names = new Set([...moving, ...unreported].map(({ metadata }) => metadata.name));
+  return names.size === 0 ? undefined : `${[...names].join(", ")} still moving`;
 }
