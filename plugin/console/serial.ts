@@ -1,5 +1,6 @@
-import type { Duplex } from "node:stream";
+import type { Duplex, Writable } from "node:stream";
 import { harmless } from "../shared/harmless.ts";
+import { withoutCursorQueries } from "./cursor-queries.ts";
 import { stayConnected } from "./guest.ts";
 import type { Place } from "./session.ts";
 
@@ -19,10 +20,13 @@ export async function serialConsole(place: Omit<Place, "signal">, name: string, 
   const leave = new AbortController();
   const attach = stdin.isTTY ? fromTerminal(leave) : fromPipe(leave, options.idleTimeout);
   const tell = (line: string) => stderr.write(`${stderr.isTTY ? "\r\n" : ""}[${harmless(line)}]\n`);
+  const filter = stdout.isTTY && !stdin.isTTY ? withoutCursorQueries() : undefined;
+  filter?.pipe(stdout);
+  const output: Writable = filter ?? stdout;
   const use = async (tunnel: Duplex) => {
-    tunnel.pipe(stdout, { end: false });
+    tunnel.pipe(output, { end: false });
     await attach(tunnel);
-    tunnel.unpipe(stdout);
+    tunnel.unpipe(output);
   };
   if (stdin.isTTY) stderr.write("Leave with Ctrl-]. Press Enter for a prompt.");
   try {
@@ -32,10 +36,8 @@ export async function serialConsole(place: Omit<Place, "signal">, name: string, 
       { use, tell, wait: options.wait },
     );
   } finally {
-    if (stdin.isTTY) {
-      stdin.setRawMode(false);
-      stderr.write("\n");
-    }
+    if (stdin.isTTY) stdin.setRawMode(false);
+    if (stdin.isTTY || stdout.isTTY) stderr.write("\n");
     stdin.destroy();
   }
 }
