@@ -67,7 +67,7 @@ function ready(guest: Guest, facts: GuestFacts): Finding {
     return { type: "Ready", status: "True", reason: state, message: `runs on ${node}${remark}${notReplicated(guest)}` };
   }
   if (state === "Stopped" && facts.startProblem !== undefined)
-    return not(facts.startProblem.reason, `is not started on ${node}: ${facts.startProblem.message}`);
+    return not(facts.startProblem.reason, `could not start on ${node}: ${facts.startProblem.message}`);
   const where = `${state === "Unknown" ? "has an unknown state" : `is ${state.toLowerCase()}`} on ${node}`;
   // A failure counts only if it ended the guest's last run.
   if (own !== undefined && guest.status?.lastNodeName === node) return not(own.reason, `${where}: ${own.message}`);

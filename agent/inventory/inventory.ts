@@ -317,6 +317,6 @@ function readyOf(storages: readonly StorageReport[], disks: number): Finding {
   if (failed !== undefined)
     return { type, status: "False", reason: "StorageFailed", message: `storage "${failed.name}" is ${failed.state}` };
   if (disks <= MOST_DISKS) return { type, status: "True", reason: "Reported", message: "all storages were read" };
-  const message = `the node has ${disks} disks, copies and branches, and only ${MOST_DISKS} are listed; HA uses no others. Remove recovery points or guests`;
+  const message = `the node has ${disks} disks, copies and recovery points, and only ${MOST_DISKS} are listed; HA uses no others. Remove recovery points or guests`;
   return { type, status: "False", reason: "TooManyDisks", message };
 }

@@ -117,7 +117,7 @@ export async function activate(volumes: readonly GuestVolume[], epoch: number, p
     const version = state.versions.find(({ name }) => name === set.name);
     if (version !== undefined && (version !== state.versions.at(-1) || (state.writtenBytes ?? 0) > 0)) {
       const kept = await driver.replication.branchOff(volume, job, version, clock.wallMs());
-      log.warn({ volume: volume.volume, kept }, `rolled back to ${set.name}; newer data are kept as a branch`);
+      log.warn({ volume: volume.volume, kept }, `rolled back to ${set.name}; newer data are kept as a recovery point`);
       ofNode.onKept();
     }
     await driver.replication.stamp(volume, version?.stamp);

@@ -31,7 +31,10 @@ export async function rollBackCopies(
     if (seemsDuplicated(state, snapshot) && (await discardDuplicates(replication, state, job, snapshot))) continue;
     // The disk is kept: it may hold the newest remaining data of this volume.
     const kept = await replication.branchOff(state.id, job, snapshot, clock.wallMs());
-    log.warn({ guest, volume: state.id.volume, kept }, `rolled back to ${set.name}; newer data are kept as a branch`);
+    log.warn(
+      { guest, volume: state.id.volume, kept },
+      `rolled back to ${set.name}; newer data are kept as a recovery point`,
+    );
   }
 }
 

@@ -326,7 +326,7 @@ export class VolumeRun {
 
   #stays(names: readonly string[]): void {
     if (names.length > 0)
-      this.#say(`${names.join(", ")} stays: somebody else holds it, or a kept branch depends on it`);
+      this.#say(`${names.join(", ")} is kept: it has another hold, or a recovery point depends on it`);
   }
 
   #begun() {

@@ -41,7 +41,7 @@ const EVENTS: {
     class: "action",
     reason: "StartGivenUp",
     level: "err",
-    message: (s, d) => `${s} did not start here after ${d.retries} retries`,
+    message: (s, d) => `${s} did not start here (retries: ${d.retries})`,
   },
   "run.fail": { class: "action", reason: "GuestFailed", level: "warning", message: (s, d) => `${s} failed${why(d)}` },
   "run.give-up": {

@@ -44,7 +44,7 @@ const FAILURES: readonly Failure[] = [
   {
     printed: /has dependent clones/i,
     reason: "Locked",
-    next: "a branch that was kept depends on it; destroy or promote that first",
+    next: "a recovery point or another clone depends on it; destroy or promote that first",
   },
   { printed: /being held/i, reason: "Locked", next: "somebody else has a hold on it" },
   {
