@@ -2,9 +2,11 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { REPLICATION_JOBS } from "../crds/index.ts";
 import { KubeClient } from "../kube/index.ts";
 import { type LocalControlPlane, startLocalControlPlane } from "../kube/testing/control-plane/index.ts";
 import { systemClock } from "../lib/clock.ts";
+import { QuorateError } from "../lib/errors.ts";
 import { AuditLog } from "./audit-log.ts";
 import { BenchChild } from "./child.ts";
 import { installApi, untilSettled } from "./many-clusters.ts";
@@ -22,6 +24,14 @@ export interface PlayedCluster {
   readonly controllers: ShippedControllers;
   /** The controllers before there was any cluster. */
   readonly empty: ProcessUse;
+}
+
+/** Figures of a cluster whose runs fail are worthless. @throws QuorateError NotSteady */
+async function requireWorkingJobs(client: KubeClient, namespace: string): Promise<void> {
+  const { items } = await client.list(REPLICATION_JOBS, { namespace });
+  const failed = items.find(({ status }) => status?.state === "Failed");
+  if (failed !== undefined)
+    throw new QuorateError("NotSteady", `job "${failed.metadata.name}" failed: ${failed.status?.lastRun?.message}`);
 }
 
 /** Runs `work` when the cluster is Ready and all of its services run. Ends everything afterwards. */
@@ -56,6 +66,7 @@ export async function withPlayedCluster(
     await hosts.ask("begin");
     const audit = new AuditLog(controlPlane.auditLog ?? "");
     await work({ namespace, controlPlane, client, audit, controllers, empty });
+    await requireWorkingJobs(client, namespace);
   } finally {
     for (const each of running) await each.stop();
   }

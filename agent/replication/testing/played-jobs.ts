@@ -2,7 +2,7 @@ import type { Guest, ReplicationJob } from "../../../crds/index.ts";
 import type { KubeClient } from "../../../kube/index.ts";
 import { type Clock, systemClock } from "../../../lib/clock.ts";
 import { processLog } from "../../../lib/log.ts";
-import type { Host } from "../../host/index.ts";
+import { FakeHost } from "../../host/testing/fake-host.ts";
 import { GuestLocks, TransferSlots } from "../../runtime/index.ts";
 import { JobRunner } from "../job-runner.ts";
 import { FakeCopies, root } from "./jobs.ts";
@@ -42,7 +42,7 @@ export function playedJobs(options: PlayedJobsOptions): JobRunner {
     parts: async (target, guest) => {
       const played = of(guest.metadata.name, target);
       return {
-        host: undefined as unknown as Host,
+        host: new FakeHost(),
         storage: () => played.driver(),
         target: played.client(target),
         quiesce: async () => async () => undefined,
