@@ -58,10 +58,10 @@ export interface AgentsProgress {
 }
 
 export interface Losses {
-  /** Milliseconds from the earliest possible proof of the loss to what was written, of each cluster. */
+  /** Milliseconds from the end of the fence delay to what was written, of each cluster. */
   readonly firstRecovery: number[];
   readonly lastRecovery: number[];
-  /** From the first possible proof of all clusters to the last recovery of all. */
+  /** From the first end of a fence delay in all clusters to the last recovery of all. */
   readonly all: number;
   readonly services: number;
 }

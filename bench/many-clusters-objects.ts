@@ -93,6 +93,8 @@ export interface BenchJob {
 
 const SNAPSHOT = "quorate-of-an-earlier-run";
 const PERIOD_MS = 15 * 60_000;
+/** Runs are delayed by up to this long. After a more recent attempt, the first minutes would have too few of them. */
+const LAST_ATTEMPT_AGO_MS = 5 * 60_000;
 
 /**
  * The copies of a service go to the nodes after its own. In each minute of a quarter of an hour, equally many jobs run.
@@ -120,7 +122,7 @@ export function jobsOf(index: number, size: WorldSize, nowMs: number): BenchJob[
       },
       ran: {
         state: "Idle",
-        lastAttemptTime: now,
+        lastAttemptTime: rfc3339(nowMs - LAST_ATTEMPT_AGO_MS),
         lastSyncTime: now,
         failCount: 0,
         snapshot: { name: SNAPSHOT, guid: "1", creationTime: now },

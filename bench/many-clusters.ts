@@ -213,12 +213,12 @@ function printLosses(
     seconds(Math.max(...values)),
   ];
   printTable(
-    `one node of each of ${options.lost} clusters lost at once, ${losses.services} services recovered; the proof takes ${seconds(proofMs)} s; ${machine()}`,
+    `one node of each of ${options.lost} clusters lost at once, ${losses.services} services recovered; the fence delay is ${seconds(proofMs)} s; ${machine()}`,
     ["seconds", "clusters", "p50", "p99", "max"],
     [
-      row("proof possible -> first recovery written", losses.firstRecovery),
-      row("proof possible -> last recovery written", losses.lastRecovery),
-      ["first proof possible -> last recovery of all", "", "", "", seconds(losses.all)],
+      row("end of the delay -> first recovery written", losses.firstRecovery),
+      row("end of the delay -> last recovery written", losses.lastRecovery),
+      ["first end of a delay -> last recovery of all", "", "", "", seconds(losses.all)],
     ],
   );
   if (before === undefined) return;
