@@ -198,6 +198,7 @@ export {
   currentRun,
   type DataSources,
   dataByNode,
+  disksOf,
   isChosenData,
   NEWEST,
   type NodeData,

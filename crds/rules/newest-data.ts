@@ -157,7 +157,7 @@ function isSameMoment(a: DiskReport, b: DiskReport): boolean {
 const byVmid = new WeakMap<readonly DiskReport[], ReadonlyMap<number, DiskReport[]>>();
 
 /** A vmid may be used again, so the uid must match too. */
-function disksOf(guest: Guest, disks: readonly DiskReport[]): DiskReport[] {
+export function disksOf(guest: Guest, disks: readonly DiskReport[]): DiskReport[] {
   const grouped = byVmid.get(disks) ?? Map.groupBy(disks, ({ vmid }) => vmid);
   byVmid.set(disks, grouped);
   const uids = uidsOf(guest);

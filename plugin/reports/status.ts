@@ -2,6 +2,7 @@ import {
   type ClusterNode,
   type Condition,
   dataByNode,
+  disksOf,
   findCondition,
   type Guest,
   type HAResource,
@@ -338,7 +339,7 @@ function formerDisksTime({ spec, status }: ReplicationJob, view: ClusterView): s
   const data = dataByNode(guest, [target], { ...view, jobs: [], wallMs: view.nowMs }).get(target);
   if (data?.is !== "Newest") return data?.is === "Older" ? data.chosen.dataTime : undefined;
   const disks = view.inventories.find(({ metadata }) => metadata.name === target)?.status?.disks;
-  return disks?.find(({ uid, role }) => uid === guest.metadata.uid && role === "Own")?.dataTime;
+  return disksOf(guest, disks ?? []).find(({ role }) => role === "Own")?.dataTime;
 }
 
 export function jobReports(view: ClusterView): JobReport[] {
