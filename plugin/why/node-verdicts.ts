@@ -62,7 +62,9 @@ export function nodeVerdicts(view: ClusterView, resource: HAResource, guest: Gue
     const against = objection(inMove.get(name), node, { view, resource, guest, preference });
     const lacks = lackOf(inRecovery.get(name), named(named(seen.guests, id)?.data ?? {}, name));
     const ranked = isCordoned(node) ? "cordoned: only as a last resort" : rank(priority, best, preference);
-    const verdict = isHere ? here(against) : (against ?? `${ranked}${lacks ?? ""}`);
+    const verdict = isHere
+      ? here(against, (newestDataOn(guest) ?? name) === name)
+      : (against ?? `${ranked}${lacks ?? ""}`);
     return {
       node: name,
       state: node.status?.state ?? "not joined",
@@ -106,8 +108,10 @@ function prioritiesOf(nodes: readonly { name: string; priority: number }[]): Map
   return new Map(nodes.map(({ name, priority }) => [name, priority]));
 }
 
-function here(against: string | undefined): string {
-  return against === undefined ? "it is here" : `it is here, but ${against}`;
+/** After a failed start, the node of the record is not the one that has the data. */
+function here(against: string | undefined, hasData: boolean): string {
+  const place = hasData ? "it is here" : "it is assigned to this node";
+  return against === undefined ? place : `${place}, but ${against}`;
 }
 
 function rank(priority: number | undefined, best: number, preference: Preference | undefined): string {

@@ -77,6 +77,12 @@ n3     Online   -          none      only when no node of group first-two can ta
     assert.match(why(view), /^n2 +Online +1 +41s old /m);
   });
 
+  it("distinguishes the node of a failed start from the node with the newest data", () => {
+    const text = why(webWith({ state: "Error", nodeName: "n2" }));
+    assert.match(text, /^n1 +Online +2 +here +possible/m);
+    assert.match(text, /^n2 +Online +1 +41s old +it is assigned to this node$/m);
+  });
+
   it("repeats why a lost node is not proven off yet", () => {
     const view = labView(NOW, (drafts) => {
       const lost = changed(drafts, "ClusterNode", "n1", ({ status }) => ({
