@@ -9,19 +9,26 @@ import { answerParent } from "./child.ts";
 export interface OwnUse {
   readonly rssBytes: number;
   readonly heapBytes: number;
-  /** Since it began. */
+  /** Since it began, without the garbage collections that the benchmark forces. */
   readonly cpuSeconds: number;
 }
 
 const [renewalSeconds = "2", ...args] = process.argv.slice(2);
+let collectingSeconds = 0;
+
+function cpuSeconds(): number {
+  const { user, system } = process.cpuUsage();
+  return (user + system) / 1e6;
+}
 
 answerParent({
   /** Measured after a garbage collection, so that only used memory counts. */
   use: async (): Promise<OwnUse> => {
-    const cpu = process.cpuUsage();
+    const before = cpuSeconds();
     globalThis.gc?.();
+    collectingSeconds += cpuSeconds() - before;
     const { rss, heapUsed } = process.memoryUsage();
-    return { rssBytes: rss, heapBytes: heapUsed, cpuSeconds: (cpu.user + cpu.system) / 1e6 };
+    return { rssBytes: rss, heapBytes: heapUsed, cpuSeconds: cpuSeconds() - collectingSeconds };
   },
   metrics: () => registry.metrics(),
 });
