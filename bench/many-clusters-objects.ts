@@ -1,4 +1,5 @@
 /** The clusters of the bench many-clusters: names, and objects as users apply them. */
+import { LONGEST_DELAY_SECONDS } from "../controllers/replication/index.ts";
 import type {
   Cluster,
   ClusterNode,
@@ -94,7 +95,7 @@ export interface BenchJob {
 const SNAPSHOT = "quorate-of-an-earlier-run";
 const PERIOD_MS = 15 * 60_000;
 /** Runs are delayed by up to this long. After a more recent attempt, the first minutes would have too few of them. */
-const LAST_ATTEMPT_AGO_MS = 5 * 60_000;
+const LAST_ATTEMPT_AGO_MS = LONGEST_DELAY_SECONDS * 1000;
 
 /**
  * The copies of a service go to the nodes after its own. In each minute of a quarter of an hour, equally many jobs run.

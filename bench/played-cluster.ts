@@ -2,7 +2,6 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { REPLICATION_JOBS } from "../crds/index.ts";
 import { KubeClient } from "../kube/index.ts";
 import { type LocalControlPlane, startLocalControlPlane } from "../kube/testing/control-plane/index.ts";
 import { systemClock } from "../lib/clock.ts";
@@ -26,12 +25,9 @@ export interface PlayedCluster {
   readonly empty: ProcessUse;
 }
 
-/** Figures of a cluster whose runs fail are worthless. @throws QuorateError NotSteady */
-async function requireWorkingJobs(client: KubeClient, namespace: string): Promise<void> {
-  const { items } = await client.list(REPLICATION_JOBS, { namespace });
-  const failed = items.find(({ status }) => status?.state === "Failed");
-  if (failed !== undefined)
-    throw new QuorateError("NotSteady", `job "${failed.metadata.name}" failed: ${failed.status?.lastRun?.message}`);
+/** Figures of a cluster whose runs fail are worthless. Never resolves. @throws QuorateError NotSteady */
+async function rejectFailedJobs(hosts: BenchChild): Promise<never> {
+  throw new QuorateError("NotSteady", await hosts.ask<string>("firstFailure"));
 }
 
 /** Runs `work` when the cluster is Ready and all of its services run. Ends everything afterwards. */
@@ -65,8 +61,7 @@ export async function withPlayedCluster(
     const hosts = child("played-hosts", [namespace, kubeconfig, ...nodeNames(world)]);
     await hosts.ask("begin");
     const audit = new AuditLog(controlPlane.auditLog ?? "");
-    await work({ namespace, controlPlane, client, audit, controllers, empty });
-    await requireWorkingJobs(client, namespace);
+    await Promise.race([work({ namespace, controlPlane, client, audit, controllers, empty }), rejectFailedJobs(hosts)]);
   } finally {
     for (const each of running) await each.stop();
   }

@@ -148,4 +148,11 @@ answerParent({
     await Promise.all([guests.start(), jobs.start()]);
     for (const node of nodes) startAgent(node);
   },
+  firstFailure: async () => {
+    for (;;) {
+      const failed = jobs.list(namespace).find(({ status }) => status?.state === "Failed");
+      if (failed !== undefined) return `job "${failed.metadata.name}" failed: ${failed.status?.lastRun?.message}`;
+      await systemClock.sleep(TICK_MS);
+    }
+  },
 });

@@ -3,3 +3,4 @@ export { replicationController } from "./controller.ts";
 export { adoptedCopies, readSchedule, storageProblem, targetOf } from "./jobs.ts";
 export { lateFrom } from "./lateness.ts";
 export { showCopies } from "./metrics.ts";
+export { LONGEST_DELAY_SECONDS } from "./spread.ts";

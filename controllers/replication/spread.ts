@@ -7,7 +7,7 @@ import type { Schedule } from "../../lib/schedule/index.ts";
 import { nextRun } from "../../lib/schedule/index.ts";
 
 /** No job waits for longer, however rarely it runs. */
-const LONGEST_SECONDS = 300;
+export const LONGEST_DELAY_SECONDS = 300;
 
 export interface SpreadJob {
   /** Decides which part of the room the job waits for. */
@@ -23,7 +23,7 @@ export interface SpreadJob {
  */
 export function delayOf({ name, schedule, timeZone }: SpreadJob, runAt: number): number {
   const next = nextRun(schedule, runAt, timeZone) ?? Number.POSITIVE_INFINITY;
-  const window = Math.min(LONGEST_SECONDS, (next - runAt) / 2);
+  const window = Math.min(LONGEST_DELAY_SECONDS, (next - runAt) / 2);
   return Math.floor(shareOf(name) * window);
 }
 
