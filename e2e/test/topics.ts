@@ -72,13 +72,12 @@ export const TOPICS: Readonly<Record<string, Topic>> = {
   },
   simulator: {
     about: "large clusters, whole hours and random faults in virtual time",
+    only: ["simulator/defects.test.ts", "simulator/joining.test.ts", "simulator/protection/hot-volumes.test.ts"],
     also: [
       "simulator/scenarios.test.ts",
-      "simulator/defects.test.ts",
       "simulator/fast-failover.test.ts",
       "simulator/search.test.ts",
       "simulator/disks/disks.test.ts",
-      "simulator/protection/hot-volumes.test.ts",
       "simulator/protection/protection.test.ts",
       "simulator/sites/site-world.test.ts",
     ],
@@ -126,12 +125,8 @@ export const TOPICS: Readonly<Record<string, Topic>> = {
   },
   reinstall: {
     about: "a chart that is installed again or upgraded, and objects that are deleted and applied again",
-    only: ["controllers/membership/adoption.api.test.ts"],
-    also: [
-      "charts/quorate/chart.api.test.ts",
-      "crds/applied-again.api.test.ts",
-      "e2e/compatibility/objects.api.test.ts",
-    ],
+    only: ["controllers/membership/adoption.api.test.ts", "crds/applied-again.api.test.ts"],
+    also: ["charts/quorate/chart.api.test.ts", "e2e/compatibility/objects.api.test.ts"],
   },
   deadlines: {
     about: "the keeper and the QDevice, held to their deadlines in real time; needs an idle machine",
@@ -220,12 +215,12 @@ export const TOPICS: Readonly<Record<string, Topic>> = {
   },
   machines: {
     about: "QEMU guests with every kind of hardware, and their guest agent",
-    only: labs("real-machine"),
-    also: [
+    only: [
+      ...labs("real-machine"),
       "agent/guests/qemu/live-changes.host.test.ts",
       "agent/guests/qemu/machine.host.test.ts",
-      "agent/guests/qemu/qemu.host.test.ts",
     ],
+    also: ["agent/guests/qemu/qemu.host.test.ts"],
   },
   "hot-changes": {
     about: "hot-plug and storage moves of running guests, with a live migration and failovers",
