@@ -21,6 +21,7 @@ import {
   MIRROR_ANNOTATION,
   MIRROR_ENDED_ANNOTATION,
   PROMOTION_ANNOTATION,
+  RELEASE_ANNOTATIONS,
   WITHOUT_PEER_ANNOTATION,
 } from "./rules/mirrors.ts";
 import { CONSOLE_TEXT_ANNOTATION, DRILL_LABEL } from "./rules/snapshots.ts";
@@ -396,7 +397,11 @@ export const WRITERS: readonly Writer[] = [
   {
     kind: "Guest",
     ...MIRRORS,
-    owns: [annotation(MIRROR_ANNOTATION), annotation(MIRROR_ENDED_ANNOTATION)],
+    owns: [
+      annotation(MIRROR_ANNOTATION),
+      annotation(MIRROR_ENDED_ANNOTATION),
+      ...RELEASE_ANNOTATIONS.map(({ spentKey }) => annotation(spentKey)),
+    ],
     sets: [
       "spec",
       "metadata.labels",

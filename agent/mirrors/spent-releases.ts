@@ -1,4 +1,4 @@
-import { type Guest, MIRROR_ANNOTATION, MIRROR_ENDED_ANNOTATION, WITHOUT_PEER_ANNOTATION } from "../../crds/index.ts";
+import { type Guest, MIRROR_ANNOTATION, RELEASE_ANNOTATIONS } from "../../crds/index.ts";
 import { list, longText, record, StateFile, text } from "../runtime/index.ts";
 import { BackgroundFile } from "./background-file.ts";
 import type { MirrorParts } from "./parts.ts";
@@ -13,7 +13,6 @@ interface Release {
 }
 
 const LONGEST_ANNOTATION = 256 * 1024;
-const KEYS = [MIRROR_ENDED_ANNOTATION, WITHOUT_PEER_ANNOTATION];
 const FILE = new StateFile<{ releases: readonly Release[] }>(
   record({ releases: list(record({ uid: text, key: text, value: longText(LONGEST_ANNOTATION) })) }),
   { remedy: "Remove it, if no formerly mirrored guest runs at the other site" },
@@ -34,11 +33,14 @@ export class SpentReleases {
 
   reconcile(): void {
     const guests = this.#caches.guests();
-    this.#file.update([guests.flatMap(releasesOf), guests.filter(isMirrored).map(uidOf)], (stored) => {
-      const known = stored?.releases ?? [];
-      const releases = nextReleases(known, guests);
-      return JSON.stringify(releases) === JSON.stringify(known) ? undefined : { releases };
-    });
+    this.#file.update(
+      [guests.flatMap(releasesOf), guests.flatMap(replacedReleasesOf), guests.filter(isMirrored).map(uidOf)],
+      (stored) => {
+        const known = stored?.releases ?? [];
+        const releases = nextReleases(known, guests);
+        return JSON.stringify(releases) === JSON.stringify(known) ? undefined : { releases };
+      },
+    );
   }
 
   /** The Guest without the releases that are spent. */
@@ -58,21 +60,24 @@ export class SpentReleases {
 /** Those of deleted Guests stay, because a restore brings them back too. */
 function nextReleases(known: readonly Release[], guests: readonly Guest[]): Release[] {
   const mirrored = new Map(guests.filter(isMirrored).map((guest) => [uidOf(guest), guest]));
-  const isNew = ({ uid, key, value }: Release) =>
-    !known.some((one) => one.uid === uid && one.key === key && one.value === value);
-  return [...known, ...guests.flatMap(releasesOf).filter(isNew)].map((release): Release => {
+  const all = [...known];
+  for (const { uid, key, value } of [...guests.flatMap(releasesOf), ...guests.flatMap(replacedReleasesOf)])
+    if (!all.some((one) => one.uid === uid && one.key === key && one.value === value)) all.push({ uid, key, value });
+  return all.map((release): Release => {
     const guest = mirrored.get(release.uid);
     return guest === undefined || has(guest, release) ? release : { ...release, isSpent: true };
   });
 }
 
-function releasesOf({ metadata: { uid = "", annotations } }: Guest): Release[] {
-  return KEYS.flatMap((key) => {
-    const value = annotations?.[key];
-    return value === undefined ? [] : { uid, key, value };
+function releasesUnder(place: "key" | "spentKey", { metadata: { uid = "", annotations } }: Guest): Release[] {
+  return RELEASE_ANNOTATIONS.flatMap((keys) => {
+    const value = annotations?.[keys[place]];
+    return value === undefined ? [] : { uid, key: keys.key, value };
   });
 }
 
+const releasesOf = (guest: Guest) => releasesUnder("key", guest);
+const replacedReleasesOf = (guest: Guest) => releasesUnder("spentKey", guest);
 const uidOf = ({ metadata }: Guest) => metadata.uid;
 const isMirrored = ({ metadata }: Guest) => metadata.annotations?.[MIRROR_ANNOTATION] !== undefined;
 const has = ({ metadata }: Guest, { uid, key, value }: Release) =>

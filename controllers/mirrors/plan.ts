@@ -15,7 +15,7 @@ import {
   PROMOTIONS,
   type PromotedGuest,
   type Promotion,
-  WITHOUT_PEER_ANNOTATION,
+  RELEASE_ANNOTATIONS,
 } from "../../crds/index.ts";
 import { type KubeObject, type Lease, patch, type ResourceType, rfc3339, type Write } from "../../kube/index.ts";
 import type { QuorateError } from "../../lib/errors.ts";
@@ -117,9 +117,11 @@ function planRecord(site: Site, record: GuestMirror, given: Given, first: readon
   if (guest !== undefined && isHeld && guest.metadata.annotations?.[MIRROR_ANNOTATION] !== record.spec.id)
     return annotate(GUESTS, guest, { [MIRROR_ANNOTATION]: record.spec.id });
   // Either would let the guest start if this record were lost.
-  const outdated = [MIRROR_ENDED_ANNOTATION, WITHOUT_PEER_ANNOTATION].find((key) => guest?.metadata.annotations?.[key]);
-  if (guest !== undefined && was.phase !== undefined && outdated !== undefined)
-    return annotate(GUESTS, guest, { [outdated]: null });
+  for (const { key, spentKey } of RELEASE_ANNOTATIONS) {
+    const value = guest?.metadata.annotations?.[key];
+    if (guest !== undefined && was.phase !== undefined && value !== undefined)
+      return annotate(GUESTS, guest, { [key]: null, [spentKey]: value });
+  }
   if (metadata.finalizers?.includes(FINALIZER) !== true)
     return setFinalizers(record, [...(metadata.finalizers ?? []), FINALIZER]);
   const next = nextStatus(site, record, given);

@@ -157,6 +157,39 @@ describe("a guest that is mirrored a second time", () => {
         await sites.until("the confirmed start", () => sites.runsAt === "a");
       });
 
+  const MISSED = {
+    "the end of the first mirror": {},
+    "a confirmation": BACKUPS["a confirmation"],
+    "an empty confirmation": { [MIRROR_ENDED_ANNOTATION]: null, [WITHOUT_PEER_ANNOTATION]: "" },
+  };
+  for (const [what, annotations] of LONG ? Object.entries(MISSED) : [])
+    it(`does not fail over after an etcd restore to a host that has missed ${what}`, async () => {
+      using sites = await TwoSites.mirrored(REPLICATED);
+      const { a, b, link } = sites;
+      const target = a.nodes.slice(1, 2);
+      await sites.run(25);
+      a.powerOff(target);
+      await sites.run(40);
+      await endMirror(sites);
+      await sites.run(40);
+      await edit(a, GUESTS, GUEST, { metadata: { annotations } });
+      await sites.run(2);
+      const restore = a.api.backup();
+      await mirrorAgain(sites);
+      a.powerOn(target);
+      await sites.run(90);
+      link.isUp = false;
+      a.powerOff();
+      assert.equal(await outcomeOf(sites, sites.promote(b, "Unplanned")), "Completed");
+      restore();
+      a.powerOn();
+      a.powerOff(a.nodes.slice(0, 1));
+      await sites.run(240);
+      assert.deepEqual([sites.runsAt, sites.violations], ["b", []]);
+      const guest = a.api.peek(GUESTS, keyOf(GUEST));
+      assert.deepEqual([guest?.status?.nodeName, findCondition(guest, "Ready")?.reason], ["a2", "MirrorMissing"]);
+    });
+
   if (LONG)
     it("fails over right after the second end", async () => {
       using sites = await TwoSites.mirrored(REPLICATED);
