@@ -72,7 +72,12 @@ export const TOPICS: Readonly<Record<string, Topic>> = {
   },
   simulator: {
     about: "large clusters, whole hours and random faults in virtual time",
-    only: ["simulator/defects.test.ts", "simulator/joining.test.ts", "simulator/protection/hot-volumes.test.ts"],
+    only: [
+      "simulator/defects.test.ts",
+      "simulator/joining.test.ts",
+      "simulator/start-requests.test.ts",
+      "simulator/protection/hot-volumes.test.ts",
+    ],
     also: [
       "simulator/scenarios.test.ts",
       "simulator/fast-failover.test.ts",
@@ -113,9 +118,14 @@ export const TOPICS: Readonly<Record<string, Topic>> = {
   },
   conformance: { about: "all conformance scenarios", also: ["simulator/conformance.test.ts"] },
   api: {
-    about: "leader election and outages of a real API server, in real time; `kubectl explain` of every field",
+    about: "leader election and outages of a real API server, in real time; consoles; `kubectl explain` of every field",
     isTimed: true,
-    only: ["controllers/ha/api-flaps.api.test.ts", "kube/election.api.test.ts"],
+    only: [
+      "controllers/ha/api-flaps.api.test.ts",
+      "kube/election.api.test.ts",
+      "kube/events.api.test.ts",
+      "plugin/console/console.api.test.ts",
+    ],
     also: [
       "agent/replication/transfer/admission.api.test.ts",
       "kube/watch-cache.api.test.ts",
@@ -134,10 +144,12 @@ export const TOPICS: Readonly<Record<string, Topic>> = {
     also: ["keeper/keeper.host.test.ts", "keeper/contact.host.test.ts", "agent/qdevice/qdevice.host.test.ts"],
   },
   corosync: {
-    about: "real corosync: random configurations, key rotation, import and changes of networks",
+    about: "real corosync: random configurations, prechecks, key rotation, import and changes of networks",
     only: [
       "agent/membership/rotation.host.test.ts",
       "agent/corosync/lost-address.host.test.ts",
+      "agent/prechecks/prechecks.host.test.ts",
+      "controllers/membership/import.api.test.ts",
       "controllers/membership/import-conf.host.test.ts",
       "controllers/membership/networks.host.test.ts",
     ],
@@ -154,7 +166,7 @@ export const TOPICS: Readonly<Record<string, Topic>> = {
     also: [...FEW_RUNS, "agent/storage/btrfs/btrfs.host.test.ts"],
     env: { QUORATE_STORAGE: "btrfs" },
   },
-  images: { about: "all formats of images, and downloads through a proxy", also: ["agent/images/images.host.test.ts"] },
+  images: { about: "all formats of images, and downloads through a proxy", only: ["agent/images/images.host.test.ts"] },
   templates: {
     about: "guests from a template, with a real API server, and as clones on ZFS",
     only: ["controllers/guests/templates.api.test.ts", "agent/storage/zfs/zfs-images.host.test.ts"],
