@@ -193,6 +193,7 @@ export {
   withoutPeerCommand,
   withoutStandbys,
 } from "./rules/mirror-holds.ts";
+export * from "./rules/mirror-releases.ts";
 export * from "./rules/mirrors.ts";
 export {
   currentRun,

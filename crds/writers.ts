@@ -16,12 +16,12 @@ import {
 import { ADOPT_ANNOTATION } from "./rules/adoption.ts";
 import { BACKUP_IN_USE_LABEL, RESTORE_ANNOTATION } from "./rules/backups.ts";
 import { REQUEST_ANNOTATION } from "./rules/lifecycle.ts";
+import { RELEASE_ANNOTATIONS } from "./rules/mirror-releases.ts";
 import {
   INSTANCE_ID_ANNOTATION,
   MIRROR_ANNOTATION,
   MIRROR_ENDED_ANNOTATION,
   PROMOTION_ANNOTATION,
-  RELEASE_ANNOTATIONS,
   WITHOUT_PEER_ANNOTATION,
 } from "./rules/mirrors.ts";
 import { CONSOLE_TEXT_ANNOTATION, DRILL_LABEL } from "./rules/snapshots.ts";

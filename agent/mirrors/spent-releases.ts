@@ -1,4 +1,11 @@
-import { type Guest, MIRROR_ANNOTATION, RELEASE_ANNOTATIONS } from "../../crds/index.ts";
+import {
+  type Guest,
+  MIRROR_ANNOTATION,
+  MIRROR_ENDED_ANNOTATION,
+  RELEASE_ANNOTATIONS,
+  spentValues,
+  uidsOf,
+} from "../../crds/index.ts";
 import { list, longText, record, StateFile, text } from "../runtime/index.ts";
 import { BackgroundFile } from "./background-file.ts";
 import type { MirrorParts } from "./parts.ts";
@@ -19,8 +26,9 @@ const FILE = new StateFile<{ releases: readonly Release[] }>(
 );
 
 /**
- * Recognizes a release that an etcd restore has brought back. Hosts that boot into a restored store do not notice the
- * restore, and a second mirror has the epoch of the first. It covers the guests of all nodes, because they fail over.
+ * Recognizes a release that an etcd restore or an old export has brought back. Hosts that boot into a restored etcd do
+ * not notice the restore, and a second mirror has the epoch of the first. It covers the guests of all nodes, because
+ * they fail over.
  */
 export class SpentReleases {
   readonly #caches: MirrorParts["caches"];
@@ -33,14 +41,12 @@ export class SpentReleases {
 
   reconcile(): void {
     const guests = this.#caches.guests();
-    this.#file.update(
-      [guests.flatMap(releasesOf), guests.flatMap(replacedReleasesOf), guests.filter(isMirrored).map(uidOf)],
-      (stored) => {
-        const known = stored?.releases ?? [];
-        const releases = nextReleases(known, guests);
-        return JSON.stringify(releases) === JSON.stringify(known) ? undefined : { releases };
-      },
-    );
+    const seen = [...guests.flatMap(releasesOf), ...guests.flatMap(spentReleasesOf)];
+    this.#file.update([seen, guests.filter(isMirrored).map(uidOf)], (stored) => {
+      const known = stored?.releases ?? [];
+      const releases = nextReleases([...known, ...seen], guests);
+      return JSON.stringify(releases) === JSON.stringify(known) ? undefined : { releases };
+    });
   }
 
   /** The Guest without the releases that are spent. */
@@ -58,27 +64,39 @@ export class SpentReleases {
 }
 
 /** Those of deleted Guests stay, because a restore brings them back too. */
-function nextReleases(known: readonly Release[], guests: readonly Guest[]): Release[] {
+function nextReleases(releases: readonly Release[], guests: readonly Guest[]): Release[] {
   const mirrored = new Map(guests.filter(isMirrored).map((guest) => [uidOf(guest), guest]));
-  const all = [...known];
-  for (const { uid, key, value } of [...guests.flatMap(releasesOf), ...guests.flatMap(replacedReleasesOf)])
-    if (!all.some((one) => one.uid === uid && one.key === key && one.value === value)) all.push({ uid, key, value });
-  return all.map((release): Release => {
+  const distinct = new Map<string, Release>();
+  for (const release of releases) {
+    const id = JSON.stringify([release.uid, release.key, release.value]);
+    if (distinct.get(id)?.isSpent !== true) distinct.set(id, release);
+  }
+  return [...distinct.values()].map((release): Release => {
     const guest = mirrored.get(release.uid);
     return guest === undefined || has(guest, release) ? release : { ...release, isSpent: true };
   });
 }
 
-function releasesUnder(place: "key" | "spentKey", { metadata: { uid = "", annotations } }: Guest): Release[] {
-  return RELEASE_ANNOTATIONS.flatMap((keys) => {
-    const value = annotations?.[keys[place]];
-    return value === undefined ? [] : { uid, key: keys.key, value };
+function releasesOf({ metadata: { uid = "", annotations } }: Guest): Release[] {
+  return RELEASE_ANNOTATIONS.flatMap(({ key }) => {
+    const value = annotations?.[key];
+    return value === undefined ? [] : { uid, key, value };
   });
 }
 
-const releasesOf = (guest: Guest) => releasesUnder("key", guest);
-const replacedReleasesOf = (guest: Guest) => releasesUnder("spentKey", guest);
+function spentReleasesOf(guest: Guest): Release[] {
+  const { uid = "" } = guest.metadata;
+  return RELEASE_ANNOTATIONS.flatMap(({ key, spentKey }) =>
+    spentValues(guest, spentKey).map((value): Release => ({ uid, key, value, isSpent: true })),
+  );
+}
+
+/** An adopted Guest has a new uid. The end of a mirror needs none, because its value has the mirror's id. */
+function has(guest: Guest, { uid, key, value }: Release): boolean {
+  return (
+    guest.metadata.annotations?.[key] === value && (key === MIRROR_ENDED_ANNOTATION || uidsOf(guest).includes(uid))
+  );
+}
+
 const uidOf = ({ metadata }: Guest) => metadata.uid;
 const isMirrored = ({ metadata }: Guest) => metadata.annotations?.[MIRROR_ANNOTATION] !== undefined;
-const has = ({ metadata }: Guest, { uid, key, value }: Release) =>
-  metadata.uid === uid && metadata.annotations?.[key] === value;

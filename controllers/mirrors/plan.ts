@@ -15,7 +15,7 @@ import {
   PROMOTIONS,
   type PromotedGuest,
   type Promotion,
-  RELEASE_ANNOTATIONS,
+  spendReleases,
 } from "../../crds/index.ts";
 import { type KubeObject, type Lease, patch, type ResourceType, rfc3339, type Write } from "../../kube/index.ts";
 import type { QuorateError } from "../../lib/errors.ts";
@@ -116,12 +116,9 @@ function planRecord(site: Site, record: GuestMirror, given: Given, first: readon
   const isHeld = was.phase !== undefined || guest?.status?.adoptedFrom !== undefined;
   if (guest !== undefined && isHeld && guest.metadata.annotations?.[MIRROR_ANNOTATION] !== record.spec.id)
     return annotate(GUESTS, guest, { [MIRROR_ANNOTATION]: record.spec.id });
-  // Either would let the guest start if this record were lost.
-  for (const { key, spentKey } of RELEASE_ANNOTATIONS) {
-    const value = guest?.metadata.annotations?.[key];
-    if (guest !== undefined && was.phase !== undefined && value !== undefined)
-      return annotate(GUESTS, guest, { [key]: null, [spentKey]: value });
-  }
+  // A release would let the guest start if this record were lost.
+  const spent = guest && spendReleases(guest);
+  if (guest !== undefined && was.phase !== undefined && spent !== undefined) return annotate(GUESTS, guest, spent);
   if (metadata.finalizers?.includes(FINALIZER) !== true)
     return setFinalizers(record, [...(metadata.finalizers ?? []), FINALIZER]);
   const next = nextStatus(site, record, given);

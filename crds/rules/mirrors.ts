@@ -37,14 +37,6 @@ export const PROMOTION_ANNOTATION = "quorate.dev/promotion";
  * unless the Guest had it before its last mirror.
  */
 export const WITHOUT_PEER_ANNOTATION = "quorate.dev/without-peer";
-/**
- * The annotations that let a Guest start without a GuestMirror. A new mirror moves each value to `spentKey`, for the
- * hosts that were off in between.
- */
-export const RELEASE_ANNOTATIONS = [
-  { key: MIRROR_ENDED_ANNOTATION, spentKey: "quorate.dev/spent-mirror-ended" },
-  { key: WITHOUT_PEER_ANNOTATION, spentKey: "quorate.dev/spent-without-peer" },
-] as const;
 
 /**
  * Annotation of a promoted Guest: the instance id that cloud-init knew it by at its first site. With another, it would

@@ -4,6 +4,7 @@
  */
 import assert from "node:assert/strict";
 import { after, afterEach, before, beforeEach, describe, it } from "node:test";
+import { execa } from "execa";
 import { type FailoverTest, findCondition, type RecoveryPoint } from "../../crds/index.ts";
 import { sitesDown, sitesUp, whyNoLab } from "../../lab/index.ts";
 import { systemClock } from "../../lib/clock.ts";
@@ -206,6 +207,29 @@ describe("a guest that is mirrored to a second site", { skip: whyNoLab() ?? fals
     assert.ok(dashboardQueries().some(isOfMirrors));
     for (const query of queries)
       for (const each of dashboardQueries().filter(isOfMirrors)) assert.notDeepEqual(await query(each), [], each);
+  });
+
+  it("starts without its GuestMirror by the command in its condition, which the next mirror spends", async () => {
+    const guest = () => east.installed.guest(GUEST);
+    await sites.wan.cut();
+    await east.site.powerOff();
+    client[Symbol.dispose]();
+    await east.site.powerOn();
+    await untilEastWaits();
+    await east.installed.kubectl(["delete", "mirror", "all"]);
+    await east.installed.kubectl(["delete", "guestmirror", GUEST]);
+    const ready = async () => findCondition(await east.installed.resource(GUEST), "Ready");
+    await until("the hold", async () => (await ready()).reason === "MirrorMissing");
+    const { stdout } = await execa("sh", ["-c", `echo ${(await ready()).message.split(": kubectl ")[1]}`]);
+    await east.site.lab.kubectl(stdout.split(" "));
+    ({ client } = await east.write());
+
+    const value = (await guest()).metadata.annotations["quorate.dev/without-peer"];
+    assert.match(value, /^\d+$/);
+    await sites.wan.heal();
+    await east.plugin(`mirror create all ${GUEST} --schedule yearly`);
+    const spent = async () => (await guest()).metadata.annotations["quorate.dev/spent-without-peer"];
+    await until("the spent confirmation", async () => (await spent()) === JSON.stringify([value]), PATIENCE_MS);
   });
 });
 

@@ -157,6 +157,27 @@ describe("a guest that is mirrored a second time", () => {
         await sites.until("the confirmed start", () => sites.runsAt === "a");
       });
 
+  for (const [what, annotations] of LONG ? Object.entries(BACKUPS) : [])
+    it(`is held after a promotion and the adoption of older objects with ${what}`, async () => {
+      using sites = await TwoSites.mirrored();
+      const { a, b, link } = sites;
+      await endMirror(sites);
+      await sites.run(40);
+      await edit(a, GUESTS, GUEST, { metadata: { annotations } });
+      await sites.run(2);
+      const manifests = manifestsOf(a, KINDS, "Backup");
+      await mirrorAgain(sites);
+      link.isUp = false;
+      a.powerOff();
+      assert.equal(await outcomeOf(sites, sites.promote(b, "Unplanned")), "Completed");
+      a.powerOn();
+      await sites.run(15);
+      await reapply(sites, a, manifests);
+      await sites.run(90);
+      assert.deepEqual([sites.runsAt, sites.violations], ["b", []]);
+      assert.equal(findCondition(a.api.peek(GUESTS, keyOf(GUEST)), "Ready")?.reason, "MirrorMissing");
+    });
+
   const MISSED = {
     "the end of the first mirror": {},
     "a confirmation": BACKUPS["a confirmation"],
@@ -175,6 +196,8 @@ describe("a guest that is mirrored a second time", () => {
       await edit(a, GUESTS, GUEST, { metadata: { annotations } });
       await sites.run(2);
       const restore = a.api.backup();
+      await mirrorAgain(sites);
+      await endMirror(sites);
       await mirrorAgain(sites);
       a.powerOn(target);
       await sites.run(90);

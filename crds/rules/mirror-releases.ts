@@ -1,0 +1,34 @@
+/** A release is an annotation that lets a formerly mirrored Guest start. The next mirror spends it. Pure. */
+import type { Guest } from "../types.ts";
+import { MIRROR_ENDED_ANNOTATION, WITHOUT_PEER_ANNOTATION } from "./mirrors.ts";
+
+/** `spentKey` has a JSON list of the spent values, for the hosts that were off while a value was set. */
+export const RELEASE_ANNOTATIONS = [
+  { key: MIRROR_ENDED_ANNOTATION, spentKey: "quorate.dev/spent-mirror-ended" },
+  { key: WITHOUT_PEER_ANNOTATION, spentKey: "quorate.dev/spent-without-peer" },
+] as const;
+
+const MOST_SPENT_VALUES = 16;
+
+export function spentValues({ metadata }: Guest, spentKey: string): string[] {
+  try {
+    const values: unknown = JSON.parse(metadata.annotations?.[spentKey] ?? "[]");
+    return Array.isArray(values) ? values.filter((value) => typeof value === "string") : [];
+  } catch {
+    return [];
+  }
+}
+
+/** The patch of annotations that spends the Guest's releases. Undefined if it has none. */
+export function spendReleases(guest: Guest): Record<string, string | null> | undefined {
+  const changes: Record<string, string | null> = {};
+  for (const { key, spentKey } of RELEASE_ANNOTATIONS) {
+    const value = guest.metadata.annotations?.[key];
+    if (value === undefined) continue;
+    changes[key] = null;
+    changes[spentKey] = JSON.stringify(
+      [...new Set([...spentValues(guest, spentKey), value])].slice(-MOST_SPENT_VALUES),
+    );
+  }
+  return Object.keys(changes).length === 0 ? undefined : changes;
+}
