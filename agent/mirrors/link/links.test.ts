@@ -57,6 +57,18 @@ it("volumes go both ways where only one side dials, and a revoked root ends open
   assert.deepEqual(east.links.of("west"), []);
 });
 
+it("a run waits for a link that is about to come up", async (t) => {
+  const [east, west] = await Promise.all([agent(t, "e1"), agent(t, "w1")]);
+  await east.keep({ west: [west.identity] });
+  t.mock.method(clock, "elapsedMs", () => 0);
+  const opening = west.links.open("east", "e1", undefined);
+  await west.keep({ east: [east.identity] }, east.links);
+  const connection = await opening;
+  await connection.send("volume");
+  assert.equal(messageIn(await connection.reader.next(60_000)), "volume");
+  connection.destroy();
+});
+
 it("an agent does not link with a host that another authority vouches for", async (t) => {
   const [east, west, other] = await Promise.all([agent(t, "n1"), agent(t, "n1"), siteIdentity("n1")]);
   await east.keep({ west: [west.identity] });

@@ -13,6 +13,7 @@ import type { Peer } from "./trust.ts";
 const VERSION = 1;
 const OPENING_WITHIN_MS = 10_000;
 const DIAL_AGAIN_MS = 2_000;
+const LINK_POLL_MS = 100;
 /** A peer that refuses this cluster's certificate does so after our side of the handshake. */
 const REFUSED_WITHIN_MS = 2_000;
 
@@ -95,7 +96,7 @@ export class Links {
    * @throws QuorateError NetworkUnreachable, NoAnswer
    */
   async open(peer: string, node: string, signal: AbortSignal | undefined): Promise<Connection> {
-    const links = this.of(peer).filter((each) => each.node === node);
+    const links = await this.#linksTo(peer, node, signal);
     // Of links that were accepted, the older ones may be of an agent that is gone.
     const link = links.find(({ address }) => address !== undefined) ?? links.at(-1);
     if (link === undefined) {
@@ -126,6 +127,17 @@ export class Links {
     for (const { end } of this.#dialling.values()) end.abort();
     this.#dialling.clear();
     await this.#gate.close();
+  }
+
+  /** After a pairing or an outage, the links to a peer's nodes come up one by one. So it waits for the next dial. */
+  async #linksTo(peer: string, node: string, signal: AbortSignal | undefined): Promise<Link[]> {
+    const { clock } = this.#options;
+    const deadline = clock.elapsedMs() + 2 * DIAL_AGAIN_MS;
+    for (;;) {
+      const links = this.of(peer).filter((each) => each.node === node);
+      if (links.length > 0 || signal?.aborted || clock.elapsedMs() >= deadline) return links;
+      await clock.sleep(LINK_POLL_MS);
+    }
   }
 
   async #keepLink(key: string, peer: string, address: string): Promise<void> {
