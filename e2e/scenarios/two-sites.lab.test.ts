@@ -227,6 +227,7 @@ describe("a guest that is mirrored to a second site", { skip: whyNoLab() ?? fals
     const value = (await guest()).metadata.annotations["quorate.dev/without-peer"];
     assert.match(value, /^\d+$/);
     await sites.wan.heal();
+    await until("the link", () => isConnected(east, "west"));
     await east.plugin(`mirror create all ${GUEST} --schedule yearly`);
     const spent = async () => (await guest()).metadata.annotations["quorate.dev/spent-without-peer"];
     await until("the spent confirmation", async () => (await spent()) === JSON.stringify([value]), PATIENCE_MS);
