@@ -5,7 +5,6 @@ import { after, before, describe, it } from "node:test";
 import { load } from "js-yaml";
 import { startApiWithAccess } from "../charts/quorate/testing.ts";
 import { type ControlPlane, whyNoControlPlane } from "../kube/testing/control-plane/index.ts";
-import { LONG } from "../lib/testing/long.ts";
 import { complaint } from "./testing/index.ts";
 
 const skip = whyNoControlPlane() ?? false;
@@ -45,7 +44,7 @@ describe("manifests that are applied again", { skip }, () => {
     it(`change nothing and are not refused ${moment}`, async () => {
       await give(status);
       const before = await given();
-      for (const way of LONG || moment === "after a failover" ? ways : ways.slice(0, 1)) {
+      for (const way of ways) {
         assert.equal(await kubectl([...way, "-f", examples]), undefined, way.join(" "));
         // kubectl diff fails where there is a difference, and prints it.
         await controlPlane.kubectl(["diff", "-f", examples]);
@@ -58,8 +57,8 @@ describe("manifests that are applied again", { skip }, () => {
     const example = load(readFileSync(join(examples, "guest.yaml"), "utf8")) as { spec: { initialNodeName?: string } };
     const { initialNodeName: _, ...plain } = example.spec;
     const variants = [{ vmid: 100 }, { vmid: 100, initialNodeName: "n3" }, { initialNodeName: "gone" }, {}];
-    for (const [index, settings] of variants.entries())
-      for (const way of LONG ? ways : ways.slice(index, index + 1)) {
+    for (const settings of variants)
+      for (const way of ways) {
         const manifest = { ...example, spec: { ...plain, ...settings } };
         assert.equal(
           await kubectl([...way, "-f", "-"], manifest),
@@ -68,7 +67,7 @@ describe("manifests that are applied again", { skip }, () => {
         );
       }
     assert.deepEqual(await given(), ["n2", 100]);
-    for (const way of LONG ? ways : ways.slice(0, 1))
+    for (const way of ways)
       assert.match(
         (await kubectl([...way, "-f", "-"], { ...example, spec: { ...plain, vmid: 101 } })) ?? "(accepted)",
         /spec\.vmid: Forbidden: the guest has another vmid \(status\.vmid\), and its volumes are named after it; leave spec\.vmid out/,

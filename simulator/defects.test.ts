@@ -4,7 +4,6 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { LONG } from "../lib/testing/long.ts";
 import { DEFECTS } from "./defects.ts";
 import { DATA_DEFECTS } from "./disks/data-defects.ts";
 import { LIVE_DEFECTS } from "./live/defects.ts";
@@ -178,7 +177,7 @@ for (const [name, { summary }] of Object.entries(DEFECTS)) {
   // Their histories are in the tests of their folders.
   if ([DATA_DEFECTS, LIVE_DEFECTS, SYNC_DEFECTS, STATUS_DEFECTS, SITE_DEFECTS].some((defects) => name in defects))
     continue;
-  test(`${summary}: seen when it is planted${LONG ? ", and only then" : ""}`, async () => {
+  test(`${summary}: seen when it is planted, and only then`, async () => {
     const shown = HISTORIES[name];
     assert.ok(shown, `no history shows ${name}`);
     const kinds = async (defect: string) => {
@@ -187,7 +186,7 @@ for (const [name, { summary }] of Object.entries(DEFECTS)) {
     };
     assert.ok((await kinds(name)).includes(shown.by), `${name} is not seen by ${shown.by}`);
     // This checks the history. The shipped parts have scenarios.test.ts.
-    if (LONG) assert.ok(!(await kinds("none")).includes(shown.by), "seen without the defect too");
+    assert.ok(!(await kinds("none")).includes(shown.by), "seen without the defect too");
   });
 }
 

@@ -15,7 +15,6 @@ import { type ControlPlane, whyNoControlPlane } from "../../kube/testing/control
 import { until } from "../../kube/testing/until.ts";
 import { systemClock } from "../../lib/clock.ts";
 import { processLog } from "../../lib/log.ts";
-import { LONG } from "../../lib/testing/long.ts";
 import { whyNotAvailable } from "../../tools/index.ts";
 import { StartRefused } from "../guests/index.ts";
 import type { Host } from "../host/index.ts";
@@ -165,25 +164,24 @@ describe("images, with the chart's roles, curl and qemu-img", { skip }, () => {
     );
   });
 
-  if (LONG)
-    it("a download starts over where the server cannot resume, through the host's proxy", async () => {
-      const data = disk("proxied");
-      const url = urlOf("/only-by-proxy");
-      served.set(url, (_, response) => {
-        served.set(url, data);
-        response
-          .writeHead(200, { "content-length": data.length })
-          .write(data.subarray(0, 9000), () => response.destroy());
-      });
-      await n1.host.writeFileAtomic("/etc/environment", `HTTP_PROXY="${urlOf("")}"\r\n`, { mode: 0o644 });
-      await declare("proxied", { url, digest: digestOf(data) });
-      guestWith({ image: "proxied" });
-      await becomes("proxied", "DownloadFailed");
-      skippedMs += 5_000;
-      await becomes("proxied", "Available");
-      await n1.host.removeFile("/etc/environment");
-      assert.deepEqual(await outcome("proxied"), data);
+  it("a download starts over where the server cannot resume, through the host's proxy", async () => {
+    const data = disk("proxied");
+    const url = urlOf("/only-by-proxy");
+    served.set(url, (_, response) => {
+      served.set(url, data);
+      response
+        .writeHead(200, { "content-length": data.length })
+        .write(data.subarray(0, 9000), () => response.destroy());
     });
+    await n1.host.writeFileAtomic("/etc/environment", `HTTP_PROXY="${urlOf("")}"\r\n`, { mode: 0o644 });
+    await declare("proxied", { url, digest: digestOf(data) });
+    guestWith({ image: "proxied" });
+    await becomes("proxied", "DownloadFailed");
+    skippedMs += 5_000;
+    await becomes("proxied", "Available");
+    await n1.host.removeFile("/etc/environment");
+    assert.deepEqual(await outcome("proxied"), data);
+  });
 
   it("a wrong URL, a wrong digest and a lack of space are reported and leave nothing; a correction applies at once", async () => {
     const data = gzipSync(disk("second"));
@@ -261,12 +259,7 @@ describe("images, with the chart's roles, curl and qemu-img", { skip }, () => {
     await sh(`qemu-img convert -c -O qcow2 plain.raw noble.img; mkdir -m 700 ../far; cp noble.img ../far/x; ln -s ../far/x link
       qemu-img convert -O vmdk plain.raw sparse; qemu-img convert -O vmdk -o subformat=streamOptimized plain.raw stream
       qemu-img convert -O vhdx -o block_size=1M plain.raw x; zstd -q --rm x -o hyperv; xz -0 <noble.img >packed; gzip <plain.raw >zipped`);
-    for (const name of [
-      "plain",
-      "link",
-      "stream",
-      ...(LONG ? ["noble.img", "sparse", "hyperv", "packed", "zipped"] : []),
-    ])
+    for (const name of ["plain", "link", "stream", "noble.img", "sparse", "hyperv", "packed", "zipped"])
       assert.deepEqual(await outcome(name), disk("file"), name);
     assert.equal(await n1.images.resolve("plain", signal), `${FOLDER}/plain.raw`);
     await put("stream", gzipSync(disk("replaced")));
@@ -290,7 +283,9 @@ describe("images, with the chart's roles, curl and qemu-img", { skip }, () => {
       short: /truncated or damaged/,
       page: /web page/,
       empty: /is empty/,
-      ...(LONG ? { hidden: /has a backing file/, vast: /limit of 2048 GiB/, cut: /truncated or damaged/ } : {}),
+      hidden: /has a backing file/,
+      vast: /limit of 2048 GiB/,
+      cut: /truncated or damaged/,
     }))
       assert.match(String(await outcome(name)).slice(0, 500), message, name);
     assert.deepEqual(await leftovers(), []);

@@ -3,7 +3,6 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { LONG } from "../../lib/testing/long.ts";
 import { parseScenario } from "../scenario.ts";
 import { simulate } from "../testing/thread.ts";
 
@@ -103,26 +102,24 @@ test("a volume that is added again waits for its copy also if the job reports on
   ]);
 });
 
-if (LONG)
-  test("a volume that is added again fails over once it is attached", async () => {
-    const steps = { ...removed, 66: addAgain, 80: power("node1", false) };
-    assert.deepEqual(await play(steps, 120), ["disk-1 node1", "disk-1 node1", "failover node2"]);
-  });
+test("a volume that is added again fails over once it is attached", async () => {
+  const steps = { ...removed, 66: addAgain, 80: power("node1", false) };
+  assert.deepEqual(await play(steps, 120), ["disk-1 node1", "disk-1 node1", "failover node2"]);
+});
 
-if (LONG)
-  test("a volume that is added again stays behind in a live migration while it waits for a copy", async () => {
-    const steps = { 60: [op("job.run", { target: "node2" }), op("job.run", { target: "node3" })] };
-    const later = {
-      66: [link("node3", { up: false }), addAgain],
-      75: migrate("node2"),
-      95: link("node3"),
-      110: migrate("node1"),
-    };
-    const expected = ["disk-1 node1", "resume node2", "resume node1", "disk-1 node1"];
-    assert.deepEqual(await play({ ...removed, ...steps, ...later }, 150, ["node2", "node3"]), expected);
-  });
+test("a volume that is added again stays behind in a live migration while it waits for a copy", async () => {
+  const steps = { 60: [op("job.run", { target: "node2" }), op("job.run", { target: "node3" })] };
+  const later = {
+    66: [link("node3", { up: false }), addAgain],
+    75: migrate("node2"),
+    95: link("node3"),
+    110: migrate("node1"),
+  };
+  const expected = ["disk-1 node1", "resume node2", "resume node1", "disk-1 node1"];
+  assert.deepEqual(await play({ ...removed, ...steps, ...later }, 150, ["node2", "node3"]), expected);
+});
 
-for (const mode of LONG ? ["live", "restart"] : ["live"])
+for (const mode of ["live", "restart"])
   test(`a volume that waits for a copy travels with a migration (${mode})`, async () => {
     const steps = { 18: [link("node3", { up: false }), add], 25: migrate("node2", mode), 45: link("node3") };
     const later = { 46: op("job.run", { target: "node3" }), 60: add };
@@ -130,39 +127,35 @@ for (const mode of LONG ? ["live", "restart"] : ["live"])
     assert.deepEqual(await play({ ...steps, ...later }, 80, ["node2", "node3"]), [...arrival, "disk-2 node2"]);
   });
 
-if (LONG)
-  test("a volume that is added during a live migration is attached after it, and a removed one stays behind", async () => {
-    const steps = { 10: migrate("node2"), 11: add, 45: op("volume.remove"), 55: migrate("node3"), 80: add };
-    assert.deepEqual(await play(steps, 100), ["resume node2", "disk-1 node2", "resume node3", "disk-2 node3"]);
-  });
+test("a volume that is added during a live migration is attached after it, and a removed one stays behind", async () => {
+  const steps = { 10: migrate("node2"), 11: add, 45: op("volume.remove"), 55: migrate("node3"), 80: add };
+  assert.deepEqual(await play(steps, 100), ["resume node2", "disk-1 node2", "resume node3", "disk-2 node3"]);
+});
 
-if (LONG)
-  test("a removed volume is attached again when the guest is back on its node, and follows it", async () => {
-    const steps = { 10: add, 22: op("volume.remove"), 28: migrate("node2"), 45: migrate("node1") };
-    const later = { 65: op("volume.add", { name: "disk-1" }), 80: migrate("node2") };
-    const expected = ["disk-1 node1", "resume node2", "resume node1", "disk-1 node1", "resume node2"];
-    assert.deepEqual(await play({ ...steps, ...later }, 100), expected);
-  });
+test("a removed volume is attached again when the guest is back on its node, and follows it", async () => {
+  const steps = { 10: add, 22: op("volume.remove"), 28: migrate("node2"), 45: migrate("node1") };
+  const later = { 65: op("volume.add", { name: "disk-1" }), 80: migrate("node2") };
+  const expected = ["disk-1 node1", "resume node2", "resume node1", "disk-1 node1", "resume node2"];
+  assert.deepEqual(await play({ ...steps, ...later }, 100), expected);
+});
 
-if (LONG)
-  test("a volume is attached when its pool has space again", async () => {
-    const steps = { 10: [{ op: "pool.fill", node: "node1" }, add], 20: { op: "pool.mend", node: "node1" } };
-    assert.deepEqual(await play(steps, 50), ["disk-1 node1"]);
-  });
+test("a volume is attached when its pool has space again", async () => {
+  const steps = { 10: [{ op: "pool.fill", node: "node1" }, add], 20: { op: "pool.mend", node: "node1" } };
+  assert.deepEqual(await play(steps, 50), ["disk-1 node1"]);
+});
 
-if (LONG)
-  for (let second = 20.5; second < 42; second += 1.5) {
-    const slow = { 19: [link("node2", { seconds: 3 }), link("node3", { seconds: 5 })], 20: add };
-    const fast = [link("node2"), link("node3")];
-    test(`no failover is refused when the host fails at second ${second}`, async () => {
-      const steps = { ...slow, [second]: [power("node1", false), ...fast], 90: power("node1", true), 130: add };
-      assert.match((await play(steps, 160, ["node2", "node3"])).join(), /^(disk-1 node1,)?failover (\w+),disk-2 \2$/);
-    });
-    test(`the volume is attached when the agent restarts at second ${second}`, async () => {
-      const restart = {
-        [second]: { op: "agent.kill", node: "node1" },
-        [second + 2]: { op: "agent.ensure", node: "node1" },
-      };
-      assert.deepEqual(await play({ ...slow, ...restart }, 90, ["node2", "node3"]), ["disk-1 node1"]);
-    });
-  }
+for (let second = 20.5; second < 42; second += 1.5) {
+  const slow = { 19: [link("node2", { seconds: 3 }), link("node3", { seconds: 5 })], 20: add };
+  const fast = [link("node2"), link("node3")];
+  test(`no failover is refused when the host fails at second ${second}`, async () => {
+    const steps = { ...slow, [second]: [power("node1", false), ...fast], 90: power("node1", true), 130: add };
+    assert.match((await play(steps, 160, ["node2", "node3"])).join(), /^(disk-1 node1,)?failover (\w+),disk-2 \2$/);
+  });
+  test(`the volume is attached when the agent restarts at second ${second}`, async () => {
+    const restart = {
+      [second]: { op: "agent.kill", node: "node1" },
+      [second + 2]: { op: "agent.ensure", node: "node1" },
+    };
+    assert.deepEqual(await play({ ...slow, ...restart }, 90, ["node2", "node3"]), ["disk-1 node1"]);
+  });
+}

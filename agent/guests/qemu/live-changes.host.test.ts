@@ -2,7 +2,6 @@
 import assert from "node:assert/strict";
 import { existsSync } from "node:fs";
 import { after, afterEach, before, describe, test } from "node:test";
-import { LONG } from "../../../lib/testing/long.ts";
 import { fc } from "../../../lib/testing/properties.ts";
 import { until } from "../../storage/testing/index.ts";
 import { machineHost, tinyImages, tinyMachine } from "../testing/machine-host.ts";
@@ -120,7 +119,7 @@ async function migrate(from, to, guest, meanwhile = async () => {}) {
 
 describe("a running machine", { skip }, () => {
   before(async () => {
-    [n1, n2] = await Promise.all([1, 2].map(() => machineHost(LONG ? tinyImages() : undefined)));
+    [n1, n2] = await Promise.all([1, 2].map(() => machineHost(tinyImages())));
     for (const node of [n1, n2]) await node.sh(`cd ${IMAGES}; truncate -s 1M a; truncate -s 2M b`);
   });
   afterEach(async () => {
@@ -337,64 +336,62 @@ describe("a running machine", { skip }, () => {
       await n1.guests.stop(guest, { timeoutSeconds: 0 });
     };
     const specs = fc.array(spec, { minLength: 5, maxLength: 7 });
-    await fc.assert(fc.asyncProperty(specs, holds), { numRuns: LONG ? 5 : 1, endOnFailure: true });
+    await fc.assert(fc.asyncProperty(specs, holds), { numRuns: 5, endOnFailure: true });
   });
 
-  if (LONG)
-    test("of Linux uses a new card and a new disk, also after a migration, and releases them", {
-      skip: !tinyImages(),
-    }, async () => {
-      const without = await start(n1, tinyMachine({ hotPlug: "Enabled" }));
-      await n1.untilBooted();
-      const volumes = [...without.volumes, disk("data")];
-      const guest = await settle(n1, { ...withSpec(without, { networks: [lan] }), volumes });
-      await n1.inGuest("until [ -b /dev/vdb ]; do sleep 1; done; echo written | dd of=/dev/vdb conv=fsync");
-      await n1.inGuest("until ip link set eth0 up; do sleep 1; done; ip address add 192.0.2.2/24 dev eth0");
-      const pings = async (node) => {
-        await node.sh("ip address add 192.0.2.1/24 dev br0");
-        assert.match(await node.inGuest("ip neigh flush all; ping -c1 -W60 192.0.2.1"), /1 packets received/);
-      };
-      await pings(n1);
-      await migrate(n1, n2, guest);
-      await pings(n2);
-      assert.equal(await n2.inGuest("echo 3 >/proc/sys/vm/drop_caches; head -c7 /dev/vdb"), "written");
-      await settle(n2, { ...withSpec(guest, { networks: [] }), volumes: without.volumes });
-      assert.equal(await n2.inGuest("echo $(ls /sys/class/net; ls /dev/vd?)"), "lo /dev/vda");
-    });
+  test("of Linux uses a new card and a new disk, also after a migration, and releases them", {
+    skip: !tinyImages(),
+  }, async () => {
+    const without = await start(n1, tinyMachine({ hotPlug: "Enabled" }));
+    await n1.untilBooted();
+    const volumes = [...without.volumes, disk("data")];
+    const guest = await settle(n1, { ...withSpec(without, { networks: [lan] }), volumes });
+    await n1.inGuest("until [ -b /dev/vdb ]; do sleep 1; done; echo written | dd of=/dev/vdb conv=fsync");
+    await n1.inGuest("until ip link set eth0 up; do sleep 1; done; ip address add 192.0.2.2/24 dev eth0");
+    const pings = async (node) => {
+      await node.sh("ip address add 192.0.2.1/24 dev br0");
+      assert.match(await node.inGuest("ip neigh flush all; ping -c1 -W60 192.0.2.1"), /1 packets received/);
+    };
+    await pings(n1);
+    await migrate(n1, n2, guest);
+    await pings(n2);
+    assert.equal(await n2.inGuest("echo 3 >/proc/sys/vm/drop_caches; head -c7 /dev/vdb"), "written");
+    await settle(n2, { ...withSpec(guest, { networks: [] }), volumes: without.volumes });
+    assert.equal(await n2.inGuest("echo $(ls /sys/class/net; ls /dev/vd?)"), "lo /dev/vda");
+  });
 
-  if (LONG)
-    test("of Linux writes throughout repeated switches of its disks", {
-      skip: !tinyImages(),
-    }, async () => {
-      const plain = tinyMachine({ hotPlug: "Enabled" });
-      const limits = { writeIops: 500 };
-      const volumes = [...plain.volumes, disk("lock"), disk("data", { limits })];
-      const guest = await start(n1, { ...plain, volumes, hasLimits: true });
-      await n1.guests.reconcile(guest);
-      await n1.untilBooted();
-      const record = "echo $i | dd of=/dev/vdc seek=$((i%2000)) conv=sync,fsync 2>/dev/null";
-      await n1.inGuest(
-        `i=0; (until [ -e /end ]; do ${record}; i=$((i+1)); done; echo $i >/count) >/dev/null 2>&1 & true`,
-      );
-      const [switcher, signal] = [n1.guests.switcher(guest), AbortSignal.timeout(300_000)];
-      const sizes = await switcher.volumes(guest);
-      for (const id of "abcdef") {
-        const disks = [...sizes.keys()].map((volume) => ({ volume, path: `/run/pool/${id}-${volume}` }));
-        for (const { volume, path } of disks) await n1.sh(`truncate -s ${sizes.get(volume)} ${path}`);
-        {
-          using mirrors = await switcher.open(guest, id);
-          await mirrors.start(disks);
-          const release = await n1.guests.quiesce(guest, "Pause");
-          await mirrors.drain(signal).finally(release);
-          await n1.inGuest("sleep 1");
-          await mirrors.switchOver(signal);
-        }
-        assert.equal(await switcher.settle(guest, id), true);
-        await switcher.resume(guest, {});
+  test("of Linux writes throughout repeated switches of its disks", {
+    skip: !tinyImages(),
+  }, async () => {
+    const plain = tinyMachine({ hotPlug: "Enabled" });
+    const limits = { writeIops: 500 };
+    const volumes = [...plain.volumes, disk("lock"), disk("data", { limits })];
+    const guest = await start(n1, { ...plain, volumes, hasLimits: true });
+    await n1.guests.reconcile(guest);
+    await n1.untilBooted();
+    const record = "echo $i | dd of=/dev/vdc seek=$((i%2000)) conv=sync,fsync 2>/dev/null";
+    await n1.inGuest(
+      `i=0; (until [ -e /end ]; do ${record}; i=$((i+1)); done; echo $i >/count) >/dev/null 2>&1 & true`,
+    );
+    const [switcher, signal] = [n1.guests.switcher(guest), AbortSignal.timeout(300_000)];
+    const sizes = await switcher.volumes(guest);
+    for (const id of "abcdef") {
+      const disks = [...sizes.keys()].map((volume) => ({ volume, path: `/run/pool/${id}-${volume}` }));
+      for (const { volume, path } of disks) await n1.sh(`truncate -s ${sizes.get(volume)} ${path}`);
+      {
+        using mirrors = await switcher.open(guest, id);
+        await mirrors.start(disks);
+        const release = await n1.guests.quiesce(guest, "Pause");
+        await mirrors.drain(signal).finally(release);
+        await n1.inGuest("sleep 1");
+        await mirrors.switchOver(signal);
       }
-      const count = Number(await n1.inGuest("touch /end; until [ -s /count ]; do sleep 1; done; cat /count"));
-      const records = (await n1.sh("tr -d '\\0' </run/pool/f-data | sort -n")).split("\n").map(Number);
-      assert.ok(count > 6);
-      assert.deepEqual(records, [...Array(count).keys()].slice(-2000));
-    });
+      assert.equal(await switcher.settle(guest, id), true);
+      await switcher.resume(guest, {});
+    }
+    const count = Number(await n1.inGuest("touch /end; until [ -s /count ]; do sleep 1; done; cat /count"));
+    const records = (await n1.sh("tr -d '\\0' </run/pool/f-data | sort -n")).split("\n").map(Number);
+    assert.ok(count > 6);
+    assert.deepEqual(records, [...Array(count).keys()].slice(-2000));
+  });
 });

@@ -6,7 +6,6 @@ import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { existsSync, readFileSync } from "node:fs";
 import { after, afterEach, before, describe, test } from "node:test";
-import { LONG } from "../../../lib/testing/long.ts";
 import { podHost } from "../../host/index.ts";
 import { until } from "../../storage/testing/index.ts";
 import { openStorage } from "../../storage/testing/open-storage.ts";
@@ -80,7 +79,7 @@ async function qmp(command, args?) {
 }
 
 describe("a machine's hardware", { skip }, () => {
-  for (const bus of LONG ? ["VirtIO", "SCSI", "SATA"] : ["VirtIO"])
+  for (const bus of ["VirtIO", "SCSI", "SATA"])
     test(`boots from the last of 16 disks on ${bus}, beside all that the API allows`, async () => {
       await sh(
         "ip link add br0 up type bridge; truncate -s 1M /run/cd.iso; mkdir -p /run/seed; truncate -s 1M /run/seed/disk",
@@ -148,32 +147,31 @@ describe("a machine's hardware", { skip }, () => {
     assert.deepEqual(idsBySlot(await qmp("query-pci")), released);
   });
 
-  if (LONG)
-    test("has UEFI with Secure Boot and a TPM, which write their state to volumes", async () => {
-      const volumes = [
-        volume("root"),
-        volume("uefi-secure-vars"),
-        volume("tpm-state", { sizeBytes: 4 * MIB, isState: true }),
-      ];
-      const guest = testMachine({ volumes, spec: { firmware: "UEFI", secureBoot: "Enabled", tpm: "Enabled" } });
-      const { disks, hardware } = await start(guest);
-      await consoleSays("BdsDxe");
-      assert.equal((await guests.reconcile(guest)).fault, undefined);
-      await guests.stop(guest, { timeoutSeconds: 0 });
-      const template = "/usr/share/OVMF/OVMF_VARS_4M.ms.fd";
-      assert.equal(
-        await sh(`cmp -s -n ${hardware.uefiVariablesBytes} ${disks[1].path} ${template} || echo written`),
-        "written",
-      );
-      assert.notEqual(await sh(`tr -d '\\0' <${disks[2].path} | wc -c`), "0");
-      assert.equal(
-        await sh(`ls -l /proc/*/fd 2>/dev/null | grep -c ${disks[2].path} || true`),
-        "0",
-        "nothing has it open",
-      );
-      await start({ ...guest, spec: { ...guest.spec, hardware } });
-      assert.equal((await stateOf(guest)).state, "Running");
-    });
+  test("has UEFI with Secure Boot and a TPM, which write their state to volumes", async () => {
+    const volumes = [
+      volume("root"),
+      volume("uefi-secure-vars"),
+      volume("tpm-state", { sizeBytes: 4 * MIB, isState: true }),
+    ];
+    const guest = testMachine({ volumes, spec: { firmware: "UEFI", secureBoot: "Enabled", tpm: "Enabled" } });
+    const { disks, hardware } = await start(guest);
+    await consoleSays("BdsDxe");
+    assert.equal((await guests.reconcile(guest)).fault, undefined);
+    await guests.stop(guest, { timeoutSeconds: 0 });
+    const template = "/usr/share/OVMF/OVMF_VARS_4M.ms.fd";
+    assert.equal(
+      await sh(`cmp -s -n ${hardware.uefiVariablesBytes} ${disks[1].path} ${template} || echo written`),
+      "written",
+    );
+    assert.notEqual(await sh(`tr -d '\\0' <${disks[2].path} | wc -c`), "0");
+    assert.equal(
+      await sh(`ls -l /proc/*/fd 2>/dev/null | grep -c ${disks[2].path} || true`),
+      "0",
+      "nothing has it open",
+    );
+    await start({ ...guest, spec: { ...guest.spec, hardware } });
+    assert.equal((await stateOf(guest)).state, "Running");
+  });
 
   test("grows a volume while it runs, and names the changes that wait for a restart", async () => {
     const { hardware, disks } = await start(testMachine({ volumes: [volume("root")] }));
@@ -261,14 +259,13 @@ describe("a machine that does not work", { skip }, () => {
     await until("no fault", async () => (await stateOf(guest)).fault === undefined);
   });
 
-  if (LONG)
-    test("whose QEMU hangs is unresponsive, and is killed after the limit", async () => {
-      await start(testMachine());
-      const guest = { metadata: { name: "web1" }, spec: { machine: { driver: "QEMU" } }, status: { nodeName: "n1" } };
-      process.kill((await stateOf(testMachine())).pid, "SIGSTOP");
-      await until("no answer", async () => (await stateOf(testMachine())).unresponsive === "Hangs", 120_000);
-      assert.match(await killedAsHung(guests, guest), /^Hung: /);
-    });
+  test("whose QEMU hangs is unresponsive, and is killed after the limit", async () => {
+    await start(testMachine());
+    const guest = { metadata: { name: "web1" }, spec: { machine: { driver: "QEMU" } }, status: { nodeName: "n1" } };
+    process.kill((await stateOf(testMachine())).pid, "SIGSTOP");
+    await until("no answer", async () => (await stateOf(testMachine())).unresponsive === "Hangs", 120_000);
+    assert.match(await killedAsHung(guests, guest), /^Hung: /);
+  });
 
   test("is reset where nobody would start it again", async () => {
     // mov dx,0x3f8; mov al,'#'; out dx,al; then a panic
