@@ -26,6 +26,13 @@ const CONFIRMED = { metadata: { annotations: { [MIRROR_ANNOTATION]: null, [WITHO
 
 const shown = ({ a }: TwoSites, type: string) => findCondition(a.api.peek(HA_RESOURCES, keyOf(GUEST)), type)?.reason;
 
+/** Site a loses its link and its power, and b promotes the guest. */
+async function losePrimary(sites: TwoSites): Promise<void> {
+  sites.link.isUp = false;
+  sites.a.powerOff();
+  assert.equal(await outcomeOf(sites, sites.promote(sites.b, "Unplanned")), "Completed");
+}
+
 describe("an unplanned promotion", () => {
   for (const [when, outageSeconds, cutsLink] of [
     ["has just lost its API server", 0, false],
@@ -47,11 +54,9 @@ describe("an unplanned promotion", () => {
 describe("a guest whose disks were mirrored", () => {
   it("does not start at a former primary that is rebuilt from Git, and is not retried every second", async (t) => {
     using sites = await TwoSites.mirrored();
-    const { a, b, link } = sites;
+    const { a } = sites;
     const manifests = manifestsOf(a, [...KINDS, MIRRORS], "Git");
-    link.isUp = false;
-    a.powerOff();
-    assert.equal(await outcomeOf(sites, sites.promote(b, "Unplanned")), "Completed");
+    await losePrimary(sites);
     a.powerOn();
     await sites.run(15);
     await reapply(sites, a, manifests);
@@ -69,9 +74,7 @@ describe("a guest whose disks were mirrored", () => {
       using sites = await TwoSites.mirrored();
       const { a, b, link } = sites;
       const manifests = manifestsOf(a, [...KINDS, CLUSTER_PEERS, MIRRORS, GUEST_MIRRORS], "Backup");
-      link.isUp = false;
-      a.powerOff();
-      assert.equal(await outcomeOf(sites, sites.promote(b, "Unplanned")), "Completed");
+      await losePrimary(sites);
       await b.admin.delete(GUEST_MIRRORS, keyOf(GUEST));
       await edit(b, HA_RESOURCES, GUEST, { spec: { state } });
       a.powerOn();
@@ -127,6 +130,13 @@ describe("a guest that is mirrored a second time", () => {
     assert.ok(sites.a.api.peek(GUESTS, keyOf(GUEST))?.metadata.annotations?.[MIRROR_ENDED_ANNOTATION]);
   }
 
+  async function endMirrorWith(sites: TwoSites, annotations: object): Promise<void> {
+    await endMirror(sites);
+    await sites.run(40);
+    await edit(sites.a, GUESTS, GUEST, { metadata: { annotations } });
+    await sites.run(2);
+  }
+
   async function mirrorAgain(sites: TwoSites): Promise<void> {
     await edit(sites.a, MIRRORS, "all", { spec: { guestNames: [GUEST], setAside: true } });
     await sites.until("the new mirror", () => sites.a.record(GUEST)?.status?.sent !== undefined);
@@ -137,16 +147,11 @@ describe("a guest that is mirrored a second time", () => {
     for (const hasHa of LONG ? [true, false] : [true])
       it(`is held after a promotion and an etcd restore with ${what}${hasHa ? "" : ", without HA"}`, async () => {
         using sites = await TwoSites.mirrored(hasHa ? {} : { service: { run_strategy: "Always" } });
-        const { a, b, link } = sites;
-        await endMirror(sites);
-        await sites.run(40);
-        await edit(a, GUESTS, GUEST, { metadata: { annotations } });
-        await sites.run(2);
+        const { a, b } = sites;
+        await endMirrorWith(sites, annotations);
         const restore = a.api.backup();
         await mirrorAgain(sites);
-        link.isUp = false;
-        a.powerOff();
-        assert.equal(await outcomeOf(sites, sites.promote(b, "Unplanned")), "Completed");
+        await losePrimary(sites);
         restore();
         a.powerOn();
         await sites.run(180);
@@ -160,16 +165,11 @@ describe("a guest that is mirrored a second time", () => {
   for (const [what, annotations] of LONG ? Object.entries(BACKUPS) : [])
     it(`is held after a promotion and the adoption of older objects with ${what}`, async () => {
       using sites = await TwoSites.mirrored();
-      const { a, b, link } = sites;
-      await endMirror(sites);
-      await sites.run(40);
-      await edit(a, GUESTS, GUEST, { metadata: { annotations } });
-      await sites.run(2);
+      const { a } = sites;
+      await endMirrorWith(sites, annotations);
       const manifests = manifestsOf(a, KINDS, "Backup");
       await mirrorAgain(sites);
-      link.isUp = false;
-      a.powerOff();
-      assert.equal(await outcomeOf(sites, sites.promote(b, "Unplanned")), "Completed");
+      await losePrimary(sites);
       a.powerOn();
       await sites.run(15);
       await reapply(sites, a, manifests);
@@ -186,24 +186,19 @@ describe("a guest that is mirrored a second time", () => {
   for (const [what, annotations] of LONG ? Object.entries(MISSED) : [])
     it(`does not fail over after an etcd restore to a host that has missed ${what}`, async () => {
       using sites = await TwoSites.mirrored(REPLICATED);
-      const { a, b, link } = sites;
+      const { a } = sites;
       const target = a.nodes.slice(1, 2);
       await sites.run(25);
       a.powerOff(target);
       await sites.run(40);
-      await endMirror(sites);
-      await sites.run(40);
-      await edit(a, GUESTS, GUEST, { metadata: { annotations } });
-      await sites.run(2);
+      await endMirrorWith(sites, annotations);
       const restore = a.api.backup();
       await mirrorAgain(sites);
       await endMirror(sites);
       await mirrorAgain(sites);
       a.powerOn(target);
       await sites.run(90);
-      link.isUp = false;
-      a.powerOff();
-      assert.equal(await outcomeOf(sites, sites.promote(b, "Unplanned")), "Completed");
+      await losePrimary(sites);
       restore();
       a.powerOn();
       a.powerOff(a.nodes.slice(0, 1));
@@ -211,6 +206,32 @@ describe("a guest that is mirrored a second time", () => {
       assert.deepEqual([sites.runsAt, sites.violations], ["b", []]);
       const guest = a.api.peek(GUESTS, keyOf(GUEST));
       assert.deepEqual([guest?.status?.nodeName, findCondition(guest, "Ready")?.reason], ["a2", "MirrorMissing"]);
+    });
+
+  if (LONG)
+    it("is held by the restore procedure's annotation on a host that has missed the whole mirror", async () => {
+      using sites = await TwoSites.mirrored(REPLICATED);
+      const { a } = sites;
+      await sites.run(25);
+      await endMirrorWith(sites, {});
+      const restore = a.api.backup();
+      a.powerOff(a.nodes.slice(1, 2));
+      await sites.run(40);
+      await mirrorAgain(sites);
+      await losePrimary(sites);
+      restore();
+      await edit(a, GUESTS, GUEST, {
+        metadata: { annotations: { [MIRROR_ANNOTATION]: sites.b.record(GUEST)?.spec.id } },
+      });
+      a.powerOn();
+      a.powerOff(a.nodes.slice(0, 1));
+      await sites.run(240);
+      assert.deepEqual([sites.runsAt, sites.violations, shown(sites, "Ready")], ["b", [], "MirrorMissing"]);
+      await edit(a, MIRRORS, "all", { spec: { guestNames: [GUEST] } });
+      await sites.run(40);
+      sites.link.isUp = true;
+      await sites.until("the standby", () => a.record(GUEST)?.status?.phase === "Following");
+      assert.deepEqual([sites.runsAt, sites.violations], ["b", []]);
     });
 
   if (LONG)
