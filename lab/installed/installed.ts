@@ -360,6 +360,8 @@ export interface Manifest {
 
 /** What a guest says by itself once it is up: on a slow machine its shell may answer before. */
 const READY = /^READY boot=.*\n/gm;
+/** The kernel shares the console, and can print in the middle of a line. */
+const KERNEL_MESSAGE = /\[ *\d+\.\d{6}\] [^\n]*\n/g;
 
 /** One line, one answer: the marker is split in what is typed, so that only the shell's output holds it whole. */
 function typeInto(path: string, line: string): Promise<string> {
@@ -376,7 +378,7 @@ function typeInto(path: string, line: string): Promise<string> {
     });
     socket.on("data", (data) => {
       seen += data.toString("utf8");
-      const answer = /QUORATE-BEGIN\r?\n([\s\S]*?)QUORATE-END (\d+)/.exec(seen);
+      const answer = /QUORATE-BEGIN\r?\n([\s\S]*?)QUORATE-END (\d+)/.exec(seen.replace(KERNEL_MESSAGE, ""));
       if (answer === null) return;
       clearTimeout(timer);
       socket.destroy();
