@@ -84,6 +84,8 @@ test("two nodes that report one ring with different members are named, and nothi
     ask(run(fresh(), 10, { n1: without3, n2: { ...without3, members: ["n2", "n4"] } })).reasons.at(-1),
     "nodes n1 and n2 report ring 1.2 with different members (only n1 has n1; only n2 has n4); check corosync-cfgtool -s on both",
   );
+  const afterOtherRing = { n1: { ...without3, ringId: "1.1" }, n2: without3, n3: { ...without3, members: ["n3"] } };
+  assert.match(ask(run(fresh(), 10, afterOtherRing)).reasons.at(-1) ?? "", /^nodes n2 and n3 report ring 1\.2 /);
   assert.equal(ask(run(fresh(), 40, pair)).proven, true, "both have said for M that n3 is gone");
   const silent = [
     { n1: without3, n2: { ...without3, members: ["n2"], ringId: "1.3" } },

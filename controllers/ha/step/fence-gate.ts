@@ -382,9 +382,10 @@ function apart(observations: FenceObservations, now: Milliseconds, parameters: G
     .filter(([, seen]) => seen.renewed && now - seen.changedAt <= parameters.reportFreshness)
     .flatMap(([node, { report }]) => (report?.ringId === undefined || report.hasUnnamed ? [] : [{ node, report }]))
     .sort((a, b) => (a.node < b.node ? -1 : 1));
-  for (const [index, one] of reports.entries()) {
-    for (const other of reports.slice(index + 1)) {
-      if (one.report.ringId !== other.report.ringId) continue;
+  // Reports that agree with the first of their ring agree with each other. This runs for each node in each round.
+  for (const [one, ...others] of Map.groupBy(reports, ({ report }) => report.ringId).values()) {
+    for (const other of others) {
+      if (one === undefined || isSameList(one.report.members, other.report.members)) continue;
       const differences = [onlyOf(one, other), onlyOf(other, one)].filter((each) => each !== undefined);
       if (differences.length === 0) continue;
       return [
@@ -394,6 +395,9 @@ function apart(observations: FenceObservations, now: Milliseconds, parameters: G
   }
   return [];
 }
+
+const isSameList = (a: readonly string[], b: readonly string[]): boolean =>
+  a.length === b.length && a.every((each, i) => each === b[i]);
 
 interface ReportOf {
   readonly node: string;
