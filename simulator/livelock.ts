@@ -3,6 +3,8 @@ import type { StoreWrite } from "./api/memory-api.ts";
 
 /** At one moment. The most that was seen is 250: 32 hosts that start together. */
 const MOST_WRITES = 1_000;
+/** Creating a guest with its HAResource takes about 6 writes at one moment, and its jobs take more. */
+const WRITES_PER_GUEST = 20;
 
 /**
  * Finds processes that react to each other's writes for ever. Virtual time moves only when no process has anything left
@@ -12,6 +14,11 @@ export class Livelock {
   #moment = 0;
   #writes = 0;
   readonly #perObject = new Map<string, number>();
+  readonly #limit: number;
+
+  constructor(guests: number) {
+    this.#limit = MOST_WRITES + WRITES_PER_GUEST * guests;
+  }
 
   /**
    * Counts a write.
@@ -26,11 +33,11 @@ export class Livelock {
     }
     this.#writes += 1;
     // Objects are counted only from here on, because this runs for every write.
-    if (this.#writes <= MOST_WRITES / 2) return undefined;
+    if (this.#writes <= this.#limit / 2) return undefined;
     const { metadata } = (after ?? before) as NonNullable<typeof after>;
     const object = `${type.kind} ${formatKey(metadata)}`;
     this.#perObject.set(object, (this.#perObject.get(object) ?? 0) + 1);
-    if (this.#writes !== MOST_WRITES) return undefined;
+    if (this.#writes !== this.#limit) return undefined;
     return [...this.#perObject].reduce((most, each) => (each[1] > most[1] ? each : most))[0];
   }
 }

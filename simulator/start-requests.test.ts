@@ -4,7 +4,7 @@ import { describe, it } from "node:test";
 import { GUESTS, HA_RESOURCES } from "../crds/index.ts";
 import type { KubeApi, ResourceType } from "../kube/index.ts";
 import { type Op, parseScenario } from "./scenario.ts";
-import { World } from "./world.ts";
+import { simulate, World } from "./world.ts";
 
 const NAMES = Array.from({ length: 12 }, (_, i) => `vm${101 + i}`);
 /** Seconds. By then, the quick renewals that follow the cluster's formation are over. They would hide others. */
@@ -60,4 +60,14 @@ describe(`each of ${NAMES.length} simultaneous starts on one host`, () => {
       t.diagnostic(`${requests} requests, ${writes} status writes`);
       assert.ok(requests <= most.requests && writes <= most.writes, counts.join(", "));
     });
+});
+
+it("the writes that create 250 guests at one moment are not reported as a livelock", async () => {
+  const services = Object.fromEntries(Array.from({ length: 250 }, (_, i) => [`vm${101 + i}`, { node: "n1" }]));
+  const setup = { nodes: { n1: { power: true, network: true } }, services };
+  const events = await simulate(parseScenario({ setup, steps: [], step_times: [], end_time: 1 }));
+  assert.deepEqual(
+    events.filter((event) => event.class === "violation"),
+    [],
+  );
 });

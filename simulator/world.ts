@@ -96,11 +96,12 @@ export class World implements Stage {
   readonly #site: Site | undefined;
   readonly #lateFence: LateFence;
   readonly #needlessReset: NeedlessReset;
-  readonly #livelock = new Livelock();
+  readonly #livelock: Livelock;
 
   private constructor(scenario: Scenario, site?: Site) {
     this.scenario = scenario;
     this.#site = site;
+    this.#livelock = new Livelock(Object.keys(scenario.services).length);
     this.time = site?.time ?? new VirtualTime();
     this.clock = new Process(this.time, 0);
     this.ports = new Ports(this.network, this.time);
