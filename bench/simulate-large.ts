@@ -10,15 +10,20 @@ import { median } from "./statistics.ts";
 import { machine, megabytes, number, printTable } from "./table.ts";
 
 const NODES = 29;
-const SERVICES = 5000;
 /**
- * Seconds that the field's reference simulator takes for this world: a figure given to us, not measured by this file.
+ * Seconds that the field's reference simulator takes for the first world: a figure given to us, not measured by this file.
  */
 const REFERENCE_SECONDS = 3711;
 const CUT = "node3";
-const CUT_AT = 1200;
-const END = 3600;
 const RUN_WITHIN_MS = 600_000;
+
+/** Timings "quorate" run the shipped agents in one process, and each watches every guest. So that world is smaller. */
+const WORLDS = [
+  { timings: "file", services: 5000, cutAt: 1200, end: 3600 },
+  { timings: "quorate", services: 300, cutAt: 60, end: 120 },
+] as const;
+
+type LargeWorld = (typeof WORLDS)[number];
 
 interface Run extends ChildResult {
   readonly seconds: number;
@@ -30,17 +35,27 @@ interface Run extends ChildResult {
 export async function simulateLarge(options: { runs: number }): Promise<void> {
   const folder = mkdtempSync(join(tmpdir(), "quorate-bench-"));
   try {
-    const scenario = join(folder, "scenario.json");
-    writeFileSync(scenario, JSON.stringify(largeScenario()));
     const rows: string[][] = [];
-    for (const timings of ["file", "quorate"]) {
+    for (const world of WORLDS) {
       const runs: Run[] = [];
-      for (let i = 0; i < options.runs; i += 1) runs.push(await simulate(folder, scenario, timings));
-      rows.push(row(timings, runs));
+      for (let i = 0; i < options.runs; i += 1) runs.push(await simulate(folder, world));
+      rows.push(row(world, runs));
     }
     printTable(
-      `simulate-large: ${NODES} nodes, ${SERVICES} services, ${CUT} cut at ${CUT_AT} of ${END} virtual s; ${machine()}; medians of ${options.runs}`,
-      ["timings", "wall s", "CPU s", "peak MB", "events", "recovered", "violations", "reference s", "reference/wall"],
+      `simulate-large: ${NODES} nodes, of which ${CUT} is cut off; ${machine()}; medians of ${options.runs}`,
+      [
+        "timings",
+        "services",
+        "virtual s",
+        "wall s",
+        "CPU s",
+        "peak MB",
+        "events",
+        "recovered",
+        "violations",
+        "reference s",
+        "reference/wall",
+      ],
       rows,
     );
     console.log(
@@ -51,18 +66,21 @@ export async function simulateLarge(options: { runs: number }): Promise<void> {
   }
 }
 
-function row(timings: string, runs: readonly Run[]): string[] {
+function row({ timings, services, end }: LargeWorld, runs: readonly Run[]): string[] {
   const of = (field: keyof Run) => median(runs.map((run) => run[field]));
   return [
     timings,
+    String(services),
+    String(end),
     number(of("seconds")),
     number(of("cpuSeconds")),
     megabytes(of("maxRssBytes")),
     number(of("events"), 0),
-    `${of("recovered")}/${ownedByCut()}`,
+    `${of("recovered")}/${ownedByCut(services).length}`,
     number(of("violations"), 0),
-    number(REFERENCE_SECONDS, 0),
-    `${number(REFERENCE_SECONDS / of("seconds"), 0)} x`,
+    ...(timings === "file"
+      ? [number(REFERENCE_SECONDS, 0), `${number(REFERENCE_SECONDS / of("seconds"), 0)} x`]
+      : ["", ""]),
   ];
 }
 
@@ -70,24 +88,28 @@ const owner = (i: number): string => `node${(i % NODES) + 1}`;
 const serviceId = (i: number): string => `vm:${101 + i}`;
 const indexes = (count: number): number[] => Array.from({ length: count }, (_, i) => i);
 
-function ownedByCut(): number {
-  return indexes(SERVICES).filter((i) => owner(i) === CUT).length;
+function ownedByCut(services: number): string[] {
+  return indexes(services)
+    .filter((i) => owner(i) === CUT)
+    .map(serviceId);
 }
 
-function largeScenario(): object {
+function largeScenario(world: LargeWorld): object {
   const nodes = indexes(NODES).map((i) => [owner(i), { power: true, network: true }]);
-  const services = indexes(SERVICES).map((i) => [serviceId(i), { node: owner(i), want: "started" }]);
+  const services = indexes(world.services).map((i) => [serviceId(i), { node: owner(i), want: "started" }]);
   return {
     name: "large",
     description: "a node of a large cluster is cut off",
     setup: { nodes: Object.fromEntries(nodes), services: Object.fromEntries(services) },
     steps: [[], [{ op: "node.network", node: CUT, up: false }]],
-    step_times: [20, CUT_AT],
-    end_time: END,
+    step_times: [20, world.cutAt],
+    end_time: world.end,
   };
 }
 
-async function simulate(folder: string, scenario: string, timings: string): Promise<Run> {
+async function simulate(folder: string, world: LargeWorld): Promise<Run> {
+  const scenario = join(folder, "scenario.json");
+  writeFileSync(scenario, JSON.stringify(largeScenario(world)));
   const result = join(folder, "result.json");
   const output = join(folder, "events.jsonl");
   const from = systemClock.elapsedMs();
@@ -99,7 +121,7 @@ async function simulate(folder: string, scenario: string, timings: string): Prom
       result,
       scenario,
       "--timings",
-      timings,
+      world.timings,
     ],
     { stdout: { file: output }, timeout: RUN_WITHIN_MS, reject: false },
   );
@@ -110,11 +132,7 @@ async function simulate(folder: string, scenario: string, timings: string): Prom
     .trimEnd()
     .split("\n")
     .map((line) => JSON.parse(line) as SimEvent);
-  const moved = new Set(
-    indexes(SERVICES)
-      .filter((i) => owner(i) === CUT)
-      .map(serviceId),
-  );
+  const moved = new Set(ownedByCut(world.services));
   const recovered = events.filter(
     ({ class: kind, subject = "", running_on: on, state }) =>
       kind === "final" && moved.has(subject) && state === "Started" && on !== CUT && on !== null && on !== undefined,
