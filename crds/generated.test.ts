@@ -26,15 +26,15 @@ function offences(test: (path: string, schema: Schema) => boolean): string[] {
   return found;
 }
 
-test("types.ts and docs/reference are what the YAML files say; if not, run: node crds/codegen/generate.ts", async () => {
+test("types.ts and docs/reference/api are what the YAML files say; if not, run: node crds/codegen/generate.ts", async () => {
   const files = await generatedFiles();
   for (const [path, text] of files) {
     assert.equal(existsSync(join(root, path)), true, `${path} is missing`);
     assert.equal(readFileSync(join(root, path), "utf8"), text, `${path} is out of date`);
   }
-  const pages = readdirSync(join(root, "docs/reference")).map((name) => `docs/reference/${name}`);
+  const pages = readdirSync(join(root, "docs/reference/api")).map((name) => `docs/reference/api/${name}`);
   assert.deepEqual(
-    pages.filter((page) => !files.has(page) && page !== "docs/reference/reasons.md"),
+    pages.filter((page) => !files.has(page)),
     [],
     "pages of kinds that are gone",
   );

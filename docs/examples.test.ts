@@ -9,7 +9,7 @@ import { program } from "../plugin/program.ts";
 
 const root = join(import.meta.dirname, "..");
 
-for (const page of ["README.md", ...globSync("docs/*.md", { cwd: root })]) {
+for (const page of ["README.md", ...globSync(["docs/*.md", "docs/!(internals)/*.md"], { cwd: root })]) {
   const text = readFileSync(join(root, page), "utf8");
   const blocks = [...text.matchAll(/^ *```(\w*).*?\n(.*?)^ *```$/gms)].map(([, language, body]) => ({
     language,

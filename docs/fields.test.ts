@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { describe, it } from "node:test";
 import { crdManifests, type Schema, schemaOf } from "../crds/index.ts";
 
-const pages = globSync(["*.md", "internals/*.md"], { cwd: import.meta.dirname });
+const pages = globSync(["*.md", "*/*.md"], { cwd: import.meta.dirname });
 /** Of kinds of Kubernetes itself. */
 const OTHERS = ["spec.versions", "status.storedVersions", "status.certificate"];
 const known = new Set([...crdManifests().flatMap((manifest) => pathsOf(schemaOf(manifest), "")), ...OTHERS]);

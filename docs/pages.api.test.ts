@@ -15,7 +15,7 @@ import { follow, type Reader } from "./testing/page.ts";
 import { SimulatedGuests } from "./testing/simulated-guests.ts";
 
 /** In the order in which a newcomer reads them: each begins with what the one before it left. */
-const PAGES = ["cluster.md", "guests.md", "ha.md", "replication.md"];
+const PAGES = ["how-to/cluster.md", "how-to/guests.md", "how-to/ha.md", "how-to/replication.md"];
 const LEADER = "quorate-controllers-7fdbf459d8-w6vwv";
 const NODES = ["n1", "n2", "n3", "n4"];
 const skip = whyNoControlPlane() ?? false;

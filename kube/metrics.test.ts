@@ -68,6 +68,7 @@ it("every metric has its line in the documentation, and none is there that does 
       ...readFileSync(join(repository, file), "utf8").matchAll(/\b(?:counter|gauge|histogram)\(\s*"(quorate_\w+)"/g),
     ])
     .map(([, name]) => name);
-  const documented = readFileSync(join(repository, "docs/metrics.md"), "utf8").matchAll(/^\| `(quorate_\w+)`/gm);
+  const page = readFileSync(join(repository, "docs/reference/metrics.md"), "utf8");
+  const documented = page.matchAll(/^\| `(quorate_\w+)`/gm);
   assert.deepEqual([...documented].map(([, name]) => name).sort(), registered.sort());
 });

@@ -156,7 +156,7 @@ async function up(_words: string[], values: Values): Promise<void> {
   console.log(await describeLab(lab));
   if (values.installed)
     console.log(
-      "\nQuorate is installed, and namespace lab has the GuestImage debian-13. Continue with docs/tutorial.md",
+      "\nQuorate is installed, and namespace lab has the GuestImage debian-13. Continue with docs/getting-started/tutorial.md",
     );
 }
 

@@ -1,6 +1,6 @@
 /**
- * Exports of a cluster's objects in a restic repository. Every later release must read them; docs/backup-format.md
- * describes them.
+ * Exports of a cluster's objects in a restic repository. Every later release must read them;
+ * docs/reference/backup-format.md describes them.
  */
 import { type BackupPolicy, retained } from "../../crds/index.ts";
 import type { ResticSnapshot } from "./format.ts";

@@ -102,7 +102,7 @@ describe("the backup of a file system", anyStorage, () => {
   });
 
   it("comes back by restic alone, as the manual says", async () => {
-    const page = readFileSync(join(import.meta.dirname, "../../docs/backup-format.md"), "utf8");
+    const page = readFileSync(join(import.meta.dirname, "../../docs/reference/backup-format.md"), "utf8");
     const commands = /## Get files back.*?```shell\n(.*?)```/s.exec(page)?.[1] ?? assert.fail();
     const settings = `RESTIC_REPOSITORY=${repository} RESTIC_PASSWORD='correct horse' RESTIC_CACHE_DIR=/run/cache`;
     await sh(

@@ -1,6 +1,6 @@
 /**
- * How a backup lies in a restic repository. Every later release must read this; docs/backup-format.md describes it.
- * Pure.
+ * How a backup lies in a restic repository. Every later release must read this; docs/reference/backup-format.md
+ * describes it. Pure.
  */
 import { QuorateError } from "../../lib/errors.ts";
 

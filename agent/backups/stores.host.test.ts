@@ -276,7 +276,7 @@ test("an append-only server keeps two weeks of backups, and is pruned as the man
   const { status } = site.get(BACKUP_STORES, "vault");
   assert.deepEqual([status.lastVerificationTime, status.lastVerifiedPart], ["2026-01-11T06:00:00Z", 2]);
   assert.equal(site.condition("Pruned"), "Unknown/AppendOnly");
-  const page = readFileSync(join(import.meta.dirname, "../../docs/backups.md"), "utf8");
+  const page = readFileSync(join(import.meta.dirname, "../../docs/how-to/backups.md"), "utf8");
   const commands = /## Append-only stores.*?```shell\n(.*?)```/s.exec(page)[1];
   const settings = `RESTIC_REPOSITORY=${folder} RESTIC_PASSWORD='correct horse' RESTIC_CACHE_DIR=/run/cache`;
   await site.sh(`export ${settings} PATH=${dirname(await resticBinary())}:$PATH; ${commands}`);

@@ -1,6 +1,6 @@
 /**
- * Looks at what docs/install.md asks of a host. It leaves no change behind, and never opens the watchdog, which would
- * arm it.
+ * Looks at what docs/getting-started/install.md asks of a host. It leaves no change behind, and never opens the
+ * watchdog, which would arm it.
  */
 import type { Cluster, ClusterStorage } from "../../crds/index.ts";
 import { systemClock } from "../../lib/clock.ts";

@@ -122,7 +122,7 @@ function withConsent({ metadata, status }: Migration, guest: Guest, source: stri
   if (resource === undefined && named(facts.view.nodes, source) === undefined)
     return failed(
       "SourceRemoved",
-      `${source} has no ClusterNode any more, so nobody can confirm that it is off; bind "${name}" to another node by hand, and put it under HA (docs/failover.md)`,
+      `${source} has no ClusterNode any more, so nobody can confirm that it is off; bind "${name}" to another node by hand, and put it under HA (docs/how-to/failover.md)`,
     );
   const accepted = waits(
     "Accepted",

@@ -1,4 +1,4 @@
-/** Writes what is generated from the schemas and from writers.ts: types.ts and docs/reference/. Run `make generate`. */
+/** Writes what is generated from the schemas and from writers.ts: types.ts and docs/reference/api/. */
 import { mkdirSync, writeFileSync } from "node:fs";
 import { dirname, join, relative } from "node:path";
 import { crdManifests } from "../manifests.ts";
@@ -13,8 +13,8 @@ const root = join(import.meta.dirname, "../..");
 export async function generatedFiles(): Promise<Map<string, string>> {
   const manifests = crdManifests();
   const files = new Map([...templateSchemaFiles(), ["crds/types.ts", await renderTypes(manifests)]]);
-  for (const [name, text] of renderReference(manifests)) files.set(`docs/reference/${name}`, text);
-  files.set("docs/reference/writers.md", writersPage());
+  for (const [name, text] of renderReference(manifests)) files.set(`docs/reference/api/${name}`, text);
+  files.set("docs/reference/api/writers.md", writersPage());
   return files;
 }
 

@@ -184,5 +184,5 @@ export function missingReferences(objects: readonly ExportedObject[]): string[] 
 export function exportText(objects: readonly ExportedObject[]): string {
   const needs = missingReferences(objects).map((reference) => `# Needs ${reference}\n`);
   const documents = objects.map((object) => `---\n${dump(object, { lineWidth: -1, noRefs: true })}`);
-  return ["# An export of Quorate. See docs/disaster-recovery.md.\n", ...needs, ...documents].join("");
+  return ["# An export of Quorate. See docs/how-to/disaster-recovery.md.\n", ...needs, ...documents].join("");
 }

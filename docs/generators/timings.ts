@@ -5,8 +5,8 @@ type Timings = Extract<ReturnType<typeof deriveTimings>, { ok: true }>["timings"
 
 /** The tables of the manual that show fence timings, and the page of each. */
 export const TIMING_TABLES: readonly { page: string; name: string; render: () => string }[] = [
-  { page: "docs/fencing.md", name: "settings", render: bySettings },
-  { page: "docs/failover.md", name: "timeline", render: timeline },
+  { page: "docs/concepts/fencing.md", name: "settings", render: bySettings },
+  { page: "docs/how-to/failover.md", name: "timeline", render: timeline },
   { page: "docs/internals/fencing-protocol.md", name: "terms", render: terms },
 ];
 

@@ -14,7 +14,7 @@ import { readSources } from "./syntax.ts";
 
 const LIST = join(import.meta.dirname, "surface.txt");
 const HEADER =
-  "# What users rely on. `make generate` adds lines. A line that was released never goes or changes: see docs/versions.md.\n";
+  "# What users rely on. `make generate` adds lines. A line that was released never goes or changes: see docs/reference/versions.md.\n";
 
 export interface Surface {
   readonly entries: ReadonlySet<string>;

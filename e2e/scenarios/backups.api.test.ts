@@ -398,7 +398,7 @@ describe("backups through the API", { skip: whyNoControlPlane() ?? btrfsMissing(
   it("are made, restored and discarded by the commands of the manual", async () => {
     const path = [dirname(plane.binaries.kubectl ?? ""), join(import.meta.dirname, "../../bin")];
     const reader = { kubeconfig: plane.kubeconfig, path, folder: import.meta.dirname };
-    const [create = assert.fail(), restore = assert.fail()] = blocksOf("backups.md").filter(
+    const [create = assert.fail(), restore = assert.fail()] = blocksOf("how-to/backups.md").filter(
       ({ language }) => language === "sh",
     );
     const listed = await type({ ...create, text: create.text.replaceAll("web1", "web") }, reader);

@@ -132,7 +132,7 @@ describe("a machine is backed up", { skip }, () => {
       t.diagnostic(await plugin(installed, "backup", "create", "web1", "--store", store));
     cpSync(await lab.host("n1").livePath(FOLDER), join(outside, "folder"), { recursive: true });
     await ensureHostPackages(undefined, ["jq"]);
-    const page = readFileSync(join(CHECKOUT, "docs/backup-format.md"), "utf8");
+    const page = readFileSync(join(CHECKOUT, "docs/reference/backup-format.md"), "utf8");
     const env = {
       RESTIC_REPOSITORY: join(outside, "folder"),
       RESTIC_PASSWORD: PASSWORD,
@@ -149,7 +149,7 @@ describe("a machine is backed up", { skip }, () => {
   it("and has snapshots and a drill, as the manual says", async () => {
     const { lab, installed } = scene();
     const reader = { kubeconfig: lab.kubeconfig, path: lab.path, folder: outside };
-    for (const page of ["snapshots.md", "drills.md"]) assert.deepEqual(await follow(page, reader), []);
+    for (const page of ["how-to/snapshots.md", "how-to/drills.md"]) assert.deepEqual(await follow(page, reader), []);
     await installed.kubectl(["delete", "snapshotpolicy/hourly", "failovertest/web1-drill", "guest/web2"]);
     await stop(installed, "web1");
   });

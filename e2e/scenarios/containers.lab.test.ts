@@ -163,7 +163,7 @@ describe("a container", { skip: whyNoLab() ?? false }, () => {
 
   it("is created from an uploaded archive, as the manual says", async () => {
     const { kubeconfig, path, shared } = scene().lab;
-    const block = example("containers.md", "image upload", {
+    const block = example("how-to/containers.md", "image upload", {
       "debian-13-root": "uploaded",
       "debian-13-standard.tar.zst": await ensureDebianContainer(console.log),
       "--storage tank": "--storage trees --disk 400Mi",

@@ -43,7 +43,7 @@ describe("three Debian 13 hosts with kubeadm, and a Debian that serves HTTP", { 
   it("each command of the page works, and prints what it shows", async () => {
     const reader = { kubeconfig: lab.kubeconfig, path: lab.path, folder, lab: true } as const;
     const substitutes = { "kind: GuestImage": () => installed.offerImage("debian-13", disk) };
-    assert.deepEqual(await follow("first-cluster.md", reader, substitutes), []);
+    assert.deepEqual(await follow("getting-started/first-cluster.md", reader, substitutes), []);
     await lab.host("n2").heal();
     await untilHealthy(installed);
     assert.deepEqual(resets(lab), ["n2"]);

@@ -12,16 +12,16 @@ const NAME = "lab";
 const CHECKOUT = resolve(import.meta.dirname, "../..");
 /** From hosts without Quorate to hosts without Quorate. Each page begins with what the one before it left. */
 const PAGES = [
-  "install.md",
-  "cluster.md",
-  "guests.md",
-  "ha.md",
-  "replication.md",
-  "failover.md",
-  "migration.md",
+  "getting-started/install.md",
+  "how-to/cluster.md",
+  "how-to/guests.md",
+  "how-to/ha.md",
+  "how-to/replication.md",
+  "how-to/failover.md",
+  "how-to/migration.md",
   "troubleshooting.md",
-  "disaster-recovery.md",
-  "maintenance.md",
+  "how-to/disaster-recovery.md",
+  "how-to/maintenance.md",
 ];
 const skip = whyNoLab() ?? (findLab(NAME) === undefined ? false : `the lab "${NAME}" is in use`);
 

@@ -1,6 +1,6 @@
 /**
- * Follows docs/disaster-recovery.md on a lab with any guests. All hosts must be on, no operation may be under way, and
- * the cluster must have a BackupPolicy whose store is a folder.
+ * Follows docs/how-to/disaster-recovery.md on a lab with any guests. All hosts must be on, no operation may be under
+ * way, and the cluster must have a BackupPolicy whose store is a folder.
  */
 import assert from "node:assert/strict";
 import { mkdtempDisposableSync } from "node:fs";
@@ -11,7 +11,7 @@ import { type Block, blocksOf, follow, type Reader, type } from "../../docs/test
 import { type Lab, waitFor } from "../../lab/index.ts";
 import { Installed } from "../../lab/installed/index.ts";
 
-const PAGE = "disaster-recovery.md";
+const PAGE = "how-to/disaster-recovery.md";
 
 const until = <T>(what: string, holds: () => Promise<T>) => waitFor(holds, 240_000, what, { intervalMs: 2_000 });
 

@@ -35,8 +35,8 @@ export function restoredStoreScenarios(scene: () => Scene): void {
     const beganMs = systemClock.wallMs();
     await lab.controlPlane.restoreStore(backup());
     timeline.mark("API server is back");
-    // As docs/disaster-recovery.md says. Their watches begin at a revision that does not exist yet, so they miss pods
-    // that came back with the store.
+    // As docs/how-to/disaster-recovery.md says. Their watches begin at a revision that does not exist yet, so they miss
+    // pods that came back with the store.
     await Promise.all(on.map((host) => host.run("systemctl", ["restart", "kubelet"])));
     for (const guest of THREE_GUESTS) await untilStartedOn(installed, guest, before[guest].node);
     timeline.mark("bindings corrected");

@@ -34,7 +34,7 @@ describe("a reader of the page on a second site", { skip: whyNoLab() ?? false },
   const typeAt = (place, key, values = {}) => {
     const kubeconfig = join(folder, "kubeconfig");
     writeFileSync(kubeconfig, JSON.stringify(contextsOf([east, west], place)));
-    return type(example("second-site.md", key, values), { kubeconfig, path: place.site.lab.path, folder });
+    return type(example("how-to/second-site.md", key, values), { kubeconfig, path: place.site.lab.path, folder });
   };
   const untilWriting = async (place) => (await place.write()).client[Symbol.dispose]();
 

@@ -14,8 +14,8 @@ import { Timeline, untilRecovered } from "./timeline.ts";
 import { ProcessWatch, witnessOf } from "./twice.ts";
 
 /**
- * A host that is no Kubernetes node, prepared as docs/install.md says ("A host outside Kubernetes"): the same
- * agent as a systemd unit, in the same cluster as hosts whose agents are pods.
+ * A host that is no Kubernetes node, prepared as docs/getting-started/install.md says ("A host outside Kubernetes"):
+ * the same agent as a systemd unit, in the same cluster as hosts whose agents are pods.
  */
 const LAB = "systemd-host";
 const NODE = "n3";
@@ -99,7 +99,7 @@ describe("an agent as a systemd unit", { skip: whyNoLab() ?? false }, () => {
   });
 });
 
-/** What docs/install.md does on the workstation of an administrator. @returns the path of the file */
+/** What docs/getting-started/install.md does on the workstation of an administrator. @returns the path of the file */
 async function agentKubeconfig(lab: Lab, folder: string): Promise<string> {
   // As seen from the hosts: the administrator's own kubeconfig leads through this machine's loopback.
   const server = /server: (\S+)/.exec(readFileSync(lab.controlPlane.kubeconfig, "utf8"))?.[1] ?? "";

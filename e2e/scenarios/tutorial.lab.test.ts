@@ -15,5 +15,5 @@ it("each command of the tutorial works on a new lab, and prints what the page sh
   t.after(() => lab.down());
   await Installed.install(lab);
   const reader = { kubeconfig: lab.kubeconfig, path: lab.path, folder: CHECKOUT, lab: true } as const;
-  assert.deepEqual(await follow("tutorial.md", reader), []);
+  assert.deepEqual(await follow("getting-started/tutorial.md", reader), []);
 });

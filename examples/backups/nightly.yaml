@@ -1,4 +1,4 @@
-# Nightly backups of all guests. Create the Secret "vault" first (docs/backups.md).
+# Nightly backups of all guests. Create the Secret "vault" first (docs/how-to/backups.md).
 apiVersion: quorate.dev/v1alpha1
 kind: BackupStore
 metadata: { name: vault, namespace: lab }

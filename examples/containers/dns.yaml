@@ -1,4 +1,4 @@
-# An unprivileged container. Upload its root file system as debian-13-root first (docs/containers.md).
+# An unprivileged container. Upload its root file system as debian-13-root first (docs/how-to/containers.md).
 apiVersion: quorate.dev/v1alpha1
 kind: Guest
 metadata: { name: dns1, namespace: lab }

@@ -1,4 +1,4 @@
-# Boots a clone of web1's newest copy each Sunday (docs/drills.md).
+# Boots a clone of web1's newest copy each Sunday (docs/how-to/drills.md).
 apiVersion: quorate.dev/v1alpha1
 kind: FailoverTest
 metadata: { name: web1-drill, namespace: lab }

@@ -1,4 +1,4 @@
-# A cloud image that the nodes download when a guest needs it (docs/images.md).
+# A cloud image that the nodes download when a guest needs it (docs/how-to/images.md).
 apiVersion: quorate.dev/v1alpha1
 kind: GuestImage
 metadata: { name: debian-13, namespace: lab }

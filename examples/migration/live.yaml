@@ -1,4 +1,4 @@
-# Moves web1 once, and fails rather than restart it (docs/migration.md).
+# Moves web1 once, and fails rather than restart it (docs/how-to/migration.md).
 apiVersion: quorate.dev/v1alpha1
 kind: Migration
 metadata: { name: web1-to-n2, namespace: lab }

@@ -1,4 +1,4 @@
-# Never runs the two databases on one node (docs/ha.md).
+# Never runs the two databases on one node (docs/how-to/ha.md).
 apiVersion: quorate.dev/v1alpha1
 kind: HARule
 metadata: { name: databases-apart, namespace: lab }

@@ -1,4 +1,4 @@
-# The other site, and what this one accepts from it. "kubectl quorate peer pair" writes this object (docs/second-site.md).
+# The other site, and what this one accepts from it. "kubectl quorate peer pair" writes this object (docs/how-to/second-site.md).
 apiVersion: quorate.dev/v1alpha1
 kind: ClusterPeer
 metadata: { name: west, namespace: lab }

@@ -1,4 +1,4 @@
-# One snapshot, and hourly ones of all web guests (docs/snapshots.md).
+# One snapshot, and hourly ones of all web guests (docs/how-to/snapshots.md).
 apiVersion: quorate.dev/v1alpha1
 kind: GuestSnapshot
 metadata: { name: before-upgrade, namespace: lab }

@@ -1,4 +1,4 @@
-# Each write of db1 completes on n2 too, so a failover to n2 loses none. See docs/replication.md.
+# Each write of db1 completes on n2 too, so a failover to n2 loses none. See docs/how-to/replication.md.
 apiVersion: quorate.dev/v1alpha1
 kind: ReplicationJob
 metadata:

@@ -1,4 +1,4 @@
-# Ten machines from one template, each with its own host name and address. It needs the GuestImage debian-13 (docs/images.md).
+# Ten machines from one template, each with its own host name and address. It needs the GuestImage debian-13 (docs/how-to/images.md).
 apiVersion: quorate.dev/v1alpha1
 kind: GuestTemplate
 metadata: {name: web, namespace: lab}

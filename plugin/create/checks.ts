@@ -108,7 +108,7 @@ function checkImage({ image, disk, namespace }: Request, images: readonly GuestI
   if (image === undefined) return;
   const found = images.find(({ metadata }) => metadata.name === image);
   if (found === undefined) {
-    const others = images.length === 0 ? "apply one (docs/guests.md)" : choices(namesOf(images));
+    const others = images.length === 0 ? "apply one (docs/how-to/guests.md)" : choices(namesOf(images));
     throw usageError(
       `namespace "${namespace}" has no GuestImage "${image}"; ${others}, or name a file on the hosts with --image-file`,
     );

@@ -86,7 +86,9 @@ async function createGuest({ client, namespace }: Connection, name: string, flag
   for (const { object } of objects)
     print(`${object.kind} ${object.metadata.name} ${flags.dryRun ? "would be created" : "created"}\n`);
   if (!starts)
-    print(`${name} stays stopped: start it with kubectl quorate start ${name}, or put it under HA (docs/ha.md).\n`);
+    print(
+      `${name} stays stopped: start it with kubectl quorate start ${name}, or put it under HA (docs/how-to/ha.md).\n`,
+    );
   if (flags.dryRun || !flags.wait || !starts) return;
   const advice = `The objects remain, and Quorate keeps reconciling them.
   details:  kubectl quorate why ${name} -n ${namespace}

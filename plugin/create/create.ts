@@ -25,7 +25,7 @@ export async function surroundingsOf(client: Pick<KubeApi, "list">, namespace: s
   ]);
   const [cluster] = clusters.sort(byAge);
   if (cluster !== undefined) return { cluster, nodes, images, haPolicies, replicationPolicies };
-  const remedy = "name its namespace with -n, or create one (docs/cluster.md)";
+  const remedy = "name its namespace with -n, or create one (docs/how-to/cluster.md)";
   throw new QuorateError("NoCluster", `namespace "${namespace}" has no Cluster; ${remedy}`);
 }
 

@@ -30,7 +30,7 @@ export async function readFromStore(
   if (pods.length === 0)
     throw new QuorateError(
       "NotInstalled",
-      `no node that reaches BackupStore "${name}" has the pod of an agent; install the chart, or use restic (docs/backup-format.md)`,
+      `no node that reaches BackupStore "${name}" has the pod of an agent; install the chart, or use restic (docs/reference/backup-format.md)`,
     );
   const request: ExportRequest = { store, secret: secret.data ?? {}, beforeMs };
   const failures: string[] = [];

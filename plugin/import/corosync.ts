@@ -37,7 +37,7 @@ export async function proposeImport(client: Pick<KubeApi, "list">, namespace: st
       `missing, such as an agent, and last: kubectl quorate adopt -n ${namespace}` +
       (cluster.qnetd === undefined
         ? ""
-        : `\nThe QDevice at ${cluster.qnetd} gives no vote from then on, until the Cluster has it in spec.qdevice (docs/cluster.md, "Two hosts").`),
+        : `\nThe QDevice at ${cluster.qnetd} gives no vote from then on, until the Cluster has it in spec.qdevice (docs/how-to/cluster.md, "Two hosts").`),
   };
 }
 
@@ -55,7 +55,7 @@ function oneCluster(
   if (first === undefined)
     throw new QuorateError(
       "NothingToAdopt",
-      `no agent of namespace "${namespace}" reports a corosync cluster that others made and named; apply a ClusterNode for one of its hosts, and let its agent run there (docs/import-corosync.md)`,
+      `no agent of namespace "${namespace}" reports a corosync cluster that others made and named; apply a ClusterNode for one of its hosts, and let its agent run there (docs/how-to/import-corosync.md)`,
     );
   const { cluster } = first;
   const odd = others.find((other) => JSON.stringify(other.cluster) !== JSON.stringify(cluster));

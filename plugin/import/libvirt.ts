@@ -83,7 +83,7 @@ function keptMachine(
     );
   notices.add(
     domain.place,
-    `as root, copy this file to /var/lib/quorate/images/${name}.xml on each node that may run the guest (docs/libvirt.md)`,
+    `as root, copy this file to /var/lib/quorate/images/${name}.xml on each node that may run the guest (docs/how-to/libvirt.md)`,
   );
   for (const { element, path } of namedFiles(domain))
     notices.add(

@@ -13,7 +13,7 @@ export const UEFI_VARIABLES =
   "the UEFI variables are not taken over, so boot entries are lost; see that the disk has EFI/BOOT/BOOTX64.EFI (grub-install --removable)";
 export const TPM_STATE =
   "the machine gets a new, empty TPM 2.0; suspend BitLocker before, and have recovery keys and passphrases at hand";
-export const PIN_NAME = "first pin its name to its MAC address in the guest (docs/change-from-proxmox.md)";
+export const PIN_NAME = "first pin its name to its MAC address in the guest (docs/how-to/change-from-proxmox.md)";
 export const INTERFACE_NAMES = `the card gets another PCI address, so Linux names it otherwise; ${PIN_NAME}`;
 export const OTHER_BOARD = "the board becomes a q35; Windows may ask to be activated again";
 

@@ -16,7 +16,7 @@ export function conflictOf(
   if (cluster === undefined)
     return (
       configured &&
-      `${configured} is configured for the cluster "${clusterName}", and may have its guests; restore that cluster's objects (docs/disaster-recovery.md), or name other hosts`
+      `${configured} is configured for the cluster "${clusterName}", and may have its guests; restore that cluster's objects (docs/how-to/disaster-recovery.md), or name other hosts`
     );
   // Readiness alone would not do: a cluster with a failed host is not ready either.
   const hasFormed = configured !== undefined || cluster.status?.config?.version !== undefined;

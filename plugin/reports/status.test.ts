@@ -6,10 +6,10 @@ import { whyReport } from "../why/report.ts";
 import { statusReport } from "./status.ts";
 
 const NOW = Date.parse("2026-11-21T00:10:00Z");
-const page = readFileSync(new URL("../../docs/cli.md", import.meta.url), "utf8");
+const page = readFileSync(new URL("../../docs/reference/cli.md", import.meta.url), "utf8");
 
 /** The examples for programs are complete: whoever reads the page has seen each field. */
-describe("docs/cli.md", () => {
+describe("docs/reference/cli.md", () => {
   const others = new Set(["n2", "n3", "db1"]);
   const view = labView(NOW, (drafts) => drafts.filter(({ metadata }) => !others.has(metadata.name)));
   for (const [command, data] of [

@@ -21,9 +21,9 @@ import { outOfDate, problemsIn } from "./attention.ts";
 import { type GuestMirrorReport, mirrorReports, type PeerReport, peerReports, whyHeld } from "./mirrors.ts";
 
 /**
- * What the views show, as data. The tables for people and `-o json` for programs are made of it, and docs/cli.md
- * describes it. What is missing is not known, or there is none. Scripts rely on these fields: add some, but never
- * rename one.
+ * What the views show, as data. The tables for people and `-o json` for programs are made of it, and
+ * docs/reference/cli.md describes it. What is missing is not known, or there is none. Scripts rely on these fields: add
+ * some, but never rename one.
  */
 export interface StatusReport {
   readonly cluster: ClusterReport;

@@ -39,7 +39,7 @@ export function failureOf(error: unknown): Failure {
 
 function adviceFor(error: QuorateError): string {
   if (error.reason === "KindNotServed")
-    return "Quorate is not installed in this Kubernetes cluster, or in another version: see docs/install.md.";
+    return "Quorate is not installed in this Kubernetes cluster, or in another version: see docs/getting-started/install.md.";
   if (error.reason === "Unauthorized")
     return "Log in again, or choose other credentials with --kubeconfig or --context.";
   if (error instanceof ForbiddenError)

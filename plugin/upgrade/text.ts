@@ -128,6 +128,6 @@ function removal(text: string, inFlow: boolean, start: number, end: number): Spl
 function notInPlace(file: string, what: string): QuorateError {
   return new QuorateError(
     "FileNotReadable",
-    `${file}: ${what} cannot be replaced in place, as with YAML anchors and aliases; write the values out, or change the names by hand (docs/reference/former-names.md)`,
+    `${file}: ${what} cannot be replaced in place, as with YAML anchors and aliases; write the values out, or change the names by hand (docs/reference/api/former-names.md)`,
   );
 }

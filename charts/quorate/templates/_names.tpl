@@ -19,7 +19,7 @@ app.kubernetes.io/component: {{ . }}
 {{- end -}}
 
 {{- define "quorate.image" -}}
-{{- $repository := required "set image.repository to where you pushed the image (--set image.repository=REGISTRY/quorate), see docs/install.md" .Values.image.repository -}}
+{{- $repository := required "set image.repository to where you pushed the image (--set image.repository=REGISTRY/quorate), see docs/getting-started/install.md" .Values.image.repository -}}
 {{- if .Values.image.digest -}}
 {{ $repository }}@{{ .Values.image.digest }}
 {{- else -}}

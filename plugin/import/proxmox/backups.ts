@@ -15,7 +15,7 @@ import type { Storage, Storages } from "./storages.ts";
 
 /** With the name of a policy, a label of the Guests that its job lists or excludes. */
 const JOB_PREFIX = "backup.quorate.dev/";
-const ALERTS = "use the alerts of the chart (docs/metrics.md)";
+const ALERTS = "use the alerts of the chart (docs/reference/metrics.md)";
 
 const LEFTOVERS: Leftovers = {
   defaults: { mode: "snapshot", "repeat-missed": "1", remove: "1", protected: "0" },
@@ -141,7 +141,7 @@ function storeOf(name: string, storage: Storage | undefined, job: Settings, { no
   if (!isOneFolder || nodeNames?.length === 0 || !/^(\/[\w+-][\w.+-]*)+$/.test(path) || path.length > 500)
     return void job.note(
       "storage",
-      `it is not a folder that all nodes share; write a BackupStore named ${name} (docs/backups.md). The old backups stay readable only for Proxmox VE`,
+      `it is not a folder that all nodes share; write a BackupStore named ${name} (docs/how-to/backups.md). The old backups stay readable only for Proxmox VE`,
     );
   const secretName = `backup-${name}`;
   job.note(

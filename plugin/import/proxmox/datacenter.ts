@@ -6,7 +6,7 @@ import type { Leftovers, Settings } from "./settings.ts";
 
 const FILE = "datacenter.cfg";
 const OF_THE_WEB_INTERFACE = "it is about the web interface of Proxmox VE, so nothing is to do";
-const ALERTS = "use the alerts of the chart (docs/metrics.md)";
+const ALERTS = "use the alerts of the chart (docs/reference/metrics.md)";
 
 const DEFAULT_IDS = { lower: 100, upper: 1_000_000 };
 
@@ -21,8 +21,8 @@ const LEFTOVERS: Leftovers = {
     keyboard: "set the layout in your VNC viewer and in the guest",
     email_from: ALERTS,
     notify: ALERTS,
-    fencing: "give each ClusterNode its fence devices (docs/fencing.md)",
-    http_proxy: "set the proxy in /etc/environment of the hosts (docs/images.md)",
+    fencing: "give each ClusterNode its fence devices (docs/concepts/fencing.md)",
+    http_proxy: "set the proxy in /etc/environment of the hosts (docs/how-to/images.md)",
     mac_prefix: "imported cards keep their addresses; give new ones a macAddress if the prefix matters",
     "bwlimit.migration":
       "moves share spec.replication.hostBandwidth of the Cluster; to limit them further, set spec.bandwidth of a Migration",

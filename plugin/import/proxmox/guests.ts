@@ -207,7 +207,7 @@ function poolsOf({ files, notices }: Context): Map<number, Record<string, string
   if (access !== undefined)
     notices.add(
       { file: "user.cfg", line: access.line },
-      'users, groups, tokens and permissions are not taken over; bind the roles of Quorate (docs/install.md, "Roles")',
+      'users, groups, tokens and permissions are not taken over; bind the roles of Quorate (docs/getting-started/install.md, "Roles")',
     );
   const members = lines.flatMap(({ content }) => {
     const [type, name = "", , vmids = ""] = content.split(":");

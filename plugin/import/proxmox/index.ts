@@ -20,9 +20,9 @@ const ADVICE: readonly (readonly [RegExp, string])[] = [
   [/\.fw$/, "Quorate has no firewall for guests or hosts; move the rules into the guests, or to nftables on the hosts"],
   [/^sdn\//, "make a bridge for each VNet on the hosts"],
   [/^ceph\.conf$/, "Quorate does not use Ceph; disks on it are imported from files"],
-  [/^ha\/fence\.cfg$/, "give each ClusterNode its fence devices (docs/fencing.md)"],
-  [/^(status|notifications)\.cfg$/, "use the metrics and alerts of the chart (docs/metrics.md)"],
-  [/^mapping\//, "only a domain of libvirt can have devices of the host (docs/libvirt.md)"],
+  [/^ha\/fence\.cfg$/, "give each ClusterNode its fence devices (docs/concepts/fencing.md)"],
+  [/^(status|notifications)\.cfg$/, "use the metrics and alerts of the chart (docs/reference/metrics.md)"],
+  [/^mapping\//, "only a domain of libvirt can have devices of the host (docs/how-to/libvirt.md)"],
   [/^nodes\/[^/]+\/(qemu-server|lxc|openvz)\//, "it is not named VMID.conf, or is of OpenVZ, so it is no guest"],
 ];
 
@@ -60,7 +60,7 @@ export function importProxmox(tree: Tree, options: ProxmoxOptions): Imported {
   }
   const zone =
     "Schedules are in UTC, because /etc/pve does not record the hosts' time zone; import again with --time-zone.";
-  const next = `${guests.taken.length} guests are taken over. Each gets no node and starts nothing until you have shut it down in Proxmox VE and confirmed that: kubectl quorate adopt GUEST. See docs/change-from-proxmox.md`;
+  const next = `${guests.taken.length} guests are taken over. Each gets no node and starts nothing until you have shut it down in Proxmox VE and confirmed that: kubectl quorate adopt GUEST. See docs/how-to/change-from-proxmox.md`;
   return {
     manifests,
     notices: [...notices.lines(), ...(jobs.length > 0 && options.timeZone === undefined ? [zone] : []), next],

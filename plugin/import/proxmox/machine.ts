@@ -16,7 +16,8 @@ import { cloudInitOf, isWindows, networksOf } from "./networks.ts";
 import type { Leftovers, Settings } from "./settings.ts";
 import type { Storages } from "./storages.ts";
 
-const HOST_DEVICE = "if the machine needs this device of the host, run it from XML with libvirt (docs/libvirt.md)";
+const HOST_DEVICE =
+  "if the machine needs this device of the host, run it from XML with libvirt (docs/how-to/libvirt.md)";
 const SCHEDULING = "the host's kernel schedules the machine without a limit of CPU time, and without pinning";
 const TUNING = "Quorate sets cache, I/O mode and discard itself, so nothing is to do";
 const IN_USER_DATA = "if the guest needs it again, put it into machine.cloudInit.userData";
@@ -79,7 +80,7 @@ const LEFTOVERS: Leftovers = {
     rng: "every machine has a random number generator, so nothing is to do",
     serial: "a machine has one serial port, for kubectl quorate console",
     vga: "the machine has a standard VGA screen, for kubectl quorate vnc, and a serial console",
-    watchdog: "every machine has an i6300esb watchdog (docs/machines.md)",
+    watchdog: "every machine has an i6300esb watchdog (docs/how-to/machines.md)",
     "cpu.flags": "choose a machine.cpuModel that has these flags",
     ".backup": "a backup has all volumes of a guest; reserve space for this one in the store",
     ".firewall":

@@ -57,7 +57,8 @@ export const backups: GuestForm = formOf({
   async ownFields(context, policy) {
     const stores =
       policy?.kind === "BackupPolicy" ? [policy.spec.storeName] : namesOf(await list(context, BACKUP_STORES));
-    if (stores.length === 0) throw usageError("the cluster has no BackupStore; create one first (docs/backups.md)");
+    if (stores.length === 0)
+      throw usageError("the cluster has no BackupStore; create one first (docs/how-to/backups.md)");
     return [choice("storeName", "Store", stores, { wide: true })];
   },
 });
