@@ -186,6 +186,24 @@ describe("the keeper is installed", () => {
     assert.equal(host.restarts(), 1);
   });
 
+  test("the configuration of an armed keeper that is starting is rewritten only if it is missing or invalid", async () => {
+    await installKeeper(host, options("1.0"));
+    const valid = await host.readFile(CONFIG_PATH);
+    const state = JSON.stringify({ armed: true, expiring: false, since: "", bootId: host.currentBootId });
+    await host.writeFileAtomic("/var/lib/quorate/keeper-state.json", state, { mode: 0o600 });
+    host.starting = true;
+    const afterInstall = async (more = {}) => {
+      await assert.rejects(installKeeper(host, options("1.0", more)), { reason: "KeeperNotPetting" });
+      return host.readFile(CONFIG_PATH);
+    };
+    await host.removeFile(CONFIG_PATH);
+    assert.deepEqual(await afterInstall(), valid);
+    await host.writeFileAtomic(CONFIG_PATH, "{", { mode: 0o644 });
+    assert.deepEqual(await afterInstall(), valid);
+    assert.deepEqual(await afterInstall({ timeoutSeconds: 5 }), valid);
+    assert.equal(host.restarts(), 0);
+  });
+
   test("a release that does not load on this host never becomes the keeper", async () => {
     await installKeeper(host, options("1.0"));
     host.broken = "1.1";

@@ -67,7 +67,7 @@ const START_LIMIT_MS = 60_000;
  * it does not believe corosync yet.
  *
  * @returns true when something was changed
- * @throws QuorateError KeeperExpiring, KeeperNotPetting (transient, nothing was changed), KeeperNotStarted (taken back)
+ * @throws QuorateError KeeperExpiring, KeeperNotPetting (transient, not replaced), KeeperNotStarted (taken back)
  */
 export async function installKeeper(
   host: Host,
@@ -97,8 +97,11 @@ export async function installKeeper(
   const state = await unitState(host, UNIT_NAME);
   const running = state === "active" ? await client(host).status() : undefined;
   const isStarting = state === "activating";
-  if (isStarting && (await isLeftArmed(host)))
+  if (isStarting && (await isLeftArmed(host))) {
+    // Without a valid configuration, every start fails until the watchdog fires.
+    if (!isValidConfig(before.config)) await host.writeFileAtomic(CONFIG_PATH, configText, { mode: 0o644 });
     throw new QuorateError("KeeperNotPetting", "the armed keeper is still starting, and is replaced after that");
+  }
   if (running !== undefined) checkReplaceable(running);
   try {
     await host.writeFileAtomic(CONFIG_PATH, configText, { mode: 0o644 });
@@ -162,6 +165,15 @@ export async function removeKeeper(host: Host): Promise<void> {
 async function isLeftArmed(host: Host): Promise<boolean> {
   const state = stateFile(host.path(STATE_PATH)).load();
   return state?.armed === true && state.bootId === (await host.bootId());
+}
+
+function isValidConfig(configText = ""): boolean {
+  try {
+    parseConfig(configText);
+    return true;
+  } catch {
+    return false;
+  }
 }
 
 function checkConfig(configText: string): KeeperConfig {
