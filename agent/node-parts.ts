@@ -313,7 +313,7 @@ function liveMoves(parts: SharedParts, { caches, corosync, keeper, shutdown }: H
     ...parts,
     announce: parts.sayNow,
     migration: (uid) => parts.replication.migration(uid),
-    isArmed: () => keeper.status?.armed === true,
+    isArmed: () => keeper.isGuarding,
     goesDown: () => shutdown.requested,
     members: () => (corosync.quorate() ? otherMembers(corosync.quorum, caches.nodes()) : []),
   });

@@ -47,7 +47,10 @@ export interface NodeLeaseOptions {
   /** Identifies this boot of the host as the holder. A restarted agent is the same holder, a rebooted host is not. */
   readonly bootId: string;
   readonly leaseSeconds: number;
-  /** How long a renewal is good for acting, measured from before it was sent. At most the fencing rule's L. */
+  /**
+   * How long after a renewal was sent a deleted Lease is recreated under the same epoch. This is the longest L of any
+   * node. A shorter L of this node does no harm: the CRM takes the Lease of an armed host only after its reset.
+   */
   readonly renewalGoodMs: () => number;
   readonly clock: Clock;
   /** What this boot knows of its Lease, kept on the host. */
@@ -137,8 +140,8 @@ export class NodeLease {
 
   /**
    * Writes a heartbeat with the report. Creates a missing Lease without a holder. If somebody deleted it while this
-   * agent held it, it is held as before: the CRM cannot have taken it in between, because it waits longer than the age
-   * of the last renewal. A Lease that the CRM holds is only read. The CRM gives it back itself.
+   * agent held it, it is held as before (see `renewalGoodMs`). A Lease that the CRM holds is only read. The CRM gives
+   * it back itself.
    */
   beat(beat: Beat, signal?: AbortSignal): Promise<void> {
     return this.#write(async (lease, call) => {

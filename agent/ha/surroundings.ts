@@ -55,12 +55,12 @@ export function surroundings(parts: SurroundingsParts): LrmSurroundings {
     membership: corosync.membership(self?.status?.nodeId ?? 0),
     // Named before it has a process, so that a start elsewhere waits for the end of the migration.
     processes: new Map([...incoming.map((name) => [name, ""] as const), ...guests.listed()]),
-    ...(moves && { moves: formatMoves(moves.reports((name) => watchdog?.armed === true && isUnderHa(name))) }),
+    ...(moves && { moves: formatMoves(moves.reports((name) => keeper.isGuarding && isUnderHa(name))) }),
     receives: incoming.some(isUnderHa),
     storeWentBack: findCondition(cluster, STORE_WENT_BACK)?.status === "True",
     storeReadable: caches.readable,
     watchdog: {
-      armed: watchdog?.armed === true && watchdog.timeoutSeconds !== undefined && watchdog.quorate,
+      armed: keeper.isGuarding && watchdog?.quorate === true,
       expiring: watchdog?.expiring === true,
       ...(keeper.armingProblem === undefined ? {} : { problem: keeper.armingProblem }),
     },

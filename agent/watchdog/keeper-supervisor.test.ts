@@ -6,6 +6,8 @@ import { afterEach, beforeEach, describe, it } from "node:test";
 import { setImmediate } from "node:timers/promises";
 import { pino } from "pino";
 import { type KeeperLine, type Request, SOCKET_PATH, UNIT_NAME } from "../../keeper/index.ts";
+import { listen as serve } from "../../keeper/server.ts";
+import { World } from "../../keeper/testing/world.ts";
 import { timePasses } from "../../kube/testing/until.ts";
 import type { Clock } from "../../lib/clock.ts";
 import type { NodeCaches } from "../caches.ts";
@@ -131,6 +133,32 @@ describe("the keeper of a node", () => {
     await made.disarm();
     await made.keep();
     assert.ok(!masked());
+  });
+
+  it("guards no guest after a close that systemd delays, until it has opened the device again", async () => {
+    await host.writeFileAtomic("/dev/watchdog0", "", { mode: 0o600 });
+    const world = new World();
+    await close();
+    server = await serve(host.path(SOCKET_PATH), ({ op }) => {
+      assert.ok(op !== "quorum" && op !== "cmap");
+      return world.keeper.handle({ op });
+    });
+    server.on("connection", (socket) => connections.push(socket));
+    const made = supervisor();
+    await world.tick();
+    await made.arm();
+    const busySystemd = {};
+    world.device.hold(busySystemd);
+    await assert.rejects(made.disarm(), { reason: "WatchdogNotClosed" });
+    assert.equal(made.isGuarding, false);
+    await world.tick();
+    await assert.rejects(made.arm(), /EBUSY/);
+    world.device.release(busySystemd);
+    await made.keep();
+    assert.deepEqual([world.device.isActive, made.status?.armed, made.isGuarding], [false, true, false]);
+    await world.tick();
+    await made.arm();
+    assert.deepEqual([world.device.isActive, made.isGuarding], [true, true]);
   });
 
   it("reports who holds the device while it cannot be armed, and arms it once that process releases it", async () => {

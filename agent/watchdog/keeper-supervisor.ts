@@ -85,6 +85,14 @@ export class KeeperSupervisor {
   }
 
   /**
+   * The keeper is armed and has the device open. `status.armed` alone is not enough to accept a guest: after a failed
+   * close, the device stops as soon as systemd releases its copy.
+   */
+  get isGuarding(): boolean {
+    return this.#status?.armed === true && this.#status.timeoutSeconds !== undefined;
+  }
+
+  /**
    * The longest time-out in seconds that the watchdog has or is about to get. 0 when it is certainly closed. Undefined
    * while it is not known.
    */
@@ -328,7 +336,13 @@ export class KeeperSupervisor {
   }
 
   async disarm(): Promise<void> {
-    this.#status = await this.#client.disarm();
+    try {
+      this.#status = await this.#client.disarm();
+    } catch (error) {
+      // The keeper may have given up the device even so.
+      await this.#ask();
+      throw error;
+    }
   }
 
   /**
