@@ -52,7 +52,7 @@ function overview(manifests: CrdManifest[]): string {
     "shows all of a cluster. `kubectl explain guest.spec.volumes` says on the command line what these pages say.",
     "",
     "A cluster is a Cluster, a ClusterNode for each host, and Guests. An HAPolicy and a ReplicationPolicy take care of all guests.",
-    "[examples/](../../examples/) has such a cluster as YAML. Other kinds are for what differs from guest to guest.",
+    "[examples/](../../../examples/) has such a cluster as YAML. Other kinds are for what differs from guest to guest.",
     "",
     "| kind | names | what it is |",
     "|---|---|---|",
