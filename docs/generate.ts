@@ -1,27 +1,26 @@
 /**
- * Writes the parts of the manual that follow from the code: the timing tables, the table of locks and the list of
- * reasons. Run by `make generate`.
+ * Writes the parts of the manual that follow from the code: the timing tables, the table of locks and the lists of
+ * host files. Run by `make generate`.
  */
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { withTable } from "../crds/codegen/generated-tables.ts";
+import { hostFilesTable, removalCommand } from "./generators/host-files.ts";
 import { conflictTable } from "./generators/locks.ts";
-import { otherReasons } from "./generators/reasons.ts";
 import { TIMING_TABLES } from "./generators/timings.ts";
 
 const root = join(import.meta.dirname, "..");
 
 /** The content of each page with generated parts, by its path from the root of the project. */
 export function generatedPages(): Map<string, string> {
-  const reasons = readFileSync(join(root, "docs/reference/reasons.md"), "utf8");
-  const listed = withTable(reasons, "lib/errors.ts and e2e/compatibility/surface.txt", otherReasons(root, reasons));
-  const pages = new Map([["docs/reference/reasons.md", listed]]);
-  for (const { page, name, render } of TIMING_TABLES) {
-    const text = pages.get(page) ?? readFileSync(join(root, page), "utf8");
-    pages.set(page, withTable(text, `deriveTimings (${name})`, render()));
-  }
-  const locks = readFileSync(join(root, "docs/internals/locks.md"), "utf8");
-  return pages.set("docs/internals/locks.md", withTable(locks, "agent/runtime/locks/conflicts.ts", conflictTable()));
+  const pages = new Map<string, string>();
+  const fill = (page: string, source: string, table: string) =>
+    pages.set(page, withTable(pages.get(page) ?? readFileSync(join(root, page), "utf8"), source, table));
+  for (const { page, name, render } of TIMING_TABLES) fill(page, `deriveTimings (${name})`, render());
+  fill("docs/internals/locks.md", "agent/runtime/locks/conflicts.ts", conflictTable());
+  fill("docs/reference/host-files.md", "agent/runtime/paths.ts", hostFilesTable());
+  fill("docs/how-to/uninstall.md", "agent/runtime/paths.ts", removalCommand());
+  return pages;
 }
 
 if (import.meta.main) {

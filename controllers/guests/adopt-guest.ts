@@ -90,7 +90,7 @@ export function adoptGuest(
     spec.volumes?.some((volume) => volume.name === what.volume && volume.storageName === what.storageName);
   const left = allDisks.find((disk) => isForeign(disk) && disk.what.vmid === vmid && isNamed(disk) && !isOwn(disk));
   if (left !== undefined && runsOn.length === 0)
-    return `${home.node} has ${[...new Set(own.map(({ what }) => `vm-${vmid}-${what.volume}`))].join(", ")} from an earlier import, which did not adopt vm-${vmid}-${left.what.volume}; rename those, or take their marks off (docs/how-to/change-from-proxmox.md, "The way back")`;
+    return `${home.node} has ${[...new Set(own.map(({ what }) => `vm-${vmid}-${what.volume}`))].join(", ")} from an earlier import, which did not adopt vm-${vmid}-${left.what.volume}; rename those, or take their marks off (docs/how-to/back-to-proxmox.md)`;
   const volumes = isRecorded ? undefined : volumesOnDisks(guest, atHome);
   // A guest may run with disks that no host has listed yet.
   const earlier = own.length === 0 && volumesOf(guest).length > 0 ? (record?.uids ?? [...rememberedUids]) : uids;

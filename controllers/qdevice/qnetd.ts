@@ -51,7 +51,7 @@ export class QnetdObserver {
 
 const ABSENT: Qnetd = {
   problem:
-    "no corosync-qnetd is installed in Kubernetes; upgrade the chart with --set qnetd.enabled=true (docs/how-to/cluster.md)",
+    "no corosync-qnetd is installed in Kubernetes; upgrade the chart with --set qnetd.enabled=true (docs/how-to/two-hosts.md)",
 };
 
 function stateOf(pod: Pod | undefined, namespace: string): Pick<Qnetd, "nodeName" | "problem" | "restart"> {

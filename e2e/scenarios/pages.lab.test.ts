@@ -22,6 +22,7 @@ const PAGES = [
   "troubleshooting.md",
   "how-to/disaster-recovery.md",
   "how-to/maintenance.md",
+  "how-to/uninstall.md",
 ];
 const skip = whyNoLab() ?? (findLab(NAME) === undefined ? false : `the lab "${NAME}" is in use`);
 

@@ -12,7 +12,7 @@ import { Timeline, untilRecovered } from "./timeline.ts";
 const PAIR = ["n1", "n2"];
 const DATABASE = "/etc/corosync/qnetd/nssdb";
 
-/** With a corosync-qnetd of the administrator, as docs/how-to/cluster.md describes it. */
+/** With a corosync-qnetd of the administrator, as docs/how-to/two-hosts.md describes it. */
 async function install(lab: Lab): Promise<Installed> {
   const third = lab.host("n3");
   const certificateAuthority = await third.output("cat", [`${DATABASE}/qnetd-cacert.crt`]);

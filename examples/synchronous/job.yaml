@@ -1,4 +1,5 @@
-# Each write of db1 completes on n2 too, so a failover to n2 loses none. See docs/how-to/replication.md.
+# Each write of db1 completes on n2 too, so a failover to n2 loses none.
+# See docs/how-to/synchronous-replication.md.
 apiVersion: quorate.dev/v1alpha1
 kind: ReplicationJob
 metadata:

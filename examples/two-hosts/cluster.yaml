@@ -1,5 +1,5 @@
 # Two hosts. Neither is a majority of two, so a QDevice gives a third vote. The chart runs its server with
-# qnetd.enabled=true, on a Kubernetes node that is not a host. See docs/how-to/cluster.md.
+# qnetd.enabled=true, on a Kubernetes node that is not a host. See docs/how-to/two-hosts.md.
 apiVersion: v1
 kind: Namespace
 metadata:

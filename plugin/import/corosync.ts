@@ -37,7 +37,7 @@ export async function proposeImport(client: Pick<KubeApi, "list">, namespace: st
       `missing, such as an agent, and last: kubectl quorate adopt -n ${namespace}` +
       (cluster.qnetd === undefined
         ? ""
-        : `\nThe QDevice at ${cluster.qnetd} gives no vote from then on, until the Cluster has it in spec.qdevice (docs/how-to/cluster.md, "Two hosts").`),
+        : `\nThe QDevice at ${cluster.qnetd} gives no vote from then on, until the Cluster has it in spec.qdevice (docs/how-to/two-hosts.md).`),
   };
 }
 

@@ -68,7 +68,7 @@ async function showRemains({ client, namespace }: Connection, { from, guest }: O
   printer.line(`${from} still holds these disks, copies and recovery points (role Branch):`);
   printer.line(showDisks(disks, clock.wallMs(), { colours: palette(false) }).trimEnd());
   printer.line(
-    `Before you remove the storage, save what you need, and destroy the rest; see docs/how-to/cluster.md, "Replace a storage"`,
+    `Before you remove the storage, save what you need, and destroy the rest; see docs/how-to/storage.md, "Replace a storage"`,
   );
 }
 

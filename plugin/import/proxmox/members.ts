@@ -136,7 +136,7 @@ function lostSettings({
     name.slice(name.lastIndexOf(".") + 1),
     `${name}: not taken over; Quorate writes its own configuration, with encrypted knet and a plain majority`,
   ]);
-  const twoHosts = 'docs/how-to/cluster.md, "Two hosts"';
+  const twoHosts = "docs/how-to/two-hosts.md";
   if (quorum.twoNode) lost.push(["two_node", `two_node: not taken over; two hosts need a QDevice (${twoHosts})`]);
   if (qdevice !== undefined)
     lost.push([
