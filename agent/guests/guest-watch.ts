@@ -228,10 +228,13 @@ export class GuestWatch {
     const { run, lastNodeName, startTime, state, volumes = [] } = guest.status ?? {};
     const isCounted = volumes.length > 0 && !this.#options.migrations?.has(guest.metadata.name);
     if (!isCounted || (!running && lastNodeName !== node)) return run === undefined ? {} : { run };
+    const onDisks = runOnDisks?.(guest) ?? 0;
+    // The status is from a backup. A new run would outrank newer disks on another node.
+    if (!running && run !== undefined && onDisks > run.number) return { run };
     const number = currentRun(guest) ?? 0;
     const hasBegun = state === "Stopped" || (state !== "Running" && startedAt !== startTime);
     const isUncounted = running && hasBegun && !this.#intended.has(guest.metadata.name);
-    const isValid = number > 0 && number >= (runOnDisks?.(guest) ?? 0) && lastNodeName === node && !isUncounted;
+    const isValid = number > 0 && number >= onDisks && lastNodeName === node && !isUncounted;
     return { run: runOf(isValid ? number : this.#nextRun(guest), startedAt ?? startTime) };
   }
 

@@ -105,7 +105,7 @@ function dataOn(node: string, guest: Guest, sources: DataSources, facts: GuestFa
     if (storage.shared === true || fresh.has(name) || pending.has(name) || volume.ifMissing === "CreateEmpty") continue;
     const disk = held.find((each) => each.volume === name && each.storageName === storageName);
     const isLast = isNewestOn(node, guest, name) && disk?.role !== "Missing";
-    if (isLast && (disk?.run ?? Infinity) >= (unknownRun ?? 0)) continue;
+    if (isLast && !isSuperseded(disk, unknownRun)) continue;
     isOutdated ||= isLast;
     // Volumes of different moments would be a state that never existed.
     if (disk === undefined || !isUsable(disk) || !isSameMoment(disk, older[0] ?? disk)) return { is: "NoCopy", volume };
@@ -113,6 +113,12 @@ function dataOn(node: string, guest: Guest, sources: DataSources, facts: GuestFa
   }
   if (older[0] === undefined || (unknownRun === undefined && areInSync(older, guest))) return NEWEST;
   return { ...usable(older[0], unknownRun ?? currentRun(guest), sources.wallMs), ...(isOutdated && { isOutdated }) };
+}
+
+/** Whether a run that the status lacks wrote to another disk than this one. */
+function isSuperseded(disk: DiskReport | undefined, unknownRun: number | undefined): boolean {
+  if (disk?.run === undefined || unknownRun === undefined) return false;
+  return disk.run < unknownRun || disk.role === "Copy";
 }
 
 /** Neither the record nor the target's confirmation is enough alone. */
