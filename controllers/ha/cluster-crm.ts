@@ -264,7 +264,7 @@ export class ClusterCrm {
     const membership = observer.membership(now.elapsedMs);
     const declared = new Set(objects.nodes.map(({ metadata }) => metadata.name));
     return crmView({
-      objects,
+      objects: { ...objects, inventories: this.#watch.copyTimes.corrected(objects, now) },
       incarnation: this.#beginning,
       quorate: membership.quorate,
       storeWentBack: observer.returns,

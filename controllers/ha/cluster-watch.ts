@@ -3,6 +3,7 @@ import { type Lease, leaseEpoch, leaseHolder } from "../../kube/index.ts";
 import { type TimingsInput, timingsToFenceBy } from "../timings-in-force.ts";
 import { timingsOfNode } from "../timings-of-node.ts";
 import { votesInForce } from "../votes-in-force.ts";
+import { CopyTimes } from "./copy-times.ts";
 import type { ClusterObjects } from "./objects.ts";
 import { LeaseObserver, type ObserverInput, type OwnTimings } from "./observer.ts";
 import {
@@ -25,6 +26,7 @@ export interface FenceConfirmation extends FenceVerdict {
 /** What a replica sees of one cluster, whether it leads or not: its Leases, by the timings that are in force. */
 export class ClusterWatch {
   readonly observer = new LeaseObserver();
+  readonly copyTimes = new CopyTimes();
   readonly #leaseRenewalMilliseconds: number | undefined;
   /** The Cluster was last seen to say that the store went back. */
   #showsReturn = false;
@@ -50,6 +52,7 @@ export class ClusterWatch {
     if (this.#showsReturn && !showsReturn) this.observer.forgetReturns();
     this.#showsReturn = showsReturn;
     this.observer.observe(observerInput(objects, wallMs), now);
+    this.copyTimes.observe(objects, { elapsedMs: now, wallMs });
   }
 
   /** Refused or unknown timings prove nothing, and neither do the earlier ones: hosts may run with longer ones. */

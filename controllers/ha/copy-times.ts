@@ -1,0 +1,69 @@
+/**
+ * Dates copies on this replica's own clock. A snapshot is stamped by its source host, so a clock that is ahead there,
+ * or behind here, would hide its age. A correction only ever makes a copy older.
+ */
+import { type DiskInventory, type DiskReport, isAgentOf, isInFuture, nodeOfLease } from "../../crds/index.ts";
+import { leaseHolder, rfc3339 } from "../../kube/index.ts";
+import { type Moment, wallAt } from "../runtime/index.ts";
+import type { ClusterObjects } from "./objects.ts";
+import type { Milliseconds } from "./step/index.ts";
+
+type Now = Pick<Moment, "elapsedMs" | "wallMs">;
+type Objects = Pick<ClusterObjects, "guests" | "inventories" | "leases">;
+
+/** Stamps have whole seconds, so a smaller error is not corrected. */
+const TOLERATED_MS = 2_000;
+
+export class CopyTimes {
+  /** By node: its last renewal, and the least by which its clock was then ahead of `elapsedMs`. */
+  readonly #clocks = new Map<string, { readonly renewTime: string; readonly offsetMs: number }>();
+  /** By `keyOf`: a stamp, and the latest `elapsedMs` at which it can have been made. */
+  #stamps = new Map<string, { readonly stampMs: number; readonly at: Milliseconds }>();
+  #inventories: Objects["inventories"] | undefined;
+
+  observe({ guests, inventories, leases }: Objects, now: Now): void {
+    for (const lease of leases) {
+      const [node, renewTime] = [nodeOfLease(lease.metadata.name), lease.spec?.renewTime];
+      if (!node || !renewTime || this.#clocks.get(node)?.renewTime === renewTime) continue;
+      if (isAgentOf(node, leaseHolder(lease)))
+        this.#clocks.set(node, { renewTime, offsetMs: Date.parse(renewTime) - now.elapsedMs });
+    }
+    if (inventories === this.#inventories) return;
+    this.#inventories = inventories;
+    const sources = new Map(guests.map(({ status }) => [status?.vmid, status?.lastNodeName]));
+    const before = this.#stamps;
+    this.#stamps = new Map();
+    for (const disk of inventories.flatMap(({ status }) => status?.disks ?? [])) {
+      const stamp = before.get(keyOf(disk)) ?? this.#date(disk, sources.get(disk.vmid) ?? "", now);
+      if (stamp !== undefined) this.#stamps.set(keyOf(disk), stamp);
+    }
+  }
+
+  /** The inventories, with each `dataTime` that is too late replaced. */
+  corrected(objects: Objects, now: Now): readonly DiskInventory[] {
+    this.observe(objects, now);
+    const times = new Map<string, string>();
+    for (const [key, { stampMs, at }] of this.#stamps)
+      if (stampMs - wallAt(now, at) > TOLERATED_MS) times.set(key, rfc3339(wallAt(now, at)));
+    if (times.size === 0) return objects.inventories;
+    return objects.inventories.map((inventory) => {
+      const disks = inventory.status?.disks?.map((disk) => {
+        const dataTime = times.get(keyOf(disk));
+        return dataTime === undefined ? disk : { ...disk, dataTime };
+      });
+      return disks === undefined ? inventory : { ...inventory, status: { ...inventory.status, disks } };
+    });
+  }
+
+  /** A stamp far in the future of its source's clock stays as it is, and so counts as older than any limit. */
+  #date({ dataTime }: DiskReport, source: string, { elapsedMs, wallMs }: Now) {
+    const offsetMs = Math.max(this.#clocks.get(source)?.offsetMs ?? -Infinity, wallMs - elapsedMs);
+    if (dataTime === undefined || isInFuture(dataTime, elapsedMs + offsetMs)) return undefined;
+    const stampMs = Date.parse(dataTime);
+    return { stampMs, at: Math.min(stampMs - offsetMs, elapsedMs) };
+  }
+}
+
+function keyOf({ vmid, run, sequence, dataTime }: DiskReport): string {
+  return `${vmid} ${run} ${sequence} ${dataTime}`;
+}
