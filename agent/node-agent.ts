@@ -67,6 +67,8 @@ export class NodeAgent {
     this.#parts.locks.refresh();
     this.#parts.moves?.poke();
     this.#parts.fencing.reconcile();
+    // A loop repeats this, and logs failures.
+    if (guest !== undefined) this.#parts.ledger.save().catch(() => undefined);
   }
 
   /** When the LRM last made a round, on the clock's elapsedMs. The liveness probe checks its age. */
@@ -115,6 +117,7 @@ export class NodeAgent {
     await this.#parts.moves?.begin(signal);
     await this.#parts.volumeMoves.begin();
     await caches.start();
+    await this.#parts.ledger.load();
     corosync.start();
     const loops = this.#startLoops(bootId, withdrawn, signal);
     await this.#observeFirst(signal);
@@ -165,6 +168,8 @@ export class NodeAgent {
       every(PRECHECKS_MS, "prechecks", () => prechecks.reconcile()),
       every(TICK_MS, "keeper", () => keeper.keep()),
       every(TICK_MS, "caches", async () => caches.catchUp()),
+      every(TICK_MS, "ledger", () => this.#parts.ledger.save()),
+      every(TICK_MS, "witnesses", async () => this.#lrm?.verifyObjects(corosync.quorum)),
       every(TICK_MS, "fencing", async () => fencing.reconcile()),
       every(TICK_MS, "guests", () => this.#observeGuests()),
       every(RESUME_MS, "paused-guests", () => resumeHeldGuests(this.#parts.drivers, this.#log)),
@@ -200,6 +205,7 @@ export class NodeAgent {
       events,
       caches,
       keeper,
+      ledger: this.#parts.ledger,
       sync: this.#parts.sync,
       owner,
       guests,

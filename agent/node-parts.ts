@@ -25,6 +25,7 @@ import {
 import { otherMembers } from "./ha/index.ts";
 import { Images } from "./images/index.ts";
 import { Inventory } from "./inventory/index.ts";
+import { Ledger } from "./ledger/index.ts";
 import { CorosyncKey, KeyReport, Membership } from "./membership/index.ts";
 import { clusterRecords, HostMechanics, LiveMoves, Marks, type Mechanics } from "./migration/index.ts";
 import { NodeMirrors, type PeerNetwork } from "./mirrors/index.ts";
@@ -117,7 +118,7 @@ function hostParts({ announce, onChange, ...options }: PartsOptions) {
     guests: () => caches.guests(),
     config: () => caches.corosyncConfig(),
   });
-  return { events, reset, caches, corosync, shutdown, keeper, qdevice };
+  return { events, reset, caches, corosync, shutdown, keeper, qdevice, ledger: new Ledger({ ...options, caches }) };
 }
 
 /** What a simulated host has in place of its storages, its guests and its network for copies. */
@@ -223,7 +224,7 @@ function observedParts(options: PartsOptions & Replaced, parts: HostParts) {
 /** What all operations on guests share. */
 function sharedParts(given: PartsOptions & Replaced, host: HostParts) {
   const { replication: _, ...options } = given;
-  const { caches, events } = host;
+  const { caches, events, ledger } = host;
   const observed = observedParts(given, host);
   const { guests, inventory, locks } = observed;
   const slots = new TransferSlots(() => caches.cluster()?.spec.replication.maxParallelRuns ?? Infinity);
@@ -234,7 +235,7 @@ function sharedParts(given: PartsOptions & Replaced, host: HostParts) {
   };
   const holds: GuestWatch["holds"] = (...asked) => guests.holds(...asked);
   const report = () => inventory.flush();
-  const parts = { ...options, ...observed, caches, events, locks, slots, departures, guest, holds, report };
+  const parts = { ...options, ...observed, caches, events, ledger, locks, slots, departures, guest, holds, report };
   const stopped = stoppedGuests(parts);
   return { ...parts, stopped, isAtRest: stopped.isAtRest };
 }

@@ -92,6 +92,8 @@ describe("a start on a real API server", { skip }, () => {
       namespace,
       node: "n1",
       lease: own,
+      ledger: { isAheadOf: () => false },
+      witnesses: { isVerified: true, verify: () => [] },
       clock: systemClock,
       members: () => [],
       leaseMs: () => 0,

@@ -9,7 +9,7 @@ import { consoleController } from "./console/index.ts";
 import { controlPlaneController } from "./control-plane/index.ts";
 import { runDrain } from "./drain/index.ts";
 import { drillsController, showDrills } from "./drills/index.ts";
-import { guestsController, templatesController } from "./guests/index.ts";
+import { guestsController, ledgersController, templatesController } from "./guests/index.ts";
 import { Crm, unattendedController } from "./ha/index.ts";
 import { imagesController } from "./images/index.ts";
 import { membershipController } from "./membership/index.ts";
@@ -157,7 +157,9 @@ export class Controllers {
         : []),
       ...(only.includes("drain") ? [runDrain(parts)] : []),
       ...(only.includes("policies") ? [runController(policyController(), parts)] : []),
-      ...(only.includes("ha") ? [runController(unattendedController(), parts)] : []),
+      ...(only.includes("ha")
+        ? [runController(unattendedController(), parts), runController(ledgersController(), parts)]
+        : []),
       ...(only.includes("certificates")
         ? [
             runController(authorityController(parts), parts),

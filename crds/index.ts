@@ -144,6 +144,7 @@ export {
 export { manualLock, manualLockMessage } from "./rules/guest-lock.ts";
 export { isHalted } from "./rules/halted.ts";
 export { isLeaving, nobodyStays } from "./rules/leaving-nodes.ts";
+export * from "./rules/ledger.ts";
 export {
   type AnyResource,
   implicitResource,

@@ -143,6 +143,18 @@ const HISTORIES: Readonly<Record<string, Shown>> = {
     by: "fence.without-cause",
     until: 35,
   },
+  "ledger-forgotten": {
+    steps: [
+      [20, { op: "store.backup" }],
+      [21, move("vm:101", "node2")],
+      [35, { op: "api.reach", up: false, alone: true }, { op: "leader.crash", seconds: 20, standby: false }],
+      [36, { op: "node.power", node: "node1", on: false }],
+      [50, { op: "store.restore" }],
+      [55, { op: "node.power", node: "node1", on: true }, { op: "api.reach", up: true, alone: true, nodes: ["node1"] }],
+    ],
+    by: "guest.runs-twice",
+    until: 105,
+  },
   "store-return-unseen": {
     steps: [
       [30, { op: "store.backup" }],

@@ -2,6 +2,7 @@
  * Defects that this project once had. They can be planted again, one at a time, and the search must find them. If
  * several rules now prevent the same history, the defect disables all of them.
  */
+import { PATHS } from "../agent/runtime/index.ts";
 import { deriveTimings } from "../controllers/ha/step/index.ts";
 import {
   CLUSTER_NODES,
@@ -12,6 +13,7 @@ import {
   HA_RESOURCES,
   type HAResource,
   nodeOfLease,
+  RENEWALS_ANNOTATION,
 } from "../crds/index.ts";
 import { type KubeObject, LEASES, type Lease, leaseEpoch, NAMESPACES, type ResourceType } from "../kube/index.ts";
 import { changed, of, withReport } from "./defect-objects.ts";
@@ -131,6 +133,18 @@ export const RESTORED_DEFECTS: Readonly<Record<string, Defect>> = {
         }),
     }),
   },
+  "ledger-forgotten": {
+    summary: "a host forgets its ledger at boot, and trusts the objects without a majority",
+    plant: (): Seams => ({
+      host: withoutFiles(PATHS.ledger),
+      agent: (client, node) => {
+        const see = changed(CLUSTER_NODES, ({ metadata, status }) =>
+          metadata.name === node ? {} : { status: { ...status, votes: 0 } },
+        );
+        return through(client, { see });
+      },
+    }),
+  },
   "store-return-unseen": {
     summary: "nobody notices that the store went back, nor what others say runs on their hosts",
     plant: (): Seams => {
@@ -144,7 +158,7 @@ export const RESTORED_DEFECTS: Readonly<Record<string, Defect>> = {
         const last = known?.annotations[of.beat] ?? "";
         const beats = { [of.beat]: isLater(beat, last) ? beat : last };
         newest.set(lease.metadata.name, { epoch, annotations: beats });
-        const metadata = { ...lease.metadata, annotations: { ...annotations, ...beats } };
+        const metadata = { ...lease.metadata, annotations: { ...annotations, ...beats, [RENEWALS_ANNOTATION]: "1" } };
         return { ...lease, metadata, spec: { ...lease.spec, leaseTransitions: epoch } } as KubeObject;
       };
       return { agent: (client) => through(client, { see }), controllers: (client) => through(client, { see }) };
@@ -174,16 +188,7 @@ export const RESTORED_DEFECTS: Readonly<Record<string, Defect>> = {
   "fenced-boot-forgets": {
     summary: "an agent that is started again does not know that its boot was fenced",
     plant: (): Seams => ({
-      host: (host) =>
-        new Proxy(host, {
-          get: (target, name) => {
-            if (name !== "readFile") {
-              const value: unknown = Reflect.get(target, name, target);
-              return typeof value === "function" ? value.bind(target) : value;
-            }
-            return async (path: string) => (path === LEASE_FILE ? undefined : target.readFile(path));
-          },
-        }),
+      host: withoutFiles(LEASE_FILE),
     }),
   },
 };
@@ -202,4 +207,16 @@ function withoutSpentResult(type: ResourceType, object: KubeObject, how: string)
 function isLater(beat: string, last: string): boolean {
   const [[boot, at], [lastBoot, lastAt]] = [beat.split(":"), last.split(":")];
   return boot !== lastBoot || Number(at) >= Number(lastAt);
+}
+
+function withoutFiles(prefix: string): NonNullable<Seams["host"]> {
+  return (host) =>
+    new Proxy(host, {
+      get: (target, name) => {
+        if (name === "readFile")
+          return async (path: string) => (path.startsWith(prefix) ? undefined : target.readFile(path));
+        const value: unknown = Reflect.get(target, name, target);
+        return typeof value === "function" ? value.bind(target) : value;
+      },
+    });
 }

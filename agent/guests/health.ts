@@ -15,7 +15,7 @@ const CONNECT_WITHIN_MS = 2_000;
 /** A refused start is repeated within seconds while it is wanted. */
 const REFUSAL_MS = 20_000;
 /** Refusals that a person may have to act on. The others are of the start gate, and pass by themselves. */
-const SHOWN_REFUSAL = /^(Image|Source|Restoring|CloudInit|MirrorMissing|WaitsForPeer|StaleEpoch)/;
+const SHOWN_REFUSAL = /^(Image|Source|Restoring|CloudInit|MirrorMissing|WaitsForPeer|StaleEpoch|HostsNotHeard)/;
 
 export interface GuestHealthOptions {
   readonly namespace: string;

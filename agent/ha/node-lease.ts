@@ -24,6 +24,7 @@ import {
 } from "../../kube/index.ts";
 import type { Clock } from "../../lib/clock.ts";
 import { classify, QuorateError } from "../../lib/errors.ts";
+import type { Ledger } from "../ledger/index.ts";
 import { judgeLease, type LeasePast, type LeaseSeen, type LeaseVerdict } from "./step/index.ts";
 
 /** The content of a heartbeat: the membership of this host's corosync, and the mode of the LRM. */
@@ -53,6 +54,8 @@ export interface NodeLeaseOptions {
    */
   readonly renewalGoodMs: () => number;
   readonly clock: Clock;
+  /** What the host remembers across boots [nothing]. */
+  readonly ledger?: Pick<Ledger, "annotations" | "observeLease" | "setVerification">;
   /** What this boot knows of its Lease, kept on the host. */
   readonly file: {
     read(bootId: string): Promise<LeasePast | undefined>;
@@ -252,8 +255,11 @@ export class NodeLease {
     // The Lease itself also notes the return. So a restarted agent continues to wait.
     const noted = lease?.metadata.annotations?.[STORE_WENT_BACK_ANNOTATION];
     if (noted !== undefined) this.#wentBackSince ??= noted;
-    if (judgeLease(this.#past, this.#facts(lease)) === "wentBack")
-      this.#wentBackSince ??= rfc3339(this.#options.clock.wallMs());
+    const { ledger, clock } = this.#options;
+    const isBehindLedger = lease !== undefined && ledger?.observeLease(lease) === true;
+    if (isBehindLedger || judgeLease(this.#past, this.#facts(lease)) === "wentBack")
+      this.#wentBackSince ??= rfc3339(clock.wallMs());
+    if (this.#wentBackSince !== undefined) ledger?.setVerification(undefined, []);
   }
 
   #facts(lease: Lease): LeaseSeen;
@@ -277,6 +283,7 @@ export class NodeLease {
     const vacated = annotations[GUESTS_ANNOTATION] === "{}" && (beat.vacated ?? staysVacated);
     return {
       ...annotations,
+      ...this.#options.ledger?.annotations(),
       [BEAT_ANNOTATION]: now,
       ...(vacated && { [VACATED_ANNOTATION]: [now, ...vacated].join(" ") }),
       ...(this.#wentBackSince === undefined ? {} : { [STORE_WENT_BACK_ANNOTATION]: this.#wentBackSince }),

@@ -2,8 +2,10 @@ import { type Cluster, findCondition, GUESTS, HA_RESOURCES, nodeLeaseName, STORE
 import { type EventRecorder, rfc3339 } from "../../kube/index.ts";
 import { classify } from "../../lib/errors.ts";
 import type { NodeCaches } from "../caches.ts";
+import type { Quorum } from "../corosync/index.ts";
 import type { GuestWatch } from "../guests/index.ts";
 import { StartBar, StartRefused } from "../guests/index.ts";
+import { type Ledger, Witnesses } from "../ledger/index.ts";
 import type { LiveMoves } from "../migration/index.ts";
 import type { NodeAgentOptions } from "../options.ts";
 import type { GuestOwner, StartPermit } from "../owner/index.ts";
@@ -30,6 +32,7 @@ export interface NodeLrmOptions
   readonly events: EventRecorder;
   readonly caches: NodeCaches;
   readonly keeper: KeeperSupervisor;
+  readonly ledger: Ledger;
   readonly owner: GuestOwner;
   readonly guests: GuestWatch;
   readonly moves?: LiveMoves | undefined;
@@ -54,12 +57,14 @@ export class NodeLrm {
    */
   readonly permit: StartPermit;
   readonly #lease: NodeLease;
+  readonly #gate: StartGate;
+  readonly #witnesses: Witnesses;
   readonly #options: NodeLrmOptions;
   #last: LrmSurroundings | undefined;
 
   /** Call this when the caches are filled: earlier results are read from them. */
   constructor(options: NodeLrmOptions) {
-    const { client, clock, node, namespace, log, bootId, caches, keeper, guests, moves, observe, onMode } = options;
+    const { client, clock, node, namespace, log, caches, keeper, guests, moves, observe, onMode } = options;
     this.#options = options;
     this.#shutdowns = new SelfShutdowns(options.host, node);
     this.#work = new WorkTable(operationsOf(options, this.#shutdowns), clock, log, (hasStarted) => {
@@ -71,21 +76,19 @@ export class NodeLrm {
     // Read at each use: the cluster's timings and limits change while the agent runs.
     const leaseMs = () => caches.cluster()?.status?.timings?.leaseDuration?.milliseconds ?? 10_000;
     const lease = new NodeLease({
-      client,
-      namespace,
-      node,
-      bootId,
+      ...options,
       leaseSeconds: 15,
       renewalGoodMs: leaseMs,
-      clock,
       file: new LeaseFile(options.host, namespace, nodeLeaseName(node)),
     });
     this.#lease = lease;
-    const gate = new StartGate({ client, namespace, node, lease, clock, members: options.members, leaseMs });
+    this.#witnesses = new Witnesses(options);
+    const gate = new StartGate({ ...options, lease, leaseMs, witnesses: this.#witnesses });
+    this.#gate = gate;
     this.permit = this.#permitOf(gate, options);
     const strays = straySupervisor(options, lease);
     this.#strays = strays;
-    const back = storeReturn(options);
+    const back = storeReturn(options, gate);
     const others = new OthersQuorum({ client, namespace, node, clock, answers: options.corosyncAnswers });
     this.#lrm = new Lrm({
       node,
@@ -154,6 +157,13 @@ export class NodeLrm {
       intend: (guest) => guests.intend(guest),
       ended: (guest) => guests.settled(guest),
     };
+  }
+
+  /** See `Witnesses`. Called about once a second. */
+  async verifyObjects(quorum: Quorum | undefined): Promise<void> {
+    const isActive = quorum?.state === "Running" && quorum.quorate && this.#lease.isHeld;
+    this.#witnesses.observe(isActive ? quorum.ringId : undefined);
+    if (isActive) await this.#gate.verify();
   }
 
   /** See `Lrm.sayNow`. */
@@ -242,13 +252,17 @@ function straySupervisor(
   });
 }
 
-function storeReturn({ client, clock, log, namespace, caches, members }: NodeLrmOptions): StoreReturn {
+function storeReturn({ client, clock, log, namespace, caches, members }: NodeLrmOptions, gate: StartGate): StoreReturn {
   return new StoreReturn({
     client,
     namespace,
     clock,
     log,
     members,
+    reread: () => {
+      gate.forget();
+      return caches.relist();
+    },
     condition: () => findCondition(caches.cluster(), STORE_WENT_BACK),
   });
 }

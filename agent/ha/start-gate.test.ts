@@ -1,7 +1,13 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { pino } from "pino";
-import { BEAT_ANNOTATION, GUESTS_ANNOTATION, type Guest, type HAResource } from "../../crds/index.ts";
+import {
+  BEAT_ANNOTATION,
+  GUESTS_ANNOTATION,
+  type Guest,
+  type HAResource,
+  LEDGER_ANNOTATION,
+} from "../../crds/index.ts";
 import { type KubeApi, LEASES, type Lease, UnreachableError } from "../../kube/index.ts";
 import { ManualClock } from "../../kube/testing/index.ts";
 import { StartRefused } from "../guests/index.ts";
@@ -31,6 +37,8 @@ const resource = (status: Partial<NonNullable<HAResource["status"]>> = {}): HARe
     status: { state: "Started", nodeName: "n1", command: { uid: "u1" }, ...status },
   }) as unknown as HAResource;
 
+const VERIFIED = { ledger: { isAheadOf: () => false }, witnesses: { isVerified: true, verify: () => [] } };
+
 function gate(leases: Lease[], asked = resource(), object = guest, isHeld = true, calls = {}): StartGate {
   const client = {
     list: async (type: unknown) => ({ items: type === LEASES ? leases : [], resourceVersion: "1" }),
@@ -40,6 +48,7 @@ function gate(leases: Lease[], asked = resource(), object = guest, isHeld = true
   const own = { holder: "n1/b1", epoch: 3, bootId: "b1", beat: 5_000 };
   const clock = new ManualClock();
   return new StartGate({
+    ...VERIFIED,
     client,
     namespace: "lab",
     node: "n1",
@@ -83,6 +92,14 @@ describe("the gate before a start", () => {
     await assert.rejects(gate(unreadable).confirm("web", "u1"), { reason: "GuestsUnreadable" });
   });
 
+  it("does not open while another host remembers a later run", async () => {
+    const other = lease("n2", "n2/b7", "{}");
+    other.metadata.annotations[LEDGER_ANNOTATION] = '[{"uid":"g1","run":{"number":2,"nodeName":"n2"}}]';
+    await assert.rejects(gate([own, other]).confirm("web", "u1"), { reason: "StoreWentBack" });
+    const corrected = { ...guest, status: { ...guest.status, run: { number: 2 } } };
+    assert.equal(await gate([own, other], resource(), corrected).confirm("web", "u1"), corrected);
+  });
+
   it("does not open for a command, or a Guest, that changed since", async () => {
     await assert.rejects(gate([own]).confirm("web", "u0"), { reason: "CommandChanged" });
     const before = { ...guest, status: { ...guest.status, lastNodeName: "n2" } } as Guest;
@@ -105,6 +122,7 @@ describe("the gate before a start", () => {
     } as unknown as Pick<KubeApi, "get" | "list">;
     const held = { own: { holder: "n1/b1", epoch: 3, bootId: "b1", beat: 5_000 }, isHeld: true };
     const opens = new StartGate({
+      ...VERIFIED,
       client,
       namespace: "lab",
       node: "n1",
@@ -139,6 +157,7 @@ describe("the gate before a start", () => {
     } as unknown as Pick<KubeApi, "get" | "list">;
     const held = { own: { holder: "n1/b1", epoch: 3, bootId: "b1", beat: 5_000 }, isHeld: true };
     const about = {
+      ...VERIFIED,
       client,
       namespace: "lab",
       node: "n1",
@@ -165,6 +184,7 @@ describe("the gate before a start", () => {
       get: async () => undefined,
     } as unknown as Pick<KubeApi, "get" | "list">;
     const away = new StartGate({
+      ...VERIFIED,
       client,
       namespace: "lab",
       node: "n1",

@@ -7,18 +7,20 @@ import {
   HA_RESOURCES,
   isAdopted,
   isAgentOf,
+  isBehindLedger,
   MIRROR_ANNOTATION,
   startHold,
   theCluster,
 } from "../../crds/index.ts";
 import type { KubeApi } from "../../kube/index.ts";
 import type { Clock } from "../../lib/clock.ts";
-import { classify } from "../../lib/errors.ts";
+import { classify, QuorateError } from "../../lib/errors.ts";
 import { StartRefused } from "../guests/index.ts";
+import type { Ledger, Witnesses } from "../ledger/index.ts";
 import { sharedCall } from "../runtime/index.ts";
 import { hasOnBoot, standingResource } from "./guests.ts";
 import type { NodeLease } from "./node-lease.ts";
-import { readNodeLeases } from "./node-leases.ts";
+import { type NodeLeaseFact, readNodeLeases } from "./node-leases.ts";
 import { type GuestFact, type LeaseFact, mayStart } from "./step/index.ts";
 
 export interface StartGateOptions {
@@ -26,6 +28,8 @@ export interface StartGateOptions {
   readonly namespace: string;
   readonly node: string;
   readonly lease: Pick<NodeLease, "own" | "isHeld">;
+  readonly ledger: Pick<Ledger, "isAheadOf">;
+  readonly witnesses: Pick<Witnesses, "forget" | "isVerified" | "verify">;
   readonly clock: Clock;
   /** The other nodes that this host's corosync has as members. */
   readonly members: () => readonly string[];
@@ -33,7 +37,7 @@ export interface StartGateOptions {
   readonly leaseMs: () => number;
 }
 
-/** A member that has not renewed for this long has no running agent. Then its last report counts. */
+/** A member that has not renewed for this long has no running agent. Then the witnesses stand in for it. */
 const HEARD_WITHIN_MS = 30_000;
 
 /** Decides starts on fresh reads. Caches may be older than a fence, or than a return of the store. */
@@ -44,6 +48,8 @@ export class StartGate {
    * begins.
    */
   #began: { readonly beats: ReadonlyMap<string, string>; readonly at: number } | undefined;
+  /** By guest: its last attempt to start before the objects were verified. */
+  readonly #early = new Map<string, { readonly command: string; readonly at: number }>();
   readonly #readLeases = sharedCall(() => readNodeLeases(this.#options.client, this.#options.namespace));
 
   constructor(options: StartGateOptions) {
@@ -58,6 +64,25 @@ export class StartGate {
     const { client, namespace } = this.#options;
     this.#began = undefined;
     this.#note(await readNodeLeases(client, namespace));
+  }
+
+  /** Verifies the objects ahead of any start, so that a failover does not wait for the lost host. @throws ApiError */
+  async verify(): Promise<void> {
+    const beats = this.#began?.beats;
+    if (beats === undefined || this.#options.witnesses.isVerified) return;
+    const leases = await this.#readLeases();
+    if (this.#options.lease.isHeld) this.#awaitedWitnesses(leases, beats);
+  }
+
+  /** Call this during a restore. A restored Lease differs from the one that was noted, without being renewed. */
+  forget(): void {
+    this.#options.witnesses.forget();
+    this.#began = undefined;
+  }
+
+  /** @param beats noted before the Leases were read */
+  #awaitedWitnesses(leases: readonly NodeLeaseFact[], beats: ReadonlyMap<string, string> | undefined): string[] {
+    return this.#options.witnesses.verify(leases.map((lease) => ({ ...lease, isRenewed: isRenewed(lease, beats) })));
   }
 
   #note(leases: readonly LeaseFact[]): void {
@@ -86,11 +111,13 @@ export class StartGate {
    * @param before the Guest that an earlier call in the same start returned. It must still be the same one.
    * @param assumed replaces the read of the Guest. The caller must then prove it current by a compare-and-swap.
    * @returns the Guest as it is
-   * @throws StartRefused with a reason of `mayStart`, or PresentUnknown when it could not be read
+   * @throws StartRefused with a reason of `mayStart`, or PresentUnknown when it could not be read; WrongData
    */
   async confirm(guest: string, command: string, before?: Guest, assumed?: Guest): Promise<Guest> {
     const { client, namespace, node, lease } = this.#options;
     const { own } = lease;
+    const beats = this.#began?.beats;
+    if (!this.#options.witnesses.isVerified) this.#early.set(guest, { command, at: this.#options.clock.elapsedMs() });
     const key = { namespace, name: guest };
     const [leases, object, resource] = await Promise.all([
       this.#readLeases(),
@@ -114,8 +141,37 @@ export class StartGate {
       resource: inForce && { state, node: place, command: asked?.uid ?? "", onBoot },
     });
     if (!verdict.allowed) throw new StartRefused(verdict.reason, verdict.message);
+    this.#askLedgers(object as Guest, leases, this.#awaitedWitnesses(leases, beats));
+    if (asked?.data !== undefined && !asked.data.newest) this.#reconsiderCopy(object as Guest, command, leases);
+    this.#early.delete(guest);
     if (object?.metadata.annotations?.[MIRROR_ANNOTATION] !== undefined) await this.#askMirror(object, leases);
     return object as Guest;
+  }
+
+  /** @throws StartRefused if the Guest is from a backup, or too few hosts have ruled that out */
+  #askLedgers(guest: Guest, leases: readonly NodeLeaseFact[], awaited: readonly string[]): void {
+    const { namespace, ledger } = this.#options;
+    const { name } = guest.metadata;
+    if (awaited.length > 0) {
+      const message = `Guest "${name}" waits for the agent of ${awaited.join(", ")}: if etcd was restored, only that host may know where the guest ran last. Bring it back, or power it off and confirm that: kubectl quorate confirm-off ${awaited[0]} -n ${namespace}`;
+      throw new StartRefused("HostsNotHeard", message);
+    }
+    if (ledger.isAheadOf(guest) || leases.some(({ entries }) => isBehindLedger(guest, entries))) {
+      const message = `Guest "${name}" lacks a run or a mirror that a host remembers; it starts when the controllers have corrected it`;
+      throw new StartRefused("StoreWentBack", message);
+    }
+  }
+
+  /** @throws QuorateError WrongData if the host with the newest data has returned while this start waited */
+  #reconsiderCopy({ metadata: { name }, status }: Guest, command: string, leases: readonly LeaseFact[]): void {
+    const { node, clock, members } = this.#options;
+    const [early, lastOn = node] = [this.#early.get(name), status?.lastNodeName];
+    if (early?.command !== command || lastOn === node) return;
+    const message = `Guest "${name}" is not started from its copy, because ${lastOn} is back`;
+    if (members().includes(lastOn)) throw new QuorateError("WrongData", message);
+    // Its agent may report before its corosync has joined.
+    const isJoining = leases.some((lease) => lease.node === lastOn && isRenewed(lease, this.#began?.beats));
+    if (isJoining && clock.elapsedMs() - early.at < HEARD_WITHIN_MS) throw new StartRefused("NotHeardYet", message);
   }
 
   /** @throws StartRefused unless this site is the guest's primary, and has not been off since it knew that */
@@ -134,6 +190,10 @@ export class StartGate {
     const hold = startHold(guest, mirror, cluster, [lease.own.bootId, ...renewed]);
     if (hold !== undefined) throw new StartRefused(hold.reason, hold.message);
   }
+}
+
+function isRenewed({ node, beat }: LeaseFact, beats: ReadonlyMap<string, string> | undefined): boolean {
+  return beat !== undefined && beats !== undefined && formatBeat(beat) !== beats.get(node);
 }
 
 function unreadable(guest: string): (error: unknown) => never {

@@ -12,6 +12,8 @@ export interface StoreReturnOptions {
   readonly log: Logger;
   /** The other nodes that this host's corosync has as members. */
   readonly members: () => readonly string[];
+  /** Discards what was read before the restore, so that the ledger is compared with the restored Guests. */
+  readonly reread: () => Promise<void>;
   /** Condition StoreWentBack of the Cluster, as last heard of. */
   readonly condition: () => ReturnFacts["condition"] | undefined;
 }
@@ -40,6 +42,7 @@ export class StoreReturn {
     const now = clock.elapsedMs();
     if (!isNew && now - this.#polledAt < POLL_MS) return false;
     this.#polledAt = now;
+    if (isNew) await this.#options.reread();
     const beats = new Map(
       (await readNodeLeases(client, namespace)).flatMap(({ node, beat }) =>
         beat === undefined ? [] : [[node, formatBeat(beat)] as const],

@@ -3,7 +3,6 @@ import { test } from "node:test";
 import { MIRROR_ANNOTATION } from "../../crds/index.ts";
 import { ManualClock } from "../../kube/testing/index.ts";
 import { Endings } from "./endings.ts";
-import { SpentReleases } from "./spent-releases.ts";
 
 test("a restarted agent cleans up once after a mirror that its predecessor saw, and after no other", async () => {
   const [clock, files, cleaned] = [new ManualClock(), new Map(), []];
@@ -18,6 +17,7 @@ test("a restarted agent cleans up once after a mirror that its predecessor saw, 
     node: "n1",
     namespace: "lab",
     caches: { guests: () => guests },
+    ledger: { withoutSpentReleases: (guest) => guest },
     mirror: () => undefined,
     host: {
       readFile: async (path) => files.get(path),
@@ -32,7 +32,7 @@ test("a restarted agent cleans up once after a mirror that its predecessor saw, 
     replication: { surroundings: () => ({ nodes: [] }) },
   };
   const runAgent = async () => {
-    const endings = new Endings(parts, new SpentReleases(parts));
+    const endings = new Endings(parts);
     for (let seconds = 0; seconds < 60; seconds += 5) {
       endings.reconcile();
       await clock.advance(5_000);

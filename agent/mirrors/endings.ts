@@ -6,7 +6,6 @@ import { isNeeded, mirrorEpochOn, ownerId } from "../storage/index.ts";
 import type { MirrorParts } from "./parts.ts";
 import { heldOf, isOwn } from "./roles.ts";
 import { SeenGuests } from "./seen-guests.ts";
-import type { SpentReleases } from "./spent-releases.ts";
 import { driverOf } from "./volumes.ts";
 
 /** A GuestMirror that a Mirror still wants is back within seconds, and needs its snapshots. */
@@ -20,11 +19,9 @@ export class Endings {
   readonly #parts: MirrorParts;
   readonly #tasks: TaskRunner;
   readonly #mirrored: SeenGuests;
-  readonly #releases: SpentReleases;
 
-  constructor(parts: MirrorParts, releases: SpentReleases) {
+  constructor(parts: MirrorParts) {
     this.#parts = parts;
-    this.#releases = releases;
     this.#tasks = new TaskRunner({ name: "mirror-endings", clock: parts.clock });
     this.#mirrored = new SeenGuests(parts);
   }
@@ -62,7 +59,7 @@ export class Endings {
       await turns.take(async () => {
         const volumes = storages.replicatedVolumes(guest).filter(({ storage }) => storages.of(storage)?.replication);
         const held = await heldOf(volumes, this.#parts);
-        const current = await this.#releases.strip(guest);
+        const current = this.#parts.ledger.withoutSpentReleases(guest);
         // A restore of etcd removes the annotation too. Then only these snapshots tell that it may run at the peer.
         const hold = missingRecordHold(current, undefined, mirrorEpochOn(held.map(({ state }) => state)));
         if (hold !== undefined) throw new QuorateError("Locked", hold.message);

@@ -29,7 +29,6 @@ import type { MirrorOptions, MirrorParts } from "./parts.ts";
 import { Receiver } from "./receiver.ts";
 import { heldOf } from "./roles.ts";
 import { Sender } from "./sender.ts";
-import { SpentReleases } from "./spent-releases.ts";
 import { targetAt } from "./target.ts";
 import { isContainer, isReleased, mirroredGuest } from "./volumes.ts";
 
@@ -49,7 +48,6 @@ export class NodeMirrors {
   readonly #sender: Sender;
   readonly #holder: Holder;
   readonly #endings: Endings;
-  readonly #releases: SpentReleases;
   readonly #demotions: Demotions;
   readonly #contacts = new Map<string, Contact>();
   #identity: { readonly value: TlsIdentity; readonly atMs: number } | undefined;
@@ -76,8 +74,7 @@ export class NodeMirrors {
     const changed = (vmid: number) => this.#holder.changed(vmid);
     this.#holder = new Holder(this.#parts, wake);
     this.#demotions = new Demotions(this.#parts);
-    this.#releases = new SpentReleases(this.#parts);
-    this.#endings = new Endings(this.#parts, this.#releases);
+    this.#endings = new Endings(this.#parts);
     this.#receiver = new Receiver(this.#parts, changed);
     this.#links = (network ?? ((ends) => this.#sockets(ends, wake)))({
       answer: (link, op, body) => this.#answer(link, op, body),
@@ -117,7 +114,7 @@ export class NodeMirrors {
       }),
     ]);
     unsubscribe();
-    await Promise.all([this.#endings.close(), this.#releases.close(), this.#demotions.close()]);
+    await Promise.all([this.#endings.close(), this.#demotions.close()]);
     await Promise.all([this.#sender.close(), this.#holder.close(), this.#links.close(), this.#receiver.abort()]);
     await Promise.all([...this.#contacts.values()].map((contact) => contact.close()));
     await Promise.all([this.#peers.stop(), this.#mirrors.stop()]);
@@ -148,7 +145,7 @@ export class NodeMirrors {
       // A storage that fails is the matter of the start's next steps.
       const copies = await held.catch(() => []);
       const isStandby = copies.some(({ volume, state }) => state.replicaOf === ownerId(volume.vmid, "mirror"));
-      const current = await this.#releases.strip(guest);
+      const current = this.#parts.ledger.withoutSpentReleases(guest);
       const confirmation = current.metadata.annotations?.[WITHOUT_PEER_ANNOTATION];
       if (!isStandby || confirmation !== undefined) {
         const hold = missingRecordHold(current, undefined, mirrorEpochOn(copies.map(({ state }) => state)));
@@ -203,7 +200,6 @@ export class NodeMirrors {
     const peers = this.#peers.list(namespace);
     for (const name of this.#contacts.keys()) if (this.#parts.peer(name) === undefined) this.#contacts.delete(name);
     if (isInTouch()) for (const peer of peers) this.#contactOf(peer.metadata.name).reconcile(peer);
-    if (isInTouch()) this.#releases.reconcile();
     if (isInTouch()) this.#demotions.reconcile(this.#mayAct());
     // When all hosts shut down together, the last ones have no quorum.
     if (this.#mayAct() || (isInTouch() && this.#parts.shutdown.requested)) this.#sender.reconcile();

@@ -1,6 +1,7 @@
 import type { ClusterPeer, Guest, GuestMirror } from "../../crds/index.ts";
 import type { NodeCaches } from "../caches.ts";
 import type { Guests } from "../guests/index.ts";
+import type { Ledger } from "../ledger/index.ts";
 import type { NodeAgentOptions } from "../options.ts";
 import type { NodeReplication } from "../replication/index.ts";
 import type { GuestLocks, TransferSlots } from "../runtime/index.ts";
@@ -9,6 +10,7 @@ import type { Storages } from "../storage/index.ts";
 export interface MirrorOptions
   extends Pick<NodeAgentOptions, "node" | "namespace" | "host" | "client" | "clock" | "log" | "random"> {
   readonly caches: Pick<NodeCaches, "claimant" | "cluster" | "continues" | "guest" | "guests" | "self" | "subscribe">;
+  readonly ledger: Pick<Ledger, "withoutSpentReleases">;
   readonly storages: Pick<Storages, "of" | "localVolumes" | "replicatedVolumes">;
   readonly drivers: Pick<Guests, "stop">;
   readonly replication: NodeReplication;

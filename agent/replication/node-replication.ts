@@ -12,6 +12,7 @@ import { QuorateError } from "../../lib/errors.ts";
 import type { NodeCaches } from "../caches.ts";
 import { type Guests, type GuestWatch, guestDefinition, vmidOf } from "../guests/index.ts";
 import { Identity } from "../identity/index.ts";
+import type { Ledger } from "../ledger/index.ts";
 import type { NodeAgentOptions } from "../options.ts";
 import type { ChannelHandler } from "../peer/index.ts";
 import { type GuestLocks, type TransferSlots, watchOf } from "../runtime/index.ts";
@@ -30,6 +31,7 @@ import { withoutPause } from "./without-pause.ts";
 export interface NodeReplicationOptions
   extends Pick<NodeAgentOptions, "random" | "node" | "namespace" | "host" | "client" | "clock" | "log"> {
   readonly caches: NodeCaches;
+  readonly ledger: Pick<Ledger, "knowsLaterRun">;
   readonly storages: Storages;
   readonly drivers: Guests;
   readonly guests: GuestWatch;

@@ -1,4 +1,5 @@
 import type { NodeCaches } from "../caches.ts";
+import type { Ledger } from "../ledger/index.ts";
 import type { NodeAgentOptions } from "../options.ts";
 import { type ChannelHandler, DEFAULT_PORT, type TlsIdentity } from "../peer/index.ts";
 import { KeyedMutex } from "../runtime/index.ts";
@@ -25,6 +26,7 @@ export interface MirroredGuests {
 
 interface ReceptionOptions extends Pick<NodeAgentOptions, "node" | "host" | "clock" | "log"> {
   readonly caches: NodeCaches;
+  readonly ledger: Pick<Ledger, "knowsLaterRun">;
   readonly storages: Storages;
   readonly transport: Transport;
   readonly bandwidth: Bandwidth;
@@ -114,7 +116,7 @@ export class Reception {
 
   async #startServer(identity: TlsIdentity, address: string): Promise<TransferServer> {
     const { node, host, log, storages, caches, running, runsBack, bandwidth } = this.#options;
-    const admission = new Admission({ node, ...caches.admission, running });
+    const admission = new Admission({ node, ...caches.admission, running, ledger: this.#options.ledger });
     this.#server = await this.#options.transport.serve({
       host,
       storage: (name) => storages.of(name),

@@ -20,6 +20,7 @@ export const PATHS = {
   identity: `${STATE}/identity`,
   images: `${STATE}/images`,
   imageStore: `${STATE}/image-store`,
+  ledger: `${STATE}/ledger`,
   migrations: `${STATE}/moves`,
   mirrored: `${STATE}/mirrored`,
   pinned: `${STATE}/pinned`,

@@ -3,5 +3,6 @@ export { adoptGuest, bindingOf, type GuestAdoption } from "./adopt-guest.ts";
 export type { On } from "./adopt-home.ts";
 export { guestsController } from "./controller.ts";
 export { allocateVmids } from "./ids.ts";
+export { ledgersController } from "./ledgers.ts";
 export { templatesController } from "./templates.ts";
 export { noteUsed, reservedBefore, usedBefore } from "./used-vmids.ts";

@@ -24,7 +24,7 @@ import type { GuestRecord, GuestView } from "./step/index.ts";
 
 export const FRESH = "Fresh";
 
-type Data = Pick<GuestView, "data" | "oldestData" | "wroteUntil" | "leftBehind">;
+type Data = Pick<GuestView, "data" | "oldestData" | "wroteUntil" | "leftBehind" | "ranOn">;
 
 /** Where data may be. */
 export interface DataPlaces extends Omit<DataSources, "jobs"> {
@@ -51,14 +51,19 @@ export function dataOf(
     sources.cluster.spec.storages?.some(({ name, shared }) => name === storageName && shared) === true;
   if (volumesOf(guest).every(isShared) && [...found.values()].every(({ is }) => is === "Newest")) return {};
   const wroteUntil = haltedAt(guest, sources.inventories);
-  const known = { data: Object.fromEntries(found), ...(wroteUntil !== undefined && { wroteUntil }) };
+  const { nodeName, lastNodeName: ranOn } = guest.status ?? {};
+  const known = {
+    data: Object.fromEntries(found),
+    ...(wroteUntil !== undefined && { wroteUntil }),
+    ...(ranOn !== undefined && ranOn !== nodeName && { ranOn }),
+  };
   const { maxDataAgeSeconds } = spec;
   const accepted = metadata.annotations?.[DATA_LOSS_ANNOTATION];
   if (accepted !== undefined && accepted === status?.command?.uid) return known;
   const leftBehind = volumeLeftBehind(guest, isShared);
   if (leftBehind !== undefined) return { ...known, leftBehind, oldestData: Infinity };
   if (maxDataAgeSeconds === undefined) return { ...known, ...limitByPeer(mirror, guest, jobs) };
-  const node = guest.status?.lastNodeName ?? status?.nodeName ?? guest.status?.nodeName ?? "";
+  const node = ranOn ?? status?.nodeName ?? nodeName ?? "";
   const end = Math.min(ranUntil(node, metadata.name), wroteUntil ?? Infinity);
   return { ...known, oldestData: end - maxDataAgeSeconds * 1000 };
 }

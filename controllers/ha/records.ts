@@ -244,10 +244,11 @@ function lastFailover(
   status: HAResourceStatus | undefined,
 ): Failover | undefined {
   if (record.failover !== undefined && record.state !== "Fence" && record.node !== record.failover.from) {
+    const isJustRecovered = status?.state === "Recovery" && record.state !== "Recovery";
     const same =
       before?.sourceNodeName === record.failover.from &&
       before.fenceTime === notes?.fenceTime &&
-      (notes?.fenceTime !== undefined || status?.nodeName === record.node);
+      (notes?.fenceTime !== undefined || (status?.nodeName === record.node && !isJustRecovered));
     // The time of the fence is derived from two clocks, so it can differ between two writes.
     const isOnRecord =
       before?.sourceNodeName === record.failover.from &&

@@ -16,11 +16,9 @@ const FILES: Partial<Record<Name, readonly [content: string, ifDamaged?: string]
   identity: ["the node's key and certificate", "a new certificate is requested"],
   images: ["your images and definitions"],
   imageStore: ["GuestImages"],
+  ledger: ["the last run and the mirror of each guest", "rebuilt; a formerly mirrored guest may need a confirmation"],
   migrations: ["the phase of each live migration", "error: the guest may have been handed over"],
-  mirrored: [
-    "mirrored guests; in `*.releases.json`, confirmations to start without a GuestMirror",
-    "an ended mirror's snapshots stay; confirmed guests do not start",
-  ],
+  mirrored: ["mirrored guests", "an ended mirror's snapshots stay"],
   pinned: ["recovery points that never expire"],
   restores: ["journals of restores in place", "error: the guest does not start"],
   snapshots: ["records of snapshots", "rewritten; deleted snapshots stay on copies that were unreachable"],

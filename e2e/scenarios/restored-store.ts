@@ -6,7 +6,7 @@ import type { Installed } from "../../lab/installed/index.ts";
 import { systemClock } from "../../lib/clock.ts";
 import type { Scene } from "./scene.ts";
 import { untilOnline } from "./shared-guest.ts";
-import { processesOf, ranTwice, THREE_GUESTS, untilStartedOn, whereItRuns } from "./three-guests.ts";
+import { processesOf, ranTwice, THREE_GUESTS, type ThreeGuests, untilStartedOn, whereItRuns } from "./three-guests.ts";
 import { Timeline } from "./timeline.ts";
 import type { ProcessWatch } from "./twice.ts";
 
@@ -79,23 +79,26 @@ export function restoredStoreScenarios(scene: () => Scene): void {
     return (await Promise.all(counts)).some((count) => Number(count) > 0);
   }
 
+  async function moveAway(guest: ThreeGuests): Promise<string> {
+    const from = (await installed.resource(guest)).status?.nodeName;
+    const to = lab.hosts.find((host) => host.name !== from)?.name ?? "";
+    await installed.kubectl(["create", "-f", "-"], {
+      input: JSON.stringify({
+        apiVersion: "quorate.dev/v1alpha1",
+        kind: "Migration",
+        metadata: { generateName: `move-${guest}-`, namespace: "lab" },
+        spec: { guestName: guest, targetNodeName: to },
+      }),
+    });
+    await untilStartedOn(installed, guest, to);
+    return to;
+  }
+
   it("after moves: guests stay where they were moved to, as the same processes", async () => {
     await installed.replicate("db1.n1");
     await installed.replicate("db1.n3");
     await lab.controlPlane.saveStore(backup());
-    for (const guest of THREE_GUESTS) {
-      const from = (await installed.resource(guest)).status?.nodeName;
-      const to = lab.hosts.find((host) => host.name !== from)?.name ?? "";
-      await installed.kubectl(["create", "-f", "-"], {
-        input: JSON.stringify({
-          apiVersion: "quorate.dev/v1alpha1",
-          kind: "Migration",
-          metadata: { name: `move-${guest}`, namespace: "lab" },
-          spec: { guestName: guest, targetNodeName: to },
-        }),
-      });
-      await untilStartedOn(installed, guest, to);
-    }
+    for (const guest of THREE_GUESTS) await moveAway(guest);
     await restoreAndSettle("store restored after moves");
   });
 
@@ -117,6 +120,22 @@ export function restoredStoreScenarios(scene: () => Scene): void {
     await lost.powerOn();
     await untilOnline(installed, lost);
     await restoreAndSettle("store restored after a failover");
+  });
+
+  it("after a move and a power cut of all hosts: the guest starts from its newest disk", async () => {
+    await lab.controlPlane.saveStore(backup());
+    const to = await moveAway("db1");
+    await Promise.all(lab.hosts.map((host) => host.powerOff()));
+    await lab.controlPlane.restoreStore(backup());
+    await Promise.all(lab.hosts.map((host) => host.powerOn()));
+    await untilStartedOn(installed, "db1", to, 300_000);
+    assert.equal((await installed.resource("db1")).status?.lastFailover?.lossless, true);
+    await waitFor(
+      async () => (await installed.resource("web1")).status?.guarded === true,
+      120_000,
+      "web1 to be guarded",
+    );
+    assert.equal(ranTwice(lab, watch), undefined);
   });
 
   it("works as before: a guest fails over from a host that is lost afterwards", async () => {

@@ -69,6 +69,7 @@ export const TOPICS: Readonly<Record<string, Topic>> = {
     about: "the fencing model, with many faults",
     also: [
       "e2e/test/fencing.model.test.ts",
+      "e2e/test/ledger.model.test.ts",
       "e2e/test/lifecycle.model.test.ts",
       "e2e/test/live-move.model.test.ts",
       "e2e/test/mirror.model.test.ts",
@@ -88,6 +89,7 @@ export const TOPICS: Readonly<Record<string, Topic>> = {
       "simulator/fast-failover.test.ts",
       "simulator/search.test.ts",
       "simulator/disks/disks.test.ts",
+      "simulator/disks/restores.test.ts",
       "simulator/protection/protection.test.ts",
       "simulator/sites/site-world.test.ts",
     ],

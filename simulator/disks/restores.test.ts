@@ -1,12 +1,14 @@
 /** Histories in which the objects or a clock misstate where the newest data are, or how old a copy is. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { findCondition, HA_RESOURCES } from "../../crds/index.ts";
+import { findCondition, GUESTS, HA_RESOURCES } from "../../crds/index.ts";
+import { LONG } from "../../lib/testing/long.ts";
 import { makeWorld } from "../make-world.ts";
 import { parseScenario } from "../scenario.ts";
 
 const service = "m100";
 const THREE = ["node1", "node2", "node3"];
+const PAIR = ["node1", "node2"];
 const power = (on, ...nodes) => nodes.map((node) => ({ op: "node.power", node, on }));
 const controllersDie = (seconds) => ({ op: "leader.crash", seconds, standby: false });
 const restore = { op: "store.restore" };
@@ -35,7 +37,8 @@ async function play({ hosts = THREE, guest = DAILY, steps, until }) {
   );
   const starts = events.filter(({ kind }) => kind === "data.start").slice(1);
   const [resource] = world.api.all(HA_RESOURCES);
-  return { world, events, resource, starts: starts.map(({ node, record, newest }) => [node, newest - record]) };
+  const ready = findCondition(world.api.all(GUESTS)[0], "Ready");
+  return { ready, resource, starts: starts.map(({ node, record, newest }) => [node, newest - record]) };
 }
 
 describe("a guest that has moved since the backup of etcd", () => {
@@ -43,7 +46,85 @@ describe("a guest that has moved since the backup of etcd", () => {
     const steps = { ...MOVED, 40: [power(false, "node2"), controllersDie(10)], 42: restore, 44: power(true, "node2") };
     assert.deepEqual((await play({ steps, until: 95 })).starts, [["node2", 0]]);
   });
+
+  it("starts from its disk after a power cut of all hosts", async () => {
+    const steps = { ...MOVED, 35: [power(false, ...THREE), controllersDie(5)], 37: restore, 40: power(true, ...THREE) };
+    assert.deepEqual((await play({ guest: { jobs: {} }, steps, until: 85 })).starts, [["node2", 0]]);
+  });
+
+  it("is not started by a rebooted host while its own agent is late", async () => {
+    const api = (up, nodes) => ({ op: "api.reach", up, alone: true, ...(nodes && { nodes }) });
+    const steps = {
+      ...MOVED,
+      35: [api(false), power(false, "node1"), controllersDie(20)],
+      50: restore,
+      55: [power(true, "node1"), api(true, ["node1"])],
+      105: api(true),
+    };
+    const { starts, resource } = await play({ hosts: PAIR, steps, until: 125 });
+    assert.deepEqual([starts, resource.status.nodeName], [[], "node2"]);
+  });
+
+  /** node1 misses the failover, so only the ledger of node3 knows it. */
+  const LOST = {
+    20: { op: "store.backup" },
+    22: power(false, "node1"),
+    60: [power(false, ...THREE), controllersDie(5)],
+    62: restore,
+    65: power(true, "node1", "node3"),
+  };
+
+  if (LONG) {
+    it("waits for its new host if its old disk is beyond its limit", async () => {
+      const steps = { ...LOST, 130: power(true, "node2") };
+      const { starts } = await play({ guest: { ...DAILY, max_data_age: 30 }, steps, until: 170 });
+      assert.deepEqual(starts.slice(1), [["node2", 0]]);
+    });
+
+    it("finds a disk that has also changed its storage", async () => {
+      const steps = {
+        15: MOVED[20],
+        17: { op: "volume.move", service, storage: "fast" },
+        32: MOVED[22],
+        48: [power(false, ...THREE), controllersDie(5)],
+        50: restore,
+        53: power(true, "node2", "node3"),
+        68: power(true, "node1"),
+      };
+      assert.deepEqual((await play({ guest: { jobs: {} }, steps, until: 115 })).starts, [["node2", 0]]);
+    });
+
+    it("shows its loss if its new host stays off and it has no limit", async () => {
+      const { starts, resource } = await play({ steps: LOST, until: 130 });
+      const [, [node, lost]] = starts;
+      assert.equal(node, "node1");
+      assert.ok(lost > 0 && resource.status.lastFailover.ageOfDataSeconds >= lost);
+    });
+  }
 });
+
+if (LONG)
+  describe("one of two hosts that boots alone", () => {
+    const CUT = { 20: power(false, ...PAIR), 25: power(true, "node1") };
+
+    it("waits for the other, and names the confirmation", async () => {
+      const { starts, ready } = await play({ hosts: PAIR, steps: CUT, until: 70 });
+      assert.deepEqual([starts, ready.reason], [[], "HostsNotHeard"]);
+      assert.match(ready.message, /kubectl quorate confirm-off node2/);
+    });
+
+    it("does not start from its copy when the other returns", async () => {
+      const steps = { 30: power(false, ...PAIR), 35: power(true, "node2"), 85: power(true, "node1") };
+      assert.deepEqual((await play({ hosts: PAIR, steps, until: 115 })).starts, [["node1", 0]]);
+    });
+
+    for (const [when, steps] of Object.entries({
+      "is confirmed off": { ...CUT, 60: { op: "node.confirm-off", node: "node2" } },
+      "was lost before": { 15: power(false, "node2"), 35: power(false, "node1"), 38: power(true, "node1") },
+    }))
+      it(`starts its guest if the other ${when}`, async () =>
+        assert.deepEqual((await play({ hosts: PAIR, steps, until: 75 })).starts, [["node1", 0]]));
+  });
 
 it("a source whose clock is ahead does not hide the age of its copy", async () => {
   const { starts, resource } = await play({

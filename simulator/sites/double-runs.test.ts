@@ -10,12 +10,15 @@ import {
   GUEST_MIRRORS,
   GUESTS,
   HA_RESOURCES,
+  HOST_OFF_ANNOTATION,
   MIRROR_ANNOTATION,
   MIRROR_ENDED_ANNOTATION,
   MIRRORS,
+  nodeLeaseName,
   REPLICATION_JOBS,
   WITHOUT_PEER_ANNOTATION,
 } from "../../crds/index.ts";
+import { LEASES, leaseTerm } from "../../kube/index.ts";
 import { LONG } from "../../lib/testing/long.ts";
 import { disarm, edit, keyOf, manifestsOf, outcomeOf, reapply } from "./admin.ts";
 import { GUEST, TwoSites } from "./two-sites.ts";
@@ -137,6 +140,17 @@ describe("a guest that is mirrored a second time", () => {
     await sites.run(2);
   }
 
+  /** After a restore, the guest fails over only when its host is confirmed off. */
+  async function returnWithoutFirstHost(sites: TwoSites): Promise<void> {
+    const { a } = sites;
+    a.powerOn();
+    a.powerOff(a.nodes.slice(0, 1));
+    await sites.run(90);
+    const term = leaseTerm(a.api.peek(LEASES, keyOf(nodeLeaseName("a1"))));
+    await edit(a, CLUSTER_NODES, "a1", { metadata: { annotations: { [HOST_OFF_ANNOTATION]: term } } });
+    await sites.run(60);
+  }
+
   async function mirrorAgain(sites: TwoSites): Promise<void> {
     await edit(sites.a, MIRRORS, "all", { spec: { guestNames: [GUEST], setAside: true } });
     await sites.until("the new mirror", () => sites.a.record(GUEST)?.status?.sent !== undefined);
@@ -158,7 +172,9 @@ describe("a guest that is mirrored a second time", () => {
         assert.deepEqual([sites.runsAt, sites.violations], ["b", []]);
         assert.equal(findCondition(a.api.peek(GUESTS, keyOf(GUEST)), "Ready")?.reason, "MirrorMissing");
         b.powerOff();
-        await edit(a, GUESTS, GUEST, { metadata: { annotations: { [WITHOUT_PEER_ANNOTATION]: "again" } } });
+        await edit(a, GUESTS, GUEST, {
+          metadata: { annotations: { [MIRROR_ANNOTATION]: null, [WITHOUT_PEER_ANNOTATION]: "again" } },
+        });
         await sites.until("the confirmed start", () => sites.runsAt === "a");
       });
 
@@ -200,16 +216,31 @@ describe("a guest that is mirrored a second time", () => {
       await sites.run(90);
       await losePrimary(sites);
       restore();
-      a.powerOn();
-      a.powerOff(a.nodes.slice(0, 1));
-      await sites.run(240);
+      await returnWithoutFirstHost(sites);
       assert.deepEqual([sites.runsAt, sites.violations], ["b", []]);
       const guest = a.api.peek(GUESTS, keyOf(GUEST));
       assert.deepEqual([guest?.status?.nodeName, findCondition(guest, "Ready")?.reason], ["a2", "MirrorMissing"]);
     });
 
   if (LONG)
-    it("is held by the restore procedure's annotation on a host that has missed the whole mirror", async () => {
+    it("is held after an etcd restore on a host whose copy is older than the mirror", async () => {
+      using sites = await TwoSites.mirrored(REPLICATED);
+      const { a } = sites;
+      await endMirrorWith(sites, {});
+      await sites.run(15);
+      for (const { metadata } of a.api.all(REPLICATION_JOBS))
+        await edit(a, REPLICATION_JOBS, metadata.name, { spec: { suspend: true } });
+      const restore = a.api.backup();
+      await mirrorAgain(sites);
+      await losePrimary(sites);
+      restore();
+      await returnWithoutFirstHost(sites);
+      const { nodeName } = a.api.peek(GUESTS, keyOf(GUEST))?.status ?? {};
+      assert.deepEqual([sites.runsAt, nodeName, shown(sites, "Ready")], ["b", "a2", "MirrorMissing"]);
+    });
+
+  if (LONG)
+    it("is held by another host's ledger on a host that has missed the whole mirror", async () => {
       using sites = await TwoSites.mirrored(REPLICATED);
       const { a } = sites;
       await sites.run(25);
@@ -220,12 +251,7 @@ describe("a guest that is mirrored a second time", () => {
       await mirrorAgain(sites);
       await losePrimary(sites);
       restore();
-      await edit(a, GUESTS, GUEST, {
-        metadata: { annotations: { [MIRROR_ANNOTATION]: sites.b.record(GUEST)?.spec.id } },
-      });
-      a.powerOn();
-      a.powerOff(a.nodes.slice(0, 1));
-      await sites.run(240);
+      await returnWithoutFirstHost(sites);
       assert.deepEqual([sites.runsAt, sites.violations, shown(sites, "Ready")], ["b", [], "MirrorMissing"]);
       await edit(a, MIRRORS, "all", { spec: { guestNames: [GUEST] } });
       await sites.run(40);

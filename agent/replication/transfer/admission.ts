@@ -1,5 +1,6 @@
 import type { ClusterNode, Guest } from "../../../crds/index.ts";
 import { QuorateError } from "../../../lib/errors.ts";
+import type { Ledger } from "../../ledger/index.ts";
 
 /** Whether a peer may change this node's copy of a guest. */
 export type Verdict =
@@ -21,6 +22,7 @@ export interface AdmissionOptions {
   readonly guests: Known<Guest>;
   /** Whether the guest runs on this host. */
   readonly running: (guest: string) => boolean | "unknown";
+  readonly ledger?: Pick<Ledger, "knowsLaterRun">;
 }
 
 /**
@@ -91,6 +93,8 @@ export class Admission {
     const owner = guest.status?.nodeName;
     if (owner !== from || owner === node)
       return refuse("NotOwner", `Guest "${name}" is owned by ${owner ?? "nobody"}, not by ${from}`);
+    if (this.#options.ledger?.knowsLaterRun(guest))
+      return refuse("NotOwner", `Guest "${name}" is from a backup of etcd, so ${from} may have an old disk of it`);
     if (running(name) !== false) return refuse("GuestRuns", `Guest "${name}" may run on ${node}`);
     if (guest.status?.lastNodeName === node)
       return refuse(

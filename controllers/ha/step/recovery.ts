@@ -78,10 +78,15 @@ export function recover(guest: Case, world: World): Change | undefined {
     record: {
       node,
       guarded: running === undefined,
-      failover: { from: record.node, ...fencedAt },
+      failover: { from: lostNode(guest, node, world), ...fencedAt },
     },
     shown: to === "Stopped" ? {} : { node },
   };
+}
+
+/** A guest that continues from older data on its own node has lost the node of its last run. */
+function lostNode({ id, record, view }: Case, target: string, world: World): string {
+  return target === record.node && !hasNewest(id, target, world) ? (view.ranOn ?? target) : record.node;
 }
 
 /** The node with the newest data may not run the guest, as in maintenance. But it can send them. */

@@ -127,11 +127,11 @@ const STAYS = new Set<DecidedState>(["Error", "Freeze"]);
 const UNDER_WAY = new Set<DecidedState>(["Fence", "Recovery", "Migrate", "Relocate", "RequestStartBalance"]);
 
 /**
- * The record of a guest follows where it really runs. All agents get new commands: their recorded answers, and the
- * armed watchdogs in them, are from the time of the backup.
+ * The record of a guest follows where it really runs. All agents get new commands: their recorded answers, the
+ * armed watchdogs in them, and any choice of a copy are from the time of the backup.
  */
 function believe(guest: string, world: World): GuestChange {
-  const asked = { guest, record: { guarded: false }, reissuesCommand: true } as const;
+  const asked = { guest, record: { guarded: false }, reissuesCommand: true, data: { newest: true } } as const;
   const record = world.guests.get(guest);
   const view = named(world.view.guests, guest);
   const [node, ...others] = view?.runsOn ?? [];
@@ -143,6 +143,7 @@ function believe(guest: string, world: World): GuestChange {
       guest,
       to,
       observed: true,
+      data: asked.data,
       record: { node: on, desiredState: to },
       ...(on !== view.owner && { bind: on }),
     };

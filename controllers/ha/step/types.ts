@@ -343,6 +343,8 @@ export interface GuestView {
   readonly leftBehind?: { readonly volume: string; readonly node: string };
   /** A failed storage ended its work at this time, in milliseconds since the epoch. */
   readonly wroteUntil?: number;
+  /** The node of its last run, if it has local disks and is bound to another. */
+  readonly ranOn?: string;
   /** A person wants it recovered on this node, and has accepted the age of the data there. */
   readonly forcedTo?: string;
   /** `backup`, `snapshot-delete` … Recovery removes locks that a dead node can no longer release. */

@@ -9,6 +9,7 @@ import { type AddressInfo, connect, createServer, type Socket } from "node:net";
 import { NodeCaches } from "../../../agent/caches.ts";
 import type { GuestProcess, Suspects } from "../../../agent/guests/driver.ts";
 import { PlayedDriver } from "../../../agent/guests/testing/played-driver.ts";
+import { Ledger } from "../../../agent/ledger/index.ts";
 import { NodeAgent } from "../../../agent/node-agent.ts";
 import { guestParts, type HostParts, type NodeParts, type PartsOptions } from "../../../agent/node-parts.ts";
 import type { StorageDriver } from "../../../agent/storage/index.ts";
@@ -151,6 +152,7 @@ export class PlayedHost {
     const idle = { observe: nothing, reconcile: nothing, check: nothing, follow: nothing, close: () => {} };
     const host = {
       caches,
+      ledger: new Ledger({ ...options, caches }),
       events: new EventRecorder({ client, controller: "quorate.dev/agent", instance: node, clock, log }),
       corosync: {
         start: () => {},

@@ -1,0 +1,67 @@
+import {
+  GUESTS,
+  type Guest,
+  type GuestVolumeStatus,
+  LEDGER_ANNOTATION,
+  type LedgerEntry,
+  MANAGERS,
+  MIRROR_ANNOTATION,
+  missingMirror,
+  missingRun,
+  nodeOfLease,
+  parseLedger,
+  releasesOf,
+} from "../../crds/index.ts";
+import { type Lease, patch, type Write } from "../../kube/index.ts";
+import { apart, type Controller } from "../runtime/index.ts";
+
+/**
+ * Gives restored Guests the last run and the mirror that hosts remember. The ordinary rules of failovers and mirrors
+ * then apply. No agent starts such a guest before.
+ */
+export function ledgersController(): Controller<never, Record<never, never>> {
+  return {
+    name: "ledgers",
+    reads: {
+      leases: (lease) => JSON.stringify(entriesIn(lease)),
+      guests: (guest) => (guest === undefined ? "" : comparedFields(guest)),
+    },
+    gather: {},
+    plan: ({ guests, leases }) => {
+      const entries = leases.flatMap(entriesIn);
+      return { work: apart(...(entries.length === 0 ? [] : guests.flatMap((guest) => repair(guest, entries) ?? []))) };
+    },
+  };
+}
+
+function entriesIn(lease: Lease | undefined): LedgerEntry[] {
+  const { name = "", annotations } = lease?.metadata ?? {};
+  return nodeOfLease(name) === undefined ? [] : parseLedger(annotations?.[LEDGER_ANNOTATION]);
+}
+
+function comparedFields(guest: Guest): string {
+  const { metadata, status } = guest;
+  const mirror = [metadata.annotations?.[MIRROR_ANNOTATION], releasesOf(guest)];
+  return JSON.stringify([metadata.uid, status?.adoptedFrom, status?.run?.number, mirror]);
+}
+
+/** Each write is a compare-and-swap, so a late cache or an old Lease cannot take a Guest back. */
+function repair(guest: Guest, entries: readonly LedgerEntry[]): Write | undefined {
+  const { uid, resourceVersion } = guest.metadata;
+  const run = missingRun(guest, entries);
+  if (run !== undefined) {
+    const startTime = guest.status?.startTime ?? null;
+    const volumes = run.moved && guest.status?.volumes?.map((volume) => withMove(volume, run.moved));
+    const status = { lastNodeName: run.nodeName, run: { number: run.number, startTime }, ...(volumes && { volumes }) };
+    return patch(GUESTS, guest.metadata, { metadata: { uid, resourceVersion }, status }, MANAGERS.guests, "status");
+  }
+  const mirrorId = missingMirror(guest, entries);
+  if (mirrorId === undefined) return undefined;
+  const metadata = { uid, resourceVersion, annotations: { [MIRROR_ANNOTATION]: mirrorId } };
+  return patch(GUESTS, guest.metadata, { metadata }, MANAGERS.mirrors);
+}
+
+function withMove(volume: GuestVolumeStatus, moved: readonly GuestVolumeStatus[] = []): object {
+  const { storageName, moveCount = 0, movedInRun } = moved.find(({ name }) => name === volume.name) ?? {};
+  return moveCount > (volume.moveCount ?? 0) ? { ...volume, storageName, moveCount, movedInRun } : volume;
+}
