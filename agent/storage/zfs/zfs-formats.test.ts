@@ -11,5 +11,5 @@ test("a new zvol is filled only after udev has handled its events", async () => 
     return { stdout: answers[command] ?? "", stderr: "", exitCode: 0 };
   };
   await fillZvol({ run } as unknown as Host, "tank/new", "/image");
-  assert.deepEqual(commands, ["udevadm", ...Object.keys(answers), "blkdiscard", "dd"]);
+  assert.deepEqual(commands, ["readlink", "udevadm", "/lib/udev/zvol_id", "blkdiscard", "dd"]);
 });

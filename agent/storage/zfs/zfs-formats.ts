@@ -146,11 +146,14 @@ async function deviceOf(host: Host, dataset: string): Promise<string> {
   const link = `/dev/zvol/${dataset}`;
   const ask = async (command: string, ...args: string[]) =>
     (await host.run(command, args, { timeoutMs: 30_000, exitCodes: [0, 1, 2, 6] })).stdout.trim();
-  // A change of volmode replaces the device, also in `zfs create`. udev may have yet to remove the first one's link.
-  await ask("udevadm", "settle", "--timeout=10").catch(() => {});
   for (let attempt = 0; attempt < DEVICE_ATTEMPTS; attempt++) {
     const device = await ask("readlink", "-e", link);
-    if (device !== "" && (await ask("/lib/udev/zvol_id", device)) === dataset) return link;
+    if (device !== "") {
+      // A change of volmode replaces the device, also in `zfs create`, so udev may have yet to remove and recreate this
+      // link. Unlike `udevadm settle`, this does not wait for other devices, such as a failing disk.
+      await host.run("udevadm", ["trigger", "--settle", device], { timeoutMs: 10_000 }).catch(() => {});
+      if ((await ask("/lib/udev/zvol_id", device)) === dataset) return link;
+    }
     await delay(DEVICE_PAUSE_MS);
   }
   throw new QuorateError("NoBlockDevice", `${link} does not appear; see whether udev runs, with the rules of ZFS`);
