@@ -7,6 +7,7 @@ import {
   existsSync,
   globSync,
   mkdirSync,
+  mkdtempDisposableSync,
   mkdtempSync,
   readFileSync,
   realpathSync,
@@ -131,4 +132,18 @@ export async function writeImage(root: string, image: string): Promise<void> {
     root,
     image,
   ]);
+}
+
+/**
+ * Writes the tiny guest's kernel in its compressed form, which UEFI and a TPM need, and a matching initrd.
+ * @returns the names of both in the folder
+ */
+export async function writeCompressedKernel(folder: string): Promise<string[]> {
+  using work = mkdtempDisposableSync(join(folder, "building-"));
+  const [kernel, initrd] = ["uefi-vmlinuz", "uefi-initrd"] as const;
+  const unpacked = await fetchKernel(KERNEL, work.path);
+  const files = { kernel: join(work.path, "vmlinux"), initrd: join(folder, initrd) };
+  await buildKernel(work.path, { unpacked, modules: [...MODULES, "efivarfs"], ...files });
+  renameSync(globSync(join(unpacked, "boot/vmlinuz-*"))[0] ?? "", join(folder, kernel));
+  return [kernel, initrd];
 }

@@ -1,7 +1,7 @@
 export { ensureDebianContainer } from "./debian-container.ts";
 export { ensureDebianGuest } from "./debian-guest.ts";
-export { bootstrapDebian, ensureDebianRoot } from "./debian-root.ts";
-export { ensureGuestImages } from "./guest-images.ts";
+export { bootstrapDebian, CONTRIB, ensureDebianRoot } from "./debian-root.ts";
+export { ensureGuestImages, writeCompressedKernel } from "./guest-images.ts";
 export type { LabHost } from "./host.ts";
 export { buildKernel, fetchKernel, modulesInOrder } from "./kernel.ts";
 export { findLab, Lab } from "./lab.ts";

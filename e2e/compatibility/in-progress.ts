@@ -10,7 +10,7 @@ const [SYNCHRONOUS, MOVED] = ["db1", "moved"];
 export async function startSynchronousGuest(installed: Installed, east: Administrator): Promise<void> {
   const root = { name: "root", storageName: "tank", size: "64Mi" };
   // On a busy machine, the timer check of an emulated kernel panics.
-  const machine = { ...TINY, commandLine: "console=ttyS0 no_timer_check", hotPlug: "Enabled" };
+  const machine = { ...TINY, hotPlug: "Enabled" };
   const spec = { initialNodeName: "n3", vmid: 910, resources: { memory: "96Mi" }, machine, volumes: [root] };
   const job = await startReplicated(installed, east, SYNCHRONOUS, spec, "n2");
   const inGuest = (line: string) => installed.inGuest(east.lab.host("n3"), SYNCHRONOUS, line, PATIENCE_MS);

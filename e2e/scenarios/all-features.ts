@@ -24,7 +24,13 @@ export const STORE = "vault";
 export const INTERVAL_SECONDS = 50;
 export const PATIENCE_MS = 240_000;
 
-export const TINY = { image: "tiny", kernel: "tiny-vmlinux", initrd: "tiny-initrd" };
+export const TINY = {
+  image: "tiny",
+  kernel: "tiny-vmlinux",
+  initrd: "tiny-initrd",
+  // On a slow host, the check of the timer fails with a panic.
+  commandLine: "console=ttyS0 quiet no_timer_check",
+};
 
 const CHECKOUT = join(import.meta.dirname, "../..");
 /** Four hosts keep this machine busy. */

@@ -14,8 +14,8 @@ import {
 } from "node:fs";
 import { dirname, join, relative } from "node:path";
 import { cacheFolder, type Progress, withLock } from "../../tools/index.ts";
-import { bootstrapDebian, buildKernel, ensureDebianRoot, fetchKernel, modulesInOrder, run } from "../index.ts";
-import { CONTRIB, ensureZfsKernel, KERNEL, SUITE } from "./zfs-kernel.ts";
+import { bootstrapDebian, buildKernel, CONTRIB, ensureDebianRoot, fetchKernel, modulesInOrder, run } from "../index.ts";
+import { ensureZfsKernel, KERNEL, SUITE } from "./zfs-kernel.ts";
 
 /** What the initial file system loads. */
 const BOOT_MODULES = ["virtio_pci", "virtio_blk", "ext4", "crc32c_generic"];

@@ -7,7 +7,7 @@ import { RELEASE_NAMESPACE, startApiWithAccess } from "../../charts/quorate/test
 import type { ControlPlane } from "../../kube/testing/control-plane/index.ts";
 import { writeAgentPackage, writeHostDeb } from "../../packaging/index.ts";
 import type { Progress } from "../../tools/index.ts";
-import { ensureGuestImages, ensureHostPackages } from "../index.ts";
+import { ensureGuestImages, ensureHostPackages, writeCompressedKernel } from "../index.ts";
 import { makeSecondDisk } from "./disk-image.ts";
 import { Machine, SECOND_DISK } from "./machine.ts";
 import { NETWORK } from "./qemu-arguments.ts";
@@ -81,6 +81,7 @@ async function makePackageDisk(folder: string, progress: Progress): Promise<stri
   const [files, disk] = [join(folder, "files"), join(folder, "packages.raw")];
   mkdirSync(files);
   cpSync(await ensureGuestImages(progress), join(files, "images"), { recursive: true });
+  await writeCompressedKernel(join(files, "images"));
   await writeHostDeb(files);
   await writeAgentPackage(files);
   await makeSecondDisk(files, disk);

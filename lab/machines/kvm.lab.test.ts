@@ -223,8 +223,8 @@ describe("the agent on a host with KVM", { skip }, () => {
       machine: {
         ...TINY,
         image: "tiny",
-        // With a TPM, SeaBIOS puts ACPI tables where QEMU then loads the initrd, so Linux has to probe for the device.
-        commandLine: `${TINY.commandLine} tpm_tis.force=1`,
+        kernel: "uefi-vmlinuz",
+        initrd: "uefi-initrd",
         operatingSystem: "Windows",
         tpm: "Enabled",
         networks: [{ name: "lan", bridge: "br0", model: "E1000e" }],

@@ -1,12 +1,10 @@
 import { existsSync, mkdirSync, mkdtempSync, renameSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { cacheFolder, type Progress } from "../../tools/index.ts";
-import { bootstrapDebian } from "../index.ts";
+import { bootstrapDebian, CONTRIB } from "../index.ts";
 
 /** Debian 13, which has OpenZFS 2.3. */
 export const SUITE = "trixie";
-/** The component of Debian's archive that has ZFS. */
-export const CONTRIB = ["contrib"];
 /** Debian's kernel for real hosts. The one for virtual machines has no drivers for watchdogs. */
 export const KERNEL = "linux-image-amd64";
 const PACKAGES = [KERNEL, "linux-headers-amd64", "zfs-dkms"];

@@ -17,6 +17,8 @@ const MAP_LIMIT = "/proc/sys/vm/max_map_count";
 /** The default of Debian 13. */
 const MAPS = 1_048_576;
 
+let wideRegisters: Promise<string> | undefined;
+
 /**
  * The command that boots a kernel that was built for this Debian root, with its console on standard output.
  * @param parameters of the kernel
@@ -33,7 +35,8 @@ export async function umlCommand(
   const pinned = ["taskset", "--cpu-list", `${allowed[number % allowed.length]}`];
   // The memory is a file in this folder, which has to be executable.
   const start = ["env", "TMPDIR=/dev/shm", "unshare", "--mount", "sh", "-c", WITH_OWN_LIBRARIES, debianRoot];
-  return [...pinned, ...start, `LD_PRELOAD=${await compileWideRegisters()}`, kernel, ...PARAMETERS, ...parameters];
+  wideRegisters ??= compileWideRegisters();
+  return [...pinned, ...start, `LD_PRELOAD=${await wideRegisters}`, kernel, ...PARAMETERS, ...parameters];
 }
 
 async function compileWideRegisters(): Promise<string> {

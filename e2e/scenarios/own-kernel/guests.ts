@@ -10,8 +10,7 @@ import { type OwnCluster, PATIENCE_MS, until } from "./cluster.ts";
 
 export const MACHINE = {
   resources: { memory: "96Mi" },
-  // On a slow host, the check of the timer fails with a panic.
-  machine: { ...TINY, commandLine: "console=ttyS0 quiet no_timer_check", networks: [{ name: "lan", bridge: "br0" }] },
+  machine: { ...TINY, networks: [{ name: "lan", bridge: "br0" }] },
 };
 
 export function uniqueName(prefix: string): string {
