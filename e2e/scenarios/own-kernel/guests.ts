@@ -103,7 +103,7 @@ const TYPE = '{ cat; until grep -q "$1" "$0/console.log"; do sleep 2; done; } | 
 export class Machine extends TestGuest {
   #address: string | undefined;
 
-  /** `inGuest` only waits for the shell: it retypes a slow line, and would take the second answer for the next line's. */
+  /** `inGuest` only waits for the shell, because it would run a slow line twice. */
   async run(line: string): Promise<string> {
     const [host, id] = [await this.host(), randomUUID().slice(0, 4)];
     await this.cluster.installed.inGuest(host, this.name, ":", PATIENCE_MS);

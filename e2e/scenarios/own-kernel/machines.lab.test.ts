@@ -3,10 +3,17 @@ import { describe, it } from "node:test";
 import { findCondition } from "../../../crds/index.ts";
 import { whyNoLab } from "../../../lab/index.ts";
 import { STORE } from "../all-features.ts";
-import { addUefiKernel, VENDOR, writeNote } from "../uefi-guest.ts";
+import { addUefiKernel, MOUNT_VARIABLES, VENDOR, writeNote } from "../uefi-guest.ts";
 import { ownCluster, shell, until } from "./cluster.ts";
 import { MACHINE, Machine, mixedMachine, uniqueName } from "./guests.ts";
 import { newestBackup, restoreBackup, restoreSnapshot } from "./operations.ts";
+
+/** TPM2_NV_DefineSpace. It prints the response code: 0, or 14c if the index exists. */
+const DEFINE_INDEX = `(echo 80020000002d0000012a40000001000000094000000900000000000000000e01000001000b0002000200000008 |
+xxd -r -p >&3; dd bs=99 count=1 status=none <&3 | xxd -p | cut -c18-20) 3<>/dev/tpm0`.replace(
+  "\n",
+  " ",
+);
 
 describe("a machine on ZFS files, a zvol, btrfs and an encrypted dataset", { skip: whyNoLab() ?? false }, () => {
   const cluster = ownCluster();
@@ -25,10 +32,10 @@ describe("a machine on ZFS files, a zvol, btrfs and an encrypted dataset", { ski
       await guest.undisturbedBy(() => guest.migrate(host, "--live", "--max-downtime=2s"));
   });
 
-  it("moves a volume from a zvol to a file, and back", async () => {
+  it("moves a volume from a zvol to btrfs, to a file on ZFS, and back", async () => {
     const guest = await mixedMachine(cluster());
     await guest.undisturbedBy(async () => {
-      for (const storage of ["tank", "blocks"]) {
+      for (const storage of ["trees", "tank", "blocks"]) {
         await cluster().quorate(`move-disk ${guest.name} records --to ${storage}`);
         assert.equal((await guest.get()).status?.volumes?.find(({ name }) => name === "records")?.storageName, storage);
       }
@@ -69,10 +76,17 @@ describe("a machine on ZFS files, a zvol, btrfs and an encrypted dataset", { ski
     );
     const [source, target] = [await guest.host(), cluster().lab.host("n3")];
     // The firmware reads the console too.
-    await until("the boot", () => shell(source, "grep -q 'READY boot' /run/quorate/guests/lab.uefi/console.log"));
+    const untilBooted = (host) =>
+      until("the boot", () => shell(host, "grep -q 'READY boot' /run/quorate/guests/lab.uefi/console.log"));
+    await untilBooted(source);
     await guest.run(writeNote("kept"));
+    assert.equal(await guest.run(DEFINE_INDEX), "000");
     await guest.undisturbedBy(() => guest.migrate(target, "--live", "--max-downtime=2s"));
-    assert.match(await guest.run(`tail -c +5 /tmp/vars/*-${VENDOR}; ls /sys/firmware/acpi/tables`), /^kept.*TPM2/s);
+    // Only a new start reads the state from the zvols.
+    await cluster().quorate("restart uefi --wait");
+    await untilBooted(target);
+    assert.equal(await guest.run(`${MOUNT_VARIABLES}; tail -c +5 /tmp/vars/*-${VENDOR}`), "kept");
+    assert.equal(await guest.run(DEFINE_INDEX), "14c");
     assert.equal(findCondition(await cluster().installed.node(target.name), "GuestsConfined")?.status, "True");
     await guest.remove();
     assert.equal(await shell(target, "find /dev -type b -path '/dev/quorate-*'"), "");
