@@ -24,7 +24,8 @@ export class Lab implements AsyncDisposable {
   /** Path of the kubeconfig of an administrator, for programs on this machine. */
   readonly kubeconfig: string;
   readonly record: LabRecord;
-  readonly #inside: CommandPrefix;
+  /** Runs what follows it in the network of the lab. */
+  readonly inside: CommandPrefix;
   readonly #external: LocalControlPlane | undefined;
 
   /** Use `openLab` or `labUp`. */
@@ -36,7 +37,7 @@ export class Lab implements AsyncDisposable {
     this.record = record;
     this.kubeconfig = files.kubeconfig;
     this.#external = external;
-    this.#inside = inside;
+    this.inside = inside;
     this.hosts = hostNames(record.hosts).map((host, index) => {
       const slot = { lab: record.name, host, number: index + 1, files, cgroups, holder, inside };
       return new LabHost(slot, hardwareOf(record, slot));
@@ -86,7 +87,7 @@ export class Lab implements AsyncDisposable {
   /** Runs a command of this machine in the lab's network, where the control plane is. */
   run(command: string, args: readonly string[] = [], options: RunOptions = {}): Promise<RunResult> {
     const shownAs = `in lab ${this.name}: ${[command, ...args].join(" ")}`;
-    return run([...this.#inside, command, ...args], { shownAs, ...options });
+    return run([...this.inside, command, ...args], { shownAs, ...options });
   }
 
   /**
@@ -111,12 +112,12 @@ export class Lab implements AsyncDisposable {
 
   /** What is cut now, as names of ports such as "n1l0" (host n1, link 0). */
   async faults(): Promise<{ kind: "link" | "corosync" | "api" | "pair"; ports: string[] }[]> {
-    return (await faults(this.#inside)).map(({ set, element }) => ({ kind: set, ports: element.split(" . ") }));
+    return (await faults(this.inside)).map(({ set, element }) => ({ kind: set, ports: element.split(" . ") }));
   }
 
   /** Ends every fault that can be ended: cuts, frozen hosts, a paused API server; and powers every host on. */
   async healAll(): Promise<void> {
-    await healAll(this.#inside);
+    await healAll(this.inside);
     this.#external?.resumeApiServer();
     await this.#external?.startApiServer();
     await Promise.all(
@@ -154,6 +155,6 @@ export function findLab(name: string): Lab | undefined {
   const holder = record?.holder;
   const controlPlane = openControlPlane(controlPlaneName(name));
   if (record === undefined || holder === undefined) return undefined;
-  if (controlPlane === undefined && record.controlPlane !== "hosts") return undefined;
+  if (controlPlane === undefined && (record.controlPlane ?? "external") === "external") return undefined;
   return processLives(holder) ? new Lab(record, holder, controlPlane) : undefined;
 }

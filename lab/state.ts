@@ -7,7 +7,7 @@ import { cacheFolder, type ProcessIdentity } from "../tools/index.ts";
 export type AgentMode = "DaemonSet" | "SystemdUnit";
 
 /** Where etcd and the API servers run: beside the hosts, where no fault of a host reaches them, or on the hosts. */
-export type ControlPlaneMode = "external" | "hosts";
+export type ControlPlaneMode = "external" | "hosts" | "none";
 
 /** Whether the hosts are containers on this machine's kernel, or each runs Debian's. */
 export type KernelMode = "shared" | "own";

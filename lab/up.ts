@@ -48,7 +48,7 @@ export interface LabOptions {
    * works [no].
    */
   services?: boolean;
-  /** With `hosts`, kubeadm sets it up on the first three, which takes minutes [external]. */
+  /** With `hosts`, kubeadm sets it up on the first three, which takes minutes; `none` needs SystemdUnit [external]. */
   controlPlane?: ControlPlaneMode;
   /** With `own`, each host runs Debian 13's kernel, with ZFS [that of QUORATE_LAB_KERNEL, or shared]. */
   kernel?: KernelMode;
@@ -174,16 +174,18 @@ async function bringUp(record: LabRecord, parts: HostParts, onReset: OnReset, pr
     await hardwareOf(record, slot).powerOn();
     tell(`${host} has power`);
   };
-  const starting = record.controlPlane === "hosts" ? undefined : startControlPlane(record.name, inside, progress);
+  const starting = record.controlPlane === "external" ? startControlPlane(record.name, inside, progress) : undefined;
   await all([Promise.resolve(starting), ...hostNames(record.hosts).map(startHost)]);
   const external = await starting;
-  const apiPort = await startForwarder(inside, apiAddresses(record), files.log("forwarder"));
-  const complete: LabRecord = { ...record, holder, kubectl, helm, apiPort };
+  const complete: LabRecord = { ...record, holder, kubectl, helm };
   const lab = new Lab(complete, holder, external);
-  const kubeconfig = external ? readFileSync(external.kubeconfig, "utf8") : await runKubeadm(lab.hosts, tell);
-  writeMachineKubeconfig(kubeconfig, files, apiPort);
-  writeRecord(complete);
-  tell("control plane");
+  if (record.controlPlane !== "none") {
+    complete.apiPort = await startForwarder(inside, apiAddresses(record), files.log("forwarder"));
+    const kubeconfig = external ? readFileSync(external.kubeconfig, "utf8") : await runKubeadm(lab.hosts, tell);
+    writeMachineKubeconfig(kubeconfig, files, complete.apiPort);
+    writeRecord(complete);
+    tell("control plane");
+  }
   if ("kernel" in hardware) {
     await installHostPackage(files, lab.hosts);
     tell(`quorate-host is installed, on Linux ${await lab.host("n1").output("uname", ["-r"])}`);

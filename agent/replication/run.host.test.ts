@@ -365,7 +365,7 @@ describe("the surroundings", { skip }, () => {
       assert.equal(await checksum(small.n2, volume), await checksum(small.n1, volume));
     });
 
-  // An emulated machine would need hours to make so many.
+  // Through SSH, it would take too long to make so many.
   const [datasets, each] = underTest.name === "zfs-fuse" && LONG ? [250, 260] : [10, 30];
   test(
     `what others have in the pool costs nothing: the same commands and output beside ${datasets * each} snapshots`,

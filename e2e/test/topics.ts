@@ -24,7 +24,7 @@ const replication = (...names: string[]): string[] => names.map((name) => `agent
 const COPIER = "agent/volume-moves/host-copier.host.test.ts";
 const MIRROR_DATA = "agent/mirrors/receiver.host.test.ts";
 
-/** ZFS in the kernel runs in emulated machines, so each of its two volume formats takes several topics. */
+/** The storage tests on hosts with their own kernel, for one of the two volume formats. */
 function kernelZfs(storage: "zfs" | "zvol"): Record<string, Topic> {
   const on = `on ZFS in the kernel, with ${storage === "zfs" ? "files" : "zvols"}`;
   const env = { QUORATE_STORAGE: storage };
@@ -43,7 +43,7 @@ function kernelZfs(storage: "zfs" | "zvol"): Record<string, Topic> {
     }),
     [`${storage}-driver`]: {
       about: `the storage contract, resume, bookmarks and encryption ${on}`,
-      only: replication("kernel-zfs"),
+      only: [...replication("kernel-zfs"), ...(storage === "zfs" ? ["agent/storage/zfs/zfs-kernel.host.test.ts"] : [])],
       also: ["agent/storage/zfs/zfs-conformance.host.test.ts", ...(storage === "zfs" ? [COPIER] : [])],
       env,
     },
@@ -201,16 +201,16 @@ export const TOPICS: Readonly<Record<string, Topic>> = {
   ...kernelZfs("zvol"),
   "zvol-guest": {
     about: "a confined QEMU on a zvol that is replicated or moved",
-    only: ["lab/machines/zvol-guest.lab.test.ts"],
+    only: ["lab/zfs-host/zvol-guest.lab.test.ts"],
   },
-  "zvol-live": { about: "live moves between two real QEMUs on zvols", only: ["lab/machines/zvol-live.lab.test.ts"] },
+  "zvol-live": { about: "live moves between two real QEMUs on zvols", only: ["lab/zfs-host/zvol-live.lab.test.ts"] },
   "zvol-sync": {
     about: "promotions of a synchronous copy with a database, on ZFS in the kernel (QUORATE_ROUNDS=n)",
-    only: ["lab/machines/zfs-sync.lab.test.ts"],
+    only: ["lab/zfs-host/zfs-sync.lab.test.ts"],
   },
   "zfs-container": {
     about: "a container on ZFS in the kernel, under AppArmor",
-    only: ["lab/machines/zfs-container.lab.test.ts"],
+    only: ["lab/zfs-host/zfs-container.lab.test.ts"],
   },
   "two-sites": {
     about: "mirrors and promotions between two labs (QUORATE_ROUNDS=n)",

@@ -24,13 +24,9 @@ const MODULES = [
   ...["i6300esb", "softdog", "ib700wdt", "ipmi_si", "ipmi_devintf", "ipmi_watchdog"],
 ];
 const PACKAGES = [
-  ...["systemd-sysv", "udev", "kmod", "procps", "iproute2", "socat", "qemu-guest-agent"],
+  ...["systemd-sysv", "dbus", "udev", "kmod", "procps", "iproute2", "socat", "qemu-guest-agent"],
   ...["corosync", "libstdc++6"],
   ...["zfsutils-linux", "openssh-server", "zstd"],
-  // For guests. Systemd needs its bus to show that it can confine them.
-  ...["qemu-system-x86", "lxc", "apparmor", "busybox-static", "dbus"],
-  // For the file systems of containers, and their tests.
-  ...["rsync", "xz-utils", "acl", "attr", "libcap2-bin"],
   // What the bench compares with, and what that uses if it is there.
   ...["sanoid", "openssh-client", "mbuffer", "lzop", "pv"],
 ];

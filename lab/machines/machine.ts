@@ -30,7 +30,7 @@ const SAVE_LIMIT_MS = 120_000;
 /** A folder of the machine. */
 export const SECOND_DISK = "/mnt";
 /** The state in which all machines begin. */
-const BOOTED = "booted";
+const BOOTED = "first-boot";
 
 /** What a script prints on the console when it has prepared everything. */
 const BEGINS = "mishap-begins";
@@ -151,11 +151,6 @@ export class Machine {
     return this.#parts.console;
   }
 
-  /** A unix socket that leads to `/dev/virtio-ports/line` in the machine. Its folder ends with the machine. */
-  get line(): string {
-    return join(this.#parts.folder, "line");
-  }
-
   /** Whether a watchdog device has fired since the start or the last `restore`. */
   get hasWatchdogFired(): boolean {
     return this.#parts.life.hasWatchdogFired;
@@ -243,15 +238,6 @@ export class Machine {
     life.hasWatchdogFired = false;
     await control.ask("cont");
     await this.untilUp();
-  }
-
-  /** Resets the machine without warning, and returns when it takes commands again. */
-  async cutPower(): Promise<void> {
-    const { control } = this.#parts;
-    await control.ask("set-action", { reboot: "reset" });
-    await control.ask("system_reset");
-    await this.untilUp();
-    await control.ask("set-action", { reboot: "shutdown" });
   }
 
   /**

@@ -8,7 +8,6 @@ import { KEPT_ROOT, type MachineImages, SECOND_DISK_BYTES } from "./disk-image.t
  */
 const HARDWARE = {
   Watchdogs: { mebibytes: 1024, kernel: "tsc=unstable clocksource=acpi_pm", cpu: ["Nehalem"] },
-  Storage: { mebibytes: 3072, kernel: "tsc=reliable init_on_alloc=0", cpu: ["Nehalem"] },
   // Each instruction takes a nanosecond, and there are some for AES. Real time would measure the emulator, and what
   // else this machine does.
   Bench: { mebibytes: 3072, kernel: "tsc=reliable", cpu: ["Westmere", "-icount", "shift=0"] },
@@ -72,8 +71,6 @@ export function qemuArguments(layout: Layout): string[] {
     ...["-qmp", `unix:${join(folder, "control")},server=on,wait=off`],
     ...["-chardev", `socket,id=agent,path=${join(folder, "agent")},server=on,wait=off`, "-device", "virtio-serial-pci"],
     ...["-device", "virtserialport,chardev=agent,name=org.qemu.guest_agent.0"],
-    ...["-chardev", `socket,id=line,path=${join(folder, "line")},server=on,wait=off`],
-    ...["-device", "virtserialport,chardev=line,name=line"],
     ...disk("first", join(folder, "disk.qcow2"), "format=qcow2"),
     ...disk("second", second, "format=raw,readonly=on"),
     ...["-action", "watchdog=reset,reboot=shutdown,shutdown=pause"],

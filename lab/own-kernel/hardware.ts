@@ -11,7 +11,7 @@ import { type WatchdogState, watchdogEvents } from "../watchdog.ts";
 /** For the spec of a Cluster. Hosts share this machine's processors, and can stall for seconds. */
 export const OWN_KERNEL_TIMINGS = { tokenMilliseconds: 10_000, ha: { watchdogTimeoutSeconds: 20 } };
 
-const SSH_OPTIONS = [
+export const SSH_OPTIONS = [
   ...["StrictHostKeyChecking=no", "UserKnownHostsFile=/dev/null", "BatchMode=yes", "LogLevel=error", "EscapeChar=none"],
   ...["KexAlgorithms=curve25519-sha256", "ConnectTimeout=20", "ServerAliveInterval=20"],
 ].flatMap((option) => ["-o", option]);

@@ -1,5 +1,5 @@
 /**
- * Runs in a machine with ZFS and AppArmor: a container is replicated while it runs, and restarts from the copy. A
+ * Runs on a host with ZFS and AppArmor: a container is replicated while it runs, and restarts from the copy. A
  * neighbour runs all the time.
  */
 import assert from "node:assert/strict";

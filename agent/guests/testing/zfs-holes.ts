@@ -1,5 +1,5 @@
 /**
- * Runs in a machine with ZFS: the disk phase of a live migration, for a disk file and a guest that keeps writing. QEMU
+ * Runs on a host with ZFS: the disk phase of a live migration, for a disk file and a guest that keeps writing. QEMU
  * asks for the holes of each changed range, which can make ZFS sync the pool. The mirror's target discards the data.
  */
 import { readFileSync, truncateSync, writeFileSync } from "node:fs";

@@ -1,5 +1,5 @@
 /**
- * Runs in a machine with ZFS: a guest boots from a zvol, is replicated while it runs, and restarts from the copy. Two
+ * Runs on a host with ZFS: a guest boots from a zvol, is replicated while it runs, and restarts from the copy. Two
  * pools stand for two nodes.
  */
 import assert from "node:assert/strict";

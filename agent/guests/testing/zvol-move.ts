@@ -1,5 +1,5 @@
 /**
- * Runs in a machine with ZFS: the disk of a guest that keeps writing moves between a file in one pool and a zvol in
+ * Runs on a host with ZFS: the disk of a guest that keeps writing moves between a file in one pool and a zvol in
  * another.
  */
 import assert from "node:assert/strict";

@@ -29,7 +29,7 @@ const FOLDER = "/run/quorate/guests/lab.web1";
 const WITHIN_MS = 180_000;
 const never = new AbortController().signal;
 /**
- * lab/machines/zvol-live.lab.test.ts runs this file in a machine that has a pool for each node. Its one processor is
+ * lab/zfs-host/zvol-live.lab.test.ts runs this file on a host that has a pool for each node. Its one processor is
  * emulated, and must be spared.
  */
 const IS_NESTED = process.env.QUORATE_STORAGE === "zvol";

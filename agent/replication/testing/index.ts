@@ -220,7 +220,7 @@ export async function commandsOf(
     const { host } = machine;
     const { run, spawn } = host;
     const started = (command: string, args: readonly string[]) => {
-      // An emulated host reads files by commands; a real one starts no process for that.
+      // A host behind SSH reads files by commands; a real one starts no process for that.
       if (underTest.isKernelZfs && ["cat", "test"].includes(command)) return () => {};
       lines.push([name, command, ...args].join(" "));
       const position = chain + 1;

@@ -2,15 +2,13 @@
  * The storage on which the tests of replication run. `QUORATE_STORAGE` chooses it; `make test-long` goes through all.
  */
 import assert from "node:assert/strict";
-import { randomUUID } from "node:crypto";
-import { basename } from "node:path";
-import { Machine, whyNoMachine } from "../../../lab/machines/machine.ts";
-import { openSsh } from "../../../lab/machines/ssh.ts";
+import { whyNoLab } from "../../../lab/index.ts";
+import { ZfsHost } from "../../../lab/zfs-host/zfs-host.ts";
 import { type Host, localHost, podHost } from "../../host/index.ts";
 import { btrfsMissing, type StorageHost, startBtrfsNode, startZfsFuseHost, zfsFuseMissing } from "./index.ts";
 
 const ZFS = { name: "tank", type: "ZFS", dataset: "tank/guests" } as const;
-const IN_KERNEL = { start: startKernelZfs, missing: whyNoMachine() ?? false, isKernelZfs: true } as const;
+const IN_KERNEL = { start: startKernelZfs, missing: whyNoLab() ?? false, isKernelZfs: true } as const;
 const STORAGES = {
   "zfs-fuse": {
     storage: ZFS,
@@ -75,43 +73,19 @@ export function hostAt(reach: StorageHost["reach"]): Host {
   return commands as Host;
 }
 
-/**
- * All machines resume from one saved state, and would give unrelated snapshots the same GUID. ZFS takes its seed from
- * the kernel when it is loaded. 0x5207 is RNDRESEEDCRNG.
- */
-const RESEED = 'open(my $f, ">", "/dev/urandom") or die; syswrite($f, $ARGV[0]); ioctl($f, 0x5207, 0) or die';
+const CREATE_POOL = 'truncate -s "$1" /srv/tank; zpool create -m /run/pool tank /srv/tank; zfs create tank/guests';
 
-let machines = 0;
-
-/** A virtual machine. Its crash is a power cut. */
+/** A host with its own kernel. Its crash is a power cut. */
 async function startKernelZfs(poolBytes: number): Promise<StorageHost> {
-  const machine = await Machine.start({
-    name: `${basename(process.argv[1] ?? "", ".host.test.ts")}-${name}-${++machines}`,
-    purpose: "Storage",
-    progress: (line) => process.stderr.write(`${line}\n`),
-  });
-  const reach = await openSsh(machine);
-  const host = hostAt(reach);
-  const run = async (command: string, ...args: string[]) =>
-    (await host.run(command, args, { timeoutMs: 300_000 })).stdout;
-  await run("perl", "-e", RESEED, randomUUID());
-  await run("sh", "-ec", "rmmod zfs spl; modprobe zfs");
-  await run(
-    "sh",
-    "-ec",
-    `date -s @${Math.round(Date.now() / 1000)}; truncate -s ${poolBytes} /srv/tank; zpool create -m /run/pool tank /srv/tank; zfs create tank/guests`,
-  );
+  const machine = await ZfsHost.start();
+  await machine.shell(CREATE_POOL, String(poolBytes));
+  const host = hostAt(machine.ssh);
   return {
     host,
-    reach,
-    zfs: (...args) => run("zfs", ...args),
-    crash: async () => {
-      await localHost().run("ssh", ["-O", "exit", ...reach], { timeoutMs: 10_000 });
-      await machine.cutPower();
-      await openSsh(machine);
-      await run("modprobe", "zfs");
-    },
-    recover: async () => void (await run("zpool", "import", "-d", "/srv", "tank")),
-    [Symbol.asyncDispose]: () => machine.end(),
+    reach: machine.ssh,
+    zfs: async (...args) => (await host.run("zfs", args, { timeoutMs: 300_000 })).stdout,
+    crash: () => machine.cutPower(),
+    recover: async () => void (await machine.shell("zpool import -d /srv tank")),
+    [Symbol.asyncDispose]: () => machine[Symbol.asyncDispose](),
   };
 }

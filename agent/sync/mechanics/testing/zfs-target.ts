@@ -1,5 +1,5 @@
 /**
- * Runs in a machine with ZFS, as the target of a guest outside. It answers each line of JSON with one. Runs come from a
+ * Runs on a host with ZFS, as the target of a guest outside. It answers each line of JSON with one. Runs come from a
  * second dataset, which is given the content of the guest's disk.
  */
 import { readFile, writeFile } from "node:fs/promises";

@@ -1,4 +1,4 @@
-/** Runs in a machine with ZFS: a guest on a zvol joins, is killed, and restarts from its clone. A pool stands for a node. */
+/** Runs on a host with ZFS: a guest on a zvol joins, is killed, and restarts from its clone. A pool stands for a node. */
 import assert from "node:assert/strict";
 import { systemClock } from "../../../../lib/clock.ts";
 import { activateVolumes } from "../../../guests/index.ts";
@@ -19,7 +19,7 @@ const CODE = [
 ];
 const RECORDS = bootSector(`${CODE.join("").replaceAll(" ", "").padEnd(256, "0")}1000010000800000`);
 
-// An emulated target must not count as stalled.
+// A slow target must not count as stalled.
 const { elapsedMs } = systemClock;
 Object.assign(systemClock, { elapsedMs: () => elapsedMs() / 10 });
 

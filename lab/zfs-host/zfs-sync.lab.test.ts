@@ -13,12 +13,11 @@ import { systemClock as clock } from "../../lib/clock.ts";
 import { sized } from "../../lib/testing/long.ts";
 import { ensureGuestImages, run, waitFor } from "../index.ts";
 import { sqliteRecordsIn, writeSqliteGuest } from "../sqlite-guest.ts";
-import { machineWith, onKernelZfs, PROGRAM, playOnZfs } from "./play-on-zfs.ts";
-import { openSsh } from "./ssh.ts";
+import { addProgram, onKernelZfs, PROGRAM, playOnZfs } from "./play-on-zfs.ts";
+import { ZfsHost } from "./zfs-host.ts";
 
 const SOURCE = resolve(import.meta.dirname, "../../agent/sync/mechanics/testing/zvol-source.ts");
 const TARGET = resolve(import.meta.dirname, "../../agent/sync/mechanics/testing/zfs-target.ts");
-const UDEV_RULES = resolve(import.meta.dirname, "../../packaging/host/usr/lib/udev/rules.d/59-quorate-zvols.rules");
 const ROUNDS = { File: 1, Block: Number(process.env.QUORATE_ROUNDS ?? sized(2, 20)) };
 const PATIENCE_MS = 300_000;
 const KEY = { namespace: "lab", name: "web1" };
@@ -27,25 +26,23 @@ const data = { storage: "pool", vmid: tiny.vmid, volume: "data", sizeBytes: 2 **
 const guest = { ...tiny, volumes: [...tiny.volumes, data] };
 
 test("a confined machine on a zvol joins twice, is killed, and starts from its clone", onKernelZfs, async (t) => {
-  const printed = await playOnZfs("zvol-source", SOURCE, ["n1", "n2"]);
+  const printed = await playOnZfs(SOURCE, ["n1", "n2"]);
   const [line, acknowledged, found] = /(\d+) acknowledged, (\d+) found/.exec(printed);
   t.diagnostic(line);
   assert.ok(Number(acknowledged) > 0 && Number(found) >= Number(acknowledged), line);
 });
 
-// Nested emulation is too slow for a database, so this guest runs outside, on a file. Each round begins from the copy's
-// newest snapshot.
+// The guest runs outside, on a file. Each round begins from the copy's newest snapshot.
 describe("synchronous replication to ZFS in the kernel", onKernelZfs, () => {
   let [machine, ssh, target, answers, source, disks, disk, snapshot] = [];
   const made = new AsyncDisposableStack();
-  const inMachine = (script) => machine.run(["sh", "-ec", script], { timeoutMs: PATIENCE_MS });
+  const inMachine = (script) => machine.shell(script);
 
   before(async () => {
-    machine = await machineWith("zfs-sync", TARGET, made);
-    await inMachine("ip link set lo up; truncate -s 1G /srv/tank; zpool create tank /srv/tank");
-    const install = 'printf %s "$1" >/etc/udev/rules.d/59-quorate-zvols.rules; udevadm control --reload';
-    await machine.run(["sh", "-ec", install, "sh", readFileSync(UDEV_RULES, "utf8")], { timeoutMs: PATIENCE_MS });
-    ssh = await openSsh(machine);
+    machine = made.use(await ZfsHost.start());
+    ssh = machine.ssh;
+    await addProgram(machine, TARGET);
+    await inMachine("truncate -s 1G /srv/tank; zpool create tank /srv/tank");
     source = made.use(await machineHost(await ensureGuestImages(() => {}), "Shared"));
     await writeSqliteGuest(source.host.path("/var/lib/quorate/images/sqlite.raw"));
     disks = await source.disks(guest);
@@ -112,7 +109,7 @@ describe("synchronous replication to ZFS in the kernel", onKernelZfs, () => {
     ]);
     // The disk equals the snapshot until it is mounted.
     const prepare = () => commit(client).then(() => ({ ...endpoint, port }));
-    // An emulated target must not count as stalled.
+    // A slow target must not count as stalled.
     const [{ elapsedMs }, now] = [clock, clock.elapsedMs()];
     const slow = mock.method(clock, "elapsedMs", () => now + (elapsedMs() - now) / 5);
     await source.guests.sync
@@ -122,17 +119,14 @@ describe("synchronous replication to ZFS in the kernel", onKernelZfs, () => {
 
   /** Volume groups and arrays are activated by the type that udev finds. */
   async function assertHiddenFromUdev() {
-    const { stdout } = await inMachine("udevadm settle; udevadm info /dev/zvol/tank/Block/n2/sync-*");
+    const stdout = await inMachine("udevadm settle; udevadm info /dev/zvol/tank/Block/n2/sync-*");
     assert.match(stdout, /UDEV_DISABLE_PERSISTENT_STORAGE_RULES_FLAG=1/);
     assert.doesNotMatch(stdout, /ID_FS_TYPE/);
   }
 
   async function cutPowerOfTarget(format) {
-    await run(["ssh", "-O", "exit", ...ssh]);
     await machine.cutPower();
-    await inMachine("ip link set lo up; modprobe zfs; zpool import -d /srv tank");
-    await machine.mountSecondDisk();
-    await openSsh(machine);
+    await inMachine("zpool import -d /srv tank");
     startTarget(format);
   }
 

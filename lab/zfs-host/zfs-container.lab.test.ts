@@ -5,7 +5,7 @@ import { onKernelZfs, playOnZfs } from "./play-on-zfs.ts";
 
 test("a container fails over to its copy with owners, ACLs, setuid and capabilities", onKernelZfs, async () => {
   const program = join(import.meta.dirname, "../../agent/guests/testing/zfs-container.ts");
-  const printed = await playOnZfs("zfs-container", program, ["n1", "n2"]);
+  const printed = await playOnZfs(program, ["n1", "n2"]);
   assert.deepEqual(printed.match(/^start .*/gm), [
     "start on n1: 33:44 user:55:r-- 0 x, full",
     "start on n2: 33:44 user:55:r-- 0 x x, incremental",
