@@ -18,13 +18,13 @@ const ENABLED_FOR_SERVICES = ["kube-proxy.service"];
 /** Units that do nothing useful in a lab. */
 const MASKED = [
   ...["apt-daily.timer", "apt-daily-upgrade.timer", "dpkg-db-backup.timer", "e2scrub_all.timer", "fstrim.timer"],
-  ...["e2scrub_reap.service", "systemd-pstore.service", "lxc-net.service", "lxc-monitord.service"],
+  ...["e2scrub_reap.service", "systemd-pstore.service", "lxc.service", "lxc-net.service", "lxc-monitord.service"],
   ...["getty@tty1.service", "console-getty.service", "getty-static.service"],
   ...["ldconfig.service", "systemd-journal-catalog-update.service", "systemd-hwdb-update.service", "zfs-share.service"],
 ];
 /** Units that would change this machine's kernel. */
 const MASKED_IN_CONTAINERS = [
-  ...["systemd-modules-load.service", "kmod-static-nodes.service", "sys-fs-fuse-connections.mount", "lxc.service"],
+  ...["systemd-modules-load.service", "kmod-static-nodes.service", "sys-fs-fuse-connections.mount"],
   ...["proc-sys-fs-binfmt_misc.automount", "systemd-binfmt.service", "systemd-sysctl.service", "dev-hugepages.mount"],
   ...["sys-kernel-debug.mount", "sys-kernel-tracing.mount", "sys-kernel-config.mount"],
 ];
