@@ -36,12 +36,10 @@ describe("a host with ZFS in the kernel", kernelZfs, () => {
     assert.doesNotMatch(await sh(write), / 0$/);
   });
 
-  test("renames a dataset whose clone cannot be mounted again", async () => {
-    await sh(`zfs create tank/first; zfs snapshot tank/first@base; mkdir -p /run/pool/clone/hidden
-      zfs clone tank/first@base tank/clone; zfs set overlay=off tank/clone`);
-    await assert.rejects(machine.zfs("rename", "tank/first", "tank/second"), /cannot mount/);
-    await machine.zfs("mount", "-O", "tank/clone");
-    await ZfsCli.of(machine.host).rename("tank/second", "tank/third");
-    assert.equal(await sh("zfs list -Ho origin tank/clone"), "tank/third@base");
+  test("renames a dataset without remounting its open clone", async () => {
+    await sh(`zfs create tank/first; zfs snapshot tank/first@base; zfs clone tank/first@base tank/clone
+      systemd-run --service-type=exec --working-directory=/run/pool/clone sleep infinity`);
+    await ZfsCli.of(machine.host).rename("tank/first", "tank/second");
+    assert.equal(await sh("zfs list -Ho origin,mounted tank/clone"), "tank/second@base\tyes");
   });
 });
