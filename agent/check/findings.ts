@@ -2,6 +2,7 @@
  * Looks at what docs/getting-started/install.md asks of a host. It leaves no change behind, and never opens the
  * watchdog, which would arm it.
  */
+import { release } from "node:os";
 import type { Cluster, ClusterStorage } from "../../crds/index.ts";
 import { systemClock } from "../../lib/clock.ts";
 import { classify } from "../../lib/errors.ts";
@@ -110,7 +111,9 @@ async function resourcesOf(host: Host): Promise<Resources> {
 
 async function systemd(host: Host): Promise<Verdict> {
   const runs = await host.folders.isThere("/run/systemd/system");
-  return runs ? ["OK", "runs"] : ["Missing", "the host does not run systemd, which starts corosync and the guests"];
+  return runs
+    ? ["OK", `runs on Linux ${release()}`]
+    : ["Missing", "the host does not run systemd, which starts corosync and the guests"];
 }
 
 async function corosync(host: Host): Promise<Verdict> {
@@ -202,9 +205,10 @@ async function zfsSettings(host: Host): Promise<(readonly [string, () => Promise
   const value = await host.readFile(`/sys/module/zfs/parameters/${name}`).catch(() => undefined);
   if (value === undefined) return [];
   const remedy = `install quorate-host, or put "options zfs ${name}=0" into /etc/modprobe.d/zfs.conf`;
+  const version = String((await host.readFile("/sys/module/zfs/version")) ?? "").trim();
   const verdict: Verdict =
     String(value).trim() === "0"
-      ? ["OK", `${name}=0`]
+      ? ["OK", `OpenZFS ${version}, ${name}=0`]
       : ["Warning", `a live migration of a disk file would force the pool to sync repeatedly; ${remedy}`];
   return [["zfs", async () => verdict]];
 }

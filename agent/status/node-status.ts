@@ -272,7 +272,7 @@ function storagesAvailable(storages: readonly StorageFacts[]): Finding {
     return { type, status: "False", reason: "StorageTrialFailed", message };
   }
   const which = failed.map(({ name, state }) => `storage "${name}" is ${state.toLowerCase()}`).join(", ");
-  const message = `${which}; its guests under HA fail over to their copies. Repair the pool, or free space in it. If it is suspended, reboot the host`;
+  const message = `${which}; its guests under HA fail over to their copies. Repair the pool, free space in it, or raise the quota. If it is suspended, reboot the host`;
   return { type, status: "False", reason: `Storage${failed[0].state}`, message };
 }
 

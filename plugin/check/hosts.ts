@@ -8,6 +8,8 @@ import { AGENTS } from "../shared/agent-log.ts";
 import type { Connection, ConnectionFlags } from "../shared/connection.ts";
 
 const AT_ONCE = 8;
+/** A trial waits for several commits of a pool that may be busy, and for a trial of the agent. */
+const TRIAL_MS = 120_000;
 
 /** @returns by host: its answer, or the cause of the failure */
 export async function askHosts(
@@ -51,7 +53,8 @@ async function askPod(
 ): Promise<HostCheck | string> {
   const storages = `--storages=${JSON.stringify(spec?.storages ?? [])}`;
   const check = ["check", "--json", "--mode=DaemonSet", `--node-name=${pod.spec?.nodeName}`, storages];
-  const { stdout, stderr, failure } = await execInAgent(pod, flags, check);
+  const extraMs = TRIAL_MS * (spec?.storages?.length ?? 0);
+  const { stdout, stderr, failure } = await execInAgent(pod, flags, check, { extraMs });
   try {
     return JSON.parse(stdout) as HostCheck;
   } catch {

@@ -35,7 +35,9 @@ export async function readFromStore(
   const request: ExportRequest = { store, secret: secret.data ?? {}, beforeMs };
   const failures: string[] = [];
   for (const pod of pods.slice(0, MOST_HOSTS)) {
-    const { stdout, stderr, failure } = await execInAgent(pod, flags, ["read-export"], JSON.stringify(request));
+    const { stdout, stderr, failure } = await execInAgent(pod, flags, ["read-export"], {
+      input: JSON.stringify(request),
+    });
     if (failure === undefined) {
       printProblem(stderr.trim());
       return stdout;

@@ -17,7 +17,7 @@ export function execInAgent(
   { metadata }: Pod,
   flags: ConnectionFlags,
   args: readonly string[],
-  input?: string,
+  { input, extraMs = 0 }: { readonly input?: string; readonly extraMs?: number } = {},
 ): Promise<AgentOutput> {
   const where = (["context", "kubeconfig"] as const).flatMap((flag) =>
     flags[flag] === undefined ? [] : `--${flag}=${flags[flag]}`,
@@ -25,12 +25,12 @@ export function execInAgent(
   const pod = [`--namespace=${metadata.namespace}`, "--container=agent", metadata.name];
   const exec = ["exec", ...where, ...(input === undefined ? [] : ["--stdin"]), ...pod, "--", "quorate", ...args];
   return new Promise((resolve) => {
-    const limits = { timeout: TIMEOUT_MS, maxBuffer: MOST_OUTPUT_BYTES };
+    const limits = { timeout: TIMEOUT_MS + extraMs, maxBuffer: MOST_OUTPUT_BYTES };
     const child = execFile("kubectl", exec, limits, (error, stdout, stderr) => {
       const cause =
         error?.code === "ENOENT"
           ? "kubectl is not on the PATH"
-          : stderr.trim() || `no answer within ${TIMEOUT_MS / 1000} s`;
+          : stderr.trim() || `no answer within ${limits.timeout / 1000} s`;
       resolve({ stdout, stderr, failure: error === null ? undefined : cause });
     });
     // A command that ends early closes its input. Its exit code has the cause.

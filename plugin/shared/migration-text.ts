@@ -15,6 +15,6 @@ export function migrationText(migration: Migration): string {
 
 /** The first bytes give no rate to go by: the time left would be days. */
 function settled({ etaSeconds, ...progress }: TransferProgress): TransferProgress {
-  const hasBegun = (progress.bytes ?? 0) >= Math.min(ENOUGH_FOR_A_RATE, (progress.total ?? 0) / 100);
+  const hasBegun = (progress.bytes ?? 0) >= Math.min(ENOUGH_FOR_A_RATE, (progress.total ?? 0) / 10);
   return hasBegun && etaSeconds !== undefined ? { ...progress, etaSeconds } : progress;
 }

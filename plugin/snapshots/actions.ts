@@ -58,7 +58,7 @@ export async function createSnapshot(
   return waitForObject(at, { type: GUEST_SNAPSHOTS, name }, waiterOf(flags), async (snapshot, report) => {
     const ready = findCondition(snapshot, "Ready");
     if (ready?.status === "True")
-      return `${name}: taken on ${snapshot.status?.nodeName} (${snapshot.status?.consistency})`;
+      return `${name}: taken on ${snapshot.status?.nodeName} (consistency: ${snapshot.status?.consistency})`;
     if (ready === undefined || ready.reason === "Locked") {
       report(`${name}: ${ready?.message ?? "taking the snapshot"}`);
       return requireAgent(at, guest.status?.nodeName);
