@@ -21,7 +21,13 @@ systemctl enable quorate-agent; sync; systemctl restart quorate-agent`;
 
 export async function installControllers(lab: Lab): Promise<void> {
   const { helm } = await ensureBinaries(["helm"]);
-  const chart = ["quorate", join(CHECKOUT, "charts/quorate"), SYSTEM, "--create-namespace"];
+  const chart = [
+    "quorate",
+    join(CHECKOUT, "charts/quorate"),
+    SYSTEM,
+    "--create-namespace",
+    "--set=image.repository=unused",
+  ];
   await run([helm, "upgrade", "--install", ...chart, `--kubeconfig=${lab.kubeconfig}`], PATIENT);
   const [program, kubeconfig] = [join(lab.shared, "program"), join(lab.shared, "controllers.kubeconfig")];
   await makeProgramFolder(program);
