@@ -13,7 +13,8 @@ const ROUNDS = Number(process.env.QUORATE_ROUNDS ?? 5);
 const STORAGE = process.env.QUORATE_DATABASE_ON ?? "tank";
 const SPEC = {
   ...MACHINE,
-  machine: { ...MACHINE.machine, image: "sqlite" },
+  // Without its channel, the image's guest agent prints errors on the console.
+  machine: { ...MACHINE.machine, image: "sqlite", agent: "Enabled" },
   volumes: [
     { name: "root", storageName: STORAGE, size: "64Mi" },
     { name: "notes", storageName: STORAGE === "tank" ? "trees" : "secret", size: "16Mi" },
