@@ -1,6 +1,6 @@
 /** Measures the fault search: random worlds per second, and whether all invariants held. */
-import { scenarioOf } from "../simulator/random-world.ts";
-import { countFaults, worldOf } from "../simulator/search.ts";
+import { countFaults, scenarioOf } from "../simulator/search/plan.ts";
+import { randomPlan } from "../simulator/search/swarm.ts";
 import { simulate } from "../simulator/world.ts";
 import { median, quantile, sum } from "./statistics.ts";
 import { machine, number, printTable } from "./table.ts";
@@ -15,7 +15,7 @@ interface World {
 }
 
 export async function simulateFaults(options: { worlds: number; seed: number }): Promise<void> {
-  const histories = Array.from({ length: options.worlds }, (_, index) => worldOf(options.seed, index));
+  const histories = Array.from({ length: options.worlds }, (_, index) => randomPlan("cluster", options.seed, index));
   const cpuBefore = process.cpuUsage();
   const worlds: World[] = [];
   for (const history of histories) {

@@ -33,7 +33,7 @@ import type { Corosync } from "./corosync.ts";
 import type { Disks, Writer } from "./disks/disks.ts";
 import type { Guests } from "./guests.ts";
 import type { SimulatedNode } from "./host/node.ts";
-import type { Recorder } from "./recorder.ts";
+import type { Judge } from "./judge.ts";
 import type { VirtualTime } from "./virtual-time.ts";
 
 /**
@@ -59,12 +59,10 @@ export interface WatchedWorld {
   readonly corosync: Corosync;
   readonly disks: Disks;
   readonly guests: Guests;
-  readonly recorder: Recorder;
+  readonly judge: Judge;
   readonly nodes: ReadonlyMap<string, SimulatedNode>;
   /** Those that lead now. */
   readonly leader: ControllersPod | undefined;
-  /** See Invariants. */
-  excuse(kind: string): object;
 }
 
 interface Wait {
@@ -85,7 +83,6 @@ interface Majority {
 export class LateFence {
   readonly #world: WatchedWorld;
   readonly #waits = new Map<string, Wait>();
-  readonly #told = new Set<string>();
   #rings = "";
   #ringsSince = 0;
   #isStale = true;
@@ -128,6 +125,7 @@ export class LateFence {
       const wait = this.#waits.get(host.name);
       if (wait?.ground === ground) continue;
       if (ground === undefined) {
+        if (majority?.members.has(host.name) === false) this.#world.judge.check("late-fence", host.name);
         this.#waits.delete(host.name);
         continue;
       }
@@ -239,25 +237,19 @@ export class LateFence {
 
   #judge(node: string, wait: Wait): void {
     this.#compare();
-    if (this.#waits.get(node) !== wait || this.#told.has(node)) return;
-    const { api, time, recorder } = this.#world;
+    if (this.#waits.get(node) !== wait) return;
+    const { api, time, judge } = this.#world;
     if (this.#sendsLast(node, wait)) return void time.after(RESOLUTION, () => this.#judge(node, wait));
     const guests = api.all(HA_RESOURCES).flatMap(({ metadata, spec, status }) => {
       const waits = status?.nodeName === node && status.guarded === true && WAITING.has(status.state ?? "");
       return waits && spec.state === "Started" ? [metadata.name] : [];
     });
     if (guests.length === 0) return;
-    this.#told.add(node);
-    recorder.add(time.now / 1000, {
-      actor: "env",
-      class: "violation",
-      kind: "late-fence",
-      subject: node,
+    judge.check("late-fence", node, {
       guests,
       gone_since: wait.since / 1000,
       bound_seconds: wait.bound / 1000,
       due: (wait.since + wait.bound) / 1000,
-      ...this.#world.excuse("late-fence"),
     });
   }
 }

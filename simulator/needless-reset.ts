@@ -15,7 +15,7 @@ const RESOLUTION = 500;
 /** From a fault that ends, until the agent has renewed the Lease again. */
 const SETTLES = 5_000;
 
-type Watched = Pick<WatchedWorld, "time" | "api" | "corosync" | "recorder" | "nodes">;
+type Watched = Pick<WatchedWorld, "time" | "api" | "corosync" | "judge" | "nodes">;
 
 export class NeedlessReset {
   readonly #world: Watched;
@@ -42,19 +42,12 @@ export class NeedlessReset {
 
   /** Its watchdog fires. Called before the host is off. */
   resets(host: SimulatedNode): void {
-    const { time, api, recorder } = this.#world;
-    const since = this.#wellSince.get(host.name);
+    const { time, api, judge } = this.#world;
+    const since = this.#wellSince.get(host.name) ?? time.now;
     const { leaseAge, watchdog } = api.peek(CLUSTERS, { namespace: NAMESPACE, name: CLUSTER })?.status?.timings ?? {};
-    if (since === undefined || !this.#isWell(host) || leaseAge === undefined || watchdog === undefined) return;
-    const wellFor = time.now - since;
-    if (wellFor <= (leaseAge.milliseconds ?? 0) + (watchdog.milliseconds ?? 0) + SETTLES) return;
-    recorder.add(time.now / 1000, {
-      actor: "env",
-      class: "violation",
-      kind: "reset.needless",
-      subject: host.name,
-      well_since: since / 1000,
-    });
+    const limit = (leaseAge?.milliseconds ?? Infinity) + (watchdog?.milliseconds ?? Infinity) + SETTLES;
+    const isNeedless = time.now - since > limit && this.#isWell(host);
+    judge.check("reset.needless", host.name, isNeedless && { well_since: since / 1000 });
   }
 
   #isWell(host: SimulatedNode): boolean {

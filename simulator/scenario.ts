@@ -59,8 +59,8 @@ export interface ScenarioService {
   /** By their target. */
   readonly jobs: Readonly<Record<string, ScenarioJob>>;
   readonly policy?: ScenarioJob;
-  /** It is mirrored to the other site. */
-  readonly mirror?: ScenarioJob;
+  /** It is mirrored to the other site. The Mirror is applied at `from` seconds [0]. */
+  readonly mirror?: ScenarioJob & { readonly from?: number };
   /** Guest.spec.startOrder. */
   readonly start_order?: number;
 }
@@ -114,6 +114,8 @@ export interface Scenario {
     /** The hosts have Intel's watchdog, on boards where it takes twice its timeout. */
     readonly lateWatchdogs: boolean;
     readonly qdevice: boolean;
+    /** The longest delay in each direction of a request to a healthy API server. */
+    readonly apiLatencyMs: number;
     /** Copies take the network of the API server, and not the links of corosync. */
     readonly transferNetwork: boolean;
     /** It has a BackupStore, and the controllers and rules for snapshots, backups and drills. */
@@ -218,6 +220,7 @@ export function parseScenario(raw: Json, source = "this"): Scenario {
       tokenMilliseconds: number(cluster.token_milliseconds, 3000),
       watchdogTimeoutSeconds: number(cluster.watchdog_seconds, 10),
       lateWatchdogs: cluster.late_watchdogs === true,
+      apiLatencyMs: number(cluster.api_latency_ms, 0),
       qdevice: cluster.qdevice === true,
       transferNetwork: cluster.transfer_network === true,
       protection: cluster.protection === true || NEEDS_PROTECTION.test(JSON.stringify(steps)),

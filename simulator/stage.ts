@@ -58,6 +58,8 @@ export interface Stage {
   readonly names: readonly string[];
   readonly pods: readonly ControllersPod[];
   readonly fenceDevices: FenceDevices;
+  /** Milliseconds from a cut to the order to start elsewhere. */
+  readonly recoveryBound: number;
   /** Migrations that were asked for. */
   moves: number;
   /** Puts the store back to the last backup. */

@@ -15,8 +15,9 @@ import { ControllersPod } from "./controllers-pod.ts";
 import { Corosync } from "./corosync.ts";
 import { type CrmWriteName, crmWriteOf } from "./crm-writes.ts";
 import { defectNamed } from "./defects.ts";
-import { DataRules, type Violated } from "./disks/data-rules.ts";
+import { DataRules } from "./disks/data-rules.ts";
 import { Disks } from "./disks/disks.ts";
+import { Health } from "./disks/health.ts";
 import { hasDisks, withDefaults } from "./disks/objects.ts";
 import { operateOnDisks } from "./disks/operations.ts";
 import { befall } from "./faults.ts";
@@ -26,6 +27,7 @@ import type { SimulatedNode } from "./host/node.ts";
 import { Ports } from "./host/ports.ts";
 import { storeState } from "./initial-state.ts";
 import { Invariants } from "./invariants.ts";
+import { Judge } from "./judge.ts";
 import { LateFence } from "./late-fence.ts";
 import { Livelock } from "./livelock.ts";
 import { mishap } from "./mishaps.ts";
@@ -40,18 +42,17 @@ import { StandingStatus } from "./protection/standing-status.ts";
 import { Random } from "./random.ts";
 import { Recorder, type SimEvent } from "./recorder.ts";
 import { recordingLog } from "./recording-log.ts";
+import { castOf, Roles } from "./roles.ts";
 import { DEFAULT_MEASURED, type Op, type Scenario, type Usage } from "./scenario.ts";
+import { Script } from "./script.ts";
 import type { Seams } from "./seams.ts";
 import type { Crash, Site, Stage } from "./stage.ts";
 import { VirtualTime } from "./virtual-time.ts";
 import { cutPower, makeNode } from "./world-hosts.ts";
 
-/** Seconds before `settled_at`; who was up at one of them is. */
-const SETTLING = [20, 15, 10, 5];
-/** Seconds after the last fault: the first repair is done by then. */
-const WELL_AFTER = 25;
-const RECHECK_MS = 5_000;
 const WRITE_MS = 1_000;
+/** Writes to these kinds are no step of an operation on a guest. */
+const PERIODIC = new Set(["Lease", "Event", "Cluster", "ClusterNode"]);
 /**
  * Operations that can make another replica of the controllers take over. Without them a standby would only cost time.
  */
@@ -88,6 +89,10 @@ export class World implements Stage {
   /** The leader dies right after it wrote such an effect. */
   crashAfter: (Crash & { readonly effect: string }) | undefined;
   readonly seams: Seams;
+  readonly script: Script = new Script(this);
+  readonly #roles = new Roles((guest) => castOf(this, guest));
+  readonly #health = new Health(this);
+  readonly judge: Judge = new Judge(this, this.#health);
   readonly invariants: Invariants;
   readonly dataRules: DataRules;
   readonly activity = new Activity(this);
@@ -123,6 +128,7 @@ export class World implements Stage {
       random: () => this.random.between(0, 1),
       admit: (write) => admit(this.api, write),
       withDefaults,
+      latencyMs: scenario.cluster.apiLatencyMs,
       onWrite: (write) => this.#written(write),
       ...(site && { uidPrefix: site.name }),
     });
@@ -132,19 +138,18 @@ export class World implements Stage {
       recorder: this.recorder,
       guests: this.guests,
       api: this.api,
-      now: () => this.time.now / 1000,
+      judge: this.judge,
       runs: (node) => this.nodes.get(node)?.isFrozen === false,
       bootOf: (node) => this.nodes.get(node)?.bootId ?? "",
       isPrimary: (id) => this.isPrimary(id),
-      lacksData: (id) => this.dataRules.excuse(id),
-      leaks: () => (scenario.cluster.protection ? leaksOf(this, (id) => this.dataRules.excuse(id) !== undefined) : []),
+      lacksData: (id) => this.dataRules.lacksData(id),
+      leaks: () => (scenario.cluster.protection ? leaksOf(this, (id) => this.dataRules.lacksData(id)) : []),
     });
-    const violated: Violated = (...violation) => this.invariants.violated(...violation);
-    this.dataRules = new DataRules(this, violated);
+    this.dataRules = new DataRules(this, this.#health, this.judge);
     if (scenario.cluster.protection)
       this.#truth = {
-        results: new Results(this, this.dataRules, violated),
-        standing: new StandingStatus(this, this.dataRules.health, violated),
+        results: new Results(this, this.dataRules, this.judge),
+        standing: new StandingStatus(this, this.#health, this.judge),
       };
     this.disks.observer = this.dataRules;
     this.disks.migrations.inject = (op, afterMs, isOff) =>
@@ -213,7 +218,23 @@ export class World implements Stage {
       ({ name, agentRuns, goesDown }) =>
         this.scenario.nodes[name]?.joined !== true || (agentRuns && !goesDown && this.isMember(name)),
     );
-    return isWhole && this.disks.isWhole && this.leader !== undefined && this.invariants.isWell;
+    const isDone = () => this.invariants.isWell && this.dataRules.losses.areJudged;
+    return isWhole && this.disks.isWhole && this.leader !== undefined && isDone();
+  }
+
+  /** Every wanted guest is up, and all are bound to healthy hosts other than the operation's. */
+  hasRecovered(op: Op): boolean {
+    const { node } = this.#roles.resolve(op);
+    const bound = this.api.all(GUESTS).flatMap(({ status }) => status?.nodeName ?? []);
+    return this.invariants.areUp && bound.every((host) => host !== node && this.#health.isKnown(host, 0));
+  }
+
+  settling(): void {
+    this.invariants.settling();
+  }
+
+  settled(): void {
+    this.invariants.settled();
   }
 
   get leader(): ControllersPod | undefined {
@@ -227,19 +248,9 @@ export class World implements Stage {
   }
 
   async run({ untilViolation = false } = {}): Promise<SimEvent[]> {
-    const { batches, endTime, settledAt } = this.scenario;
-    for (const { at, ops } of batches)
-      this.time.at(at * 1000, () => {
-        for (const op of ops) this.inject(op);
-      });
-    if (settledAt !== undefined) {
-      for (const before of SETTLING) this.time.at((settledAt - before) * 1000, () => this.invariants.settling());
-      this.time.at(settledAt * 1000, () => this.invariants.settled());
-      const repaired = batches.findLast(({ ops }) => ops.some(({ op }) => op !== "repair"))?.at ?? 0;
-      this.time.at((repaired + WELL_AFTER) * 1000, () => this.#endWhenWell(false));
-    }
+    this.script.begin();
     this.begin();
-    await this.time.runUntil(endTime * 1000, () => {
+    await this.time.runUntil(this.scenario.endTime * 1000, () => {
       this.afterEvent();
       if (untilViolation && this.recorder.violation !== undefined) this.time.stop();
     });
@@ -251,7 +262,7 @@ export class World implements Stage {
   begin(): void {
     for (const [name, { power }] of Object.entries(this.scenario.nodes)) if (power) this.powerOn(name);
     for (const pod of this.pods) pod.start();
-    if (hasDisks(this.scenario)) this.#write();
+    this.#write();
   }
 
   afterEvent(): void {
@@ -308,19 +319,18 @@ export class World implements Stage {
       );
   }
 
-  excuse(kind: string): object {
-    return this.invariants.excuse(kind);
-  }
-
   env(kind: string, data: Readonly<Record<string, unknown>>): void {
     this.recorder.add(this.time.now / 1000, { actor: "env", class: "env", kind, ...data });
   }
 
-  inject(op: Op): void {
+  inject(given: Op): void {
+    const op = this.#roles.resolve(given);
     this.env("inject", { class: "input", cmd: op });
     this.invariants.injected(op);
     this.#lateFence.injected();
     if (this.disks.migrations.operate(op)) return;
+    this.judge.ops.push(op);
+    if (op.op === "store.restore" && this.restore) this.#health.storeRestored();
     if (![administer, mishap, operateOnDisks, operateOnProtection].some((operate) => operate(op, this)))
       befall(op, this);
     this.dataRules.check();
@@ -345,6 +355,7 @@ export class World implements Stage {
     const [was, is] = [write.before, write.after] as (Migration | undefined)[];
     if (write.type.plural === MIGRATIONS.plural && is?.status?.completionTime && !was?.status?.completionTime)
       this.env("migration.end", { subject: is.spec.guestName, ...is.status });
+    if (!PERIODIC.has(write.type.kind)) this.disks.migrations.changed();
     const crash = this.crashAfter;
     if (crash === undefined || crmWriteOf(write) !== (crash.effect as CrmWriteName)) return;
     this.crashAfter = undefined;
@@ -368,18 +379,9 @@ export class World implements Stage {
     }
   }
 
-  /** A cluster that stays healthy teaches nothing more, so the run ends. */
-  #endWhenWell(wasWell: boolean): void {
-    const { isWell } = this;
-    if (isWell && wasWell) {
-      this.invariants.settled();
-      this.time.stop();
-    } else this.time.after(RECHECK_MS, () => this.#endWhenWell(isWell));
-  }
-
   /** Kills all processes, because the moment would never end while they write. */
   #endInLivelock(subject: string): void {
-    this.env("decision.livelock", { class: "violation", subject });
+    this.judge.check("decision.livelock", subject, {});
     this.time.stop();
     this.#end();
   }

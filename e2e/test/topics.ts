@@ -80,6 +80,7 @@ export const TOPICS: Readonly<Record<string, Topic>> = {
     about: "large clusters, whole hours and random faults in virtual time",
     only: [
       "simulator/defects.test.ts",
+      "simulator/exemptions.test.ts",
       "simulator/joining.test.ts",
       "simulator/start-requests.test.ts",
       "simulator/protection/hot-volumes.test.ts",
@@ -87,7 +88,7 @@ export const TOPICS: Readonly<Record<string, Topic>> = {
     also: [
       "simulator/scenarios.test.ts",
       "simulator/fast-failover.test.ts",
-      "simulator/search.test.ts",
+      "simulator/search/search.test.ts",
       "simulator/disks/disks.test.ts",
       "simulator/disks/restores.test.ts",
       "simulator/protection/protection.test.ts",
@@ -117,7 +118,7 @@ export const TOPICS: Readonly<Record<string, Topic>> = {
   },
   planted: {
     about: "the random search finds each planted loss of data (SEED=n for other worlds)",
-    only: ["simulator/planted.test.ts"],
+    only: ["simulator/search/planted.test.ts"],
   },
   properties: {
     about: "all property tests, with new seeds",

@@ -15,6 +15,8 @@ export interface Call {
 
 export interface Asked<T> {
   readonly link: ApiLink;
+  /** The longest delay of a healthy link. */
+  readonly latencyMs: number;
   readonly caller: Caller;
   /** In words. */
   readonly doing: string;
@@ -32,7 +34,17 @@ export interface Asked<T> {
 const SENT_AGAIN_MS = 1_000;
 
 /** Sends a request over a bad link. The request and its answer may be late or lost. */
-export function askBadly<T>({ link, caller, doing, call, work, heard, after, random }: Asked<T>): Promise<T> {
+export function askBadly<T>({
+  link,
+  latencyMs,
+  caller,
+  doing,
+  call,
+  work,
+  heard,
+  after,
+  random,
+}: Asked<T>): Promise<T> {
   const { timeoutMs = 10_000, signal } = call;
   const answer = Promise.withResolvers<T>();
   if (signal?.aborted) {
@@ -47,7 +59,8 @@ export function askBadly<T>({ link, caller, doing, call, work, heard, after, ran
     caller.deliver(() => fail("ApiServerTimeout", 0));
   });
   signal?.addEventListener("abort", () => answer.reject(signal.reason), { once: true });
-  const { failing, answersLost, delayMs } = link.state;
+  const { failing, answersLost } = link.state;
+  const delayMs = link.state.delayMs + latencyMs;
   const isRefused = random() < failing;
   const isLost = random() < answersLost;
   const arrive = () => {

@@ -60,6 +60,8 @@ export interface MemoryApiOptions {
   readonly withDefaults?: (type: ResourceType, object: KubeObject) => KubeObject;
   /** Two servers give different uids ["uid"]. */
   readonly uidPrefix?: string;
+  /** The longest delay in each direction of a healthy request of a simulated process [0]. */
+  readonly latencyMs?: number;
   /** Told of each that was carried out. */
   readonly onWrite?: (write: StoreWrite) => void;
 }
@@ -76,6 +78,7 @@ export class MemoryApi {
   readonly #onWrite: (write: StoreWrite) => void;
   readonly #store = new Store();
   readonly #uidPrefix: string;
+  readonly #latencyMs: number;
   #uids = 0;
   readonly #watches = new Map<string, Set<{ readonly watch: Watch; readonly caller: Caller }>>();
 
@@ -86,10 +89,12 @@ export class MemoryApi {
       admit = () => {},
       onWrite = () => {},
       uidPrefix = "uid",
+      latencyMs = 0,
       withDefaults,
     }: MemoryApiOptions = {},
   ) {
     this.#uidPrefix = uidPrefix;
+    this.#latencyMs = latencyMs;
     this.#clock = clock;
     this.#random = random;
     this.#admit = admit;
@@ -224,8 +229,10 @@ export class MemoryApi {
     heard: () => void,
   ): Promise<T> {
     if (caller.isDead) return new Promise(() => undefined);
-    if (!link.isGood || call.signal?.aborted)
+    const latencyMs = caller === ALIVE ? 0 : this.#latencyMs;
+    if (!link.isGood || latencyMs > 0 || call.signal?.aborted)
       return askBadly({
+        latencyMs,
         link,
         caller,
         doing: doing(),

@@ -30,22 +30,23 @@ import {
   REPLICATION_JOBS,
 } from "../../crds/index.ts";
 import type { StoreWrite } from "../api/memory-api.ts";
-import { isAdopted, NAMESPACE } from "../cluster-objects.ts";
+import { NAMESPACE } from "../cluster-objects.ts";
+import { KNOWN_MS } from "../exemptions.ts";
+import type { Judge } from "../judge.ts";
 import type { Stage } from "../stage.ts";
 import { UsableCopies } from "../storage-moves/move-rules.ts";
 import { SyncRules } from "../sync/rules.ts";
 import type { DiskObserver, Writer } from "./disks.ts";
-import { Health } from "./health.ts";
+import type { Health } from "./health.ts";
 import { heldBack } from "./held-back.ts";
 import type { Pool } from "./pool.ts";
 import { type Content, includes, missingSpan, numberOf } from "./records.ts";
+import { ShownLosses, unseenMs } from "./shown-losses.ts";
 import { TrueReports } from "./true-reports.ts";
 
-/** A node that has been healthy for so long is known to be, with all that it holds. */
-const KNOWN_MS = 25_000;
-/** A host that is cut off runs on until its watchdog fires. The limit on data counts only until the cut. */
-const UNSEEN_MS = 20_000;
-/** The last difference has arrived, and a failover is on record, within this time. */
+/** A failed run delays the next one by up to this long. */
+const RETRY_MS = 25_000;
+/** The last difference has arrived within this time. */
 const SOON_MS = 15_000;
 /** From the last change of a guest's circumstances to its start. */
 const STARTS_WITHIN_MS = 70_000;
@@ -53,8 +54,6 @@ const STARTS_WITHIN_MS = 70_000;
 const POOL_REPORT_MS = 75_000;
 /** The pause between the starts of a guest without HA grows with the time that it is down, up to this. */
 const LONGEST_BACKOFF_MS = 320_000;
-/** No removal can notice that the other holder's pool is lost in the same moment. */
-const RACE_MS = 15_000;
 
 interface Holder {
   readonly node: string;
@@ -67,11 +66,10 @@ interface End extends Holder {
   readonly targets: readonly string[];
 }
 
-export type Violated = (kind: string, subject: string, shown: Readonly<Record<string, unknown>>) => void;
-
 export class DataRules implements DiskObserver {
   readonly #world: Stage;
-  readonly #violated: Violated;
+  readonly #judge: Judge;
+  readonly losses: ShownLosses;
   readonly health: Health;
   readonly #reports: TrueReports;
   readonly #copies: UsableCopies | undefined;
@@ -81,11 +79,12 @@ export class DataRules implements DiskObserver {
   readonly #down = new Map<Writer, { readonly since: number; readonly circumstances: string }>();
   readonly #lost: { readonly at: number; readonly volume: string; readonly contents: readonly Content[] }[] = [];
 
-  constructor(world: Stage, violated: Violated) {
+  constructor(world: Stage, health: Health, judge: Judge) {
     this.#world = world;
-    this.#violated = violated;
-    this.#sync = new SyncRules(world, violated);
-    this.health = new Health(world);
+    this.#judge = judge;
+    this.#sync = new SyncRules(world, judge);
+    this.health = health;
+    this.losses = new ShownLosses(world, health, judge);
     this.#reports = new TrueReports(world, this.health);
     if (world.scenario.cluster.movesVolumes) this.#copies = new UsableCopies(world);
   }
@@ -93,13 +92,14 @@ export class DataRules implements DiskObserver {
   /** Call it after each operation, and every second. */
   check(): void {
     this.health.check();
+    this.losses.check();
     this.#requireCopies();
     for (const guest of this.#world.disks.writers.values()) {
       this.#requireRunning(guest);
       const wrong = this.#reports.wrong(guest);
-      if (wrong !== undefined) this.#violated("data.wrong-report", guest.name, wrong);
+      this.#judge.check("data.wrong-report", guest.name, wrong);
       const late = heldBack(guest, this.#world, this.health);
-      if (late !== undefined) this.#violated("data.held-back", guest.name, late);
+      this.#judge.check("data.held-back", guest.name, late);
       const end = this.#ends.get(guest);
       if (end !== undefined && this.#world.time.now - end.at >= SOON_MS) this.#requireSent(guest, end);
     }
@@ -123,25 +123,22 @@ export class DataRules implements DiskObserver {
     const lostMs = missingSpan(content, newest);
     const shown = { node, record: numberOf(content), newest: numberOf(newest) };
     this.#world.env("data.start", { subject: name, ...shown });
-    if (content === newest) return;
-    this.#sync.loses(guest, node, content);
+    const isLoss = content !== newest;
+    const better = isLoss && this.#newerHolder(guest, content);
+    this.#judge.check(
+      "data.not-newest",
+      name,
+      better && { ...shown, holder: better.node, has: numberOf(better.content) },
+    );
     const resource = this.#resource(guest);
-    const holders = this.#holders(guest);
-    // Clones that are not confirmed may count as too old.
-    const clones =
-      limitMs(resource) < Infinity
-        ? []
-        : holders.map(({ node }) => ({ node, content: this.#sync.clonedOn(guest, node) }));
-    const better = [...holders, ...clones].find((holder) => numberOf(holder.content) > numberOf(content));
-    if (better !== undefined && this.health.controls(KNOWN_MS))
-      this.#violated("data.not-newest", name, { ...shown, holder: better.node, has: numberOf(better.content) });
     const isAccepted = resource?.metadata.annotations?.[DATA_LOSS_ANNOTATION] !== undefined;
-    if (resource?.guest !== undefined || (!isAccepted && lostMs > limitMs(resource) + UNSEEN_MS))
-      this.#violated("data.too-old", name, { ...shown, lostMs });
-    const startedAt = this.#world.time.now;
+    const isTooOld =
+      resource?.guest !== undefined || (!isAccepted && lostMs > limitMs(resource) + unseenMs(this.#world));
+    this.#judge.check("data.too-old", name, isLoss && isTooOld && { ...shown, lostMs });
+    if (!isLoss) return;
+    this.#sync.loses(guest, node, content);
     // A copy of a sibling branch also lacks records that are older than itself. The status shows the age of the copy.
-    const ageMs = Math.min(lostMs, (newest?.at ?? 0) - (content?.at ?? 0));
-    this.#world.time.after(SOON_MS, () => this.#requireShown(guest, node, startedAt, ageMs));
+    this.losses.add(name, node, Math.min(lostMs, (newest?.at ?? 0) - (content?.at ?? 0)));
   }
 
   wrote(guest: Writer, node: string): void {
@@ -152,7 +149,7 @@ export class DataRules implements DiskObserver {
     const { content } = this.#world.disks.at(node).startable(volumes) ?? {};
     const shown = { node, record: numberOf(content), newest: numberOf(newest) };
     this.#world.env("data.resume", { subject: name, ...shown });
-    if (content !== newest) this.#violated("data.resumed-without", name, shown);
+    this.#judge.check("data.resumed-without", name, content !== newest && shown);
   }
 
   plugged(guest: Writer, node: string, id: VolumeId): void {
@@ -171,8 +168,8 @@ export class DataRules implements DiskObserver {
       .map(({ status }) => status?.targetNodeName ?? node)
       .filter(setsBack);
     const entry = this.#guestStatus(guest)?.volumes?.find(({ name }) => name === id.volume);
-    if (lacking.length > 0 || entry === undefined || entry.unused === true)
-      this.#violated("data.plugged-early", guest.name, { node, volume: id.volume, lacking, entry });
+    const isEarly = lacking.length > 0 || entry === undefined || entry.unused === true;
+    this.#judge.check("data.plugged-early", guest.name, isEarly && { node, volume: id.volume, lacking, entry });
   }
 
   stopped(guest: Writer, node: string): void {
@@ -211,10 +208,10 @@ export class DataRules implements DiskObserver {
     if (status?.sourceNodeName === node || this.#world.isAtPeer(guestName)) return;
     const { disks, nodes } = this.#world;
     const guest = disks.writers.get(guestName);
-    if (guest === undefined || !nodes.has(node) || !this.health.serves(node, KNOWN_MS)) return;
+    if (guest === undefined || !nodes.has(node)) return;
     const has = disks.at(node).startable(guest.volumes)?.content;
-    if (has !== guest.newest)
-      this.#violated("data.move-loses", guestName, { node, has: numberOf(has), newest: numberOf(guest.newest) });
+    const shown = { node, has: numberOf(has), newest: numberOf(guest.newest) };
+    this.#judge.check("data.move-loses", guestName, has !== guest.newest && shown);
   }
 
   /** The host is about to switch itself off after an orderly shutdown. */
@@ -223,7 +220,7 @@ export class DataRules implements DiskObserver {
   }
 
   lacksDisks({ name }: Writer, node: string): void {
-    this.#violated("data.wrong-disks", name, { node });
+    this.#judge.check("data.wrong-disks", name, { node });
   }
 
   loses(pool: Pool): void {
@@ -237,17 +234,29 @@ export class DataRules implements DiskObserver {
     const volume = volumeName(id);
     const left = [
       ...disks.pools.flatMap((pool) => (pool.state === "Missing" ? [] : pool.contents(id))),
-      ...this.#lost.flatMap((lost) => (lost.volume === volume && time.now - lost.at < RACE_MS ? lost.contents : [])),
+      ...(disks.discarded.get(volume) ?? []),
     ];
     const gone = contents.find((content) => numberOf(content) > 0 && !left.some((other) => includes(other, content)));
-    if (gone !== undefined) this.#violated("data.last-holder-removed", volume, { node, record: gone.number });
+    const lost = this.#lost.findLast(
+      (each) => each.volume === volume && each.contents.some((had) => includes(had, gone)),
+    );
+    const otherLostMsAgo = lost && time.now - lost.at;
+    this.#judge.check("data.last-holder-removed", volume, gone && { node, record: gone.number, otherLostMsAgo });
   }
 
-  /** Why it is right that the guest does not run when everything is repaired. */
-  excuse(name: string): string | undefined {
+  /** No node has data that the guest may start from. */
+  lacksData(name: string): boolean {
     const guest = this.#world.disks.writers.get(name);
-    const hasData = guest === undefined || this.#holders(guest, 0).some((holder) => this.#mayUse(guest, holder));
-    return hasData ? undefined : "no node has data that it may start from";
+    return guest !== undefined && !this.#holders(guest).some((holder) => this.#mayUse(guest, holder));
+  }
+
+  #newerHolder(guest: Writer, content: Content): Holder | undefined {
+    const holders = this.#holders(guest);
+    // Clones that are not confirmed may count as too old.
+    const targets = limitMs(this.#resource(guest)) < Infinity ? [] : holders;
+    const clones = targets.map(({ node }) => ({ node, content: this.#sync.clonedOn(guest, node) }));
+    const newer = [...holders, ...clones].filter((holder) => numberOf(holder.content) > numberOf(content));
+    return newer.find(({ node }) => this.health.isKnown(node, KNOWN_MS)) ?? newer[0];
   }
 
   #guestWritten(before: Guest, after: Guest): void {
@@ -265,14 +274,14 @@ export class DataRules implements DiskObserver {
   }
 
   #requireCopies(): void {
-    for (const { guest, node } of this.#copies?.lost() ?? []) this.#violated("data.copy-unusable", guest, { node });
+    for (const { guest, node } of this.#copies?.lost() ?? []) this.#judge.check("data.copy-unusable", guest, { node });
   }
 
   /** Healthy nodes with data of the guest. One in maintenance takes no guest, and can pass on only the newest data. */
-  #holders(guest: Writer, healthyMs = KNOWN_MS): Holder[] {
+  #holders(guest: Writer): Holder[] {
     const { api, disks, nodes } = this.#world;
     return [...nodes].flatMap(([node, host]) => {
-      if (!this.health.serves(node, healthyMs) || !this.health.isOnline(node, healthyMs)) return [];
+      if (!this.health.isKnown(node, 0)) return [];
       const data = disks.at(node).startable(guest.volumes);
       return data === undefined || host.isInMaintenance(api) ? [] : [{ node, content: data.content }];
     });
@@ -300,7 +309,7 @@ export class DataRules implements DiskObserver {
     const isSettled = host !== undefined && ((!host.power && isFenceable) || this.health.isOnline(host.name, 0));
     const isDown =
       isWanted && isSettled && this.#world.isPrimary(guest.name) && guests.nodesOf(guest.name).length === 0;
-    const holders = isDown ? this.#holders(guest, 0).filter((holder) => this.#mayUse(guest, holder)) : [];
+    const holders = isDown ? this.#holders(guest).filter((holder) => this.#mayUse(guest, holder)) : [];
     const isCalm = [...nodes.values()].every(
       ({ name, power }) => !power || (this.health.isOnline(name, 0) && this.health.transfers(name, 0)),
     );
@@ -312,39 +321,27 @@ export class DataRules implements DiskObserver {
     const backoff = withoutHa ? Math.min(known.since - (guest.newest?.at ?? 0), LONGEST_BACKOFF_MS) : 0;
     const limit = STARTS_WITHIN_MS + backoff + (pools.every((state) => state === "Available") ? 0 : POOL_REPORT_MS);
     const has = Object.fromEntries(holders.map(({ node, content }) => [node, numberOf(content)]));
-    if (time.now - known.since > limit)
-      this.#violated("data.unused", guest.name, { state: status?.state, has, newest: numberOf(guest.newest) });
+    const shown = { state: status?.state, has, newest: numberOf(guest.newest) };
+    this.#judge.check("data.unused", guest.name, time.now - known.since > limit && shown);
   }
 
   #requireSent(guest: Writer, { node, content, at, targets }: End): void {
     this.#ends.delete(guest);
     const { api, disks, time } = this.#world;
-    const ms = time.now - at + KNOWN_MS;
+    const withinMs = time.now - at + RETRY_MS;
     const jobs = api.all(REPLICATION_JOBS).filter(({ metadata }) => metadata.deletionTimestamp === undefined);
-    if (!this.health.serves(node, ms) || this.health.isCut(node, ms) || !isAdopted(api)) return;
     // After a promotion, these disks follow the other site.
     if (!this.#world.isPrimary(guest.name)) return;
     for (const target of targets) {
       const hasJob = jobs.some(
         ({ spec, status }) => spec.guestName === guest.name && status?.targetNodeName === target,
       );
-      const isWell = this.health.serves(target, ms) && this.health.getsDifferences(target, ms);
-      if (!hasJob || !isWell || this.health.isCut(target, ms)) continue;
+      if (!hasJob) continue;
       const has = disks.at(target).startable(guest.volumes)?.content;
+      const shown = { node, target, has: numberOf(has), newest: numberOf(content), withinMs };
       // A restore may have followed the end.
-      if (has !== content && has !== guest.newest)
-        this.#violated("data.not-sent", guest.name, { node, target, has: numberOf(has), newest: numberOf(content) });
+      this.#judge.check("data.not-sent", guest.name, has !== content && has !== guest.newest && shown);
     }
-  }
-
-  #requireShown(guest: Writer, node: string, startedAt: number, lostMs: number): void {
-    const isSameRun = this.#world.guests.startedAt(guest.name, node) === startedAt;
-    const { status } = this.#resource(guest) ?? {};
-    if (!isSameRun || status === undefined || !this.health.controls(SOON_MS + KNOWN_MS)) return;
-    if (!this.health.serves(node, SOON_MS + KNOWN_MS) || !this.health.isOnline(node, SOON_MS)) return;
-    const shown = status.lastFailover?.targetNodeName === node ? status.lastFailover.ageOfDataSeconds : undefined;
-    if ((shown ?? 0) * 1000 + UNSEEN_MS < lostMs)
-      this.#violated("data.loss-not-shown", guest.name, { node, lostMs, shown });
   }
 
   #resource({ name }: Writer): AnyResource | undefined {

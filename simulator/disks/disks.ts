@@ -28,6 +28,8 @@ export interface Writer {
   newest: Content;
   /** The highest number that it has used. An unplanned promotion sets `newest` back. */
   highest?: number;
+  /** It has run at two places with the same past. */
+  hasDiverged?: true;
   readonly restores: Restored[];
 }
 
@@ -105,6 +107,8 @@ export class Disks {
   names = 0;
   /** By host: how often it has got new, empty pools. */
   readonly emptied = new Map<string, number>();
+  /** By volume: the contents of recovery points that an administrator has discarded. */
+  readonly discarded = new Map<string, Content[]>();
   observer: DiskObserver | undefined;
   /** By `guest@node`, of its last process there. */
   readonly #open = new Map<string, OpenDisks>();
@@ -127,6 +131,7 @@ export class Disks {
       images: this.images,
       // The disks of a drill, and those of a clone that was never filled, hold no data of their own.
       onRemoved: (node, id, contents) => this.writerOf(id.vmid, node) && this.observer?.removed(node, id, contents),
+      onChange: () => this.migrations.changed(),
       onRestored: (...restore) => this.#restored(...restore),
     };
     for (const [name, service] of Object.entries(parts.scenario.services)) {
@@ -209,6 +214,11 @@ export class Disks {
     return [...this.writers.values()].find(
       ({ volumes, hosts }) => volumes[0]?.vmid === vmid && hosts?.includes(node) !== false,
     );
+  }
+
+  diverged(name: string): void {
+    const guest = this.writers.get(name);
+    if (guest !== undefined) guest.hasDiverged = true;
   }
 
   /** A clone has got its disks. From here on it is a guest like any other. */

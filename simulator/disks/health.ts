@@ -1,15 +1,19 @@
 import type { ApiLink } from "../api/api-link.ts";
 import type { Stage } from "../stage.ts";
 
-/**
- * For how long hosts and controllers have been without a fault. The rules on data ask nothing of a part that could not
- * know or act.
- */
+/** An agent has reported to a restored etcd, and the controllers have read it, within this time. */
+const REPORTED_MS = 30_000;
+
+/** For how long hosts and controllers have been without a fault. */
 export class Health {
   readonly #world: Stage;
   /** Virtual milliseconds of the last look that found a fault. */
   readonly #faultAt = new Map<string, number>();
   readonly #lives = new Map<string, number>();
+  /** The hosts that have not been healthy since the last restore of etcd. */
+  readonly #unreported = new Set<string>();
+  /** Virtual milliseconds. */
+  restoredAt = 0;
 
   constructor(world: Stage) {
     this.#world = world;
@@ -24,11 +28,21 @@ export class Health {
     };
     const leader = pods.find(({ leads }) => leads);
     note("control", leader !== undefined && isQuick(leader.link), leader?.life);
+    note(
+      "view",
+      pods.every(({ link }) => isQuick(link)),
+    );
+    if (time.now - this.restoredAt > REPORTED_MS && this.controls(REPORTED_MS))
+      for (const node of this.#unreported) if (this.isOnline(node, REPORTED_MS)) this.#unreported.delete(node);
     for (const host of nodes.values()) {
       const { name, agentRuns, link, life, goesDown } = host;
       note(`agent ${name}`, agentRuns && isQuick(link), life);
       note(`member ${name}`, !goesDown && !network.isUneven && this.#world.isMember(name));
-      note(`pool ${name}`, disks.pool(name).state === "Available" && !disks.sync.nearlyFull.has(name));
+      note(
+        `pool ${name}`,
+        disks.pool(name).state === "Available" && !disks.sync.nearlyFull.has(name),
+        disks.emptied.get(name),
+      );
       note(`link ${name}`, !disks.transfers.cut.has(name) && !disks.transfers.slow.has(name));
       const isSlow = disks.transfers.slow.has(name) && !disks.transfers.slowWhenFull.has(name);
       note(`differences ${name}`, !disks.transfers.cut.has(name) && !isSlow);
@@ -38,6 +52,30 @@ export class Health {
         !disks.transfers.reaches(name, other);
       note(`cable ${name}`, !disks.transfers.cut.has(name) && !this.#world.names.some(isApart));
     }
+  }
+
+  storeRestored(): void {
+    const { scenario, names, time } = this.#world;
+    this.restoredAt = time.now;
+    for (const node of names) if (scenario.nodes[node]?.joined) this.#unreported.add(node);
+  }
+
+  get isRestoreUnsettled(): boolean {
+    return this.#unreported.size > 0;
+  }
+
+  /** Within this time, the controllers had a bad connection to the API server. */
+  hasStaleView(ms: number): boolean {
+    return !this.#isWell("view", ms);
+  }
+
+  hasPool(node: string, ms: number): boolean {
+    return this.#isWell(`pool ${node}`, ms);
+  }
+
+  /** The host has been online with a working pool for so long. */
+  isKnown(node: string, ms: number): boolean {
+    return this.isOnline(node, ms) && this.hasPool(node, ms);
   }
 
   /** The controllers have led without a fault for so long. */
@@ -65,9 +103,10 @@ export class Health {
     return this.#isWell(`differences ${node}`, ms);
   }
 
-  /** Within this time, it could not send to some host that others could reach. */
-  isCut(node: string, ms: number): boolean {
-    return !this.#isWell(`cable ${node}`, ms);
+  /** Both hosts and the way between them have worked for so long. */
+  canSend(from: string, to: string, ms: number): boolean {
+    const works = (node: string) => this.serves(node, ms) && this.#isWell(`cable ${node}`, ms);
+    return works(from) && works(to) && this.getsDifferences(to, ms);
   }
 
   #isWell(part: string, ms: number): boolean {

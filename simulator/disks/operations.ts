@@ -1,8 +1,11 @@
 /** Operations of a scenario on pools, on the network for copies, and on the objects of replication. */
+
+import { volumeName } from "../../agent/storage/index.ts";
 import {
   DATA_LOSS_ANNOTATION,
   GUESTS,
   HA_RESOURCES,
+  RECOVERY_POINTS,
   REPLICATION_JOBS,
   REPLICATION_POLICIES,
 } from "../../crds/index.ts";
@@ -11,6 +14,7 @@ import { NAMESPACE } from "../cluster-objects.ts";
 import type { Op, ScenarioJob } from "../scenario.ts";
 import type { Stage } from "../stage.ts";
 import { jobName, jobSpec, POLICY_LABEL } from "./objects.ts";
+import { contentsOf } from "./pool.ts";
 
 const node = (op: Op): string => String(op.node);
 const guest = (op: Op): string => String(op.service);
@@ -48,6 +52,17 @@ const OPERATIONS: Readonly<Record<string, (op: Op, world: Stage) => void>> = {
   "policy.delete": (op, world) => remove(world, REPLICATION_POLICIES, guest(op)),
   "policy.unselect": (op, world) =>
     change(world, GUESTS, guest(op), { metadata: { labels: { [POLICY_LABEL]: null } } }),
+  /** Discards all RecoveryPoints, as their expiry would after a day's notice. */
+  "points.discard": (_, world) => {
+    const { api, disks } = world;
+    for (const { metadata, spec } of api.all(RECOVERY_POINTS)) {
+      const { kept } = disks.pool(spec.location.node, spec.location.storage).branches.get(spec.location.branch) ?? {};
+      if (kept === undefined) continue;
+      const volume = volumeName(kept.id);
+      disks.discarded.set(volume, [...(disks.discarded.get(volume) ?? []), ...contentsOf(kept)]);
+      change(world, RECOVERY_POINTS, metadata.name, { spec: { state: "Discarded" } });
+    }
+  },
   /** A person accepts the loss for which the guest waits. */
   "service.consent": (op, world) => {
     const { status } = world.api.peek(HA_RESOURCES, { namespace: NAMESPACE, name: guest(op) }) ?? {};

@@ -42,7 +42,9 @@ export class PoolAccess {
 
   async change(): Promise<Pool> {
     await this.agent.sleep(CHANGE_MS);
-    return this.read();
+    const pool = await this.read();
+    pool.world.onChange();
+    return pool;
   }
 
   /** The time that a copy of a volume takes. */

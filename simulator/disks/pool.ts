@@ -62,6 +62,8 @@ export interface PoolSurroundings {
   readonly images: Content[];
   /** A restore puts this content on the volume. @returns what the volume holds then */
   readonly onRestored: (node: string, volume: Volume, content: Content) => Content;
+  /** An agent changes a pool. The change completes even if this call kills the agent. */
+  readonly onChange: () => void;
   /** An agent has removed these data from a pool. */
   readonly onRemoved: (node: string, id: VolumeId, contents: readonly Content[]) => void;
 }

@@ -24,7 +24,7 @@ export class KernelWatchdog implements WatchdogDevice {
   /** When the end is looked at next. */
   #checksAtMs = Number.POSITIVE_INFINITY;
   #isBroken = false;
-  #brokeInThisBoot = false;
+  brokeInThisBoot = false;
   /** There is no such device any more. */
   isGone = false;
 
@@ -46,7 +46,7 @@ export class KernelWatchdog implements WatchdogDevice {
   set isBroken(isBroken: boolean) {
     if (this.#isBroken && !isBroken) this.#pet();
     this.#isBroken = isBroken;
-    this.#brokeInThisBoot ||= isBroken;
+    this.brokeInThisBoot ||= isBroken;
   }
 
   get isActive(): boolean {
@@ -60,7 +60,7 @@ export class KernelWatchdog implements WatchdogDevice {
 
   /** The keeper's own reset. It fails in a boot whose device has failed, so that faults reach the rules behind both. */
   resetHost(): void {
-    if (!this.#brokeInThisBoot && this.#defects.watchdogSlowness === undefined) this.#fires();
+    if (!this.brokeInThisBoot && this.#defects.watchdogSlowness === undefined) this.#fires();
   }
 
   /** For an owner of its own: a keeper, whose descriptors the kernel closes when it dies. */
@@ -93,7 +93,7 @@ export class KernelWatchdog implements WatchdogDevice {
 
   /** The host starts anew. */
   reset(): void {
-    this.#brokeInThisBoot = this.#isBroken;
+    this.brokeInThisBoot = this.#isBroken;
     this.#isActive = false;
     this.#letter = false;
     this.#timeoutMs = DEFAULT_SECONDS * 1000;

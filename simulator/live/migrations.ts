@@ -39,19 +39,26 @@ export class Migrations {
   readonly peers = new Map<string, Peer>();
   /** Carries out an operation of a scenario after so many milliseconds, unless `isOff` by then. */
   inject: (op: Op, afterMs?: number, isOff?: () => boolean) => void = () => undefined;
+  /** The API writes and storage calls since the last `change.at`. */
+  changes = 0;
   #waiting: Op[] = [];
   #repairs = 0;
 
   /** @returns false when the operation waits for no step */
   operate(op: Op): boolean {
     if (op.op === "repair") [this.#waiting, this.#repairs] = [[], this.#repairs + 1];
-    const waits = op.op === "migration.at" || op.op === "volume.at" || op.op === "sync.at";
+    if (op.op === "change.at") this.changes = 0;
+    const waits = /^(migration|volume|sync|change)\.at$/.test(op.op);
     if (waits) this.#waiting.push(op);
     return waits;
   }
 
+  changed(): void {
+    this.reached(++this.changes, { source: "", target: "" }, "change.at");
+  }
+
   /** Lets the faults strike that wait for this step. */
-  reached(step: string, { source, target }: Pick<Move, "source" | "target">, name = "migration.at"): void {
+  reached(step: string | number, { source, target }: Pick<Move, "source" | "target">, name = "migration.at"): void {
     const due = this.#waiting.filter((op) => op.op === name && op.step === step);
     this.#waiting = this.#waiting.filter((op) => !due.includes(op));
     const repairs = this.#repairs;

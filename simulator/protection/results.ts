@@ -24,11 +24,12 @@ import type { KubeObject } from "../../kube/index.ts";
 import { change } from "../administration.ts";
 import type { StoreWrite } from "../api/memory-api.ts";
 import { NAMESPACE } from "../cluster-objects.ts";
-import type { DataRules, Violated } from "../disks/data-rules.ts";
+import type { DataRules } from "../disks/data-rules.ts";
 import type { Restored, Writer } from "../disks/disks.ts";
 import { parseImage } from "../disks/images.ts";
 import type { Volume } from "../disks/pool.ts";
 import { type Content, includes, isOneMoment, numberOf } from "../disks/records.ts";
+import type { Judge } from "../judge.ts";
 import type { Stage } from "../stage.ts";
 
 type Data = readonly Pick<Volume, "id" | "content">[];
@@ -39,16 +40,16 @@ const WRITTEN_WITHIN_MS = 10_000;
 export class Results {
   readonly #world: Stage;
   readonly #rules: DataRules;
-  readonly #violated: Violated;
+  readonly #judge: Judge;
   /** By the kind and the name of an object: its guest's newest record when it was first created. */
   readonly #asked = new Map<string, Content>();
   /** Completed restores, until the guest has written again. */
   readonly #promised = new Map<Writer, Restored & { readonly at: number }>();
 
-  constructor(world: Stage, rules: DataRules, violated: Violated) {
+  constructor(world: Stage, rules: DataRules, judge: Judge) {
     this.#world = world;
     this.#rules = rules;
-    this.#violated = violated;
+    this.#judge = judge;
   }
 
   written({ type, before, after }: StoreWrite): void {
@@ -97,7 +98,7 @@ export class Results {
       if (this.#world.isAtPeer(guest.name)) continue;
       const { health } = this.#rules;
       if (health.serves(node, time.now - at) && health.isOnline(node, time.now - at))
-        this.#violated("status.restore-undone", guest.name, { node, record: record.number });
+        this.#judge.check("status.restore-undone", guest.name, { node, record: record.number });
     }
   }
 
@@ -113,7 +114,7 @@ export class Results {
     // The object of a snapshot that was found on the disks is newer than its data.
     const isOld = numberOf(data[0]?.content) < asked && metadata.annotations?.[FOUND_ANNOTATION] === undefined;
     if (data.length < volumes.length || !isOneMoment(data) || isOld)
-      this.#violated("status.snapshot-false", spec.guestName, { node, name: metadata.name, asked, ...shown(data) });
+      this.#judge.check("status.snapshot-false", spec.guestName, { node, name: metadata.name, asked, ...shown(data) });
   }
 
   #backupCompleted(backup: Backup, newest: Content): void {
@@ -124,7 +125,7 @@ export class Results {
     if (data.length === 0 && spec.id !== undefined) return;
     const isOld = numberOf(data[0]?.content) < asked && findCondition(backup, "Ready")?.reason !== "Found";
     if (!this.#isOfTime(data, status?.dataTime) || isOld)
-      this.#violated("status.backup-false", spec.guestName, { name: metadata.name, asked, ...shown(data) });
+      this.#judge.check("status.backup-false", spec.guestName, { name: metadata.name, asked, ...shown(data) });
   }
 
   /**
@@ -158,13 +159,13 @@ export class Results {
     const guest = disks.writers.get(name);
     if (guest === undefined) return;
     const restore = guest.restores.findLast(({ record }) => sources.includes(record.previous));
-    if (restore === undefined) this.#violated("status.restore-false", name, { node });
+    if (restore === undefined) this.#judge.check("status.restore-false", name, { node });
     if (restore === undefined || restore !== guest.restores.at(-1) || restore.node !== node || !this.#isSteady(node))
       return;
     this.#promised.set(guest, { ...restore, at: time.now });
     if (guest.newest !== restore.record || guests.nodesOf(name).length > 0) return;
     if (disks.at(node).startable(guest.volumes)?.content !== restore.record)
-      this.#violated("status.restore-false", name, { node });
+      this.#judge.check("status.restore-false", name, { node });
     // Its copies must get it, like the last writes before an orderly stop.
     this.#rules.stopped(guest, node);
   }
@@ -174,7 +175,7 @@ export class Results {
     const { name } = metadata;
     const data = this.#volumesOf(guest);
     if (this.#isSteady(status?.nodeName ?? "") && !this.#isOfTime(data, status?.source?.dataTime))
-      this.#violated("status.clone-false", name, { node: status?.nodeName, ...shown(data) });
+      this.#judge.check("status.clone-false", name, { node: status?.nodeName, ...shown(data) });
     if (data.length === 0 || metadata.labels?.[DRILL_LABEL] !== undefined || this.#world.disks.writers.has(name))
       return;
     this.#world.disks.addWriter(name, data, [...this.#world.nodes.keys()]);
@@ -190,7 +191,7 @@ export class Results {
     if (clone !== undefined && !(this.#isSteady(node) && this.#rules.health.controls(WRITTEN_WITHIN_MS))) return;
     const data = clone === undefined ? [] : this.#volumesOf(clone);
     if (!this.#world.guests.runsOn(name, node) || !this.#isOfTime(data, clone?.status?.source?.dataTime))
-      this.#violated("status.drill-false", spec.guestName, { node, name: metadata.name, ...shown(data) });
+      this.#judge.check("status.drill-false", spec.guestName, { node, name: metadata.name, ...shown(data) });
   }
 
   /**

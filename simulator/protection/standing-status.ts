@@ -25,10 +25,10 @@ import {
 } from "../../crds/index.ts";
 import { LEASES } from "../../kube/index.ts";
 import { NAMESPACE } from "../cluster-objects.ts";
-import type { Violated } from "../disks/data-rules.ts";
 import type { Writer } from "../disks/disks.ts";
 import type { Health } from "../disks/health.ts";
 import { missingSpan } from "../disks/records.ts";
+import type { Judge } from "../judge.ts";
 import type { Stage } from "../stage.ts";
 
 interface Untruth {
@@ -49,15 +49,15 @@ const SLACK_MS = 10_000;
 export class StandingStatus {
   readonly #world: Stage;
   readonly #health: Health;
-  readonly #violated: Violated;
+  readonly #judge: Judge;
   /** When each untruth was first seen. */
   #since = new Map<string, number>();
   #checkedAt = 0;
 
-  constructor(world: Stage, health: Health, violated: Violated) {
+  constructor(world: Stage, health: Health, judge: Judge) {
     this.#world = world;
     this.#health = health;
-    this.#violated = violated;
+    this.#judge = judge;
   }
 
   /** Call it every second. */
@@ -74,7 +74,7 @@ export class StandingStatus {
       const key = `${kind} ${subject} ${shown.node} ${shown.name}`;
       const since = before.get(key) ?? time.now;
       this.#since.set(key, since);
-      if (time.now - since >= withinMs) this.#violated(kind, subject, shown);
+      this.#judge.check(kind, subject, time.now - since >= withinMs && shown);
     }
   }
 
@@ -95,7 +95,7 @@ export class StandingStatus {
     const isUpdated = api.all(REPLICATION_JOBS).some(({ spec }) => spec.guestName === guest.name);
     if (!isUpdated && lacksMs > SLACK_MS) return [{ ...untruth, withinMs: OBJECTS_KNOWN_MS }];
     const limitMs = (resource?.spec.maxDataAgeSeconds ?? Infinity) * 1000 + SLACK_MS;
-    const isTooOld = lacksMs > limitMs && this.#areClocksRight();
+    const isTooOld = lacksMs > limitMs;
     return lacksMs === Infinity || isTooOld ? [{ ...untruth, withinMs: DISKS_KNOWN_MS }] : [];
   }
 
@@ -124,7 +124,7 @@ export class StandingStatus {
       const guest = writers.find(({ name }) => name === subject);
       if (guest === undefined || outcome !== "Recovered") return [];
       const lacksMs = this.#lacksMs(guest, node);
-      const isOlder = lacksMs > (says ?? Infinity) * 1000 + SLACK_MS && this.#areClocksRight();
+      const isOlder = lacksMs > (says ?? Infinity) * 1000 + SLACK_MS;
       const untruth = { kind: "status.forecast-false", subject, shown: { node, lacksMs, says } };
       return lacksMs === Infinity || isOlder ? [{ ...untruth, withinMs: DISKS_KNOWN_MS }] : [];
     });
@@ -153,9 +153,5 @@ export class StandingStatus {
     if (newest && this.#world.disks.sync.clones.get(`${name}@${node}`)?.disks[0]?.content === newest) return 0;
     const data = this.#world.disks.at(node).startable(volumes);
     return data === undefined ? Infinity : missingSpan(data.content, newest);
-  }
-
-  #areClocksRight(): boolean {
-    return [...this.#world.nodes.values()].every(({ wallOffset }) => wallOffset === 0);
   }
 }

@@ -69,8 +69,8 @@ export class BoundedLoss {
         )
           state.idleAt = time.now;
         const delayMs = Math.min(this.#lagMs(guest, path), time.now - Math.max(state.idleAt, state.faultAt));
-        if (state.isChecked && delayMs > limitMs(path))
-          cluster.invariants.violated(`loss.${path.kind}-delayed`, guest.name, { nodes: path.nodes, delayMs });
+        const late = delayMs > limitMs(path) && { nodes: path.nodes, delayMs };
+        if (state.isChecked) cluster.judge.check(`loss.${path.kind}-delayed`, guest.name, late);
       }
     }
     this.#states = states;

@@ -1,8 +1,7 @@
 /**
  * The safety rules that span two sites. A failure becomes an event of class `violation`:
  *
- * - guest.runs-twice: at both sites. It does not count after a confirmation that was false and that the promoting site
- *   could not disprove.
+ * - guest.runs-twice: at both sites.
  * - data.promotion-loses: a planned promotion made a site active whose disks lack records.
  * - status.restored-at-standby: a restore in place is Completed at a standby, where the next mirror run undoes it.
  */
@@ -10,20 +9,21 @@ import { findCondition, GUEST_MIRRORS, type GuestMirror, RESTORES, type Restore 
 import type { StoreWrite } from "../api/memory-api.ts";
 import { numberOf } from "../disks/records.ts";
 import type { World } from "../world.ts";
-import { openPromotions, type Sites } from "./sites.ts";
+import { boundNode, openPromotions, type Sites } from "./sites.ts";
 
 /** Agents that can reach each other have done so within this time. */
 const CONNECTED_MS = 15_000;
 
 export class MirrorRules {
   readonly #sites: Sites;
-  /** Guests of an unplanned promotion that was open while the peer had power and could not be heard. */
+  /** Guests of an unplanned promotion that was open while the peer had power and was unreachable, until one follows. */
   readonly #falselyConfirmed = new Set<string>();
   /** Guests whose epoch was raised without a handover, until that site is active. */
   readonly #seized = new Set<string>();
   /** By guest: the restarted primary that an unplanned promotion has released from its wait for the peer. */
   readonly #released = new Map<string, World>();
-  #disconnectedAt = 0;
+  /** By host: when its agent last could not reach the other site. */
+  readonly #disconnectedAt = new Map<string, number>();
 
   constructor(sites: Sites) {
     this.#sites = sites;
@@ -31,8 +31,7 @@ export class MirrorRules {
 
   /** After a restart of all its hosts, a primary starts nothing until the peer has answered. */
   awaitsPeer(cluster: World, guest: string): boolean {
-    const sites = this.#sites;
-    return waitsForPeer(sites.record(cluster, guest)) && sites.time.now - this.#disconnectedAt < CONNECTED_MS;
+    return waitsForPeer(this.#sites.record(cluster, guest)) && !this.#areConnected([...this.#disconnectedAt.keys()]);
   }
 
   /** The administrator has accepted that the guest starts here without what it wrote at the peer. */
@@ -45,14 +44,17 @@ export class MirrorRules {
     const sites = this.#sites;
     const { clusters, link, time } = sites;
     const hosts = [...clusters.values()].flatMap(({ nodes }) => [...nodes.values()]);
-    if (!link.isUp || hosts.some((host) => !host.agentRuns || (host.link.state.cut && !host.link.state.isServerAlone)))
-      this.#disconnectedAt = time.now;
-    if (time.now - this.#disconnectedAt >= CONNECTED_MS) return;
+    for (const host of hosts) {
+      const isConnected = link.isUp && host.agentRuns && (!host.link.state.cut || host.link.state.isServerAlone);
+      if (!isConnected && sites.scenario.nodes[host.name]?.joined) this.#disconnectedAt.set(host.name, time.now);
+    }
     for (const cluster of clusters.values()) {
       if (![...sites.peerOf(cluster).nodes.values()].some(({ power }) => power)) continue;
       for (const { spec } of openPromotions(cluster))
         for (const guest of spec.type === "Unplanned" ? (spec.guestNames ?? []) : []) {
           const record = sites.record(cluster, guest);
+          const ends = [record?.status?.nodeNames?.[0], boundNode(sites.peerOf(cluster), guest)];
+          if (this.#areConnected(ends)) continue;
           // The confirmation also releases a former primary that has restarted.
           if (record?.status?.phase !== "Active" || (waitsForPeer(record) && cluster.isAtPeer(guest)))
             this.#falselyConfirmed.add(guest);
@@ -65,10 +67,8 @@ export class MirrorRules {
     for (const guest of sites.guests.onSeveral) {
       const nodes = sites.guests.nodesOf(guest).filter((node) => !sites.clusterOf(node).host(node).isFrozen);
       if (new Set(nodes.map((node) => sites.clusterOf(node))).size < 2) continue;
-      const excuse = this.#falselyConfirmed.has(guest) && { because: "the peer was confirmed to be off, and was not" };
-      sites.primaryOf(guest).invariants.violated("guest.runs-twice", guest, { nodes, ...excuse });
-      // With two writers, no rule on data can tell which records are the newest.
-      sites.time.stop();
+      const isFalselyConfirmed = this.#falselyConfirmed.has(guest);
+      sites.primaryOf(guest).judge.check("guest.runs-twice", guest, { nodes, isFalselyConfirmed });
     }
   }
 
@@ -81,7 +81,12 @@ export class MirrorRules {
     const completes = status?.phase === "Completed" && (before as Restore | undefined)?.status?.phase !== "Completed";
     const guest = status?.guestName ?? "";
     if (completes && spec.inPlace && this.#sites.record(cluster, guest)?.status?.phase === "Following")
-      cluster.invariants.violated("status.restored-at-standby", guest, { restore: metadata.name });
+      cluster.judge.check("status.restored-at-standby", guest, { restore: metadata.name });
+  }
+
+  #areConnected(nodes: readonly (string | undefined)[]): boolean {
+    const { now } = this.#sites.time;
+    return nodes.every((node) => node !== undefined && now - (this.#disconnectedAt.get(node) ?? 0) >= CONNECTED_MS);
   }
 
   #recordWritten(cluster: World, before: GuestMirror | undefined, after: GuestMirror): void {
@@ -94,6 +99,7 @@ export class MirrorRules {
     if (isUnplanned && waitsForPeer(before) && !waitsForPeer(after)) this.#released.set(name, cluster);
     if (phase === before?.status?.phase && epoch === before?.status?.epoch) return;
     if (this.#released.get(name) === cluster) this.#released.delete(name);
+    if (phase === "Following") this.#falselyConfirmed.delete(name);
     cluster.env("mirror.phase", { subject: name, role, phase, epoch });
     const peerEpoch = sites.record(sites.peerOf(cluster), name)?.status?.epoch ?? 0;
     if (phase === "Promoting" && epoch > peerEpoch) this.#seized.add(name);
@@ -104,9 +110,8 @@ export class MirrorRules {
     const { content } = sites.disks.at(holder).startable(guest.volumes) ?? {};
     // The administrator has accepted the loss.
     if (this.#seized.delete(name) || isUnplanned) guest.newest = content;
-    if (content === guest.newest) return;
     const shown = { node: holder, has: numberOf(content), newest: numberOf(guest.newest) };
-    cluster.invariants.violated("data.promotion-loses", name, shown);
+    cluster.judge.check("data.promotion-loses", name, content !== guest.newest && shown);
   }
 }
 

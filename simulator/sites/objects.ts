@@ -28,6 +28,8 @@ export async function pair(sites: Sites): Promise<void> {
  */
 export function createMirrors(sites: Sites, [guest, ...rest] = mirroredGuests(sites)): void {
   if (guest === undefined) return;
+  const fromMs = (sites.scenario.services[guest]?.mirror?.from ?? 0) * 1000;
+  if (sites.time.now < fromMs) return void sites.time.at(fromMs, () => createMirrors(sites, [guest, ...rest]));
   createMirror(sites, guest);
   const poll = () => {
     const vmid = sites.record(sites.peerOf(homeOf(sites, guest)), guest)?.status?.vmid;

@@ -6,10 +6,11 @@ import { MIRRORS, PROMOTIONS, REPLICATION_JOBS } from "../../crds/index.ts";
 import { QuorateError } from "../../lib/errors.ts";
 import { change, create, remove } from "../administration.ts";
 import { NAMESPACE } from "../cluster-objects.ts";
+import { type Cast, castOf, STANDBY_ROLES } from "../roles.ts";
 import type { Op } from "../scenario.ts";
 import type { World } from "../world.ts";
 import { createMirror, homeOf } from "./objects.ts";
-import { boundNode, mirroredGuests, openPromotions, type Sites, siteName } from "./sites.ts";
+import { mirroredGuests, openPromotions, type Sites, siteName } from "./sites.ts";
 
 type Operation = (op: Op, cluster: World, sites: Sites) => void;
 
@@ -49,9 +50,7 @@ const OPERATIONS: Readonly<Record<string, Operation>> = {
   },
 };
 
-/** @returns the operation with its roles resolved */
-export function operate(given: Op, sites: Sites): Op {
-  const op = withRoles(given, sites);
+export function operate(op: Op, sites: Sites): void {
   const cluster = clusterFor(op, sites);
   const operation = Object.hasOwn(OPERATIONS, op.op) ? OPERATIONS[op.op] : undefined;
   if (op.op === "repair") repair(op, sites);
@@ -60,27 +59,17 @@ export function operate(given: Op, sites: Sites): Op {
     if (op.op !== "during") cluster.env("inject", { class: "input", cmd: op });
     operation(op, cluster, sites);
   }
-  return op;
 }
 
-/** Guests move, so an operation with a `service` may name hosts and sites by their present role for that guest. */
-function withRoles(op: Op, sites: Sites): Op {
-  if (typeof op.service !== "string") return op;
-  const primary = sites.primaryOf(op.service);
+export function castAtSites(sites: Sites, guest: string): Cast {
+  const primary = sites.primaryOf(guest);
   const standby = sites.peerOf(primary);
-  const host = boundNode(primary, op.service) ?? primary.names[0];
-  const others = primary.names.filter((node) => node !== host);
-  const volumes = sites.disks.writers.get(op.service)?.volumes ?? [];
-  const copy = others.find((node) => sites.disks.at(node).startable(volumes) !== undefined) ?? others[0] ?? host;
-  const roles: Readonly<Record<string, string | undefined>> = {
-    host,
-    copy,
-    spare: others.find((node) => node !== copy) ?? copy,
-    receiver: sites.record(standby, op.service)?.status?.nodeNames?.[0] ?? standby.names[0],
-    primary: siteName(primary),
-    standby: siteName(standby),
+  return {
+    ...castOf(primary, guest),
+    ...castOf(standby, guest, STANDBY_ROLES, sites.record(standby, guest)?.status?.nodeNames?.[0] ?? ""),
+    $primary: siteName(primary),
+    $standby: siteName(standby),
   };
-  return JSON.parse(JSON.stringify(op).replaceAll(/\$(\w+)/g, (text, role: string) => roles[role] ?? text)) as Op;
 }
 
 function clusterFor(op: Op, sites: Sites): World {

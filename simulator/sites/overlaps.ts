@@ -107,8 +107,8 @@ function pairsOf(operations: readonly Operation[]): Pair[] {
   return operations.flatMap((one, i) => operations.slice(i + 1).map((other): Pair => `${one}+${other}`));
 }
 
-export function addCounts(sum: PairCounts, counts: PairCounts): void {
-  for (const [pair, count] of Object.entries(counts) as [Pair, number][]) sum[pair] = (sum[pair] ?? 0) + count;
+export function addCounts(sum: Record<string, number>, counts: Readonly<Record<string, number>>): void {
+  for (const [key, count] of Object.entries(counts)) sum[key] = (sum[key] ?? 0) + count;
 }
 
 /** The counts as a triangular table, followed by the pairs that have none. */

@@ -77,7 +77,8 @@ export class Progress {
   }
 
   injected({ op, service, state }: Op): void {
-    if (op === "guest.shutdown" || (op === "service.want" && state !== "started")) this.#stopped.add(String(service));
+    if (op === "guest.shutdown" || op === "service.stop" || (op === "service.want" && state !== "started"))
+      this.#stopped.add(String(service));
   }
 
   /** Call it every second. */
@@ -92,8 +93,7 @@ export class Progress {
     for (const { kind, cluster, guest, shown } of stalls) {
       const since = this.#stalledSince.get(`${kind} ${guest}`) ?? time.now;
       stalledSince.set(`${kind} ${guest}`, since);
-      if (time.now - since > LIMITS_MS[kind])
-        cluster.invariants.violated(kind, guest, { ...shown, since: since / 1000 });
+      cluster.judge.check(kind, guest, time.now - since > LIMITS_MS[kind] && { ...shown, since: since / 1000 });
     }
     this.#stalledSince = stalledSince;
   }
@@ -103,13 +103,12 @@ export class Progress {
     const message = after && failureOf?.(after as never);
     if (message === undefined || (before && failureOf?.(before as never)) === message) return;
     if (/time(d )?out/i.test(message) && this.#sites.time.now - this.#faultAt > AFTERMATH_MS)
-      cluster.invariants.violated("progress.timed-out", after?.metadata.name ?? "", { message });
+      cluster.judge.check("progress.timed-out", after?.metadata.name ?? "", { message });
   }
 
   /** Nothing fails any more, and there was time to recover. */
   settled(): void {
-    for (const { kind, cluster, guest, shown = {} } of this.#remaining())
-      cluster.invariants.violated(kind, guest, shown);
+    for (const { kind, cluster, guest, shown = {} } of this.#remaining()) cluster.judge.check(kind, guest, shown);
   }
 
   #remaining(): Finding[] {
@@ -134,7 +133,7 @@ export class Progress {
 
   #isDown({ guests, scenario, invariants, dataRules }: World, guest: string): boolean {
     const isWanted = scenario.services[guest]?.want === "started" && !this.#stopped.has(guest);
-    const needsPerson = invariants.stateOf(guest) === "Error" || dataRules.excuse(guest) !== undefined;
+    const needsPerson = invariants.stateOf(guest) === "Error" || dataRules.lacksData(guest);
     return isWanted && guests.nodesOf(guest).length === 0 && !needsPerson;
   }
 

@@ -6,11 +6,9 @@ import { readdirSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { LONG } from "../../lib/testing/long.ts";
-import { Random } from "../random.ts";
 import { parseScenario, readScenario, type Scenario } from "../scenario.ts";
 import { untilViolation } from "../testing/thread.ts";
 import { overlapTable, PAIRS } from "./overlaps.ts";
-import { randomSiteWorld } from "./random-sites.ts";
 
 const FOLDER = join(import.meta.dirname, "scenarios");
 
@@ -43,12 +41,7 @@ for (const [defect, ops, kind] of LONG ? PLANTED : []) {
   });
 }
 
-test("random worlds prefer a pair of operations that has not overlapped", () => {
+test("the table names the pairs of operations that have not overlapped", () => {
   const seen = Object.fromEntries(PAIRS.filter((pair) => !pair.includes("Drill")).map((pair) => [pair, 5]));
-  const drills = (counts: object) => {
-    const worlds = Array.from({ length: 100 }, (_, i) => randomSiteWorld(new Random(1, i), counts));
-    return JSON.stringify(worlds).split("drill.run").length;
-  };
-  assert.ok(drills(seen) > 1.5 * drills({}));
   assert.match(overlapTable({ ...seen, "Start+Drill": 1 }), /^never overlapped: Stop\+Drill, Failover\+Drill/m);
 });

@@ -10,22 +10,21 @@ import { Disks } from "../disks/disks.ts";
 import { Guests } from "../guests.ts";
 import { Random } from "../random.ts";
 import { Recorder, type SimEvent } from "../recorder.ts";
+import { Roles } from "../roles.ts";
 import type { Op, Scenario } from "../scenario.ts";
+import { Script } from "../script.ts";
 import { VirtualTime } from "../virtual-time.ts";
 import { World } from "../world.ts";
 import { BoundedLoss } from "./bounded-loss.ts";
 import { SiteLink } from "./link.ts";
 import { MirrorRules } from "./mirror-rules.ts";
 import { createMirrors, pair } from "./objects.ts";
-import { operate } from "./operations.ts";
+import { castAtSites, operate } from "./operations.ts";
 import { Overlaps } from "./overlaps.ts";
 import { Progress } from "./progress.ts";
 import { BEHIND_PEER_MS, clockError, newestOn, type Sites } from "./sites.ts";
 
 const CHECK_MS = 1_000;
-/** From the last fault to the first check whether the run can end. */
-const RECOVERY_MS = 25_000;
-const RECHECK_MS = 5_000;
 
 export function hasSites({ nodes }: Scenario): boolean {
   return Object.values(nodes).some(({ site }) => site !== undefined);
@@ -40,6 +39,8 @@ export class SiteWorld implements Sites {
   readonly link: SiteLink;
   readonly clusters = new Map<string, World>();
   readonly overlaps = new Overlaps(this);
+  readonly script: Script = new Script(this);
+  readonly #roles = new Roles((guest) => castAtSites(this, guest));
   readonly #mirrorRules = new MirrorRules(this);
   readonly #boundedLoss = new BoundedLoss(this);
   readonly #progress = new Progress(this, this.#boundedLoss);
@@ -69,12 +70,12 @@ export class SiteWorld implements Sites {
       storageOf: (id, node) => rules(node).storageOf(id, node),
       isSuperseded: ({ name }, node) => world.clusterOf(node).isAtPeer(name),
       starts: (guest, node) => {
-        // With a history at each site, no rule on data can tell which records are the newest.
-        if (world.#mirrorRules.isReleased(world.clusterOf(node), guest.name)) world.time.stop();
-        else rules(node).starts(guest, node);
+        if (world.#mirrorRules.isReleased(world.clusterOf(node), guest.name)) disks.diverged(guest.name);
+        rules(node).starts(guest, node);
       },
       resumes: (guest, node) => rules(node).resumes(guest, node),
       plugged: (guest, node, id) => rules(node).plugged(guest, node, id),
+      wrote: (guest, node) => rules(node).wrote(guest, node),
       stopped: (guest, node) => rules(node).stopped(guest, node),
       lacksDisks: (guest, node) => rules(node).lacksDisks(guest, node),
       removed: (node, ...removal) => rules(node).removed(node, ...removal),
@@ -111,24 +112,38 @@ export class SiteWorld implements Sites {
     return rank(second) > rank(first) ? second : first;
   }
 
-  inject(op: Op): void {
-    this.#progress.injected(operate(op, this));
+  get isWell(): boolean {
+    return [...this.clusters.values()].every(({ isWell }) => isWell) && this.#progress.isComplete;
+  }
+
+  hasRecovered(op: Op): boolean {
+    return [...this.clusters.values()].every((cluster) => cluster.hasRecovered(this.#roles.resolve(op)));
+  }
+
+  settling(): void {
+    for (const cluster of this.clusters.values()) cluster.settling();
+  }
+
+  settled(): void {
+    for (const cluster of this.clusters.values()) cluster.settled();
+    this.#progress.settled();
+  }
+
+  inject(given: Op): void {
+    const op = this.#roles.resolve(given);
+    operate(op, this);
+    this.#progress.injected(op);
     this.#mirrorRules.check();
     this.#boundedLoss.check();
   }
 
   async run({ untilViolation = false } = {}): Promise<SimEvent[]> {
     const { time, scenario, clusters } = this;
-    const { batches, endTime, settledAt } = scenario;
-    for (const { at, ops } of batches) for (const op of ops) time.at(at * 1000, () => this.inject(op));
-    if (settledAt !== undefined) {
-      const lastFault = batches.findLast(({ ops }) => ops.some(({ op }) => op !== "repair"))?.at ?? 0;
-      time.at(lastFault * 1000 + RECOVERY_MS, () => this.#endWhenRecovered(settledAt * 1000, false));
-    }
+    this.script.begin();
     for (const cluster of clusters.values()) cluster.begin();
     createMirrors(this);
     this.#check();
-    await time.runUntil(endTime * 1000, () => {
+    await time.runUntil(scenario.endTime * 1000, () => {
       for (const cluster of clusters.values()) cluster.afterEvent();
       this.#mirrorRules.afterEvent();
       this.overlaps.afterEvent();
@@ -184,20 +199,6 @@ export class SiteWorld implements Sites {
     this.#boundedLoss.check();
     this.#progress.check();
     this.time.after(CHECK_MS, () => this.#check());
-  }
-
-  /** Sites that stay healthy show nothing new, so the run ends early. */
-  #endWhenRecovered(deadline: number, wasRecovered: boolean): void {
-    const { time, clusters } = this;
-    const isRecovered = [...clusters.values()].every(({ isWell }) => isWell) && this.#progress.isComplete;
-    for (const { invariants } of clusters.values()) if (deadline - time.now <= 4 * RECHECK_MS) invariants.settling();
-    if (!(isRecovered && wasRecovered) && time.now < deadline)
-      return void time.at(Math.min(deadline, time.now + RECHECK_MS), () =>
-        this.#endWhenRecovered(deadline, isRecovered),
-      );
-    for (const { invariants } of clusters.values()) invariants.settled();
-    this.#progress.settled();
-    time.stop();
   }
 }
 

@@ -16,25 +16,24 @@ import {
 import { NAMESPACE } from "../cluster-objects.ts";
 import type { Writer } from "../disks/disks.ts";
 import { type Content, numberOf } from "../disks/records.ts";
+import type { Judge } from "../judge.ts";
 import type { Stage } from "../stage.ts";
 import { isFlushed } from "./links.ts";
-
-type Violated = (kind: string, subject: string, shown: Readonly<Record<string, unknown>>) => void;
 
 const SHOWN_WITHIN_MS = 5_000;
 
 export class SyncRules {
   readonly #world: Stage;
-  readonly #violated: Violated;
+  readonly #judge: Judge;
   /** By guest: the session that was last written as InSync. One that a restore brings back does not count. */
   readonly #recorded = new Map<string, string | undefined>();
   /** By guest: the session that was in sync when its last start was recorded. */
   readonly #atStart = new Map<string, string | undefined>();
   #hasSessions = false;
 
-  constructor(world: Stage, violated: Violated) {
+  constructor(world: Stage, judge: Judge) {
     this.#world = world;
-    this.#violated = violated;
+    this.#judge = judge;
   }
 
   guestWritten(before: Guest, after: Guest): void {
@@ -78,8 +77,8 @@ export class SyncRules {
     if (record?.state !== "InSync" || record.id !== this.#recorded.get(name)) return;
     const [disk] = this.#world.disks.sync.clones.get(`${name}@${record.targetNodeName}`)?.disks ?? [];
     const has = isFlushed(newest) ? disk?.flushed : disk?.content;
-    if (has !== newest)
-      this.#violated("sync.write-missing", name, { node, has: numberOf(has), newest: numberOf(newest) });
+    const shown = { node, has: numberOf(has), newest: numberOf(newest) };
+    this.#judge.check("sync.write-missing", name, has !== newest && shown);
   }
 
   /** What the guest could have started from on a target that was in sync, and has not rebooted. */
@@ -96,7 +95,7 @@ export class SyncRules {
     const key = { namespace: NAMESPACE, name };
     if (api.peek(GUESTS, key)?.status?.synchronous === undefined) return;
     const violated = () =>
-      this.#violated("sync.false-claim", name, { node, has: numberOf(content), newest: numberOf(newest) });
+      this.#judge.check("sync.false-claim", name, { node, has: numberOf(content), newest: numberOf(newest) });
     const { command, lastFailover: before } = api.peek(HA_RESOURCES, key)?.status ?? {};
     if (command?.data?.newest && api.peek(GUESTS, key)?.status?.synchronous?.targetNodeName === node) violated();
     time.after(SHOWN_WITHIN_MS, () => {

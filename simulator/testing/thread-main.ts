@@ -2,7 +2,8 @@
 import { parentPort } from "node:worker_threads";
 import { makeWorld } from "../make-world.ts";
 import type { Scenario } from "../scenario.ts";
-import { firstViolation, search } from "../search.ts";
+import { play } from "../search/play.ts";
+import { search } from "../search/search.ts";
 import { simulate, World } from "../world.ts";
 
 /** Longer than the proof of a fence takes. */
@@ -25,7 +26,7 @@ async function untilViolation(scenario: Scenario) {
   return (await makeWorld(scenario)).run({ untilViolation: true });
 }
 
-const jobs = { simulate, simulateWithBound, untilViolation, firstViolation, search };
+const jobs = { simulate, simulateWithBound, untilViolation, play, search };
 export type Jobs = typeof jobs;
 
 parentPort?.on("message", async ({ name, argument }: { name: keyof Jobs; argument: never }) => {

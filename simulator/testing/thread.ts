@@ -27,4 +27,4 @@ export const simulate = inThread("simulate");
 export const simulateWithBound = inThread("simulateWithBound");
 export const search = inThread("search");
 export const untilViolation = inThread("untilViolation");
-export const firstViolation = inThread("firstViolation");
+export const play = inThread("play");

@@ -4,13 +4,13 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { DATA_DEFECTS } from "./disks/data-defects.ts";
-import { worldOf } from "./search.ts";
-import { firstViolation } from "./testing/thread.ts";
+import { DATA_DEFECTS } from "../disks/data-defects.ts";
+import { play } from "../testing/thread.ts";
+import { kindFor } from "./search.ts";
+import { randomPlan } from "./swarm.ts";
 
 const SEED = Number(process.env.SEED ?? 1);
-/** Some minutes. */
-const MOST_WORLDS = 150;
+const MOST_WORLDS = 400;
 
 /** Each defect, and the violation that must show it. */
 const PLANTED = [
@@ -23,21 +23,20 @@ const PLANTED = [
   ["last-difference-unknown", /^data\.(not-newest|unused)/],
   ["copy-seems-newer", /^data\.(too-old|loss-not-shown)/],
   ["no-last-difference", /^data\.not-sent/],
+  ["ledger-forgotten", /^(guest\.runs-twice|data\.(not-newest|too-old|loss-not-shown))/],
 ] as const;
 
 for (const [defect, kind] of PLANTED) {
   test(`the search finds ${defect} by ${kind.source}`, async (t) => {
     const before = process.cpuUsage();
     for (let index = 0; index < MOST_WORLDS; index += 1) {
-      const violation = await firstViolation(worldOf(SEED, index, defect));
+      const plan = randomPlan(kindFor(defect), SEED, index);
+      const { violation } = await play({ ...plan, defect });
       if (violation === undefined || !kind.test(violation.kind)) continue;
       const { user, system } = process.cpuUsage(before);
       const seconds = Math.round((user + system) / 1e6);
       t.diagnostic(`seed ${SEED}, ${index + 1} worlds, ${seconds} s of CPU: ${violation.text}`);
-      assert.equal(
-        await firstViolation(worldOf(SEED, index, undefined, defect in DATA_DEFECTS ? "disks" : "cluster")),
-        undefined,
-      );
+      assert.equal((await play(plan)).violation, undefined);
       return;
     }
     assert.fail(`not in ${MOST_WORLDS} worlds of seed ${SEED}`);

@@ -1,12 +1,11 @@
 /** From a world in which something goes wrong to a small one in which the same goes wrong. */
-import type { Timed } from "./motif.ts";
-import type { World } from "./random-world.ts";
+import type { Plan, Timed } from "./plan.ts";
 
 /** @param fails whether the same still goes wrong; asked at most `budget` times. */
-export async function shrink(world: World, fails: (world: World) => Promise<boolean>, budget: number): Promise<World> {
+export async function shrink(world: Plan, fails: (world: Plan) => Promise<boolean>, budget: number): Promise<Plan> {
   let best = world;
   let left = budget;
-  const accept = async (candidate: World): Promise<boolean> => {
+  const accept = async (candidate: Plan): Promise<boolean> => {
     if (left <= 0) return false;
     left -= 1;
     if (!(await fails(candidate))) return false;
@@ -21,15 +20,15 @@ export async function shrink(world: World, fails: (world: World) => Promise<bool
   }
 }
 
-type Accept = (world: World) => Promise<boolean>;
+type Accept = (world: Plan) => Promise<boolean>;
 
-async function anyOf(worlds: Iterable<World>, accept: Accept): Promise<boolean> {
+async function anyOf(worlds: Iterable<Plan>, accept: Accept): Promise<boolean> {
   for (const world of worlds) if (await accept(world)) return true;
   return false;
 }
 
 /** Leaves out ever smaller pieces of the history. */
-async function shrinkHistory(world: World, accept: Accept): Promise<void> {
+async function shrinkHistory(world: Plan, accept: Accept): Promise<void> {
   let history = world.history;
   for (let size = Math.ceil(history.length / 2); size >= 1; size = size === 1 ? 0 : Math.ceil(size / 2)) {
     for (let start = 0; start < history.length; ) {
@@ -41,7 +40,7 @@ async function shrinkHistory(world: World, accept: Accept): Promise<void> {
 }
 
 /** Each gives worlds that are simpler; the first in which the same goes wrong is taken, and asked again. */
-const SIMPLER: readonly ((world: World) => Generator<World>)[] = [
+const SIMPLER: readonly ((world: Plan) => Generator<Plan>)[] = [
   function* fewerServices(world) {
     // Mirrored guests must keep their consecutive vmids.
     for (const id of Object.keys(world.services).slice(world.hasSites ? -1 : 0)) {
@@ -69,9 +68,10 @@ const SIMPLER: readonly ((world: World) => Generator<World>)[] = [
       yield { ...world, groups: {}, services };
     }
     if (Object.keys(world.policy).length > 0) yield { ...world, policy: {} };
-    for (const [key, value] of Object.entries(PLAIN_CLUSTER))
-      if (world.cluster[key as keyof World["cluster"]] !== value)
-        yield { ...world, cluster: { ...world.cluster, [key]: value } };
+    for (const key of Object.keys(world.cluster)) {
+      const { [key]: value, ...cluster } = world.cluster;
+      if (value) yield { ...world, cluster };
+    }
     for (const [id, service] of Object.entries(world.services)) {
       const plain = { node: service.node, want: "started" };
       if (!world.hasSites && Object.keys(service).length > 2)
@@ -92,5 +92,3 @@ const SIMPLER: readonly ((world: World) => Generator<World>)[] = [
     }
   },
 ];
-
-const PLAIN_CLUSTER = { token_milliseconds: 3000, watchdog_seconds: 10, qdevice: false };

@@ -1,11 +1,11 @@
 /** Requests several operations for one guest so that they overlap. */
-import type { Motif, Timed } from "../motif.ts";
+
 import type { Random } from "../random.ts";
 import type { Op } from "../scenario.ts";
-import { randomMove } from "../storage-moves/random-storage-moves.ts";
-import { OPERATIONS, type Operation, type Pair } from "./overlaps.ts";
+import { OPERATIONS, type Operation, PAIRS } from "../sites/overlaps.ts";
+import { type Motif, type Step, want } from "./motif.ts";
 
-/** What makes an operation happen. Its ops lack the guest's name. */
+/** What makes an operation happen. */
 interface Recipe {
   /** They come first: they slow it down, or stop the guest for it. */
   readonly before?: readonly Op[];
@@ -22,7 +22,6 @@ const LEAD = 6;
 /** These can last, so others are most likely to meet them. */
 const TRANSFERS = ["Replication", "Mirror", "Mirror", "Migration", "Migration", "Backup"] as const;
 
-const want = (state: string): Op => ({ op: "service.want", state });
 const WHILE_STOPPED = { before: [want("stopped")], ends: [want("started")] };
 
 function slowLink(node: string, seconds: number, more?: object) {
@@ -31,6 +30,11 @@ function slowLink(node: string, seconds: number, more?: object) {
 
 function slowStore(seconds: number) {
   return { before: [{ op: "store.reach", up: true, seconds }], ends: [{ op: "store.reach", up: true }] };
+}
+
+export function storageMove(random: Random): Op {
+  const storage = random.pick(["fast", "fast", "fast", "zvols", "zvols", "tank"]);
+  return { op: "volume.move", storage, ...(random.chance(0.4) && { name: random.pick(["disk1", "disk1", "disk2"]) }) };
 }
 
 /** The name of a new guest. Its vmid is above all others. */
@@ -88,37 +92,31 @@ const RECIPES: Readonly<Record<Operation, (random: Random, seconds: number) => R
     const slow = slowLink("$copy", seconds, { only_full: random.chance(0.7) });
     return {
       ...slow,
-      request: [randomMove(random)],
+      request: [storageMove(random)],
       ends: [...slow.ends, ...random.some([{ op: "volume.revert" }], 0.2)],
     };
   },
 };
 
-/** The pair, and up to two more operations. */
-export function overlapping(pair: Pair): Motif {
-  return ({ random, services, at }) => {
-    const service = random.pick(services);
+/** A pair of operations, and up to two more. */
+export function overlapping(hasSites: boolean): Motif {
+  const isPossible = (name: string) => hasSites || !/Mirror|Promotion/.test(name);
+  return ({ random }) => {
     // The long ones outlast the limit of bounded loss, and the timeouts of operations.
     const seconds = random.pick([15, 25, 80]);
-    const operations = pair.split("+") as Operation[];
+    const operations = random.pick(PAIRS.filter(isPossible)).split("+") as Operation[];
     const more = [...random.some([random.pick(TRANSFERS)], 0.6), ...random.some([random.pick(OPERATIONS)], 0.5)];
     const all = new Set([...(random.chance(0.5) ? operations : operations.toReversed()), ...more]);
-    const recipes = [...all].map((name) => RECIPES[name](random, seconds));
+    const recipes = [...all].filter(isPossible).map((name) => RECIPES[name](random, seconds));
     // A guest that was stopped for a restore has no stop left to overlap with it.
     const isKept = (op: Op) => !(operations.includes("Stop") && op.state === "stopped");
     const gap = random.pick([0, 0, random.between(0, 1), random.between(0, 3), random.between(0, seconds / 3)]);
     const latency = Math.max(...recipes.map(({ latency = 0 }) => latency));
-    const end = at + LEAD + latency + gap + seconds;
-    const withGuest = (ops: readonly Op[]) => ops.map((op) => ({ ...op, service }));
-    const until = (from: number, ops: readonly Op[], ends: readonly Op[]): Timed => ({
-      at: from,
-      op: { op: "during", service, seconds: Math.ceil(end - from), ops: withGuest(ops), ends: withGuest(ends) },
-    });
-    return recipes.flatMap(({ before, request, ends = [], latency: own = 0 }, i) => {
-      const requestAt = at + LEAD + latency - own + (i === 1 ? gap : 0);
-      if (before === undefined && ends.length > 0) return [until(requestAt, request, ends)];
-      const requests = withGuest(request).map((op) => ({ at: requestAt, op }));
-      return before === undefined ? requests : [until(at, before.filter(isKept), ends), ...requests];
-    });
+    const end = LEAD + latency + gap + seconds;
+    return recipes.flatMap(({ before = [], request, ends = [], latency: own = 0 }, i): Step[] => [
+      [0, ...before.filter(isKept)],
+      [LEAD + latency - own + (i === 1 ? gap : 0), ...request],
+      [end, ...ends],
+    ]);
   };
 }

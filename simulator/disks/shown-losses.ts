@@ -1,0 +1,72 @@
+/** data.loss-not-shown: a start lacked records, and `lastFailover` does not admit it once the cluster is healthy. */
+import { type Failover, HA_RESOURCES } from "../../crds/index.ts";
+import { NAMESPACE } from "../cluster-objects.ts";
+import { erasesStatus, KNOWN_MS } from "../exemptions.ts";
+import type { Judge } from "../judge.ts";
+import type { Stage } from "../stage.ts";
+import type { Health } from "./health.ts";
+
+interface Loss {
+  readonly node: string;
+  readonly lostMs: number;
+  /** Virtual milliseconds. */
+  readonly at: number;
+  /** How many operations preceded the start. */
+  readonly ops: number;
+  /** The start time of the failover that was on record before. */
+  readonly earlier: string | undefined;
+}
+
+/** A host that is cut off runs on until its watchdog fires, but the age of data counts only until the cut. */
+export function unseenMs({ recoveryBound }: Stage): number {
+  return Math.max(20_000, recoveryBound);
+}
+
+export class ShownLosses {
+  readonly #world: Stage;
+  readonly #health: Health;
+  readonly #judge: Judge;
+  /** By guest. */
+  readonly #open = new Map<string, Loss>();
+
+  constructor(world: Stage, health: Health, judge: Judge) {
+    this.#world = world;
+    this.#health = health;
+    this.#judge = judge;
+  }
+
+  get areJudged(): boolean {
+    return this.#open.size === 0;
+  }
+
+  add(guest: string, node: string, lostMs: number): void {
+    const previous = this.#open.get(guest);
+    if (previous !== undefined) this.#close(guest, previous, true);
+    const earlier = this.#failover(guest)?.startTime;
+    this.#open.set(guest, { node, lostMs, at: this.#world.time.now, ops: this.#judge.ops.length, earlier });
+  }
+
+  /** Call it every second. */
+  check(): void {
+    for (const [guest, loss] of this.#open) {
+      const { startTime = loss.earlier, sourceNodeName } = this.#failover(guest) ?? {};
+      const isErased = this.#judge.ops.slice(loss.ops).some((op) => erasesStatus(op, guest));
+      const isHealthy = this.#health.controls(KNOWN_MS) && this.#health.isKnown(loss.node, KNOWN_MS);
+      const isDue = isHealthy && this.#world.time.now - loss.at >= KNOWN_MS;
+      const isNew = startTime !== loss.earlier;
+      if (isNew || isErased || isDue) this.#close(guest, loss, isErased || (isNew && sourceNodeName === loss.node));
+    }
+  }
+
+  #close(guest: string, { node, lostMs }: Loss, isReplaced: boolean): void {
+    this.#open.delete(guest);
+    const failover = this.#failover(guest);
+    const shown = failover?.targetNodeName === node ? failover.ageOfDataSeconds : undefined;
+    const isHidden = failover === undefined || (shown ?? 0) * 1000 + unseenMs(this.#world) < lostMs;
+    this.#judge.check("data.loss-not-shown", guest, isHidden && { node, lostMs, shown, isReplaced });
+  }
+
+  #failover(name: string): Failover | undefined {
+    return this.#world.api.peek(HA_RESOURCES, { namespace: NAMESPACE, name })?.status?.lastFailover;
+  }
+}

@@ -1,0 +1,58 @@
+import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
+import { test } from "node:test";
+import { EXEMPTIONS } from "./exemptions.ts";
+import { parseScenario } from "./scenario.ts";
+import { simulate } from "./testing/thread.ts";
+
+const nodes = Object.fromEntries(["n1", "n2", "n3"].map((name) => [name, { power: true, network: true }]));
+
+function play(guest: object, steps: object, until: number, defect?: string) {
+  const setup = { nodes, services: { s100: { node: "n1", ...guest } } };
+  const times = Object.keys(steps).map(Number);
+  return simulate(parseScenario({ setup, steps: Object.values(steps), step_times: times, end_time: until, defect }));
+}
+
+test("each exemption names a section of the manual", () => {
+  for (const { see } of Object.values(EXEMPTIONS)) {
+    const [page, anchor] = see.split("#");
+    const text = readFileSync(new URL(`../docs/${page}`, import.meta.url), "utf8");
+    assert.ok(new RegExp(`^#+ ${anchor.replaceAll("-", ".")}$`, "im").test(text), see);
+  }
+});
+
+test("a broken watchdog excuses a double run only on its own host", async () => {
+  const reason = async (node: string) => {
+    const steps = {
+      20: [
+        { op: "watchdog.break", node },
+        { op: "node.network", node: "n1", up: false },
+      ],
+    };
+    const events = await play({}, steps, 60, "stale-quorum-proof");
+    return events.find(({ kind }) => kind === "guest.runs-twice").because;
+  };
+  assert.equal(await reason("n1"), EXEMPTIONS["broken-watchdog"].because);
+  assert.equal(await reason("n3"), undefined);
+});
+
+test("a hidden loss is found although the controllers had just restarted", async () => {
+  const steps = {
+    50: [
+      { op: "node.power", node: "n1", on: false },
+      { op: "leader.crash", seconds: 1, standby: false },
+    ],
+  };
+  const events = await play({ volumes: 1, jobs: { n2: { schedule: "daily" } } }, steps, 120, "copy-seems-newer");
+  assert.equal(events.find((event) => event.class === "violation")?.kind, "data.loss-not-shown");
+});
+
+test("an early step follows the failover, hits the host of its episode, and takes later steps along", async () => {
+  const power = { op: "node.power", node: "$host", service: "s100", episode: 1 };
+  const steps = { 20: [{ ...power, on: false }], 200: [{ ...power, on: true, early: true }], 203: [{ op: "delay" }] };
+  const events = await play({}, steps, 205);
+  const [, on, delay] = events.filter(({ kind }) => kind === "inject");
+  const started = events.findLast(({ kind }) => kind === "start.ok");
+  assert.ok(started.t > 20 && on.t >= started.t && on.t < started.t + 5);
+  assert.deepEqual([on.cmd.node, delay.t - on.t], ["n1", 3]);
+});

@@ -1,0 +1,65 @@
+/** Receives the result of every rule, applies the exemptions, and counts the verdicts. */
+import type { Health } from "./disks/health.ts";
+import { type Details, EXEMPTIONS } from "./exemptions.ts";
+import type { Recorder } from "./recorder.ts";
+import type { Op } from "./scenario.ts";
+import type { Stage } from "./stage.ts";
+
+/** By `RULE VERDICT`. A verdict is `held`, `violated` or the name of an exemption. */
+export type Verdicts = Record<string, number>;
+
+/** The rules that judge a start. */
+const OF_START = /^(guest\.(runs-twice|started-without-lease)|data\.(not-newest|too-old|loss-not-shown))/;
+
+export class Judge {
+  readonly verdicts: Verdicts = {};
+  readonly ops: Op[] = [];
+  /** The starts that an exemption has spared a rule, by guest and time. */
+  readonly exemptStarts = new Set<string>();
+  starts = 0;
+  readonly #world: Stage & { readonly recorder: Recorder };
+  readonly #health: Health;
+  readonly #recorded = new Set<string>();
+  /** By guest, in virtual milliseconds. */
+  readonly #lastStart = new Map<string, number>();
+
+  constructor(world: Stage & { readonly recorder: Recorder }, health: Health) {
+    this.#world = world;
+    this.#health = health;
+  }
+
+  /** Call it before the rules on a start. */
+  started(guest: string): void {
+    this.starts += 1;
+    this.#lastStart.set(guest, this.#world.time.now);
+  }
+
+  /** @param details of the failure. Without them, the rule holds. A failure counts once for each run and place. */
+  check(rule: string, subject: string, details?: Details | false): void {
+    if (!details) return void this.#count(rule, "held");
+    const world = this.#world;
+    const failure = { subject, details, world, health: this.#health, ops: this.ops };
+    const [verdict = "violated", exemption] =
+      Object.entries(EXEMPTIONS).find(([, { rules, applies }]) => rules.test(rule) && applies(failure)) ?? [];
+    const run = `${subject} ${this.#lastStart.get(subject)}`;
+    const key = `${rule} ${verdict} ${run} ${details.nodes ?? details.node}`;
+    if (this.#recorded.has(key)) return;
+    this.#recorded.add(key);
+    this.#count(rule, verdict);
+    if (exemption && OF_START.test(rule)) this.exemptStarts.add(run);
+    if (exemption && rule === "guest.runs-twice") world.disks.diverged(subject);
+    world.recorder.add(world.time.now / 1000, {
+      actor: "env",
+      class: exemption === undefined || exemption.isHarmful ? "violation" : "exempt",
+      kind: rule,
+      subject,
+      ...details,
+      ...(exemption && { because: exemption.because }),
+    });
+  }
+
+  #count(rule: string, verdict: string): void {
+    const key = `${rule} ${verdict}`;
+    this.verdicts[key] = (this.verdicts[key] ?? 0) + 1;
+  }
+}

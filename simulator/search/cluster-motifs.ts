@@ -1,0 +1,257 @@
+/** Faults and changes that every cluster can have. */
+import {
+  between,
+  down,
+  drawn,
+  duration,
+  type Fault,
+  flapping,
+  followed,
+  lasting,
+  later,
+  type Motif,
+  on,
+  once,
+  oneOf,
+  outage,
+  power,
+  type Scene,
+  type Step,
+  together,
+  whileStopped,
+} from "./motif.ts";
+
+const network = down("node.network");
+const ring = down("node.ring");
+const ofHost = (op: string) => once(op, ({ node }) => ({ node }));
+const another = ({ random, nodes, node }: Scene) => random.pick(nodes.filter((other) => other !== node));
+
+export const powerCycle = outage(power, 120);
+export const isolation = outage(ring, 120);
+export const shutdown = outage((node, isOver) => (isOver ? power(node, true) : { op: "node.shutdown", node }));
+export const maintenance = outage((node, isOver) => ({ op: "maintenance", node, enable: !isOver }));
+export const move = once("service.move", ({ random, node }) => ({
+  target: node,
+  mode: random.pick(["live", "restart"]),
+}));
+export const moveAway = oneOf(on("$copy", move), on("$spare", move));
+export const restart = once("guest.request", () => ({ action: "Restart" }));
+
+/** From a second to a day, with each order of magnitude equally likely. */
+export const clockStep = once("clock.step", ({ random, node }) => ({
+  node,
+  seconds: random.pick([-1, 1]) * Math.round(10 ** random.between(0, 5)),
+}));
+
+function apiOutage({ random, nodes }: Scene): Fault {
+  const some = random.some(nodes, random.pick([0, 0.5, 1]));
+  const whom = { nodes: some, controllers: some.length === 0 || random.chance(0.6), alone: random.chance(0.5) };
+  return (_, up) => ({ op: "api.reach", ...whom, up });
+}
+
+function apiTrouble({ random, nodes }: Scene): Fault {
+  const whom = { nodes: random.some(nodes, random.pick([0.4, 1])), controllers: random.chance(0.5) };
+  const trouble = random.pick([
+    { delay_ms: random.pick([200, 3_000, 12_000]) },
+    { failing: random.pick([0.2, 0.7]) },
+    { answers_lost: random.pick([0.2, 0.7]) },
+    { watch_lag_ms: random.pick([1_000, 10_000, 40_000]) },
+  ]);
+  return (_, isOver) => ({ op: "api.ails", ...whom, ...(!isOver && trouble) });
+}
+
+const CRM_WRITES = ["takeLease", "setService", "setNode", "setNodeOwner", "releaseLease", "removeLock"];
+
+export const CONTROL_PLANE = [
+  drawn((scene) => lasting(apiOutage(scene))),
+  drawn((scene) => flapping(apiOutage(scene), 12, 12)),
+  drawn((scene) => lasting(apiTrouble(scene), 60)),
+  once("watches.break", ({ random }) => ({ forgets: random.chance(0.5) })),
+  once("leader.crash", ({ random }) => ({
+    ...(random.chance(0.2) ? { seconds: random.int(1, 20) } : { after: random.pick(CRM_WRITES) }),
+    standby: random.chance(0.6),
+  })),
+];
+
+export const AGENTS = [
+  lasting(between("agent.kill", "agent.ensure"), 120),
+  lasting(between("agent.freeze", "agent.thaw"), 120),
+  ofHost("agent.restart"),
+  clockStep,
+];
+
+function way(from: string, to: string): Fault {
+  return (_, up) => ({ op: "network.way", from, to, up });
+}
+
+function pair(other: string): Fault {
+  return (node, up) => ({ op: "network.pair", nodes: [node, other], up });
+}
+
+function partition({ random, nodes }: Scene): Fault {
+  const side = random.chance(0.5) ? nodes.slice(nodes.length / 2) : random.some(nodes, 0.6);
+  const withoutApi = random.some(side, random.pick([0, 0, 0.8]));
+  return (_, isOver) => ({
+    op: "network.partition",
+    cells: Object.fromEntries(nodes.map((node) => [node, !isOver && side.includes(node) ? "b" : "a"])),
+    without_api: isOver ? [] : withoutApi,
+  });
+}
+
+export const NETWORK = [
+  outage(network),
+  isolation,
+  oneOf(lasting(network), lasting(ring)),
+  oneOf(flapping(network, 6, 20), flapping(ring, 6, 20)),
+  drawn((scene) => lasting(partition(scene))),
+  drawn((scene) => lasting(pair(another(scene)))),
+  drawn((scene) => flapping(way(scene.node, another(scene)), 30, 2)),
+  // A host only sends, or only receives.
+  drawn(({ random, nodes, node }) => {
+    const sends = random.chance(0.5);
+    const others = random.some(nodes, 0.7).filter((other) => other !== node);
+    return together(...others.map((other) => lasting(sends ? way(other, node) : way(node, other))));
+  }),
+];
+
+/** After a reset, corosync's links come up late, and the agent's watches lag. */
+const slowBoot: Motif = ({ random, node }) => {
+  const boots = random.between(10, 30);
+  const joins = boots + random.between(1, 40);
+  const busy = { op: "api.ails", nodes: [node], controllers: false };
+  return [
+    [0, power(node, false)],
+    [boots, power(node, true), ring(node, false)],
+    [boots + 1, { ...busy, watch_lag_ms: random.pick([1_000, 10_000]) }],
+    [joins, ring(node, true)],
+    [joins + 15, busy],
+  ];
+};
+
+export const HOSTS = [
+  powerCycle,
+  shutdown,
+  slowBoot,
+  ofHost("node.reboot"),
+  lasting(power, 20),
+  lasting(between("node.freeze", "node.thaw"), 60),
+  drawn(({ random, nodes }) => together(...random.some(nodes, 0.6).map((node) => on(node, lasting(power))))),
+];
+
+const lost = oneOf(outage(network), outage(between("node.freeze", "node.thaw")));
+
+export const FENCING: readonly Motif[] = [
+  lost,
+  once("keeper.kill", ({ random, node }) => ({ node, restart: random.chance(0.7), seconds: random.int(1, 12) })),
+  lasting(between("keeper.freeze", "keeper.thaw"), 60),
+  once("fence.device", ({ random, node }) => ({ node, works: random.chance(0.7), only: random.chance(0.3) })),
+  ({ random, node }) => [
+    [0, ...random.some([{ op: "fence.device", node, works: random.chance(0.8), only: true }], 0.9)],
+    [0.1, { op: "watchdog.break", node }],
+  ],
+  // A host that should have been reset returns.
+  ({ random, node }) => [
+    [0, { op: "watchdog.break", node }, network(node, false)],
+    [random.between(45, 70), { op: "agent.restart", node }, network(node, true)],
+  ],
+  // The watchdog cannot be armed after a disarm, a move away fails, and the host is cut off.
+  () => [
+    [0, { op: "disarm", mode: "ignore" }],
+    [15, { op: "watchdog.gone", node: "$host" }, { op: "arm" }],
+    [25, pair("$copy")("$host", false), { op: "service.move", target: "$copy", mode: "restart" }],
+    [40, network("$host", false)],
+  ],
+];
+
+export const COMMANDS: readonly Motif[] = [
+  move,
+  moveAway,
+  restart,
+  maintenance,
+  once("service.want", ({ random }) => ({ state: random.pick(["started", "started", "stopped", "disabled"]) })),
+  once("service.stop", ({ random }) => ({ timeout: random.int(0, 30) })),
+  on("$host", ofHost("guest.panic")),
+  ({ random }) => [
+    [0, { op: "service.lock", lock: random.pick(["backup", "create", "migrate"]) }],
+    [duration(random, 60), { op: "service.unlock" }],
+  ],
+  ({ random }) => [
+    [0, { op: "disarm", mode: random.pick(["freeze", "ignore"]) }],
+    [duration(random, 90), { op: "arm" }],
+  ],
+  // A rolling update.
+  ({ random, nodes }) => {
+    const each = random.between(8, 25);
+    return nodes.flatMap((node, i): Step[] => [
+      [i * each, { op: "maintenance", node, enable: true }],
+      [(i + 0.8) * each, { op: "maintenance", node, enable: false }],
+    ]);
+  },
+];
+
+/** Objects of one of these kinds are deleted, applied again and adopted. Undefined stands for all kinds. */
+export function reapplied(...kinds: readonly (string | undefined)[]): Motif {
+  return ({ random, service, node }) => {
+    const [kind, seconds] = [random.pick(kinds), random.pick([0.1, 1, 5, 30])];
+    const name = random.chance(0.7) && { ClusterNode: node, Guest: service, HAResource: service }[kind ?? ""];
+    const adopts = random.int(5, 20);
+    return [
+      [0, { op: "objects.reapply", ...(kind && { kind }), ...(name && { name }), seconds, adopt_after: adopts }],
+      [seconds + adopts, { op: (kind ?? "Cluster") === "Cluster" ? "cluster.adopt" : "delay" }],
+    ];
+  };
+}
+
+export const OBJECTS: readonly Motif[] = [
+  reapplied("Cluster", "Cluster", undefined),
+  reapplied("Guest", "HAResource"),
+  reapplied("ClusterNode", "HAGroup", "HARule"),
+  oneOf(ofHost("guest.bind"), ofHost("finalizer.strip")),
+  oneOf(
+    once("release.reinstall", ({ random }) => ({ seconds: random.int(1, 20) })),
+    once("release.second"),
+    once("namespace.delete", ({ random }) => (random.chance(0.5) ? { first: "Lease" } : {})),
+  ),
+  ({ random, node }) => [
+    [0, { op: "agent.kill", node }],
+    [1, { op: "node.remake", node, id: random.int(20, 99), seconds: 1 }],
+    [random.between(30, 80), { op: "agent.ensure", node }],
+  ],
+];
+
+const newTimings = once("timings.set", ({ random }) => ({
+  ...(random.chance(0.7) && { watchdog_seconds: random.pick([3, 5, 10, 30, 60]) }),
+  ...(random.chance(0.7) && { token_milliseconds: random.pick([500, 1000, 3000, 10_000]) }),
+}));
+
+export const SETTINGS: readonly Motif[] = [
+  newTimings,
+  followed(newTimings, lost),
+  once("votes.set", ({ random, node }) => ({ node, votes: random.int(0, 3) })),
+  // An override can do harm after its end, to a host that is still cut off.
+  ({ random, nodes, node }) => [
+    [0, { op: "quorum.override", expected_votes: random.chance(0.6) ? 1 : random.int(1, nodes.length) }],
+    [random.between(0, 20), ...random.some([network(node, false)], 0.7)],
+    [random.between(5, 60), { op: "quorum.override" }],
+  ],
+];
+
+/** The control plane is down for a restore of etcd. Each host stays up or reboots, and may return late. */
+const restore: Motif = ({ random, nodes }) => {
+  const [seconds, rebooted] = [random.int(2, 20), random.pick([0, 0.5, 0.5, 1])];
+  const api: Fault = (node, up) => ({ op: "api.reach", nodes: [node], controllers: false, alone: true, up });
+  const hosts = nodes.flatMap((node): Step[] => {
+    const fault = random.chance(rebooted) ? power : api;
+    const late = random.chance(0.3) ? random.between(30, 80) : random.between(0, 5);
+    return [
+      [0, fault(node, false)],
+      [seconds + late, fault(node, true)],
+    ];
+  });
+  return [[0, { op: "leader.crash", seconds, standby: false }], [seconds - 1, { op: "store.restore" }], ...hosts];
+};
+
+/** The guest changes between a backup of etcd and its restore. */
+export const RESTORES = [moveAway, moveAway, on("$host", powerCycle, maintenance), whileStopped(moveAway)].map(
+  (change) => later(followed(once("store.backup"), change), restore, restore, restore, once("store.restore")),
+);

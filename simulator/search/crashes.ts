@@ -1,0 +1,95 @@
+/**
+ * Faults by enumeration. A short world with one operation on a guest is repeated with each kind of crash after each of
+ * its API writes and storage calls.
+ */
+import { Random } from "../random.ts";
+import type { Op } from "../scenario.ts";
+import { between, type Fault, power, type Step, want } from "./motif.ts";
+import { FIRST_FAULT, type Plan, withHistory } from "./plan.ts";
+import type { Player } from "./play.ts";
+
+interface Operation {
+  readonly request: Op;
+  /** The guest is stopped before, and started afterwards. */
+  readonly isStopped?: true;
+  readonly isSync?: true;
+  readonly hasSites?: true;
+}
+
+const move = (target: string, mode: string): Op => ({ op: "service.move", target, mode });
+
+/** The guest runs on a1, and has a job to a2. */
+const OPERATIONS: Readonly<Record<string, Operation>> = {
+  start: { request: want("started"), isStopped: true },
+  stop: { request: want("stopped") },
+  failover: { request: power("a1", false) },
+  replication: { request: { op: "job.run", target: "a2" } },
+  "job-removal": { request: { op: "job.delete", target: "a2" } },
+  migration: { request: move("a2", "live") },
+  relocation: { request: move("a2", "restart") },
+  "stopped-move": { request: move("a2", "restart"), isStopped: true },
+  snapshot: { request: { op: "snapshot.take" } },
+  rollback: { request: { op: "snapshot.restore" }, isStopped: true },
+  clone: { request: { op: "guest.clone", as: "c1000" } },
+  backup: { request: { op: "backup.take" } },
+  restore: { request: { op: "backup.restore" }, isStopped: true },
+  drill: { request: { op: "drill.run" } },
+  "volume-add": { request: { op: "volume.add" } },
+  "volume-grow": { request: { op: "volume.grow" } },
+  "volume-removal": { request: { op: "volume.remove" } },
+  "volume-move": { request: { op: "volume.move", storage: "fast" } },
+  "sync-start": { request: want("started"), isStopped: true, isSync: true },
+  "sync-failover": { request: power("a1", false), isSync: true },
+  "sync-migration": { request: move("a2", "live"), isSync: true },
+  mirror: { request: { op: "mirror.run" }, hasSites: true },
+  promotion: { request: { op: "promote", site: "b" }, hasSites: true },
+};
+
+function crashesOf({ hasSites }: Operation): Record<string, object> {
+  const of = (fault: Fault, seconds: number, ...nodes: string[]) => ({
+    ops: nodes.map((node) => fault(node, false)),
+    ends: nodes.map((node) => fault(node, true)),
+    seconds,
+  });
+  const [agent, target] = [between("agent.kill", "agent.ensure"), hasSites ? "b1" : "a2"];
+  const controllers = { op: "leader.crash", seconds: 2, standby: false };
+  return {
+    "source-agent": of(agent, 2, "a1"),
+    "target-agent": of(agent, 2, target),
+    "source-lost": of(power, 35, "a1"),
+    "target-lost": of(power, 35, target),
+    "both-reset": of(power, 3, "a1", target),
+    controllers: { ops: hasSites ? ["a", "b"].map((site) => ({ ...controllers, site })) : [controllers] },
+  };
+}
+
+function planOf({ request, isStopped, isSync, hasSites }: Operation, crash?: object): Plan {
+  const service = "m100";
+  const daily = { schedule: "daily" };
+  const jobs = { a2: { ...daily, ...(isSync && { synchronous: "Continue" }) } };
+  const guest = { node: "a1", machine: true, hot_plug: true, volumes: 2, jobs, ...(hasSites && { mirror: daily }) };
+  const steps: Step[] = [[FIRST_FAULT + 5, { op: "change.at", ...crash }, { ...request, service }]];
+  if (isStopped)
+    steps.push([FIRST_FAULT, { ...want("stopped"), service }], [FIRST_FAULT + 20, { ...want("started"), service }]);
+  const nodes = ["a1", "a2", "a3", ...(hasSites ? ["b1"] : [])];
+  const plain = { racks: {}, neverJoined: [], groups: {}, rules: [], policy: {} };
+  const setup = { ...plain, cluster: { transfer_network: true }, nodes, services: { [service]: guest } };
+  return withHistory({ ...setup, ...(hasSites && { hasSites }) }, steps);
+}
+
+/** The worlds by their names. The seed decides their order, so that a short search takes an even sample. */
+export async function crashPlans(play: Player, seed: number, only = /./): Promise<[string, Plan][]> {
+  const plans: [string, Plan][] = [];
+  const random = new Random(seed);
+  for (const [name, operation] of Object.entries(OPERATIONS).filter(([name]) => only.test(name))) {
+    const { changes, violation } = await play(planOf(operation));
+    if (violation) plans.push([name, planOf(operation)]);
+    for (let step = 1; step <= changes; step += 1)
+      for (const [kind, crash] of Object.entries(crashesOf(operation)))
+        plans.splice(random.int(0, plans.length), 0, [
+          `${name}-${step}-${kind}`,
+          planOf(operation, { ...crash, step }),
+        ]);
+  }
+  return plans;
+}

@@ -1,0 +1,125 @@
+/** A history is made of motifs: a few operations that belong together. These functions build and combine them. */
+import type { LiveFault } from "../live/faults.ts";
+import type { Random } from "../random.ts";
+import type { Op } from "../scenario.ts";
+
+/** Operations, so many seconds after their motif begins. They are for the guest of the scene. */
+export type Step = readonly [at: number, ...ops: Op[]];
+
+export interface Scene {
+  readonly random: Random;
+  readonly service: string;
+  /** The hosts of one cluster, by their roles (roles.ts). */
+  readonly nodes: readonly string[];
+  /** The host to strike. */
+  readonly node: string;
+}
+
+export type Motif = (scene: Scene) => Step[];
+/** The operation that begins a fault, or with `isOver` ends it. */
+export type Fault = (node: string, isOver: boolean) => Op;
+
+export const want = (state: string): Op => ({ op: "service.want", state });
+export const power: Fault = (node, on) => ({ op: "node.power", node, on });
+
+/** A fault whose operation has the field `up`. */
+export function down(op: string): Fault {
+  return (node, up) => ({ op, node, up });
+}
+
+export function between(begins: string, ends: string): Fault {
+  return (node, isOver) => ({ op: isOver ? ends : begins, node });
+}
+
+/** Seconds. */
+export function duration(random: Random, longest: number): number {
+  return random.chance(0.4) ? random.between(0.1, longest / 6) : random.between(longest / 6, longest);
+}
+
+export function endOf(steps: readonly Step[]): number {
+  return Math.max(0, ...steps.map(([at]) => at));
+}
+
+export function shifted(steps: readonly Step[], seconds: number): Step[] {
+  return steps.map(([at, ...ops]) => [at + seconds, ...ops]);
+}
+
+export function once(op: string, fields?: (scene: Scene) => object): Motif {
+  return (scene) => [[0, { op, ...fields?.(scene) }]];
+}
+
+/** A fault of any length. Sometimes only the repair ends it. */
+export function lasting(fault: Fault, longest = 90): Motif {
+  return ({ random, node }) => [
+    [0, fault(node, false)],
+    ...random.some<Step>([[duration(random, longest), fault(node, true)]], 0.8),
+  ];
+}
+
+/** A fault that is long enough for a failover. Most end as soon as that has happened. */
+export function outage(fault: Fault, longest = 90): Motif {
+  return ({ random, node }) => [
+    [0, fault(node, false)],
+    [random.between(30, random.pick([50, longest])), { ...fault(node, true), early: random.chance(0.8) }],
+  ];
+}
+
+/** A fault that comes and goes up to `times` times, each time for up to `longest` seconds. */
+export function flapping(fault: Fault, times: number, longest: number): Motif {
+  return ({ random, node }) => {
+    let at = 0;
+    return Array.from({ length: 2 * random.int(2, times) }, (_, i) => {
+      at += random.between(longest / 20, longest);
+      return [at, fault(node, i % 2 === 1)];
+    });
+  };
+}
+
+/** A fault that waits for a step of a protocol. */
+export function atStep(op: string, steps: readonly string[], faults: (service: string) => Record<string, LiveFault>) {
+  return once(op, ({ random, service }) => {
+    const { ops, soon = [], ends = [], seconds = 0 } = random.pick(Object.values(faults(service)));
+    const own = ends.filter((end) => end.op !== "repair");
+    return { step: random.pick(steps), ops, soon, ends: own, seconds: random.int(1, seconds + 1) };
+  });
+}
+
+/** A motif whose parameters are drawn first. */
+export function drawn(make: (scene: Scene) => Motif): Motif {
+  return (scene) => make(scene)(scene);
+}
+
+export function oneOf(...motifs: readonly Motif[]): Motif {
+  return drawn(({ random }) => random.pick(motifs));
+}
+
+export function on(node: string, ...motifs: readonly Motif[]): Motif {
+  return (scene) => oneOf(...motifs)({ ...scene, node });
+}
+
+export function together(...motifs: readonly Motif[]): Motif {
+  return (scene) => motifs.flatMap((motif) => motif(scene));
+}
+
+/** Joins a motif and one of several others, which often strikes another host. */
+function joined(begins: (random: Random, end: number) => number) {
+  return (first: Motif, ...others: readonly Motif[]): Motif =>
+    (scene) => {
+      const { random, nodes, node } = scene;
+      const steps = first(scene);
+      const next = on(random.pick([node, random.pick(nodes)]), ...others)(scene);
+      return [...steps, ...shifted(next, begins(random, endOf(steps)))];
+    };
+}
+
+/** The second motif begins right after the first has begun. */
+export const within = joined((random) => random.between(0, 5));
+export const during = joined((random, end) => random.between(0, end));
+export const followed = joined((random, end) => end + duration(random, 25));
+/** The second motif begins when the cluster has noticed the end of the first. */
+export const later = joined((random, end) => end + random.between(15, 35));
+
+export function whileStopped(...motifs: readonly Motif[]): Motif {
+  const stopped = followed(() => [[0, want("stopped")]], ...motifs);
+  return drawn(({ random }) => random.pick([followed, later])(stopped, () => [[0, want("started")]]));
+}

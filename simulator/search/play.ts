@@ -1,0 +1,56 @@
+/** Plays one world until its first violation. */
+import type { Verdicts } from "../judge.ts";
+import { makeWorld } from "../make-world.ts";
+import { addCounts, type PairCounts } from "../sites/overlaps.ts";
+import { countFaults, type Plan, scenarioOf } from "./plan.ts";
+
+export interface Violation {
+  readonly kind: string;
+  /** Virtual seconds. */
+  readonly t: number;
+  /** The same moment in the times of the history, which early steps put ahead. */
+  readonly at: number;
+  readonly text: string;
+}
+
+export interface Counts {
+  readonly totals: { worlds: number; faults: number; starts: number; exemptStarts: number };
+  readonly verdicts: Verdicts;
+  readonly overlaps: PairCounts;
+}
+
+export interface Outcome extends Counts {
+  /** The API writes and storage calls since `change.at`. */
+  changes: number;
+  violation?: Violation;
+}
+
+export type Player = (plan: Plan) => Promise<Outcome>;
+
+/** An exception is a violation too. */
+export async function play(plan: Plan): Promise<Outcome> {
+  // Requests fail all the time, and their stack traces are expensive.
+  Error.stackTraceLimit = 0;
+  const totals = { worlds: 1, faults: countFaults(plan), starts: 0, exemptStarts: 0 };
+  const outcome: Outcome = { totals, verdicts: {}, overlaps: {}, changes: 0 };
+  try {
+    const world = await makeWorld(scenarioOf(plan));
+    await world.run({ untilViolation: true });
+    outcome.changes = world.disks.migrations.changes;
+    if ("overlaps" in world) addCounts(outcome.overlaps, world.overlaps.counts);
+    for (const { judge } of "clusters" in world ? world.clusters.values() : [world]) {
+      addCounts(outcome.verdicts, judge.verdicts);
+      addCounts(totals, { starts: judge.starts, exemptStarts: judge.exemptStarts.size });
+    }
+    if (world.recorder.violation === undefined) return outcome;
+    const { i: _i, t, actor: _actor, class: _class, kind, subject = "", ...details } = world.recorder.violation;
+    const text = `${kind} ${subject} ${JSON.stringify(details)}`;
+    return { ...outcome, violation: { kind, t, at: t + world.script.skippedMs / 1000, text } };
+  } catch (thrown) {
+    return { ...outcome, violation: exception(thrown) };
+  }
+}
+
+export function exception(thrown: unknown): Violation {
+  return { kind: "exception", t: 0, at: 0, text: String(thrown) };
+}

@@ -1,0 +1,97 @@
+/** The fault search. It plays worlds until its limit, and shrinks the first world that breaks each rule. */
+import { systemClock } from "../../lib/clock.ts";
+import { DATA_DEFECTS } from "../disks/data-defects.ts";
+import { LIVE_DEFECTS } from "../live/defects.ts";
+import { STATUS_DEFECTS } from "../protection/defects.ts";
+import { SITE_DEFECTS } from "../sites/defects.ts";
+import { addCounts } from "../sites/overlaps.ts";
+import { SYNC_DEFECTS } from "../sync/defects.ts";
+import { crashPlans } from "./crashes.ts";
+import type { Plan } from "./plan.ts";
+import { type Counts, type Player, play, type Violation } from "./play.ts";
+import { shrink } from "./shrink.ts";
+import { type Kind, randomPlan } from "./swarm.ts";
+
+/** The most replays for shrinking one world. */
+const REPLAYS = 60;
+
+export interface SearchOptions {
+  readonly seed: number;
+  /** No world begins after so many faults, or so many seconds. */
+  readonly faults: number;
+  readonly seconds?: number;
+  /** A name of DEFECTS. The search then ends with its first finding. */
+  readonly defect?: string | undefined;
+  /** They take turns. Default: the simplest kind that shows the defect. */
+  readonly kinds?: readonly Kind[] | undefined;
+  /** Enumerates the crashes of the operations with such names, instead of random worlds. */
+  readonly crashes?: RegExp | undefined;
+  /** Each plays one world at a time. Default: this thread. */
+  readonly players?: readonly Player[];
+  readonly onProgress?: (counts: Counts) => void;
+  /** Called with the whole world, and again if it has been shrunk. */
+  readonly onFound?: (found: Found) => void;
+}
+
+export interface Found {
+  readonly name: string;
+  readonly plan: Plan;
+  readonly violation: Violation;
+}
+
+export interface SearchResult extends Counts {
+  readonly found: Found[];
+}
+
+export async function search(options: SearchOptions): Promise<SearchResult> {
+  const { seed, seconds = Infinity, defect, kinds = [kindFor(defect)], crashes, players = [play] } = options;
+  const deadline = systemClock.elapsedMs() + seconds * 1000;
+  const isLate = () => systemClock.elapsedMs() >= deadline;
+  const totals = { worlds: 0, faults: 0, starts: 0, exemptStarts: 0 };
+  const result: SearchResult = { totals, verdicts: {}, overlaps: {}, found: [] };
+  const plans = crashes ? (await crashPlans(players[0] ?? play, seed, crashes)).values() : randomPlans(kinds, seed);
+  const work = async (player: Player) => {
+    for (const [name, given] of plans) {
+      const plan = { ...given, ...(defect !== undefined && { defect }) };
+      const { violation, ...counts } = await player(plan);
+      for (const key of ["totals", "verdicts", "overlaps"] as const) addCounts(result[key], counts[key]);
+      options.onProgress?.(result);
+      if (violation) {
+        const isNew = result.found.every((earlier) => earlier.violation.kind !== violation.kind);
+        const found = { name, plan, violation };
+        result.found.push(found);
+        options.onFound?.(found);
+        if (isNew) Object.assign(found, await smallest(found, player, isLate));
+        if (found.plan !== plan) options.onFound?.(found);
+      }
+      if (totals.faults >= options.faults || isLate() || (defect !== undefined && result.found.length > 0)) return;
+    }
+  };
+  await Promise.all(players.map(work));
+  return result;
+}
+
+export function kindFor(defect = ""): Kind {
+  if (defect in SITE_DEFECTS || defect in STATUS_DEFECTS) return "sites";
+  if (defect in SYNC_DEFECTS) return "sync";
+  return defect in DATA_DEFECTS || defect in LIVE_DEFECTS || defect === "ledger-forgotten" ? "disks" : "cluster";
+}
+
+function* randomPlans(kinds: readonly Kind[], seed: number): Generator<[string, Plan]> {
+  for (let index = 0; ; index += 1)
+    for (const kind of kinds) yield [`${kind}-${seed}-${index}`, randomPlan(kind, seed, index)];
+}
+
+async function smallest(found: Found, player: Player, isLate: () => boolean): Promise<Found> {
+  let best = found;
+  const fails = async (plan: Plan) => {
+    const { violation } = isLate() ? {} : await player(plan);
+    if (violation?.kind === found.violation.kind) best = { ...found, plan, violation };
+    return best.plan === plan;
+  };
+  // Most violations need nothing that follows them.
+  const until = Math.ceil(found.violation.at) + 1;
+  await fails({ ...found.plan, until, history: found.plan.history.filter(({ at }) => at <= until) });
+  await shrink(best.plan, fails, REPLAYS);
+  return best;
+}

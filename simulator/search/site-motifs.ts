@@ -1,0 +1,80 @@
+/** Faults and changes for two sites. `$primary` and `$standby` are the sites as they were when the motif began. */
+import { WITHOUT_AGENT_MS } from "../sites/progress.ts";
+import {
+  between,
+  down,
+  type Fault,
+  followed,
+  lasting,
+  type Motif,
+  on,
+  once,
+  oneOf,
+  power,
+  type Step,
+  want,
+  within,
+} from "./motif.ts";
+
+const sitePower: Fault = (site, isOn) => ({ op: "site.power", site, on: isOn });
+const siteApi: Fault = (site, up) => ({ op: "api.reach", site, up, alone: true });
+const link = (up: boolean) => ({ op: "sites.link", up });
+const promote = once("promote", ({ random }) => ({ site: "$standby", all: random.chance(0.7) }));
+
+/** The primary is lost, and returns after the standby has taken over. Sometimes the confirmation is false. */
+function disaster(restoresEtcd: boolean): Motif {
+  return ({ random, nodes }) => {
+    const seconds = random.between(35, 70);
+    const fault = random.chance(0.85) ? sitePower : siteApi;
+    const stayOff = random.some(nodes, restoresEtcd ? 0.3 : 0.1).map((node) => power(node, false));
+    const cut: Step[] = [
+      [0, link(false)],
+      [seconds + random.between(-10, 60), link(true)],
+    ];
+    return [
+      [0, fault("$primary", false)],
+      [random.between(1, 15), { op: "promote", site: "$standby", all: random.chance(0.7), unplanned: true }],
+      [seconds, ...(restoresEtcd ? [{ op: "store.restore" }] : []), fault("$primary", true), ...stayOff],
+      ...(random.chance(0.6) ? cut : []),
+    ];
+  };
+}
+
+/** An administrator works at the site that the guest has left. A restore asks for a stopped guest there too. */
+const atFormerPrimary: Motif = ({ random }) => {
+  const op = random.pick(["backup.restore", "snapshot.restore", "backup.take", "snapshot.take"]);
+  const ops = op.endsWith("restore") ? [want("stopped"), { op }] : [{ op }];
+  return ops.map((each, i) => [4 + i, { ...each, site: "$primary" }]);
+};
+
+const slowReceiver: Motif = () => [
+  [0, { op: "transfer.link", node: "$receiver", seconds: 80 }],
+  [80, { op: "transfer.link", node: "$receiver" }],
+];
+
+export const PROMOTIONS = [
+  promote,
+  within(slowReceiver, promote),
+  within(
+    promote,
+    once("promotion.delete", () => ({ site: "$standby" })),
+  ),
+  followed(promote, atFormerPrimary),
+  disaster(false),
+  disaster(true),
+];
+
+/** All hosts lose power. The guest's host returns without its agent. */
+const agentStaysAway: Motif = ({ random }) => [
+  [0, sitePower("$primary", false)],
+  [random.between(5, 40), sitePower("$primary", true), { op: "agent.kill", node: "$host" }],
+  [WITHOUT_AGENT_MS / 1000 + 70, { op: "agent.ensure", node: "$host", early: true }],
+];
+
+export const SITE_FAULTS = [
+  lasting((_, up) => link(up)),
+  on("$primary", lasting(sitePower), lasting(siteApi), agentStaysAway),
+  on("$standby", lasting(sitePower), lasting(siteApi)),
+  on("$receiver", lasting(down("transfer.link")), lasting(between("pool.fill", "pool.mend"))),
+  oneOf(...[0.1, 1, 5, 20].map((seconds) => once("mirror.reapply", () => ({ seconds })))),
+];

@@ -1,0 +1,100 @@
+/**
+ * The generator of random worlds. Each draws a few features and a few kinds of faults from all (swarm testing): kinds
+ * that recur in one world meet in more ways than many that occur once.
+ */
+import { Random } from "../random.ts";
+import { HOST_ROLES, STANDBY_ROLES } from "../roles.ts";
+import type { Op } from "../scenario.ts";
+import {
+  AGENTS,
+  COMMANDS,
+  CONTROL_PLANE,
+  FENCING,
+  HOSTS,
+  NETWORK,
+  OBJECTS,
+  RESTORES,
+  SETTINGS,
+} from "./cluster-motifs.ts";
+import { COPIES, MIGRATIONS, PROTECTION, SESSIONS, STORAGE, STORAGE_MOVES } from "./disk-motifs.ts";
+import { duration, endOf, type Motif, type Step, shifted } from "./motif.ts";
+import { overlapping } from "./overlapping.ts";
+import { FIRST_FAULT, type Plan, withHistory } from "./plan.ts";
+import { FEATURES, type Features, randomSetup } from "./setup.ts";
+import { PROMOTIONS, SITE_FAULTS } from "./site-motifs.ts";
+
+const SITE_OVERLAPS = [overlapping(true)];
+
+/** The kinds of faults, by the feature without which they have nothing to strike. */
+const FAULTS = {
+  any: [CONTROL_PLANE, AGENTS, NETWORK, HOSTS, FENCING, COMMANDS, OBJECTS, SETTINGS, RESTORES],
+  disks: [COPIES, STORAGE, MIGRATIONS, STORAGE_MOVES, PROTECTION],
+  sync: [SESSIONS],
+  sites: [PROMOTIONS, SITE_FAULTS, SITE_OVERLAPS],
+};
+
+/** A kind of world fixes some features, and opens with a fault that is typical of them. */
+const FOCUS = {
+  cluster: { fixed: { disks: false, sync: false }, openings: FAULTS.any },
+  disks: { fixed: {}, openings: [COPIES, COPIES, COPIES, RESTORES, ...FAULTS.disks] },
+  sites: { fixed: { sites: true }, openings: [PROMOTIONS, SITE_OVERLAPS] },
+  sync: { fixed: { sync: true }, openings: FAULTS.sync },
+};
+export type Kind = keyof typeof FOCUS;
+export const KINDS = Object.keys(FOCUS) as Kind[];
+
+/** World `index` of a kind and a seed is always the same. */
+export function randomPlan(kind: Kind, seed: number, index: number): Plan {
+  const random = new Random(seed, index, KINDS.indexOf(kind));
+  const { fixed, openings } = FOCUS[kind];
+  const features = Object.entries(FEATURES).map(([name, share]) => [name, random.chance(share)]);
+  const has: Features = { ...Object.fromEntries(features), ...fixed };
+  const setup = randomSetup(random, has);
+  const all = Object.entries(FAULTS).flatMap(([needs, kinds]) => (has[needs as keyof Features] === false ? [] : kinds));
+  const opening = random.pick(openings);
+  const swarm = [opening, ...Array.from({ length: random.int(1, 3) }, () => random.pick(all))];
+  const isCrowded = random.chance(has.disks ? 0.15 : 0.6);
+  const episodes = isCrowded ? random.int(5, has.disks ? 10 : 40) : random.int(2, 4);
+  const steps: Step[] = [];
+  let at = FIRST_FAULT + duration(random, 20);
+  for (let episode = 0; episode < episodes; episode += 1) {
+    const motifs = episode === 0 ? opening : random.pick(random.chance(0.15) ? [COMMANDS] : swarm);
+    const atStandby = has.sites && FAULTS.any.includes(motifs) && random.chance(0.3);
+    const own = episodeOf(random.pick(motifs), { random, setup, episode, atStandby });
+    steps.push(...shifted(own, at));
+    if (isCrowded) at += duration(random, random.chance(0.08) ? 45 : 3);
+    else at += random.chance(0.5) ? endOf(own) + random.between(0, 25) : random.between(0, endOf(own) + 3);
+  }
+  // A wrong report shows only after a long time without a change.
+  if (has.disks && random.chance(0.1)) steps.push([endOf(steps) + 80, { op: "delay" }]);
+  return withHistory(setup, steps);
+}
+
+/** These operations go to the site that has their guest at that time. */
+const FOLLOWS_GUEST = /^(service|guest|job|policy|snapshot|backup|drill|volume|operation|mirror)\./;
+
+interface Episode {
+  readonly random: Random;
+  readonly setup: Omit<Plan, "history">;
+  readonly episode: number;
+  readonly atStandby: boolean;
+}
+
+/** Plays a motif for one guest. Most strike the first guest, and many its host. */
+function episodeOf(motif: Motif, { random, setup, episode, atStandby }: Episode): Step[] {
+  const guests = Object.keys(setup.services);
+  const service = random.pick(random.chance(0.6) ? guests.slice(0, 1) : guests);
+  const size = setup.nodes.filter((node) => node.startsWith("b") === atStandby).length;
+  const nodes = (atStandby ? STANDBY_ROLES : HOST_ROLES).slice(0, size);
+  const node = random.pick(random.chance(0.4) ? nodes.slice(0, 1) : nodes);
+  const addressed = (op: Op): Op => {
+    const needsSite = setup.hasSites && op.node === undefined && !FOLLOWS_GUEST.test(op.op);
+    const nested = ["ops", "soon", "ends"].flatMap((key) => (op[key] ? [[key, (op[key] as Op[]).map(addressed)]] : []));
+    const site = op.site ?? (atStandby ? "$standby" : "$primary");
+    return { ...op, service, ...(needsSite && { site }), ...Object.fromEntries(nested) };
+  };
+  return motif({ random, service, nodes, node }).map(([at, ...ops]) => [
+    at,
+    ...ops.map((op) => ({ ...addressed(op), episode })),
+  ]);
+}

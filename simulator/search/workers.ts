@@ -1,0 +1,45 @@
+/**
+ * Plays worlds in child processes. Each is this command started again, which works in a checkout, an npm installation
+ * and a bundle alike.
+ */
+import { type ChildProcess, fork } from "node:child_process";
+import { countFaults, type Plan } from "./plan.ts";
+import { exception, type Outcome, play } from "./play.ts";
+
+const AS_WORKER = "as-worker";
+
+/** @returns false if this process is no worker */
+export function serveAsWorker(args: readonly string[]): boolean {
+  if (args[0] !== AS_WORKER || process.send === undefined) return false;
+  // The callback ignores the error of a parent that has ended.
+  process.on("message", async (plan: Plan) => process.send?.(await play(plan), () => undefined));
+  return true;
+}
+
+export class Worker {
+  #child: ChildProcess | undefined;
+
+  /** A world that ends the process is a finding, and the next world gets a new process. */
+  readonly play = (plan: Plan): Promise<Outcome> => {
+    // A world allocates much and keeps little, so a large young generation saves collections.
+    const execArgv = [...process.execArgv, "--max-semi-space-size=64"];
+    const child = this.#child ?? fork(process.argv[1] ?? "", ["search", AS_WORKER], { execArgv });
+    this.#child = child;
+    return new Promise<Outcome>((resolve, reject) => {
+      child.once("message", resolve).once("error", reject);
+      child.once("exit", (code, signal) => {
+        this.#child = undefined;
+        const totals = { worlds: 1, faults: countFaults(plan), starts: 0, exemptStarts: 0 };
+        const violation = exception(`the process of this world ended with ${signal ?? `exit code ${code}`}`);
+        resolve({ totals, verdicts: {}, overlaps: {}, changes: 0, violation });
+      });
+      child.send(plan);
+    }).finally(() => {
+      for (const event of ["message", "error", "exit"]) child.removeAllListeners(event);
+    });
+  };
+
+  stop(): void {
+    this.#child?.kill();
+  }
+}
