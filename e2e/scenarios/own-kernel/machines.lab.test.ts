@@ -10,10 +10,7 @@ import { newestBackup, restoreBackup, restoreSnapshot } from "./operations.ts";
 
 /** TPM2_NV_DefineSpace. It prints the response code: 0, or 14c if the index exists. */
 const DEFINE_INDEX = `(echo 80020000002d0000012a40000001000000094000000900000000000000000e01000001000b0002000200000008 |
-xxd -r -p >&3; dd bs=99 count=1 status=none <&3 | xxd -p | cut -c18-20) 3<>/dev/tpm0`.replace(
-  "\n",
-  " ",
-);
+xxd -r -p >&3; dd bs=99 count=1 status=none <&3 | xxd -p | cut -c18-20) 3<>/dev/tpm0`.replace("\n", " ");
 
 describe("a machine on ZFS files, a zvol, btrfs and an encrypted dataset", { skip: whyNoLab() ?? false }, () => {
   const cluster = ownCluster();
