@@ -1,18 +1,18 @@
 import ipaddr from "ipaddr.js";
 
-/** One link, with all that is needed to find a node's address on it. */
+/** The input for choosing one node's address on one corosync link. */
 export interface LinkQuestion {
   node: string;
   link: number;
-  /** CIDR. Without it the address must be given. */
+  /** The link's network in CIDR notation. Without a network, the address must be set in the spec. */
   network: string | undefined;
   /** ClusterNode.spec.links: an IP address, or a name. */
   given: string | undefined;
   /** What the given name resolves to now; absent while that is not known. */
   resolved: string | undefined;
-  /** What the node has, with or without prefix length. */
+  /** The IP addresses that the node's agent reports, with or without prefix length. */
   reported: readonly string[];
-  /** The address in force. It stays until something changes that it was chosen by. */
+  /** The address in the published configuration. It is kept until a setting that determined it changes. */
   current: { address: string; hostName?: string } | undefined;
 }
 
@@ -56,8 +56,8 @@ export function chooseAddress(question: LinkQuestion): LinkAnswer {
 }
 
 /**
- * What is in force stays: the network of a link moves first, then the addresses in it. Other IP versions are judged for
- * the whole link.
+ * Checks that an explicit address is in the link's network. The current address is exempt, because a link's network is
+ * changed before its addresses. Mixed IP versions are checked later, for the whole link.
  */
 function chooseGiven({ link, network, current }: LinkQuestion, address: string, place: string): LinkAnswer {
   const isApart =
@@ -71,7 +71,7 @@ function chooseGiven({ link, network, current }: LinkQuestion, address: string, 
   };
 }
 
-/** A name is resolved once. Later answers are only compared with the address in force. */
+/** Resolves a host name only once. Later DNS answers are reported as drift, and do not change the address. */
 function chooseNamed({ resolved, current }: LinkQuestion, name: string, place: string): LinkAnswer {
   const now = resolved === undefined ? undefined : canonical(resolved);
   if (current?.hostName === name) {
@@ -100,7 +100,7 @@ function withoutPrefix(address: string): string {
   return address.split("/", 1)[0] ?? address;
 }
 
-/** One spelling for one address. */
+/** Normalizes an IP address, so that equal addresses compare equal as strings. */
 function canonical(address: string): string {
   const parsed = ipaddr.parse(address);
   return parsed instanceof ipaddr.IPv6 ? parsed.toRFC5952String() : parsed.toString();

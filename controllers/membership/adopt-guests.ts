@@ -28,7 +28,7 @@ export interface GuestsAdoption {
   readonly usedVmids: readonly number[];
 }
 
-/** @returns a problem only while a Guest is about to get the fields of its template */
+/** @returns a problem only while a Guest still waits for its GuestTemplate to be applied */
 export function adoptGuests({ nodes, guests, alive }: GuestsInput): GuestsAdoption | { readonly problem: string } {
   const hosts = nodes.filter(({ metadata }) => alive.has(metadata.name));
   const known = hosts.flatMap(({ metadata, status }): On<FoundGuest>[] =>

@@ -22,33 +22,33 @@ export interface AdoptionInput {
   /** Nodes whose agents renew their Leases. */
   readonly alive: ReadonlySet<string>;
   readonly published: Published | undefined;
-  /** SHA-256 of the key that is kept for this cluster; undefined when there is none. */
+  /** SHA-256 of the cluster's corosync key in the Secret; undefined when there is none. */
   readonly keyFingerprint: string | undefined;
 }
 
 export type Adoption =
   /** The published configuration belongs to this object. */
   | { readonly state: "Continues" }
-  /** No host has anything of this cluster. */
+  /** No host has a configuration of this cluster. */
   | { readonly state: "New" }
   | { readonly state: "Blocked"; readonly reason: string; readonly message: string }
   | { readonly state: "Proposed"; readonly consents: boolean; readonly message: string; readonly takes: Takeover };
 
-/** All writes of the adoption. They are made when a person has consented. */
+/** The state that an adoption writes, once the user has confirmed it. */
 export interface Takeover {
   readonly published: Published;
   readonly guests: readonly GuestAdoption[];
-  /** Ids that disks on the hosts are named after. */
+  /** The vmids that appear in the names of the hosts' volumes. */
   readonly usedVmids: readonly number[];
 }
 
 export function judgeAdoption(input: AdoptionInput): Adoption {
   const { cluster, published } = input;
   const { uid, namespace } = cluster.metadata;
-  // Earlier versions did not note the Cluster's uid.
+  // A configuration published by an earlier release has no Cluster uid.
   if (published !== undefined && (published.cluster === undefined || published.cluster === uid))
     return { state: "Continues" };
-  // The ConfigMap alone was lost.
+  // Only the ConfigMap was lost: the status shows that this Cluster has published before.
   if (published === undefined && cluster.status?.config?.version !== undefined) return { state: "Continues" };
 
   const wantedName = corosyncName(cluster);
@@ -77,7 +77,7 @@ export function judgeAdoption(input: AdoptionInput): Adoption {
     message,
     takes: {
       published: {
-        // The hosts have other content under the present version.
+        // Quorate's file differs from the imported one, so it needs a new version number.
         version: isForeign ? version + 1 : version,
         config,
         admitted: config.nodes.map((one) => one.name).sort(),
@@ -105,10 +105,7 @@ function exceptions({ unclear, mirrored }: GuestsAdoption): string {
   return sentences.map(([guests, what]) => (guests.length === 0 ? "" : `${what}: ${listed(guests)}. `)).join("");
 }
 
-/**
- * Whether the Cluster object can begin a new cluster: nothing is published, or every host says that it has no
- * configuration.
- */
+/** Whether a new cluster may be formed: nothing is published, or every host reports having no corosync.conf. */
 function isFree({ nodes, alive, published }: AdoptionInput): boolean {
   if (published === undefined) return true;
   const isEmpty = (name: string) => {
@@ -129,7 +126,7 @@ function unheard({ cluster: { metadata } }: AdoptionInput): { reason: string; me
 interface RunningConfig {
   readonly config: CorosyncConfig;
   readonly version: number;
-  /** Others wrote it. */
+  /** The corosync.conf was not written by Quorate. */
   readonly isForeign?: boolean;
 }
 
@@ -139,8 +136,8 @@ interface HostConfig extends RunningConfig {
 }
 
 /**
- * The configurations of this cluster that hosts have. Those of clusters with other names are not adopted; their hosts
- * refuse ours.
+ * Parses the corosync.conf files that hosts report for this cluster name. A host with another cluster name is not
+ * adopted, and refuses the published configuration.
  */
 function configsOf(input: AdoptionInput, clusterName: string): HostConfig[] {
   return reported(input).flatMap(({ node, text }): HostConfig[] => {
@@ -153,7 +150,7 @@ function configsOf(input: AdoptionInput, clusterName: string): HostConfig[] {
   });
 }
 
-/** Why the cluster of this name, which others made, cannot be taken over. */
+/** Why an existing corosync cluster of this name, not created by Quorate, cannot be adopted. */
 function foreignObstacle(input: AdoptionInput, clusterName: string): { reason: string; message: string } | undefined {
   for (const { node, text } of reported(input)) {
     const found = parseCorosync(text) === undefined ? readForeignCluster(text) : undefined;
@@ -167,7 +164,7 @@ function foreignObstacle(input: AdoptionInput, clusterName: string): { reason: s
 function reported({ nodes, alive }: AdoptionInput): { node: string; text: string }[] {
   return nodes.flatMap((node) => {
     const text = node.status?.found?.corosyncConf;
-    // A person may have given up the cluster that the host was in.
+    // StartAsNew: the user has chosen to discard the host's previous cluster.
     if (text === undefined || !alive.has(node.metadata.name) || decidedOf(node) === "StartAsNew") return [];
     return [{ node: node.metadata.name, text }];
   });

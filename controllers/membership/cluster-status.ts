@@ -40,7 +40,7 @@ export const CLUSTER_STATUS_KEYS = [
   "keyRecipient",
 ] as const satisfies (keyof ClusterStatus)[];
 
-/** `status.requiredPorts` has room for so many networks for copies. */
+/** The maximum number of replication and migration networks listed in `status.requiredPorts`. */
 const TRANSFER_NETWORKS = 16;
 const SYNC_NETWORKS = 6;
 
@@ -62,9 +62,9 @@ export interface TimingsVerdict {
    * before.
    */
   readonly timings?: NonNullable<ClusterStatus["timings"]>;
-  /** Why they are not safe. */
+  /** Why the timings are not safe. */
   readonly problem?: string;
-  /** Token and consensus of the slowest published configuration that a node may still run. */
+  /** Token plus consensus timeout of the slowest published configuration that a node may still run. */
   readonly publishedMilliseconds?: number;
 }
 
@@ -82,13 +82,13 @@ export interface ClusterStatusInput {
   readonly alive: ReadonlySet<string>;
   readonly problems: readonly Problem[];
   readonly timings: TimingsVerdict | undefined;
-  /** Undefined while no host follows this object. Then its status says nothing about their configuration. */
+  /** Undefined until this Cluster has adopted its hosts; `status.config` is then omitted. */
   readonly watchdog: WatchdogTimeouts | undefined;
   readonly override: OverrideState;
   readonly adoption: Adoption;
   /** See `DesiredQDevice.held`. */
   readonly qdeviceHeld?: string | undefined;
-  /** Only while the key is lost. */
+  /** The public key to which members encrypt the corosync key. Set only while the Secret lacks that key. */
   readonly keyRecipient?: string | undefined;
   readonly deafPairs: readonly DeafPair[];
   /** RFC 3339. */
@@ -126,7 +126,7 @@ export function clusterStatus(input: ClusterStatusInput): ClusterStatus {
   };
 }
 
-/** The status of a second Cluster in a namespace. It is not used. */
+/** The status of an additional Cluster in a namespace, which is ignored: a namespace holds only one. */
 export function secondClusterStatus(cluster: Cluster, first: string, now: string): ClusterStatus {
   const message =
     `namespace "${cluster.metadata.namespace}" belongs to Cluster "${first}", and a namespace holds one; ` +
@@ -170,7 +170,7 @@ function findingsOf(input: ClusterStatusInput, online: number): Finding[] {
   return [ready(input, findings, online), ...findings];
 }
 
-/** After the consent, everything that is taken over is written before this status. */
+/** The condition Adopted. It can be True in the adopting plan, because the adopted state is written first. */
 function adopted({ adoption, decision }: ClusterStatusInput): Finding {
   const type = ADOPTED;
   if (adoption.state === "Blocked")
@@ -194,7 +194,7 @@ function quorate(input: ClusterStatusInput): Finding {
   }
   const { total, expected, needed } = countVotes(published.config, agreement.members, deviceVotes(input));
   const members = published.config.nodes.filter(({ nodeId }) => agreement.members.has(nodeId));
-  // With all votes there, TopologySound says the same.
+  // When all votes are present, the condition TopologySound already gives this warning.
   const vital = total < expected ? members.filter((node) => total - node.votes < needed) : [];
   const names = vital.map(({ name }) => name).join(" or ");
   const next = agreement.quorate && names !== "" ? `; the loss of ${names} would end the quorum` : "";
@@ -215,8 +215,8 @@ function quorate(input: ClusterStatusInput): Finding {
 }
 
 /**
- * A host that has booted reports by its Lease only when it has quorum. Before that, only its status tells whom it
- * hears.
+ * Describes the newest corosync state in the ClusterNode statuses. After a boot, a host reports its membership in its
+ * Lease only once it has quorum, so until then the status is the only source.
  */
 function lastReport(config: CorosyncConfig, nodes: readonly ClusterNode[]): string {
   const spokeAt = ({ status }: ClusterNode) => Date.parse(status?.agent?.lastSeenTime ?? "") || 0;
@@ -269,7 +269,7 @@ function overridden({ cluster, override }: ClusterStatusInput): Finding {
 
 function ready({ cluster, nodes, alive }: ClusterStatusInput, findings: readonly Finding[], online: number): Finding {
   const type = "Ready";
-  // While this is unknown, the cluster is not formed yet. Other conditions say so.
+  // Adopted=Unknown only means that the cluster is not formed yet, which other conditions report.
   const isRefused = findings.some(({ type, status }) => type === ADOPTED && status === "False");
   const obstacle = [...(isRefused ? [ADOPTED] : []), "Quorate", "TimingsSafe", "ConfigInSync", "QDeviceConnected"]
     .map((name) => findings.find((finding) => finding.type === name))
@@ -316,12 +316,12 @@ function quorumStatus(
   };
 }
 
-/** As many as the schema allows. The highest ids are those of the nodes that joined last. */
+/** The schema's limit for `status.config.formerNodes`. The highest ids, of the latest nodes to join, are kept. */
 const FORMER_NODES_LIMIT = 1024;
 
 /**
- * The note of what hosts may still run, and of nodes that left, is kept even while the published configuration cannot
- * be read.
+ * Builds `status.config`. The worst-case values that hosts may still run, and the former nodes, are kept even while the
+ * published configuration cannot be read.
  */
 function configStatus(
   published: Published | undefined,
@@ -397,7 +397,7 @@ function requiredPorts(
     for (const where of places)
       ports.push({
         protocol: "TCP",
-        // Streams in the clear take the next port.
+        // Unencrypted transfers use the next port.
         ports: ways.some(({ type }) => type === "Insecure") ? `${port}-${port + 1}` : String(port),
         from: where,
         to: where,

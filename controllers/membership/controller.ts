@@ -24,26 +24,26 @@ import { quorumTransition } from "./quorum-events.ts";
 import { buildView, type Memory, type ViewFacts } from "./view.ts";
 import { workOf } from "./writes.ts";
 
-/** The ages of Leases are checked this often. Changes of objects are taken up at once. */
+/** The interval for checking Lease ages. A change of an object triggers a reconcile immediately. */
 const REQUEUE_MS = 1_000;
 
 export interface MembershipOptions {
   readonly client: Pick<KubeApi, "get" | "list">;
   readonly clock: Clock;
-  /** Where the keys of clusters are kept. */
+  /** The namespace of the Helm release, which holds the Secret with the corosync keys. */
   readonly releaseNamespace: string;
-  /** The address a host name has now; undefined when it has none [the host's resolver]. */
+  /** Resolves a host name, or returns undefined if it has no address. Default: the system's resolver. */
   readonly resolve?: Resolve;
-  /** [the system's] */
+  /** The source of new keys. Default: `crypto.randomBytes`. */
   readonly randomBytes?: (size: number) => Buffer;
 }
 
 export interface MembershipFacts extends ViewFacts {
-  /** The ClusterNodes as the API server has them, read after the Cluster of the plan. */
+  /** The ClusterNodes read directly from the API server, so at least as recent as the cached Cluster. */
   readonly nodes: readonly ClusterNode[];
 }
 
-/** Which nodes form the corosync cluster of a namespace, and with which configuration. */
+/** The controller that decides which nodes form a namespace's corosync cluster, and with which configuration. */
 export function membershipController(options: MembershipOptions): Controller<Memory, MembershipFacts> {
   const { client, clock, releaseNamespace, randomBytes = systemRandomBytes, resolve = resolveHere } = options;
   const names = new HostNames(resolve, clock);
@@ -60,7 +60,7 @@ export function membershipController(options: MembershipOptions): Controller<Mem
       jobs: (job, snapshot) => `${ifLeaving(job, snapshot)}${job?.spec.transfer.network ?? ""}${job?.spec.mode ?? ""}`,
       leases: leaseContent,
       configMaps: true,
-      // The Clusters of labelled namespaces may have gone while no controller was looking.
+      // A labelled namespace is reconciled too: its Cluster may have been deleted while no controller was running.
       namespaces: (namespace, snapshot) => {
         const isOurs = namespace?.metadata.labels?.[IN_USE_LABEL] !== undefined || snapshot().clusters.length > 0;
         return isOurs ? (namespace?.metadata.resourceVersion ?? "gone") : "";
@@ -78,9 +78,9 @@ export function membershipController(options: MembershipOptions): Controller<Mem
 }
 
 /**
- * Whether the whole namespace is being deleted. Asked only while a ClusterNode is being deleted, and from the API
- * server itself. Kubernetes marks a namespace before it deletes anything in it. So a node that goes with its namespace
- * is never mistaken for one that leaves the cluster.
+ * Whether the namespace is being deleted or its Cluster is gone; read uncached while a ClusterNode is being deleted.
+ * Kubernetes marks a namespace before it deletes anything in it, so a node that is deleted with its namespace is never
+ * mistaken for one that leaves the cluster.
  */
 async function isEnding(client: MembershipOptions["client"], namespace: string): Promise<boolean> {
   const [found, clusters] = await Promise.all([
@@ -90,7 +90,7 @@ async function isEnding(client: MembershipOptions["client"], namespace: string):
   return found?.metadata.deletionTimestamp !== undefined || clusters.items.length === 0;
 }
 
-/** @param releaseNamespace where keys are kept */
+/** @param releaseNamespace the namespace of the Secret with the corosync keys */
 export function planNamespace(
   snapshot: Snapshot,
   before: Memory | undefined,
@@ -111,7 +111,7 @@ export function planNamespace(
   if ("first" in seen) return { work: inOrder(label, seen.first), memory: seen.memory, requeueAfterMs: 0 };
   const { view } = seen;
   const cached = planMembership(view);
-  // The wait for the old, longer watchdog time-out ends only by reports that hosts make after they got the shorter one.
+  // Lowering the longest watchdog timeout needs host reports that are newer than the Cluster, so bypass the cache.
   if (cached.shortensWatchdog && facts.nodes === undefined) return { needs: ["nodes"] };
   const plan = cached.shortensWatchdog ? planMembership({ ...view, nodes: facts.nodes ?? nodes }) : cached;
 
@@ -126,7 +126,7 @@ export function planNamespace(
       ...deafEvents(plan.cluster, view),
       workOf(view, plan, { namespace, releaseNamespace, config }),
     ),
-    // Each write comes back as a change of the object, and wakes the plan.
+    // The plan can be cached even if it writes: each write causes a watch event, which invalidates it.
     memory: {
       ...memory,
       ...told,
@@ -147,7 +147,7 @@ function behindNow(
   return before?.node === node ? before : { node, sinceMs: nowMs };
 }
 
-/** Events follow the status that the Cluster already has. So the next leader does not repeat them. */
+/** Derives quorum events from the Cluster's stored status, so that the next leader does not repeat them. */
 function quorumEvents(
   cluster: View["clusters"][number] | undefined,
   { nodes }: View,
@@ -160,7 +160,7 @@ function quorumEvents(
   return { news: tell(note, { regarding: cluster, action: "WatchQuorum", ...event }), told: { quorum: told } };
 }
 
-/** One event for each pair of hosts that begin not to hear each other. */
+/** Emits one warning event for each pair of hosts that has newly lost contact on all links. */
 function deafEvents(cluster: View["clusters"][number] | undefined, { deafPairs }: View): Work[] {
   if (cluster === undefined) return [];
   const event = { regarding: cluster, type: "Warning", reason: "HostsDeaf", action: "WatchLinks" } as const;

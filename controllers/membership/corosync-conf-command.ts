@@ -1,4 +1,4 @@
-/** `quorate corosync-conf`: what Quorate reads in a corosync.conf, for looking at a cluster that it did not make. */
+/** `quorate corosync-conf`: prints a corosync.conf as JSON, to inspect a cluster that Quorate did not create. */
 import { readFile } from "node:fs/promises";
 import { text } from "node:stream/consumers";
 import { describeConf, readConf } from "../../corosync/conf/index.ts";

@@ -10,27 +10,24 @@ export interface CorosyncConfig {
   readonly cipher: "aes256" | "aes192" | "aes128";
   readonly hash: "sha256" | "sha384" | "sha512";
   readonly tokenMilliseconds: number;
-  /** Added to the token for every node beyond two. */
+  /** Added to the token timeout for every node beyond two. */
   readonly tokenCoefficientMilliseconds: number;
   /** Real-time scheduling of corosync; off only on hosts that have no budget for it. */
   readonly realtime: boolean;
-  /** What a cluster that was taken over has kept of its own settings. */
+  /** Custom corosync settings preserved from an adopted cluster. */
   readonly tuning?: Tuning;
-  /** In order of their number. */
+  /** Sorted by link number. */
   readonly links: readonly ConfigLink[];
-  /** In order of their id. */
+  /** Sorted by node id. */
   readonly nodes: readonly ConfigNode[];
   readonly qdevice?: ConfigQDevice;
   /** The quorum override: the votes to expect instead of the sum of all. */
   readonly expectedVotes?: number;
-  /**
-   * In order of their id. Corosync does not read this: it is kept on the hosts, so that it is not lost with the
-   * objects.
-   */
+  /** Removed nodes, sorted by id. Stored as comments in corosync.conf, so that they outlast the loss of the objects. */
   readonly formerNodes?: readonly FormerNode[];
 }
 
-/** A node that left. No other node gets its id. */
+/** A node that was removed from the cluster. Its id is never given to another node. */
 export interface FormerNode {
   readonly name: string;
   readonly nodeId: number;
@@ -45,7 +42,7 @@ export interface ConfigNode {
   readonly name: string;
   readonly nodeId: number;
   readonly votes: number;
-  /** In order of the link's number. */
+  /** Sorted by link number. */
   readonly addresses: readonly ConfigAddress[];
 }
 
@@ -53,7 +50,7 @@ export interface ConfigAddress {
   readonly link: number;
   /** An IP address, never a name: the meaning of a name could change under a running cluster. */
   readonly address: string;
-  /** The name it was resolved from. */
+  /** The host name that the address was resolved from. */
   readonly hostName?: string;
 }
 
@@ -66,35 +63,35 @@ export interface ConfigQDevice {
   readonly votes: number;
 }
 
-/** Whether corosync would do the same with both. */
+/** Whether two configurations are equal, ignoring order and the list of former nodes. */
 export function sameConfig(a: CorosyncConfig, b: CorosyncConfig): boolean {
   const [one, other] = [a, b].map((config) => normalize({ ...config, formerNodes: [] }));
   return JSON.stringify(one) === JSON.stringify(other);
 }
 
-/** The configuration `next`, which remembers the nodes that are in `now` and not in itself. */
+/** Returns `next`, with the nodes that it removes from `now` added to the former nodes. */
 export function successor(now: CorosyncConfig, next: CorosyncConfig): CorosyncConfig {
   const known = [...(now.formerNodes ?? []), ...(next.formerNodes ?? []), ...now.nodes];
   return normalize({ ...next, formerNodes: without(next.nodes, known) });
 }
 
 /**
- * All nodes that left, as the published configuration and the status of the Cluster name them. Each of the two may have
- * been lost, or may come from a backup.
+ * Merges the removed nodes recorded in the published configuration and in the Cluster's status. Either record may have
+ * been lost or restored from a backup.
  */
 export function formerNodesOf(status: ClusterStatus | undefined, config: CorosyncConfig | undefined): FormerNode[] {
   const known = [...(status?.config?.formerNodes ?? []), ...(config?.formerNodes ?? [])];
   return without(config?.nodes ?? [], known).sort((a, b) => a.nodeId - b.nodeId);
 }
 
-/** Of the known nodes each id once, with its last name, if no present node has it. */
+/** The `known` nodes whose id is not in `present`. Of entries with the same id, the last wins. */
 function without(present: readonly FormerNode[], known: readonly FormerNode[]): FormerNode[] {
   const former = new Map(known.map(({ name, nodeId }) => [nodeId, { name, nodeId }]));
   for (const { nodeId } of present) former.delete(nodeId);
   return [...former.values()];
 }
 
-/** The same content in one order of keys and list items. */
+/** Puts keys and list items into a canonical order, so that configurations can be compared as JSON. */
 export function normalize(config: CorosyncConfig): CorosyncConfig {
   const { tuning, qdevice, expectedVotes, formerNodes = [] } = config;
   return {
@@ -136,7 +133,7 @@ export function normalize(config: CorosyncConfig): CorosyncConfig {
   };
 }
 
-/** The votes in a configuration. */
+/** The parts of a configuration that determine the vote count. */
 export type VotingConfig = Pick<CorosyncConfig, "nodes" | "qdevice" | "expectedVotes">;
 
 /** Votes of all nodes and of the QDevice. */
@@ -144,12 +141,12 @@ export function totalVotes(config: VotingConfig): number {
   return config.nodes.reduce((sum, node) => sum + node.votes, config.qdevice?.votes ?? 0);
 }
 
-/** A majority of the votes to expect. */
+/** The votes needed for quorum: a majority of the expected votes. */
 export function neededVotes(config: VotingConfig): number {
   return Math.floor((config.expectedVotes ?? totalVotes(config)) / 2) + 1;
 }
 
-/** Votes of the nodes that are there, without the QDevice. */
+/** Sums the votes of the nodes for which `present` holds, without the QDevice. */
 export function presentVotes(config: VotingConfig, present: (node: ConfigNode) => boolean): number {
   return config.nodes.reduce((sum, node) => sum + (present(node) ? node.votes : 0), 0);
 }

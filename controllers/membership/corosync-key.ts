@@ -1,6 +1,4 @@
-/**
- * The corosync key that all hosts of a cluster share: made, moved, rotated, and taken from the members when it is lost.
- */
+/** Creates, migrates and rotates a cluster's corosync key, and recovers a lost key from the members. */
 import { fingerprintOf, makeRecipient, type Recipient } from "../../corosync/key/index.ts";
 import { COROSYNC_KEYS, KEYS_NAMESPACE, MANAGERS, nextKeyOf } from "../../crds/index.ts";
 import { type KubeApi, remove, SECRETS, type Secret } from "../../kube/index.ts";
@@ -10,52 +8,49 @@ import type { Controller, Snapshot, Work } from "../runtime/index.ts";
 import { type KeyOfMembers, type OpenedKeys, openedKey, openKeys } from "./key-of-members.ts";
 import type { PublishedKey } from "./rollout-types.ts";
 
-/**
- * The old place of the key: this Secret in the cluster's own namespace, under `authkey`. Now the key is kept with the
- * controllers.
- */
+/** The legacy Secret in the cluster's own namespace. Its `authkey` is migrated to the release namespace. */
 const FORMER_KEY_NAME = "quorate-corosync-key";
 /** As many bytes as corosync-keygen makes. */
 const KEY_BYTES = 256;
 
-/** Facts that are read one after the other, each only when it is needed. */
+/** The inputs of `decideKey` that need I/O or randomness. Each is fetched only on request. */
 export interface KeyFacts {
-  /** Of all clusters, where Quorate is installed. */
+  /** The corosync keys of all clusters, from the Secret in the release namespace. */
   readonly keys: Keys;
-  /** Base64. Undefined: there is no key in the old place. */
+  /** The key in a previous release namespace, in base64; undefined if there is none. */
   readonly keyElsewhere: string | undefined;
   readonly formerKey: Secret | undefined;
-  /** Base64, random. */
+  /** A newly generated random key, in base64. */
   readonly newKey: string;
-  /** For a lost key. Its private half never leaves this process. */
+  /** The key pair to which members encrypt a lost corosync key. The private key never leaves this process. */
   readonly recipient: Recipient;
-  /** What hosts have encrypted to the recipient. */
+  /** The decrypted corosync keys that hosts have reported. */
   readonly opened: OpenedKeys;
 }
 
 export type KeyDecision =
   | { readonly needs: readonly (keyof KeyFacts)[] }
-  /** The write to make first. After it, the state is read again. */
+  /** A write to execute before deciding again. `isTaken`: it stores a key recovered from the members. */
   | { readonly work: Work; readonly isTaken?: true }
-  /** Of the key in force, and of the one that was made for a rotation. */
+  /** Fingerprints of the current key and, during a rotation, of the next key. */
   | { readonly fingerprint: string; readonly next?: string }
-  /** With a recipient: the members are asked for the key. */
+  /** The stored key is wrong or missing. If `recipient` is set, members are asked to encrypt their key to it. */
   | { readonly problem: QuorateError; readonly recipient?: Recipient };
 
 export interface KeyQuestion {
   readonly namespace: string;
   readonly releaseNamespace: string;
-  /** Hosts have none yet. */
+  /** A key may be generated, because no host has one yet. */
   readonly mayCreate: boolean;
   /** This controller has read the key for the first time. */
   readonly isFirst: boolean;
   readonly published: PublishedKey | undefined;
   /** All members run the published configuration, and so the published key. */
   readonly isLoaded: boolean;
-  /** The spec asks for another key than the one in force. */
+  /** `spec.crypto.keyGeneration` differs from the current key's generation, so a rotation is requested. */
   readonly isRotated: boolean;
   readonly members: KeyOfMembers | undefined;
-  /** To which the members were asked to encrypt the key. */
+  /** The key pair to which the members have already been asked to encrypt a lost key. */
   readonly recipient: Recipient | undefined;
 }
 
@@ -82,9 +77,8 @@ export function gatherKeys(
 }
 
 /**
- * Makes a key for a new cluster, or moves a key from its old place. After the first configuration was published, a lost
- * key is not replaced by another: nodes with the old key would not hear those with a new one. It is taken from the
- * members.
+ * Creates the key of a new cluster, or migrates one from its previous Secret. Once a configuration is published, a lost
+ * key is recovered from the members and never regenerated, because nodes with different keys cannot communicate.
  */
 export function decideKey(question: KeyQuestion, facts: Partial<KeyFacts>): KeyDecision {
   const { namespace, mayCreate, isFirst } = question;
@@ -104,7 +98,7 @@ export function decideKey(question: KeyQuestion, facts: Partial<KeyFacts>): KeyD
   return { work: write(question, facts.keys, { [namespace]: key }) };
 }
 
-/** A second entry has the next key. It takes the place of the first one when all members run it. */
+/** Stores the next key in a second Secret entry, which replaces the first once all members use that key. */
 function rotate(question: KeyQuestion, facts: Partial<KeyFacts>, keys: Keys, kept: string): KeyDecision {
   const { namespace, published, isLoaded, isRotated } = question;
   const entry = nextKeyOf(namespace);
@@ -123,12 +117,12 @@ function rotate(question: KeyQuestion, facts: Partial<KeyFacts>, keys: Keys, kep
   return { work: write(question, keys, { [entry]: facts.newKey }) };
 }
 
-/** An old Secret was restored, or a wrong one. What the members have counts more than what was published. */
+/** Detects an outdated or wrong key in the Secret. The members' fingerprint takes precedence over the published one. */
 function differs({ published, members }: KeyQuestion, fingerprint: string): boolean {
   return published !== undefined && (members ?? published).fingerprint !== fingerprint;
 }
 
-/** A key that is kept is never replaced in this way. */
+/** Recovers the key from the members. Called only when the Secret has none, so it never overwrites a stored key. */
 function takeFromMembers(question: KeyQuestion, facts: Partial<KeyFacts>, keys: Keys): KeyDecision {
   const { namespace, members } = question;
   const recipient = question.recipient ?? facts.recipient;

@@ -1,23 +1,20 @@
-/** Hosts that do not hear each other although others hear both. Corosync cannot have both in one membership. Pure. */
+/** Detects partial partitions: two hosts lack contact, but a third reaches both. Corosync excludes one. Pure. */
 import type { ClusterNode, ClusterNodeStatus } from "../../crds/index.ts";
 import type { ConfigNode } from "./corosync-config.ts";
 
 export interface DeafPair {
   readonly names: readonly [string, string];
-  /** All who hear both. At least one. */
+  /** The hosts that reach both hosts of the pair. Never empty. */
   readonly heardBy: readonly string[];
 }
 
-/**
- * A host that goes off is noticed by the others within this time, one after the other. Before that, nothing is said of
- * a pair.
- */
+/** A pair is reported only after this delay, because hosts notice a powered-off host at different times. */
 const SETTLED_MS = 10_000;
 
 /**
- * The pairs that hear each other on no link, as the agents report it now.
+ * The pairs of hosts that cannot reach each other on any link, although a third host reaches both.
  * @param configured nodes of the published configuration
- * @param alive nodes whose agents renew their Leases. Of the others only the past is known.
+ * @param alive nodes whose agents renew their Leases; the reports of other nodes are stale
  */
 export function deafPairs(
   configured: readonly Pick<ConfigNode, "name" | "nodeId">[],
@@ -31,8 +28,8 @@ export function deafPairs(
   type Host = (typeof hosts)[number];
   const misses = (one: Host, other: Host) => one.unreached?.has(other.nodeId) ?? false;
   const hears = (one: Host, other: Host) => one.unreached !== undefined && !misses(one, other);
-  // The one that is left out may say nothing: its corosync goes on to seek a membership, and answers nobody. Then the
-  // word of the other is enough.
+  // One host's report is enough if the other has none: the excluded host's corosync keeps trying to form a membership,
+  // and answers no queries meanwhile.
   const isDeaf = (one: Host, other: Host) =>
     (misses(one, other) || misses(other, one)) && !hears(one, other) && !hears(other, one);
   return hosts.flatMap((one, index) =>
@@ -44,28 +41,25 @@ export function deafPairs(
   );
 }
 
-/**
- * Ids of the nodes that are reached on no link. Undefined while the agent says nothing of links: its corosync does not
- * run.
- */
+/** Ids of the nodes that this host cannot reach on any link. Undefined if it has no running corosync to report. */
 function unreachedOf(status: ClusterNodeStatus | undefined): ReadonlySet<number> | undefined {
   const [first, ...others] = status?.linkStatus ?? [];
   if (first?.unreachedNodeIds === undefined || status?.corosync?.running !== true) return undefined;
   return new Set(first.unreachedNodeIds.filter((id) => others.every((link) => link.unreachedNodeIds?.includes(id))));
 }
 
-/** What is remembered of the deaf pairs, by their words. */
+/** When each disconnected pair of hosts was first seen, and whether it was reported. Keyed by `pairInWords`. */
 export type DeafMemory = Readonly<Record<string, { readonly sinceMs: number; readonly isTold: boolean }>>;
 
-/** A pair that lasts. */
+/** A pair of hosts that has been disconnected for at least `SETTLED_MS`. */
 export interface LastingPair extends DeafPair {
-  /** Nobody was told of it yet. */
+  /** No event has been emitted for this pair yet. */
   readonly isNew: boolean;
 }
 
 /**
- * @param before as returned by the last look; undefined: these controllers have just begun
- * @param said what the cluster's status says of its shape: what earlier controllers found
+ * @param before the memory from the previous reconcile; undefined after a controller restart
+ * @param said the message of the condition TopologySound, which names the pairs that were already reported
  */
 export function lastingPairs(
   pairs: readonly DeafPair[],
@@ -87,12 +81,12 @@ export function lastingPairs(
   };
 }
 
-/** Such as `n1 and n3 hear each other on no link`. */
+/** Describes a disconnected pair of hosts. The text also identifies the pair in memory and in the status. */
 export function pairInWords({ names }: DeafPair): string {
   return `${names.join(" and ")} cannot reach each other on any link`;
 }
 
-/** What is wrong, and what to do. */
+/** The user-facing message for a disconnected pair of hosts, with the remedy. */
 export function describePair(pair: DeafPair): string {
   const { heardBy } = pair;
   const others = `${heardBy.join(", ")} ${heardBy.length === 1 ? "reaches" : "reach"} both`;

@@ -1,4 +1,4 @@
-/** What the objects ask of the QDevice, and why it cannot be added yet. Pure. */
+/** Derives the desired QDevice from the objects, with the reason if it cannot be added yet. Pure. */
 import type { Cluster, ClusterNode, Guest } from "../../crds/index.ts";
 import type { Qnetd } from "../qdevice/index.ts";
 import type { CorosyncConfig } from "./corosync-config.ts";
@@ -11,9 +11,9 @@ export interface QDeviceInput {
   readonly cluster: Cluster;
   readonly nodes: readonly ClusterNode[];
   readonly guests: readonly Pick<Guest, "metadata">[];
-  /** In force now. */
+  /** The published configuration. */
   readonly current: CorosyncConfig | undefined;
-  /** The one in Kubernetes, where the Cluster asks for it. */
+  /** The corosync-qnetd that runs in Kubernetes, if `spec.qdevice.managed` is set. */
   readonly qnetd: Qnetd | undefined;
 }
 
@@ -53,7 +53,7 @@ function obstacle({ nodes, guests, qnetd, current }: QDeviceInput, host: string 
   return withoutService(members);
 }
 
-/** Every member has to ask for the vote itself. */
+/** Names a node that lacks corosync-qdevice, or has not reported it. Every member needs it to obtain the vote. */
 function withoutService(nodes: readonly ClusterNode[]): string | undefined {
   const without = nodes.find(({ status }) => status?.corosync?.qdeviceService === "NotInstalled");
   if (without !== undefined)

@@ -1,4 +1,4 @@
-/** What the objects of a cluster ask of its corosync, with every problem named. Pure. */
+/** Derives the desired corosync configuration from a cluster's objects, and lists their problems. Pure. */
 import { byAge, type Cluster, type ClusterNode, corosyncName } from "../../crds/index.ts";
 import { tokenCoefficientOf } from "../timings-in-force.ts";
 import { addressFamily, chooseAddress, type LinkAnswer } from "./addresses.ts";
@@ -8,21 +8,20 @@ import type { Problem } from "./problem.ts";
 import type { DesiredQDevice } from "./qdevice.ts";
 import type { Desired, DesiredLink, DesiredNode } from "./rollout-types.ts";
 
-/** What is known of a node beside its object. */
+/** Facts about a node that are not in its ClusterNode. */
 export interface NodeFacts {
-  /** Its agent renews its Lease. */
+  /** The node's agent renews its Lease. */
   readonly alive: boolean;
-  /** What still needs a node that is to leave. */
+  /** A message naming the guests or jobs that block the node's removal. */
   readonly neededBy?: string;
-  /** Why it is not certain that its corosync is off. */
+  /** Why the node's corosync is not proven to be stopped. */
   readonly notOff?: string;
 }
 
 export interface DesiredInput {
   readonly cluster: Cluster;
-  /** In any order. */
   readonly nodes: readonly ClusterNode[];
-  /** In force now: members keep their addresses. */
+  /** The published configuration, from which members keep their addresses. */
   readonly current: CorosyncConfig | undefined;
   readonly facts: ReadonlyMap<string, NodeFacts>;
   readonly nodeIds: NodeIds;
@@ -46,7 +45,7 @@ export interface DesiredOutput {
 
 /** Set to "no" on a Cluster whose hosts have no real-time budget for corosync (containers). */
 export const SCHED_RR_ANNOTATION = "quorate.dev/corosync-sched-rr";
-/** Set to "no" on a Cluster that was taken over, to give up the settings of corosync that it has kept. */
+/** Set to "no" on an adopted Cluster to drop the custom corosync settings that were preserved. */
 const TUNING_ANNOTATION = "quorate.dev/corosync-tuning";
 
 export function desiredFrom(input: DesiredInput): DesiredOutput {
@@ -95,7 +94,7 @@ export function desiredFrom(input: DesiredInput): DesiredOutput {
 }
 
 function cryptoObstacle(nodes: readonly ClusterNode[]): string | undefined {
-  // A time-out without a report of the keeper: the device may be armed.
+  // A timeout can be reported without the keeper's `armed` flag; the device may then be armed.
   const armed = nodes.find(({ status }) => status?.watchdog?.armed || status?.watchdog?.timeoutSeconds !== undefined);
   if (armed === undefined) return undefined;
   return (
@@ -190,7 +189,7 @@ function desiredNode(
     const message = `ClusterNode "${name}" asks for node id ${node.spec.nodeId}, and its host runs with ${nodeId}; nothing is rolled out for it: take spec.nodeId out, or set it to ${nodeId}`;
     problems.push({ reason: "NodeIdDiffers", node: name, message });
     const inForce = current?.nodes.find((one) => one.name === name);
-    // The running node stays as it is. This object may be about another host.
+    // Leave the running node unchanged, because this object may describe a different host.
     return inForce === undefined ? undefined : { name, nodeId, votes: inForce.votes, notReady: message };
   }
   const leaving = deletionTimestamp !== undefined || detach !== undefined;
@@ -206,7 +205,7 @@ function desiredNode(
   };
 }
 
-/** Addresses for links that the cluster has not. Those of a member are left from a link that was removed. */
+/** Reports addresses for links that the Cluster lacks. Not used for members, which may list a removed link. */
 function unknownLinks({ metadata: { name }, spec }: ClusterNode, links: ReadonlyMap<number, unknown>): Problem[] {
   const unknown = (spec.links ?? []).filter(({ number }) => !links.has(number));
   return unknown.map(({ number }) => ({
@@ -226,9 +225,9 @@ function readiness({ metadata: { name }, spec, status }: ClusterNode, alive: boo
   if (!alive) return `waiting for the agent of ${name}; install it on the host, or check its log`;
   const ignored: readonly string[] = spec.ignorePrechecks ?? [];
   const checks = (status?.prechecks ?? []).filter((check) => !check.passed && !ignored.includes(check.name));
-  // One that is not over says less than one that has failed.
+  // Prefer a failed check to a pending one, because its message is more useful.
   const failed = checks.find(({ reason }) => reason !== "Pending") ?? checks[0];
   if (failed !== undefined) return `${name} cannot join: ${failed.message ?? `the check ${failed.name} failed`}`;
-  // Its host may run this cluster already.
+  // Wait for the first report, because the host may already run this cluster.
   return status?.corosync === undefined ? `waiting for the agent of ${name} to report its host` : undefined;
 }

@@ -22,7 +22,7 @@ export class HostNames {
     this.#clock = clock;
   }
 
-  /** Those that resolve, by name. */
+  /** Maps each host name to its address, omitting names that do not resolve. */
   async resolve(names: ReadonlySet<string>): Promise<Map<string, string>> {
     const now = this.#clock.elapsedMs();
     const found = new Map<string, string>();
@@ -43,7 +43,7 @@ export function hostNamesOf(nodes: readonly ClusterNode[]): Set<string> {
   return new Set(given.filter((address) => isIP(address) === 0));
 }
 
-/** By the resolver of the host this runs on. */
+/** Resolves a host name with the system's resolver; undefined on any failure. */
 export async function resolveHere(name: string): Promise<string | undefined> {
   try {
     return (await lookup(name)).address;

@@ -1,4 +1,4 @@
-/** What becomes of a corosync cluster that others made when Quorate takes it over while it runs. Pure. */
+/** Converts the corosync.conf of a running cluster that Quorate did not create, for adoption. Pure. */
 import { isIP } from "node:net";
 import { type ConfDescription, describeConf, isExample, readConf, tuningOf } from "../../corosync/conf/index.ts";
 import type { CorosyncConfig } from "./corosync-config.ts";
@@ -6,19 +6,19 @@ import { FIRST_LINK_PORT, renderCorosync } from "./render.ts";
 
 export interface ForeignCluster {
   readonly clusterName: string;
-  /** Of the configuration that the hosts have; 0 when it has none. */
+  /** The `config_version` of the hosts' corosync.conf; 0 if it has none. */
   readonly version: number;
   /** The same cluster as Quorate would write it. Undefined: there are obstacles. */
   readonly config?: CorosyncConfig;
-  /** Its server, if it has a QDevice. The device is dropped, and is added again with a certificate of Quorate. */
+  /** The cluster's QDevice server, if any. The device is removed, then added again with Quorate's certificate. */
   readonly qnetd?: string;
-  /** Why it cannot be taken over while it runs, each with what to do. */
+  /** Why the cluster cannot be adopted while it runs. Each message includes the remedy. */
   readonly obstacles: readonly string[];
-  /** Settings that change or go, one a line: `- name: value` as it is, `+ name: value` as it will be. */
+  /** A diff of the settings that adoption changes, as lines `- name: old` and `+ name: new`. */
   readonly differences: readonly string[];
 }
 
-/** @returns undefined for a text without a cluster that has a name */
+/** @returns undefined if the text is invalid, has no cluster name, or is the distribution's example file */
 export function readForeignCluster(text: string): ForeignCluster | undefined {
   try {
     const conf = readConf(text);
@@ -42,7 +42,7 @@ const AT_REST = "for that, all hosts must stop corosync at the same time";
 const ENCRYPTED =
   "write transport: knet, crypto_cipher: aes256 and crypto_hash: sha256, and give all hosts one key (corosync-keygen)";
 
-/** Each with what to do. */
+/** Lists why the cluster cannot be adopted while it runs. Each message includes the remedy. */
 function obstaclesOf(description: ConfDescription): string[] {
   const { clusterName = "", nodes } = description;
   return [
@@ -66,7 +66,7 @@ export function objectName(name: string): string {
   return name.toLowerCase().replaceAll("_", "-");
 }
 
-/** What members must have in common to hear each other. */
+/** Adoption obstacles in transport, encryption and ports, which must match for members to communicate. */
 function obstaclesOfTraffic({ transport, crypto, links, unknown }: ConfDescription): string[] {
   if (transport !== "knet") return [`its transport is ${transport}, and Quorate uses knet; ${ENCRYPTED}; ${AT_REST}`];
   const { cipher, hash, keyFile, keyInConf } = crypto;
@@ -160,7 +160,7 @@ function differencesOf(now: ReadonlyMap<string, string>, next: ReadonlyMap<strin
   });
 }
 
-/** Nodes are numbered by their place in the file, which says nothing. */
+/** Keys node settings by node id instead of by position in the file, which is arbitrary. */
 function byNodeId(settings: ReadonlyMap<string, string>): Map<string, string> {
   const renamed = [...settings].map(([name, value]): [string, string] => {
     const [, place, key] = /^nodelist\.node\.(\d+)\.(.+)$/.exec(name) ?? [];

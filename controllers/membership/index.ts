@@ -1,4 +1,8 @@
-/** Membership: which nodes form the corosync cluster of a namespace, with which configuration. The only way in. */
+/**
+ * The membership controller decides which nodes form a namespace's corosync cluster, and publishes corosync.conf.
+ * Invariant: changes roll out one at a time, so that the majorities of consecutive configurations overlap. Only a
+ * user's quorum override bypasses this.
+ */
 export { membershipController } from "./controller.ts";
 export type { CorosyncConfig } from "./corosync-config.ts";
 export { SCHED_RR_ANNOTATION } from "./desired.ts";

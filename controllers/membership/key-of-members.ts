@@ -1,4 +1,4 @@
-/** The key that the members of a cluster have. When the controllers have lost it, they take it from there. Pure. */
+/** Recovers the corosync key from the cluster's members when it is missing from the Secret. Pure. */
 import { fingerprintOf, openKey, type Recipient } from "../../corosync/key/index.ts";
 import type { ClusterNode } from "../../crds/index.ts";
 import { readForeignCluster } from "./import-conf.ts";
@@ -9,7 +9,7 @@ import type { Published } from "./rollout-types.ts";
 export interface KeyOfMembers {
   /** SHA-256 in hex. */
   readonly fingerprint: string;
-  /** The key as hosts encrypted it. Each text may be forged, so the fingerprint decides. */
+  /** Encrypted copies of the key, as reported by hosts. Any may be forged, so each is checked by fingerprint. */
   readonly sealed: readonly string[];
 }
 
@@ -17,16 +17,16 @@ export interface MembersInput {
   readonly nodes: readonly ClusterNode[];
   /** Names of nodes whose agents renew their Leases. */
   readonly alive: ReadonlySet<string>;
-  /** As corosync names the cluster. */
+  /** The `cluster_name` in corosync.conf. */
   readonly clusterName: string;
   readonly published: Published | undefined;
   readonly agreement: Agreement | undefined;
 }
 
 /**
- * Returns what more than half of the members have. So one host can neither bring in another key, nor hold this one
- * back. Members are those of the quorate ring. If nothing is published, they are all nodes, and only hosts that run the
- * cluster of this name are counted.
+ * Returns the key that more than half of the members report, so one host can neither inject a key nor withhold it.
+ * Members are the nodes of the quorate ring. If nothing is published, all nodes are members, but only the reports of
+ * hosts that run a cluster of this name count.
  */
 export function keyOfMembers(input: MembersInput): KeyOfMembers | undefined {
   const { nodes, alive, published, clusterName } = input;
@@ -46,7 +46,7 @@ export function keyOfMembers(input: MembersInput): KeyOfMembers | undefined {
   return undefined;
 }
 
-/** The keys in these texts, by text. Undefined for one that was not encrypted to this recipient. */
+/** Maps each ciphertext to its decrypted key, or to undefined if it was not encrypted to this recipient. */
 export type OpenedKeys = ReadonlyMap<string, Buffer | undefined>;
 
 export async function openKeys(
@@ -66,14 +66,14 @@ export function openedKey(members: KeyOfMembers, opened: OpenedKeys): Buffer | u
     .find((key) => key !== undefined && fingerprintOf(key) === members.fingerprint);
 }
 
-/** Without quorum, nobody is a member. */
+/** The nodes of the quorate membership; empty unless a majority reports quorum. */
 function membersOf({ config }: Published, { nodes, agreement }: MembersInput): readonly ClusterNode[] {
   if (!agreement?.quorate || !agreement.byMajority) return [];
   const names = new Set(config.nodes.filter(({ nodeId }) => agreement.members.has(nodeId)).map(({ name }) => name));
   return nodes.filter(({ metadata }) => names.has(metadata.name));
 }
 
-/** Undefined for a cluster that cannot be adopted: without its key, nothing is begun on its hosts. */
+/** The cluster name in a corosync.conf. Undefined if it cannot be adopted, so that its key is never taken. */
 function nameIn(conf: string | undefined): string | undefined {
   if (conf === undefined) return undefined;
   return (parseCorosync(conf) ?? readForeignCluster(conf))?.config?.clusterName;

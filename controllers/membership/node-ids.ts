@@ -4,14 +4,11 @@ import type { FormerNode } from "./corosync-config.ts";
 import type { Problem } from "./problem.ts";
 
 export interface NodeIdsInput {
-  /** In any order. */
   readonly nodes: readonly ClusterNode[];
-  /** By node name, as published or as the members' corosync reports them. */
+  /** The ids in use, by node name: as published, or as the members' corosync reports them. */
   readonly running: ReadonlyMap<string, number>;
   readonly former: readonly FormerNode[];
-  /**
-   * A host that has not been heard yet may run this cluster, with ids for itself and others. Until then, none is given.
-   */
+  /** Assign no new ids: a host that has not reported yet may already run this cluster, with ids of its own. */
   readonly awaitsHosts: boolean;
 }
 

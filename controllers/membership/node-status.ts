@@ -27,9 +27,9 @@ export const NODE_CONDITIONS = ["Ready", "Member", "AgentReady", "Removable", "A
 
 export interface NodeStatusInput {
   readonly node: ClusterNode;
-  /** All of the cluster. */
+  /** All ClusterNodes of the cluster. */
   readonly nodes: readonly ClusterNode[];
-  /** The id that it has, or will run with. */
+  /** The node's current or newly assigned corosync id. */
   readonly nodeId: number | undefined;
   readonly published: Published | undefined;
   readonly decision: Decision;
@@ -37,7 +37,7 @@ export interface NodeStatusInput {
   readonly agent: AgentLiveness;
   readonly answers: ReadonlyMap<number, LinkAnswer>;
   readonly problems: readonly Problem[];
-  /** What live agents say of its fence devices. */
+  /** The results of checks of this node's fence devices, from agents that are alive. */
   readonly deviceChecks: readonly FenceDeviceCheck[];
   /** What still needs the node, or why it is not proven off. */
   readonly removal: { readonly neededBy?: string; readonly notOff?: string };
@@ -51,7 +51,7 @@ export function nodeStatus(input: NodeStatusInput): ClusterNodeStatus {
   const member = memberFinding(input);
   const agent = agentFinding(input, member.status === "True");
   const fencing = fencingFinding(input);
-  // With the other modes the watchdog proves the node off all the same.
+  // A failed fence device affects readiness only in mode Hardware; the other modes can fence by watchdog.
   const isNeeded = fencing?.status === "False" && node.spec.fencing.mode === "Hardware";
   const ready = readyFinding(input, [agent, member, ...(isNeeded ? [fencing] : [])]);
   const findings: Finding[] = [ready, member, agent, removableFinding(input)];
@@ -70,8 +70,8 @@ export function nodeStatus(input: NodeStatusInput): ClusterNodeStatus {
 }
 
 /**
- * Of a node in a namespace without a Cluster. All else stays as it was said last: it is what fences are judged by when
- * the Cluster comes back.
+ * The status of a node in a namespace without a Cluster. The id, votes and links keep their last values, because
+ * fencing decisions depend on them when the Cluster is recreated.
  */
 export function nodeStatusWithoutCluster(node: ClusterNode, agent: AgentLiveness, now: string): ClusterNodeStatus {
   const { metadata, status } = node;
@@ -88,7 +88,7 @@ export function nodeStatusWithoutCluster(node: ClusterNode, agent: AgentLiveness
   return { ...kept, conditions: conditionsOf(findings, status?.conditions, metadata.generation, now) };
 }
 
-/** Absent without fence devices. */
+/** The condition FencingWorks; undefined if the node has no fence devices. */
 function fencingFinding({ node, nodes, deviceChecks }: NodeStatusInput): Finding | undefined {
   const type = "FencingWorks";
   const { name } = node.metadata;
@@ -218,7 +218,7 @@ function readyFinding(input: NodeStatusInput, others: readonly Finding[]): Findi
   return { type, status: "True", reason: "Ready", message: "a member, with a working agent" };
 }
 
-/** One reason for each step of a removal. Shown also before a removal is requested. */
+/** The condition Removable, with one reason for each step of a removal. It is also set before any removal. */
 function removableFinding({ node, published, decision, removal }: NodeStatusInput): Finding {
   const type = "Removable";
   const { name } = node.metadata;

@@ -32,7 +32,7 @@ import { FORMING_PATIENCE_MS, type NodeObserved, type Published } from "./rollou
 import { judgeTimings } from "./timings.ts";
 import { type WatchdogTimeouts, watchdogTimeouts } from "./watchdog-rollout.ts";
 
-/** One namespace, as it is at one moment. */
+/** The state of one namespace, as the input of `planMembership`. */
 export interface View {
   readonly clusters: readonly Cluster[];
   readonly nodes: readonly ClusterNode[];
@@ -42,7 +42,7 @@ export interface View {
   readonly published: Published | undefined;
   /** The namespace is being deleted. A node that is deleted with it does not leave the cluster. */
   readonly ends?: true;
-  /** SHA-256 of the key that is kept for this cluster; undefined when there is none. */
+  /** SHA-256 of the cluster's corosync key in the Secret; undefined when there is none. */
   readonly keyFingerprint?: string;
   /** SHA-256 of the key that was made for a rotation. */
   readonly nextKey?: string;
@@ -52,17 +52,17 @@ export interface View {
   readonly obstacle?: Problem;
   /** By node name. */
   readonly agents: ReadonlyMap<string, AgentReport>;
-  /** Hosts that do not hear each other, while others hear both. */
+  /** Pairs of hosts that cannot reach each other, although a third host reaches both. */
   readonly deafPairs: readonly LastingPair[];
   /** What host names resolve to. */
   readonly resolved: ReadonlyMap<string, string>;
-  /** The corosync-qnetd in Kubernetes, where the Cluster asks for it. */
+  /** The corosync-qnetd that runs in Kubernetes, if `spec.qdevice.managed` is set. */
   readonly qnetd?: Qnetd;
   readonly publishedForMs: number;
   readonly behindForMs: number;
   readonly agentsForMs: number;
   readonly declaredForMs: number;
-  /** Milliseconds since the epoch, for what objects show and for the end of an override. */
+  /** Milliseconds since the Unix epoch, for status timestamps and the expiry of a quorum override. */
   readonly wallMs: number;
 }
 
@@ -72,16 +72,16 @@ export interface Plan {
   readonly decision: Decision;
   readonly clusterStatuses: ReadonlyMap<string, ClusterStatus>;
   /**
-   * The plan lowers the note of the longest watchdog time-out. Such a plan needs nodes that were read after the Cluster
-   * of the view.
+   * The plan lowers `status.config.longestWatchdogTimeoutSeconds`. Such a plan is valid only if the view's nodes were
+   * read after its Cluster.
    */
   readonly shortensWatchdog: boolean;
   readonly nodeStatuses: ReadonlyMap<string, ClusterNodeStatus>;
-  /** Replication jobs that go with a node that leaves. */
+  /** Replication jobs to delete, because their target node is being removed. */
   readonly jobsToRemove: readonly ReplicationJob[];
   /** Deleted nodes that nothing needs any more. Their finalizer is removed. */
   readonly released: readonly ClusterNode[];
-  /** What this Cluster object takes over from an earlier one. It is written before the configuration is published. */
+  /** The state that this Cluster adopts from the hosts. It is written before the configuration is published. */
   readonly takes?: Takeover;
 }
 
@@ -91,8 +91,7 @@ const LONGEST_OVERRIDE_MS = 86_400_000;
 export function planMembership(view: View): Plan {
   const now = rfc3339(view.wallMs);
   const declared = view.clusters.filter(({ metadata }) => metadata.deletionTimestamp === undefined);
-  // The Cluster object of the published configuration is gone. The oldest other one may take its place, when a person
-  // consents.
+  // If the Cluster that owns the published configuration is gone, the oldest other one may adopt it.
   const cluster = theCluster(declared, view.published?.cluster) ?? theCluster(declared, undefined);
   if (cluster === undefined || view.ends) return withoutCluster(view);
 
@@ -117,10 +116,10 @@ export function planMembership(view: View): Plan {
     nextKey: view.nextKey,
   });
   const decision = ofCluster(held ? adopting(held, takes) : decide(view, output, agreement), cluster, view);
-  // What is published now is what the statuses speak of.
+  // The statuses describe the configuration as it will be after this plan.
   const published = decision.publish ?? view.published;
   const timings = judgeTimings(cluster, view.nodes, published);
-  // Only the Cluster that the hosts follow has this note. When a Cluster is adopted, its hosts may have any time-out.
+  // Only the Cluster that controls the hosts records watchdog timeouts. Adopted hosts may have any timeout.
   const running = takes?.published ?? view.published;
   const isOurs = held === undefined || takes !== undefined;
   const watchdog = isOurs ? watchdogTimeouts(cluster, view.nodes, running, timings.problem === undefined) : undefined;
@@ -170,7 +169,7 @@ function factsOf(
 
 type Held = Extract<Adoption, { state: "Proposed" | "Blocked" }>;
 
-/** Before a person consents, nothing is changed that was found on hosts. */
+/** `held`: the pending adoption, which blocks all changes. `takes`: what it writes, once the user has confirmed. */
 function heldBy(adoption: Adoption): { readonly held: Held | undefined; readonly takes: Takeover | undefined } {
   if (adoption.state === "Blocked") return { held: adoption, takes: undefined };
   if (adoption.state === "Proposed") return { held: adoption, takes: adoption.consents ? adoption.takes : undefined };
@@ -184,7 +183,7 @@ function isShorter(watchdog: WatchdogTimeouts | undefined, { status }: Cluster):
   );
 }
 
-/** Until the cluster is adopted, no node is removed from it. ClusterNodes that were deleted may go. */
+/** The cleanup for leaving nodes. Before adoption no host is removed, and deleted ClusterNodes are released. */
 function leaving(
   view: View,
   held: Held | undefined,
@@ -203,8 +202,8 @@ function leaving(
 }
 
 /**
- * Adds the Cluster's uid and the key, also to a configuration that an earlier version published without them, and all
- * nodes that left.
+ * Adds the Cluster's uid, the key and the former nodes to the configuration to publish. A configuration that an earlier
+ * release published without uid or key is republished with them.
  */
 function ofCluster(decision: Decision, cluster: Cluster, view: View): Decision {
   const { published, obstacle } = view;
@@ -217,7 +216,7 @@ function ofCluster(decision: Decision, cluster: Cluster, view: View): Decision {
   return { ...decision, publish: { ...publish, config, cluster: uid, ...(key === undefined ? {} : { key }) } };
 }
 
-/** The published key. If there is none, or members have the kept one instead, it is the kept one. */
+/** The key record to publish: the existing one, unless it is missing or, outside a rotation, is not the Secret's. */
 function keyOf({ key }: Published, { spec }: Cluster, { keyFingerprint, published }: View): Published["key"] {
   const isSettled = published?.key === key && key?.replaces === undefined;
   if (keyFingerprint === undefined || (key !== undefined && !isSettled) || key?.fingerprint === keyFingerprint)
@@ -237,10 +236,7 @@ function idsOf(view: View, { status }: Cluster, agreement: Agreement | undefined
   });
 }
 
-/**
- * Some host has not been heard yet, and the time to wait for it is not over. A host counts as heard only while its
- * Lease is renewed.
- */
+/** Whether to keep waiting: some host lacks a renewed Lease or a report, and the forming timeout has not passed. */
 export function awaitsHosts(view: Pick<View, "nodes" | "agents" | "agentsForMs">): boolean {
   const isHeard = ({ metadata, status }: ClusterNode) => isAlive(view, metadata.name) && status?.corosync !== undefined;
   return view.agentsForMs < FORMING_PATIENCE_MS && !view.nodes.every(isHeard);
@@ -253,16 +249,16 @@ function judge(view: View, cluster: Cluster, alive: ReadonlySet<string>): Adopti
   return isHeld && view.obstacle !== undefined ? { ...view.obstacle, state: "Blocked" } : adoption;
 }
 
-/** Until a person consents, nothing changes. After that, the configuration of the hosts is published unchanged. */
+/** The decision during an adoption: wait for the user's confirmation, then publish the hosts' configuration. */
 function adopting(adoption: Extract<Adoption, { message: string }>, takes: Takeover | undefined): Decision {
   if (takes === undefined)
     return { step: adoption.state === "Blocked" ? adoption.reason : "Adopt", reason: adoption.message };
   return { step: "Adopt", reason: "the cluster that the hosts run was adopted", publish: takes.published };
 }
 
-/** Without a Cluster there is nothing to leave. */
+/** The plan for a namespace without a Cluster: deleted nodes are released at once, without a removal procedure. */
 function withoutCluster({ nodes, agents, ends, wallMs }: View): Plan {
-  // What goes with its namespace is told nothing any more.
+  // No statuses are written in a namespace that is being deleted.
   const staying = ends ? [] : nodes.filter(({ metadata }) => metadata.deletionTimestamp === undefined);
   const statuses = staying.map((node) => {
     const { name } = node.metadata;
@@ -309,7 +305,7 @@ function overrideState({ spec: { quorumOverride } }: Cluster, wallMs: number): O
   return leftMs > 0 ? "Active" : "Expired";
 }
 
-/** The published configuration counts first: the members may not have loaded it yet. */
+/** The node ids in use, by name. Published ids override reported ones, which may be from an older configuration. */
 function runningIdsOf({ agents, published }: View, agreement: Agreement | undefined): Map<string, number> {
   const ids = new Map<string, number>();
   const ring = [...agents.values()]
@@ -323,7 +319,7 @@ function runningIdsOf({ agents, published }: View, agreement: Agreement | undefi
   return ids;
 }
 
-/** Before the first configuration is published, the votes come from the objects. */
+/** The membership that the agents agree on. Until a configuration is published, votes come from the ClusterNodes. */
 export function agreementOf({
   nodes,
   agents,
@@ -372,7 +368,7 @@ function observeNode(
   const failed = load?.outcome !== undefined && load.outcome !== "Loaded" && load.configVersion !== undefined;
   const up = linkStatus.filter(({ address, peersUp, peersTotal, unreachedNodeIds }) => {
     if (address === undefined || peersUp === undefined) return false;
-    // A host that is off is reached by nobody.
+    // Unreachable nodes outside the membership do not count against the link: they may be powered off.
     return peersUp === peersTotal || unreachedNodeIds?.every((id) => membership?.has(id) === false) === true;
   });
   return {
@@ -428,7 +424,7 @@ function nodeStatuses(
   );
 }
 
-/** Deleted, out of the configuration that is in force, and off. */
+/** Whether the node's finalizer can be removed: it is deleted, out of the configuration, unneeded and stopped. */
 function isReleased(node: ClusterNode, published: Published | undefined, removal: RemovalFacts | undefined): boolean {
   if (node.metadata.deletionTimestamp === undefined) return false;
   const isKnown = published?.config.nodes.some(({ name }) => name === node.metadata.name) ?? false;

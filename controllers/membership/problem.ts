@@ -1,7 +1,7 @@
 /** What is wrong with the objects of a cluster. It is shown in conditions. */
 export interface Problem {
   readonly reason: string;
-  /** The ClusterNode it is about; absent: the Cluster. */
+  /** The name of the affected ClusterNode; absent if the problem concerns the Cluster. */
   readonly node?: string;
   readonly message: string;
 }

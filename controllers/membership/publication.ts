@@ -1,4 +1,4 @@
-/** What is published to the agents of a cluster: a ConfigMap that they read. */
+/** Reads and writes the ConfigMap in which the corosync configuration is published to the agents. */
 import {
   CLUSTER_UID,
   COROSYNC_CONFIG,
@@ -19,7 +19,7 @@ import type { Published } from "./rollout-types.ts";
  */
 const LABELS = { "app.kubernetes.io/managed-by": "quorate" };
 
-/** @throws QuorateError when somebody has changed it so that it cannot be read. Then nothing may be decided. */
+/** @throws QuorateError if the ConfigMap's state is corrupt, in which case no change may be planned */
 export function readPublished(map: ConfigMap | undefined): Published | undefined {
   const state = map?.data?.state;
   if (map === undefined || state === undefined) return undefined;
@@ -32,7 +32,7 @@ export function readPublished(map: ConfigMap | undefined): Published | undefined
     )
       return published;
   } catch {
-    // Told below.
+    // Reported by the error below.
   }
   throw new QuorateError(
     "ConfigMapBroken",
@@ -40,15 +40,15 @@ export function readPublished(map: ConfigMap | undefined): Published | undefined
   );
 }
 
-/** Agents read the key from where the ConfigMap says. */
+/** Whether the ConfigMap directs agents to the key Secret in this release namespace. */
 export function namesKeysIn(map: ConfigMap, releaseNamespace: string): boolean {
   return map.data?.[KEYS_NAMESPACE] === releaseNamespace;
 }
 
 /**
- * The write fails when the ConfigMap has changed since the decision.
- * @param releaseNamespace where the key is
- * @param seen the ConfigMap that the decision was made on
+ * Returns the write that publishes a configuration. It fails if the ConfigMap has changed since the decision.
+ * @param releaseNamespace the namespace of the key Secret
+ * @param seen the ConfigMap that the decision was based on
  */
 export function publish(
   namespace: string,

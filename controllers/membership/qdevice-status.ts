@@ -1,4 +1,4 @@
-/** What Cluster.status says of the QDevice. Pure. */
+/** Computes the QDevice's status and condition for Cluster.status. Pure. */
 import type { Cluster, ClusterNode, QDeviceStatus } from "../../crds/index.ts";
 import type { Finding } from "../conditions.ts";
 import type { CorosyncConfig } from "./corosync-config.ts";
@@ -42,7 +42,7 @@ export function qdeviceStatus({
   };
 }
 
-/** Whether a member says that the QDevice votes. What is configured proves nothing. */
+/** Whether any member reports having the QDevice's vote. Being configured does not prove that it votes. */
 export function deviceVotes({ published, agreement, nodes }: QDeviceView): boolean {
   return (
     published?.config.qdevice !== undefined &&
@@ -77,7 +77,7 @@ export function qdeviceConnected(input: QDeviceView): Finding {
       reason: "NoReports",
       message: "no member reports whether it reaches the QDevice",
     };
-  // Whatever keeps a QDevice from being added is wrong with one that votes, too.
+  // A problem that would prevent adding the QDevice is also reported for one that is already configured.
   if (input.published?.config.qdevice !== undefined && input.qdeviceHeld !== undefined)
     return { type, status: "False", reason: state ?? "Disconnected", message: input.qdeviceHeld };
   if (state === "Connected")

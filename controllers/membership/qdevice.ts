@@ -2,14 +2,14 @@ import type { ConfigNode, ConfigQDevice } from "./corosync-config.ts";
 
 /** The user's settings of the QDevice. */
 export interface DesiredQDevice {
-  /** Absent: it is not known where the qnetd in Kubernetes is. */
+  /** The QDevice server; absent while the address of the managed corosync-qnetd is unknown. */
   readonly host?: string;
   readonly port: number;
-  /** Undefined: by the number of nodes. */
+  /** Undefined selects `lms` for an odd number of nodes, and `ffsplit` for an even number. */
   readonly algorithm: "ffsplit" | "lms" | undefined;
   readonly tieBreaker: string;
   readonly allowOddNodes: boolean;
-  /** Why it cannot be added yet. A QDevice that votes already stays. */
+  /** Why the QDevice cannot be added yet. This does not remove one that is already configured. */
   readonly held?: string;
 }
 

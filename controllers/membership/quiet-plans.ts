@@ -1,19 +1,19 @@
 /** Decides when the last plan for a namespace still holds, so that it need not be made again. Pure. */
 
 /**
- * Some facts change without a change of an object: what a name resolves to, and guests that decide whether a node is
- * removable. So a plan holds only this long.
+ * The maximum age of a cached plan. Some inputs change without triggering a reconcile: DNS answers, and the guests that
+ * determine whether a node is removable.
  */
 export const QUIET_PLAN_MS = 5_000;
 
-/** A plan that found nothing to do and nothing that waits for time. */
+/** Records a plan with no pending work or timers, so that planning can be skipped until its inputs change. */
 export interface Rest {
-  /** What was known when it was made. */
+  /** A fingerprint of the plan's inputs. */
   readonly known: string;
   readonly atMs: number;
 }
 
-/** The plan holds until something known changes, and for a few seconds at most. */
+/** Whether the cached plan is still valid: its inputs are unchanged, and it is younger than `QUIET_PLAN_MS`. */
 export function holds(rest: Rest | undefined, known: string, nowMs: number): boolean {
   return rest?.known === known && nowMs - rest.atMs < QUIET_PLAN_MS;
 }

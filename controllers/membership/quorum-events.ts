@@ -1,7 +1,7 @@
-/** The events for people when a cluster loses or regains its quorum. Pure. */
+/** The Kubernetes events for a cluster that loses or regains its quorum. Pure. */
 import type { Cluster, ClusterNode, ClusterStatus } from "../../crds/index.ts";
 
-/** `Silent`: nobody reports, and no host has said last that it has no quorum. */
+/** `Silent`: no agent reports a membership, and no host's last status shows a loss of quorum. */
 export type QuorumStanding = "Quorate" | "Lost" | "Silent";
 
 export interface QuorumEvent {
@@ -13,7 +13,7 @@ export interface QuorumEvent {
 /**
  * The state of the quorum, from the condition `Quorate`. With `isolation: Reset`, agents without quorum do not renew
  * their Leases. So without any report, the last corosync status in the ClusterNodes decides.
- * @returns undefined where nothing can be said: before the cluster is formed, or while a minority reports
+ * @returns undefined before the cluster is formed, or while only a minority reports
  */
 export function quorumStanding(
   status: ClusterStatus | undefined,
@@ -31,17 +31,17 @@ export function quorumStanding(
   }
 }
 
-/** The last event that people got about a cluster. */
+/** The quorum state last reported for a cluster, kept to avoid duplicate events. */
 export interface LastQuorumEvent {
-  /** Of the Cluster object. */
+  /** The uid of the Cluster object. */
   readonly uid: string | undefined;
   readonly standing: QuorumStanding | undefined;
 }
 
 /**
- * The event to write now. Each change has one event.
- * @param told undefined: these controllers have just begun, and use the condition that their predecessors wrote
- * @param status of the cluster now
+ * Returns the event to emit if the quorum state has changed.
+ * @param told the last reported state; if undefined, as after a restart, the Cluster's stored condition is used
+ * @param status the Cluster's current status
  */
 export function quorumTransition(
   told: LastQuorumEvent | undefined,

@@ -13,7 +13,7 @@ export interface RemovalInput {
   readonly guests: readonly Guest[];
   readonly resources: readonly HAResource[];
   readonly jobs: readonly ReplicationJob[];
-  /** Its agent renews its Lease. */
+  /** The node's agent renews its Lease. */
   readonly alive: boolean;
   /** The CRM holds the node's Lease, which it takes only from a node that is proven off. */
   readonly fenced: boolean;
@@ -22,11 +22,11 @@ export interface RemovalInput {
 }
 
 export interface RemovalFacts {
-  /** What still needs the node. */
+  /** A message naming what blocks the node's removal, such as guests or jobs. */
   readonly neededBy?: string;
-  /** Why it is not certain that its corosync does not run. */
+  /** Why the node's corosync is not proven to be stopped. */
   readonly notOff?: string;
-  /** Replication jobs to the node, which go with it. */
+  /** Replication jobs that target the node, and are deleted with it. */
   readonly jobsToRemove: readonly ReplicationJob[];
 }
 
@@ -49,7 +49,7 @@ export function removalFacts(input: RemovalInput): RemovalFacts {
   return { jobsToRemove, ...(neededBy === undefined ? {} : { neededBy }), ...(notOff === undefined ? {} : { notOff }) };
 }
 
-/** Those that are bound to the node, and those on their way there, which are bound to it only when they arrive. */
+/** The guests that are bound to the node or moving to it. A moving guest is bound only when it arrives. */
 function guestsOf(node: string, { guests, resources }: RemovalInput): readonly KubeObject[] {
   const arrive = new Set(
     resources.flatMap(({ metadata, status }) => (status?.targetNodeName === node ? [metadata.name] : [])),

@@ -8,28 +8,23 @@ import type { ConfigNode, ConfigQDevice, CorosyncConfig } from "./corosync-confi
 export const FIRST_LINK_PORT = 5405;
 
 /**
- * A link is up after two answers to pings. corosync's own interval is a quarter of the token's time-out or more, and a
- * corosync that starts again (an update of its packages) has to be among the others before the watchdog of its host
- * ends.
+ * A knet link is up after two ping replies. Corosync's default interval, a quarter of the token timeout or more, is too
+ * long: a corosync restarted by a package update must rejoin before its host's watchdog expires.
  */
 const PING_INTERVAL_MS = 300;
-/**
- * Later answers show nothing: the keeper counts the answers that come in time, to know whether the others hear this
- * host.
- */
+/** Later ping replies are ignored: the keeper counts timely replies as proof that other hosts reach this one. */
 const PING_TIMEOUT_MS = 1000;
-/** Corosync counts answers up to this number. The keeper uses the count only if it does not end. */
+/** Corosync's counter of ping replies saturates at this value. The keeper needs a counter that keeps growing. */
 const UNLIMITED_ANSWERS = 1_000_000_000;
 
 /**
- * The text of corosync.conf. Of equal content and version it is equal to the byte, so that nodes can compare it.
+ * Renders corosync.conf. The output is deterministic, so that nodes can compare their files byte by byte.
  *
- * `two_node` is never written: with it both halves of a cut pair would be quorate for a moment at their start, and each
- * would fence the other. Two nodes without a QDevice stop when one is lost, and say so (condition TopologySound).
+ * `two_node` is never written: both halves of a partitioned pair would briefly be quorate at startup, and fence each
+ * other. Two nodes without a QDevice lose quorum when one fails, as the condition TopologySound warns.
  *
- * Agents refuse settings that they do not know. So a new setting must be in `agent/corosync/conf-allowed.ts` one
- * release earlier.
- * @throws QuorateError class bug for content that would not read back as what it says; it is checked before.
+ * Agents refuse unknown settings, so a new one must be in `agent/corosync/conf-allowed.ts` one release earlier.
+ * @throws QuorateError of class bug for a value that would be parsed differently; callers validate first
  */
 export function renderCorosync(config: CorosyncConfig, version: number): string {
   const totem: Item[] = [
@@ -129,7 +124,7 @@ function block(items: readonly Item[], indent: string): string {
     .join("");
 }
 
-/** Host, node and cluster names, and words: nothing that could end a line or a section. */
+/** Validates a name or keyword for corosync.conf, rejecting any character that could end a line or a section. */
 function word(text: string): string {
   if (!/^[A-Za-z0-9]([A-Za-z0-9._-]*[A-Za-z0-9])?$/.test(text)) throw unfit(JSON.stringify(text));
   return text;

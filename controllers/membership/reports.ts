@@ -5,9 +5,9 @@ import { neededVotes, presentVotes, totalVotes, type VotingConfig } from "./coro
 export interface Agreement {
   readonly ringId: string;
   readonly members: ReadonlySet<number>;
-  /** Corosync of those nodes says that they are quorate. */
+  /** Corosync on the reporting nodes considers this membership quorate. */
   readonly quorate: boolean;
-  /** Its reporters have a majority of the votes. So no other quorate membership can exist. */
+  /** The reporting nodes have a majority of the votes, so no other quorate membership can exist. */
   readonly byMajority: boolean;
   readonly reporters: number;
 }
@@ -34,7 +34,7 @@ export function agree(reports: ReadonlyMap<number, NodeMembership>, config: Voti
   );
   if (best === undefined) return undefined;
   const { ringId, quorate, members } = best.report;
-  // A QDevice gives its votes to one membership only, and corosync says whether it is this one.
+  // A QDevice votes for only one membership, so its votes count for the one that corosync reports as quorate.
   const votes = best.votes + (quorate ? (config.qdevice?.votes ?? 0) : 0);
   return {
     ringId,

@@ -50,7 +50,7 @@ export function nextChange(published: Published, desired: Desired, observed: Obs
   return (device && held(device, published, observed)) ?? possible ?? changes[0] ?? STABLE;
 }
 
-/** Returns the change, or a step that says why it must wait. */
+/** Returns the change, or a waiting step if it was recently reverted or would end the quorum. */
 function held(change: Change, { config: now, refused }: Published, observed: Observed): Change {
   if (change.config === undefined) return change;
   const { step, node, reason } = change;
@@ -95,7 +95,7 @@ function isNew(config: CorosyncConfig, node: DesiredNode): boolean {
 function leave(published: Published, desired: Desired, observed: Observed, node: ConfigNode): Change {
   const { config, admitted } = published;
   const { name, nodeId } = node;
-  // The object was deleted without waiting for its finalizer. Then it is enough that the node is no member.
+  // A ClusterNode deleted despite its finalizer has no entry. The node then only has to be out of the membership.
   const leaving = desired.nodes.find((one) => one.name === name)?.leaving ?? {};
   const step = { step: "Leave", node: name };
   if (leaving.neededBy !== undefined) return { ...step, reason: leaving.neededBy };
@@ -110,7 +110,7 @@ function leave(published: Published, desired: Desired, observed: Observed, node:
   }
   const member = observed.membership?.has(nodeId) ?? false;
   const alive = observed.nodes.get(name)?.alive ?? false;
-  // If its agent works but does not stop corosync, the node is cut off instead. Without a vote it can do no harm.
+  // If a live agent fails to stop corosync in time, the node is removed anyway: without a vote it is harmless.
   if (member && !(alive && observed.publishedForMs >= LOAD_DEADLINE_MS)) {
     const silent = alive ? "" : "; its agent is silent, so power the host off";
     return { ...step, reason: `waiting for corosync of ${name} to stop${silent}` };
@@ -121,8 +121,8 @@ function leave(published: Published, desired: Desired, observed: Observed, node:
 }
 
 /**
- * Every remaining node needs an address on each link. If one is missing, the whole change of links and settings is
- * refused, because nobody asked for a part of it. Undefined: the change can be made.
+ * Blocks all changes of links and settings while a remaining node lacks an address on some link, so that an edit is
+ * never applied in part. Undefined: nothing is blocked.
  */
 function refusedLinks(config: CorosyncConfig, desired: Desired): Change[] | undefined {
   const staying = config.nodes.filter(({ name }) => !goes(desired, name));
@@ -250,7 +250,7 @@ function votes(config: CorosyncConfig, desired: Desired, observed: Observed): Ch
   const node = more ?? fewer;
   if (node === undefined) return undefined;
   const next = withVotes(config, node.name, node.votes + (node === more ? 1 : -1));
-  // Nor is it begun where it would end so: whoever is last would be the only one with a vote.
+  // Do not even begin a change to zero votes in total: it would stop with one arbitrary node holding the only vote.
   const endsWithNone = !desired.nodes.some(({ leaving, votes }) => leaving === undefined && votes > 0);
   if (endsWithNone || totalVotes(next) === 0)
     return { step: "ChangeVotes", node: node.name, reason: "no node would have a vote; give at least one node a vote" };

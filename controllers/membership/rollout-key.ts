@@ -1,13 +1,12 @@
 /**
- * Rotates the key of corosync. Pure.
+ * Rotates the corosync key. Pure.
  *
- * Corosync reads the key's file when it starts and at each reload, and a reload reaches all members at once. If one of
- * them has another file than the others, it is alone from then on. So first all hosts replace the file, and nothing is
- * reloaded. Then a new version of the configuration is published. With the first reload for it, all members change to
- * the new key together, without a new ring.
+ * Corosync reads the key file at startup and at each reload, and a reload reaches all members at once. A member whose
+ * file differs is then cut off. So in step one all hosts replace the file, without a reload. In step two a new
+ * configuration version is published, whose first reload switches all members together, without a new ring.
  *
- * A corosync that starts between the two steps has the new key too early, and joins with the second step. So the first
- * one is short: if a host does not replace its file in time, all take the old one back.
+ * A corosync that starts between the steps uses the new key too early, and can join only after step two. So step one
+ * has a short deadline: if a host misses it, all hosts restore the old key.
  */
 import type { ConfigNode } from "./corosync-config.ts";
 import {
@@ -23,12 +22,12 @@ export interface KeyStep extends Step {
   readonly publish?: Published;
 }
 
-/** Agents look at the published configuration each second, and report every two seconds. */
+/** The time that hosts have to replace the key file. Agents poll every second, and report every two seconds. */
 export const REPLACE_DEADLINE_MS = 10_000;
 
 const STEP = "RotateKey";
 
-/** The first step, or why it must wait. Undefined: the key is the one that is wanted. */
+/** Starts a key rotation, or returns why it must wait. Undefined: no rotation is requested. */
 export function beginRotation(published: Published, desired: Desired, observed: Observed): KeyStep | undefined {
   const { key } = published;
   const desiredKey = desired.key;
@@ -55,8 +54,8 @@ export function beginRotation(published: Published, desired: Desired, observed: 
 }
 
 /**
- * A host that is off gets the new key when it is back. Until then its corosync would be alone, which a QDevice could
- * take for the majority.
+ * Why this node blocks a key rotation. A powered-off host gets the new key when it returns, and blocks only with a
+ * QDevice, which could give its vote to that host while it is still cut off.
  */
 function obstacleOf(
   { name, nodeId }: ConfigNode,
@@ -78,16 +77,16 @@ function obstacleOf(
   return undefined;
 }
 
-/** While hosts replace the file: the second step, or the way back. Undefined: no rotation is under way. */
+/** Completes a rotation once all hosts have the key file, or rolls it back. Undefined: no rotation, or no quorum. */
 export function continueRotation(published: Published, observed: Observed): KeyStep | undefined {
   const { key, config, admitted } = published;
   if (key?.replaces === undefined || observed.membership === undefined) return undefined;
-  // See `obstacleOf`.
+  // With a QDevice, absent hosts must have the new key too; see `obstacleOf`.
   const isNeeded = key.rotatesTo !== undefined && config.qdevice !== undefined;
   const late = config.nodes.find(({ name, nodeId }) => {
     const node = observed.nodes.get(name);
     const isThere = observed.membership?.has(nodeId) || (node?.alive && node.running);
-    // A report from before the last order may be about a file that has changed since.
+    // A report for an older key revision may describe a file that has been replaced since.
     const isDone = node?.keyFingerprint === key.fingerprint && node.keyRevision === key.revision;
     return admitted.includes(name) && (isThere || isNeeded) && !isDone;
   });

@@ -25,7 +25,7 @@ import {
 } from "./rollout-types.ts";
 
 export interface Decision extends Step {
-  /** What to publish now; undefined: as it is. */
+  /** The configuration to publish; undefined leaves the published one unchanged. */
   readonly publish?: Published;
 }
 
@@ -33,7 +33,7 @@ export function decideRollout(published: Published | undefined, desired: Desired
   const decision = decide(published, desired, observed);
   const { publish } = decision;
   if (published?.key === undefined || publish === undefined || publish.key !== undefined) return decision;
-  // Whatever else changes, the key stays.
+  // Carry the published key over to the new configuration.
   return { ...decision, publish: { ...publish, key: published.key } };
 }
 
@@ -124,7 +124,7 @@ function form(desired: Desired, observed: Observed): Decision {
   const newest = newestVersion(observed, [...observed.nodes.keys()]);
   const recovered = newest > 0 && observed.membership !== undefined;
   const staying = desired.nodes.filter(({ leaving }) => leaving === undefined);
-  // Every present member must be in it, ready or not.
+  // When a lost configuration is rebuilt, it must include every current member, ready or not.
   const isMember = ({ name, nodeId }: DesiredNode) =>
     (observed.membership?.has(nodeId) ?? false) && isComplete(desired, name);
   const ready = staying.filter((node) => node.notReady === undefined || (recovered && isMember(node)));
@@ -203,7 +203,7 @@ function configOf(desired: Desired, nodes: readonly DesiredNode[]): CorosyncConf
   };
 }
 
-/** The quorum override of a person. It is published at once, whatever else is under way. So is its end. */
+/** Publishes the start or the end of a quorum override at once, even while another change is rolling out. */
 function applyOverride(published: Published, desired: Desired): Decision | undefined {
   const wanted = desired.override?.expectedVotes;
   const { expectedVotes, ...rest } = published.config;

@@ -1,7 +1,4 @@
-/**
- * Writes everything that a Cluster object takes over, before its configuration is published. It can be interrupted and
- * repeated.
- */
+/** The writes of an adoption, made before the configuration is published. They can be interrupted and repeated. */
 import {
   CLUSTER_NODES,
   CLUSTERS,
@@ -44,8 +41,8 @@ export function takeOver(
 }
 
 /**
- * The status is written first, on the revision that was judged. The annotation needs no such care: nothing is started
- * before the configuration is published, which comes after all of this.
+ * Binds an adopted guest to its node, and marks it as provisioned. The binding comes first, conditional on the revision
+ * that was read. The annotation needs no such condition: no guest starts until the configuration is published.
  */
 function takeGuest(guest: Guest, adoption: GuestAdoption): Work {
   const { node, vmid, uids } = adoption;

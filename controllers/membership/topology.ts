@@ -1,22 +1,22 @@
-/** Whether the shape of the cluster can do what it is for. Pure; advice only. */
+/** Checks the cluster's topology for single points of failure and slow links. Pure; advisory only. */
 import type { ClusterNode } from "../../crds/index.ts";
 import type { Finding } from "../conditions.ts";
 import { counted } from "../counted.ts";
 import { type CorosyncConfig, neededVotes, presentVotes } from "./corosync-config.ts";
 import { type DeafPair, describePair } from "./deaf-pairs.ts";
 
-/** Where a host is; hosts without it count as one site. */
+/** The label that names a host's site. Hosts without it count as one site. */
 export const SITE_LABEL = "topology.kubernetes.io/zone";
 
 export interface Shape {
   readonly config: CorosyncConfig;
   readonly nodes: readonly ClusterNode[];
-  /** Whether members say that the QDevice votes. One that does not only makes more votes necessary. */
+  /** Whether members report the QDevice's vote. A QDevice that does not vote only raises the votes needed. */
   readonly deviceVotes: boolean;
   readonly deafPairs: readonly DeafPair[];
   /**
-   * How long corosync takes to agree on who is left, and after which silence a lost host is off. Undefined without
-   * valid timings.
+   * How long corosync takes to form a new membership. `silenceMilliseconds` is the time after which a silent host has
+   * been reset. Both are undefined without valid timings.
    */
   readonly membershipMilliseconds?: number | undefined;
   readonly silenceMilliseconds?: number | undefined;
@@ -57,7 +57,7 @@ function vitalParts(shape: Shape): Weakness[] {
   return [{ ...weakness, message: `${weakness.message}; ${mute}` }];
 }
 
-/** Whether those who are not lost have a majority. */
+/** Whether a majority remains after the loss of the nodes that `isLost` selects. */
 function survives({ config, deviceVotes }: Shape, isLost: (name: string) => boolean): boolean {
   const device = deviceVotes ? (config.qdevice?.votes ?? 0) : 0;
   return presentVotes(config, ({ name }) => !isLost(name)) + device >= neededVotes(config);
@@ -93,7 +93,7 @@ function vitalSite(shape: Shape): Weakness | undefined {
   return { reason: "SiteHasMajority", message };
 }
 
-/** With one link, its switch is the hub on which everything hangs. */
+/** Warns of a single link, whose switch is a single point of failure. */
 function vitalLink({ config: { links, nodes } }: Shape): Weakness[] {
   const [only, ...others] = links;
   if (only === undefined || others.length > 0 || nodes.length < 2) return [];
@@ -101,7 +101,7 @@ function vitalLink({ config: { links, nodes } }: Shape): Weakness[] {
   return [{ reason: "SingleLink", message }];
 }
 
-/** The slowest two hosts. */
+/** Warns of the pair of hosts with the highest latency, if any agent reports a slow link. */
 function slowPeers(shape: Shape): Weakness[] {
   const { config, nodes } = shape;
   const nameOf = (id: number) => config.nodes.find(({ nodeId }) => nodeId === id)?.name;

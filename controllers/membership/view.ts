@@ -1,4 +1,4 @@
-/** Makes the view for the plan from the objects of a namespace and the memory of it. Pure. */
+/** Builds the input of the membership plan from a namespace's objects and the controller's memory. Pure. */
 import type { Recipient } from "../../corosync/key/index.ts";
 import { type ClusterNode, decidedOf, findCondition, theCluster } from "../../crds/index.ts";
 import { classify, type QuorateError } from "../../lib/errors.ts";
@@ -16,30 +16,24 @@ import type { Published } from "./rollout-types.ts";
 
 const KEY_TTL_MS = 30_000;
 
-/**
- * What the last reconcile of a namespace found. Durations are measured with it. It is lost with the leadership, and
- * then they start again.
- */
+/** State kept between reconciles, mostly to measure durations. A change of leader loses it, and restarts them. */
 export interface Memory {
   readonly published: string;
   readonly publishedSinceMs: number;
-  /**
-   * A member that could load it and has not, and since when each reconcile has found that. The time of a host that was
-   * away begins when it is back.
-   */
+  /** A live member that has not loaded the published version, and since when. Time spent offline does not count. */
   readonly behind?: { readonly node: string; readonly sinceMs: number };
   readonly agentsSinceMs: number | undefined;
   /** Names of the ClusterNodes. */
   readonly declared: string;
   readonly declaredSinceMs: number;
-  /** 0: it was not seen yet. */
+  /** When the cached key fingerprint expires; 0 if the key has not been read yet. */
   readonly keyGoodUntilMs: number;
   readonly keyFingerprint: string | undefined;
-  /** Of the key that was made for a rotation. */
+  /** The fingerprint of the key that was generated for a rotation. */
   readonly nextKey?: string | undefined;
-  /** Only while the key is lost. */
+  /** The key pair for recovering the corosync key from the members. Set only while that key is lost. */
   readonly keyRecipient?: Recipient | undefined;
-  /** Uids of the Clusters. For a new Cluster, agents are waited for anew. */
+  /** The uids of the Clusters. When they change, the wait for agents restarts. */
   readonly clusters: string;
   readonly quorum?: LastQuorumEvent;
   readonly deaf?: DeafMemory;
@@ -47,7 +41,7 @@ export interface Memory {
 }
 
 export interface ViewFacts extends KeyFacts {
-  /** The API server says that the namespace is being deleted, or that its Cluster is gone. */
+  /** The namespace is being deleted or its Cluster is gone, according to an uncached read. */
   readonly ends: boolean;
   /** What host names resolve to. */
   readonly addresses: ReadonlyMap<string, string>;
@@ -57,7 +51,7 @@ export interface ViewFacts extends KeyFacts {
 
 export type ViewResult =
   | { readonly needs: readonly (keyof ViewFacts)[] }
-  /** To be done before anything is planned. */
+  /** Writes that must be executed before a plan can be made. */
   | { readonly first: Work; readonly memory: Memory }
   | { readonly view: View; readonly memory: Memory };
 
@@ -75,7 +69,7 @@ export function buildView(
   const read = tryRead(() => readPublished(config));
   let { obstacle } = read;
   const { published } = read;
-  // A key is made only after the hosts have said whether they have one.
+  // A key is generated only after the hosts have reported whether they have one.
   const mayRead = !isNew(published, nodes) || (isSaid(nodes) && !awaitsHosts({ nodes, agents, agentsForMs }));
   if (obstacle === undefined && clusters.length > 0 && mayRead) {
     const key = observeKey(snapshot, published, memory, now.elapsedMs, facts, releaseNamespace);
@@ -124,7 +118,7 @@ export function buildView(
   return { view, memory: { ...memory, deaf: deaf.memory } };
 }
 
-/** Reads the key from time to time, and at once when another one is wanted than the last time. */
+/** Reads the corosync key when its cached fingerprint has expired, or a different key is wanted. */
 function observeKey(
   snapshot: Snapshot,
   published: Published | undefined,
@@ -175,7 +169,7 @@ function membersKey(snapshot: Snapshot, published: Published | undefined, cluste
   return keyOfMembers({ nodes, alive, clusterName, published, agreement });
 }
 
-/** Whether every running corosync that is heard of has the published configuration. */
+/** Whether every node with a live agent and a running corosync has loaded the published configuration. */
 function isLoaded(published: Published | undefined, snapshot: Snapshot): boolean {
   const agents = snapshot.agents();
   return snapshot.nodes.every(({ metadata: { name }, status }) => {
@@ -209,7 +203,7 @@ function remember(
   };
 }
 
-/** When the published configuration, and the declared nodes, were first seen. */
+/** Records when the published configuration and the set of ClusterNodes last changed. */
 function since(memory: Memory, published: Published | undefined, nodes: readonly ClusterNode[], nowMs: number): Memory {
   const identity =
     published === undefined ? "" : `${published.version} ${published.admitted.join()} ${published.key?.fingerprint}`;
@@ -238,11 +232,11 @@ function tryRead(read: () => Published | undefined): {
   }
 }
 
-/** Nothing is published, and no host has anything of a cluster. */
+/** Whether the cluster is new: nothing is published, and no host runs corosync or has a key. */
 function isNew(published: Published | undefined, nodes: readonly ClusterNode[]): boolean {
   const isOfAnother = ({ status }: ClusterNode) =>
     status?.corosync?.running === true || status?.found?.keyFingerprint !== undefined;
-  // The key of a cluster that was given up is replaced.
+  // StartAsNew: the user has discarded the host's previous cluster, so its key may be replaced.
   return published === undefined && !nodes.some((node) => isOfAnother(node) && decidedOf(node) !== "StartAsNew");
 }
 

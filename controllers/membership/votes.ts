@@ -1,4 +1,4 @@
-/** How many votes hosts may still count with, from the objects. Pure. */
+/** Computes the largest vote total that any host may still be using. Pure. */
 import type { Cluster, ClusterNode } from "../../crds/index.ts";
 import { mostVotesPublished } from "../votes-in-force.ts";
 import { totalVotes } from "./corosync-config.ts";

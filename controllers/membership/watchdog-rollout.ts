@@ -1,29 +1,29 @@
 /**
- * Rolls out a new watchdog time-out. No host may have a longer time-out than the leader's fence delay covers, in
- * whatever order settings, statuses and reports arrive. A longer time-out is noted first, then the leader confirms that
- * it waits that long, then hosts get it. A shorter one goes to the hosts first, and the note follows when every host
- * has reported that it has nothing longer. Pure.
+ * Rolls out a new watchdog timeout. No host may have a longer timeout than the leader's fence delay covers, in whatever
+ * order settings, statuses and reports arrive. An increase is first recorded in `longestWatchdogTimeoutSeconds`, then
+ * confirmed by the leader, then given to the hosts. A decrease goes to the hosts first, and the recorded maximum is
+ * lowered once every host has reported that it has no longer timeout. Pure.
  */
 import type { Cluster, ClusterNode } from "../../crds/index.ts";
 import { saidWatchdog } from "../timings-in-force.ts";
 import type { Published } from "./rollout-types.ts";
 
-/** Both in seconds, as `Cluster.status.config` has them. */
+/** The watchdog fields of `Cluster.status.config`. */
 export interface WatchdogTimeouts {
-  /** What hosts are to set; undefined: they are told none, and arm none. */
+  /** The timeout that hosts should set. While it is undefined, they do not arm their watchdogs. */
   readonly watchdogTimeoutSeconds?: number;
   readonly longestWatchdogTimeoutSeconds: number;
 }
 
-/** The longest time-out that the API accepts. Hosts may have it when all notes were lost. */
+/** The longest timeout that the API accepts. It is assumed for all hosts when the recorded timeouts were lost. */
 export const LONGEST_WATCHDOG_SECONDS = 300;
 
 /**
- * The next step of the rollout. Call this again when the step is written.
+ * Returns the next step of the rollout. Call it again after the result is written.
  *
- * @param accepted whether the settings give safe timings. If not, hosts keep what they have.
- * @param nodes if the answer lowers the note, these must be read from the API server after `cluster`: a host announces
- * a longer time-out before it checks the Cluster a last time
+ * @param accepted whether the settings give safe timings; if not, hosts keep their timeout
+ * @param nodes if the result lowers the recorded maximum, these must be read from the API server after `cluster`,
+ * because a host announces a longer timeout before its last check of the Cluster
  */
 export function watchdogTimeouts(
   cluster: Cluster,
@@ -40,13 +40,13 @@ export function watchdogTimeouts(
     longestWatchdogTimeoutSeconds: longest,
   });
   if (noted === undefined) {
-    // The value that an earlier version showed. Without that as well, hosts may have any time-out.
+    // Fall back to `status.timings`, as earlier releases wrote it. Without that too, hosts may have any timeout.
     const shown = Math.floor((timings?.watchdog?.milliseconds ?? 0) / 1000);
     const lost = shown === 0 && published !== undefined ? LONGEST_WATCHDOG_SECONDS : 0;
     return stay(Math.max(wanted ?? cluster.spec.ha.watchdogTimeoutSeconds, given ?? 0, said, shown, lost));
   }
   if (wanted === undefined) return stay(Math.max(noted, said));
-  // A confirmation of an older note must not count for the new one.
+  // The leader's confirmation of an earlier maximum must not count for the new one.
   if (wanted > noted) return stay(awaited >= wanted ? noted : wanted);
   if (wanted > (given ?? 0) && awaited < wanted) return stay(Math.max(noted, said));
   if (wanted !== given) return { watchdogTimeoutSeconds: wanted, longestWatchdogTimeoutSeconds: Math.max(noted, said) };
@@ -60,7 +60,7 @@ function allHaveSaid(nodes: readonly ClusterNode[], published: Published | undef
     const { watchdog } = nodes.find(({ metadata }) => metadata.name === name)?.status ?? {};
     if (watchdog === undefined) return false;
     if (watchdog.longestTimeoutSeconds !== undefined || watchdog.timeoutSeconds !== undefined) return true;
-    // An agent of an earlier version. It names a device when its keeper has answered.
+    // An agent of an earlier release reports a device only after its keeper has answered.
     return watchdog.armed === false && watchdog.device !== undefined;
   });
 }

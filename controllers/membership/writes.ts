@@ -55,7 +55,7 @@ export function workOf(view: View, plan: Plan, place: Place): Work {
   );
 }
 
-/** The new configuration. Or the present one, if only the place of the keys in it has changed. */
+/** Publishes the new configuration, or republishes the current one if the namespace of the key Secret changed. */
 function publication(cluster: Cluster, view: View, plan: Plan, { namespace, releaseNamespace, config }: Place): Work {
   const { decision } = plan;
   const write = (published: Published) => publish(namespace, releaseNamespace, config, published);
@@ -77,7 +77,7 @@ function news(cluster: Cluster, { decision }: Plan, before: Published | undefine
   return tell(`${reason}${version}`, { regarding: cluster, type, reason: `Config${step}`, action: step }, details);
 }
 
-/** From now on the node leaves in order. */
+/** Adds the finalizer, so that deleting the ClusterNode triggers an orderly removal. */
 function claim(node: ClusterNode): Work {
   const { finalizers = [], deletionTimestamp } = node.metadata;
   if (finalizers.includes(FINALIZER) || deletionTimestamp !== undefined) return NOTHING;

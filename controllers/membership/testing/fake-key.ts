@@ -9,7 +9,7 @@ export class FakeKey {
   readonly #sealed = new Map<string, string | undefined>();
   bytes: Buffer | undefined;
   #revision: number | undefined;
-  /** The file cannot be written. */
+  /** Simulates a key file that cannot be written. */
   stays = false;
 
   constructor(client: Pick<KubeApi, "get" | "list">, namespace: string) {
@@ -17,7 +17,7 @@ export class FakeKey {
     this.#namespace = namespace;
   }
 
-  /** Writes the published key, if the host has none, or the one that is rotated. */
+  /** Installs the published key if the host has no key, or has the one that a rotation replaces. */
   async follow(config: ConfigMap | undefined): Promise<void> {
     const wanted = JSON.parse(config?.data?.[WANTED_KEY] ?? "{}") as Partial<WantedKey>;
     this.#revision = wanted.revision;
@@ -31,7 +31,7 @@ export class FakeKey {
     this.bytes = keys.find((key) => fingerprintOf(key) === wanted.fingerprint) ?? this.bytes;
   }
 
-  /** For `ClusterNode.status.corosync`. */
+  /** The key fields of `ClusterNode.status.corosync`. */
   async report(): Promise<{ keyFingerprint?: string; keyRevision?: number; sealedKey?: string }> {
     if (this.bytes === undefined) return {};
     const keyFingerprint = fingerprintOf(this.bytes);

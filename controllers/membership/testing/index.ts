@@ -1,6 +1,6 @@
 /**
- * For tests of the controllers: a real API server with the API installed, and agents that behave as far as the API
- * shows it (statuses, Leases), with a corosync that is only arithmetic. Nothing else imports it.
+ * Test equipment for controllers: a real API server with the CRDs, and fake agents that write statuses and Leases.
+ * Their corosync is simulated by counting votes. Only tests import this folder.
  */
 import assert from "node:assert/strict";
 import { pino } from "pino";
@@ -31,7 +31,7 @@ import { readPublished } from "../publication.ts";
 import { renderCorosync } from "../render.ts";
 import { FakeKey } from "./fake-key.ts";
 
-/** The controller alone, with a log that says nothing. */
+/** Starts only the membership controller, with logging turned off. */
 export function startMembership(
   options: Omit<MembershipOptions, "clock"> & Partial<ControllerParts> & { readonly client: KubeApi },
 ): Promise<RunningController> {
@@ -52,7 +52,7 @@ export async function applyAll(controlPlane: ControlPlane, namespace: string, ob
   });
 }
 
-/** Asks until the answer is right. @throws what was wrong with the last answer, when time is over. */
+/** Polls `ask` until `check` passes. @throws the last failure of `check` after `limitMs` */
 export async function eventually<T>(
   what: string,
   ask: () => Promise<T>,
@@ -95,7 +95,7 @@ export async function must<T extends KubeObject>(
   return object;
 }
 
-/** What all fake corosyncs of one cluster share: who runs, and so the membership. */
+/** The simulated corosync membership, shared by the fake agents of one cluster. */
 export class FakeRing {
   readonly running = new Map<string, Published>();
   #members = "";
@@ -134,7 +134,7 @@ export interface FakeAgentOptions {
   readonly ring: FakeRing;
   readonly namespace: string;
   readonly node: string;
-  /** With prefix length. */
+  /** The host's IP addresses, with prefix length. */
   readonly addresses: string[];
   readonly clock?: Clock;
 }
@@ -147,16 +147,16 @@ export class FakeAgent {
   readonly #clock: Clock;
   #stop = new AbortController();
   #done: Promise<void> = Promise.resolve();
-  /** Versions it loaded, in order. */
+  /** The configuration versions that this agent has loaded, in order. */
   readonly loaded: number[] = [];
   /** Links whose traffic does not get through. */
   readonly brokenLinks = new Set<number>();
-  /** Ids of hosts that it reaches on no link. */
+  /** Ids of the nodes that this host cannot reach on any link. */
   readonly deafTo = new Set<number>();
-  /** It works, but does not load configurations. */
+  /** Simulates an agent that keeps reporting, but loads no configuration. */
   stubborn = false;
   readonly key: FakeKey;
-  /** What is on its host. Without a corosyncConf, that of Quorate which it runs. */
+  /** The value to report as `status.found`. Its corosyncConf defaults to the running configuration. */
   onHost: FoundOnHost = {};
 
   constructor(options: FakeAgentOptions) {
@@ -171,7 +171,7 @@ export class FakeAgent {
     this.#done = this.#run(this.#stop.signal);
   }
 
-  /** The agent alone ends; its corosync runs on. */
+  /** Stops the agent, and leaves its corosync running. */
   async stop(): Promise<void> {
     this.#stop.abort();
     await this.#done;
@@ -180,15 +180,15 @@ export class FakeAgent {
   /** The host loses power. */
   async die(): Promise<void> {
     await this.stop();
-    // A beat that was under way may have started its corosync meanwhile.
+    // Remove the node only after the stop: a heartbeat in progress may have started its corosync.
     this.#options.ring.running.delete(this.#options.node);
   }
 
   async #run(signal: AbortSignal): Promise<void> {
     while (!signal.aborted) {
-      // Its object may go at any moment, and others write to its Lease; the next beat sees what is.
+      // The ClusterNode may be deleted, and Lease writes may conflict. The next heartbeat retries.
       await this.#beat().catch((error) => {
-        // In a namespace that ends nothing is made any more.
+        // A terminating namespace rejects new objects.
         const { class: kind, message } = classify(error);
         if (kind !== "transient" && !message.includes("being terminated")) throw error;
       });
@@ -199,7 +199,7 @@ export class FakeAgent {
   async #beat(): Promise<void> {
     const { client, ring, namespace, node } = this.#options;
     const object = await client.get(CLUSTER_NODES, { namespace, name: node });
-    // What is deleted with its cluster asks nothing of its host.
+    // A ClusterNode that was deleted with its cluster leaves the host unchanged.
     if (object === undefined) return;
     const config = await client.get(CONFIG_MAPS, { namespace, name: COROSYNC_CONFIG });
     const published = readPublished(config);
@@ -253,7 +253,7 @@ export class FakeAgent {
     );
   }
 
-  /** What its host has, while nothing is published for the Cluster object that is there. */
+  /** Builds `status.found`, which is reported only while the current Cluster has no published configuration. */
   async #scanHost(own: Published | undefined): Promise<FoundOnHost | undefined> {
     const { client, namespace } = this.#options;
     const [cluster] = (await client.list(CLUSTERS, { namespace })).items;
@@ -266,7 +266,7 @@ export class FakeAgent {
     };
   }
 
-  /** What its host has of Guests without a node, while there are such. */
+  /** Builds `status.sought`: the guests and disks on this host, reported only while some Guest is unbound. */
   async #findGuests(): Promise<SoughtOnHost | undefined> {
     const { client, namespace } = this.#options;
     const { items } = await client.list(GUESTS, { namespace });
