@@ -3,38 +3,35 @@ import { LibraryMissing, type LinkTraffic, type QuorumLibrary, type QuorumState 
 import type { Answer } from "./proof.ts";
 import type { QuorumReply } from "./protocol.ts";
 
-/**
- * Asks the host's own corosync once. Without an answer (stopped, frozen, not understood) the result is a string with
- * the reason.
- */
+/** Queries the local corosync once. If there is no usable answer (stopped, frozen), `silent` has the reason. */
 export type AskCorosync = () => Promise<Answer | { silent: string }>;
 
-/** Calls back after so many milliseconds. @returns takes that back */
+/** Calls `ring` after `ms`. @returns a function that cancels the timer */
 export type Timer = (ms: number, ring: () => void) => () => void;
 
 const hostTimer: Timer = (ms, ring) => clearTimeout.bind(undefined, setTimeout(ring, ms));
 
 /**
- * An answer up to this age counts as fresh. A question also waits this long for a new answer. The proof that a node is
- * gone takes the age into account.
+ * Maximum age of a cached corosync answer, and how long `freshReply` waits for a new one. The fencing proof accounts
+ * for this age.
  */
 const FRESH_MS = 100;
-/** The least time for a question after the previous one has used up the rest. */
+/** Minimum timeout of a corosync query, even if waiting for the previous query used up the budget. */
 const LEAST_MS = 250;
 
 export interface CorosyncViewOptions {
   readonly library: QuorumLibrary & { readonly traffic: () => Promise<LinkTraffic> };
   readonly timeoutMs: number;
-  /** How old a ping may be whose answer shows contact; undefined: answers to pings are not asked for. */
+  /** Maximum age of an answered ping that still proves contact with a peer. Undefined disables the check. */
   readonly contactMaxAgeMs: number | undefined;
-  /** CLOCK_BOOTTIME */
+  /** Reads CLOCK_BOOTTIME. */
   readonly nowMs: () => number;
   readonly timer?: Timer;
 }
 
 /**
- * Queries the host's corosync over permanent connections, one question at a time. While corosync is frozen there is no
- * answer, and nothing else is asked. A late answer to an abandoned question proves nothing. It only ends the waiting.
+ * Queries the local corosync over persistent connections, one query at a time. A frozen corosync blocks further
+ * queries. A late answer to a query that timed out is discarded, and only unblocks the next query.
  */
 export class CorosyncView {
   readonly #options: CorosyncViewOptions;
@@ -43,9 +40,8 @@ export class CorosyncView {
   #last: { reply: QuorumReply; askedAtMs: number } | undefined;
   #contacts: Contacts | undefined;
   /**
-   * Whether this corosync counts all answers to its pings. Once it does, quorum without contact proves nothing any
-   * more, whatever it counts later.
-   * Undefined: not known yet, and that is no contact either. The others rely on it.
+   * Whether corosync counts all replies to its pings. Once true, it stays true, and quorum counts only while peers
+   * reply. Undefined (not known yet) is treated as no contact, because the other hosts rely on that for fencing.
    */
   #countsAnswers: boolean | undefined;
 
@@ -54,14 +50,14 @@ export class CorosyncView {
     this.#timer = options.timer ?? hostTimer;
   }
 
-  /** The last answer of corosync and its age, counted from the question. Does not ask anew. */
+  /** The cached corosync answer, with its age measured from the start of the query. */
   get reply(): QuorumReply {
     if (this.#last === undefined) return { ok: true, state: "Unknown", message: "corosync was not asked yet" };
     const { reply, askedAtMs } = this.#last;
     return { ...reply, ageMs: this.#options.nowMs() - askedAtMs };
   }
 
-  /** The same as `reply`, but asks anew if the answer is not fresh. Does not wait for a slow corosync. */
+  /** Like `reply`, but queries corosync if the cached answer is stale. Waits at most FRESH_MS. */
   async freshReply(): Promise<QuorumReply> {
     const { ageMs = Number.POSITIVE_INFINITY } = this.reply;
     if (ageMs > FRESH_MS && this.#pending === undefined) await within(this.ask(), FRESH_MS, this.#timer);
@@ -106,7 +102,10 @@ export class CorosyncView {
     return { maxAgeMs, inTouch, silences: this.#contacts === undefined ? [] : silences(this.#contacts) };
   }
 
-  /** Without counters there is no contact, but an answer all the same. After any error, earlier counts mean nothing. */
+  /**
+   * Reads the quorum state and the ping counters. Any error discards earlier counts. Unreadable counters mean no
+   * contact with peers, but do not fail the query.
+   */
   async #question(): Promise<QuorumState> {
     const { library, nowMs, contactMaxAgeMs } = this.#options;
     const before = this.#contacts;

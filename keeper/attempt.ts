@@ -1,4 +1,4 @@
-/** The result of the work, or undefined if it throws. For what may be unknown or left undone. */
+/** Returns the result of `work`, or undefined if it throws. For best-effort operations. */
 export function attempt<T>(work: () => T): T | undefined {
   try {
     return work();

@@ -13,25 +13,23 @@ import type {
   Request,
 } from "./protocol.ts";
 
-/** Requests that change nothing. They may be repeated. */
+/** Idempotent requests, which are safe to retry. */
 const QUESTIONS: readonly Operation[] = ["hello", "status", "quorum", "cmap", "clock", "renewed"];
 
-/**
- * Reaches a keeper without a socket, for simulations. Rejects with a message when no reply comes within the time-out.
- */
+/** In-process transport to a keeper, for simulations. Rejects with a message on timeout. */
 export type KeeperLine = (request: Request, timeoutMs: number) => Promise<Reply>;
 
-/** The agent's client of the keeper. Each request has its own connection, so that no order is given twice. */
+/** The agent's client of the keeper. Each command uses a new connection and is never retried, unlike queries. */
 export class KeeperClient {
   readonly #way: string | KeeperLine;
   readonly #timeoutMs: number;
   #keeps: boolean;
-  /** An idle connection. The keeper closes it when no further question comes. */
+  /** An idle connection, kept for the next query. The keeper closes it after an idle timeout. */
   #kept: Line | undefined;
 
   /**
-   * @param way its socket as this process reaches it, `host.path("/run/quorate/keeper.sock")`, or what takes its place
-   * @param options.keeps for frequent questions: keeps the connection for the next question, until `close`
+   * @param way the socket path as this process sees it (`host.path(SOCKET_PATH)`), or an in-process transport
+   * @param options.keeps reuse one connection for queries until `close`
    */
   constructor(way: string | KeeperLine, options: { timeoutMs?: number; keeps?: boolean } = {}) {
     this.#way = way;
@@ -48,9 +46,8 @@ export class KeeperClient {
   }
 
   /**
-   * Arms the watchdog. Returns when the device is open, its time-out was read back and it has taken its first pet. An
-   * armed watchdog is left as it is. Call it before the first guest starts here. @throws QuorateError with the keeper's
-   * reason
+   * Arms the watchdog, unless it is armed. Returns after the device is open, its timeout is verified and it has been
+   * petted. Call this before the first guest starts on the host. @throws QuorateError with the keeper's reason
    */
   async arm(): Promise<KeeperStatus> {
     return (await this.#ask("arm")) as KeeperStatus;
@@ -62,14 +59,14 @@ export class KeeperClient {
   }
 
   /**
-   * Lets the watchdog reset the host within its time-out. This cannot be taken back.
-   * @throws QuorateError NotArmed: nothing will reset it.
+   * Stops petting irrevocably, so the watchdog resets the host within its timeout.
+   * @throws QuorateError NotArmed: the host will not be reset
    */
   async expire(): Promise<KeeperStatus> {
     return (await this.#ask("expire")) as KeeperStatus;
   }
 
-  /** The last answer of corosync. */
+  /** The latest quorum state that the keeper has from corosync. */
   async quorum(): Promise<QuorumReply> {
     return (await this.#ask("quorum")) as QuorumReply;
   }
@@ -79,34 +76,34 @@ export class KeeperClient {
     return (await this.#ask("cmap")) as CmapReply;
   }
 
-  /** Its clock, in milliseconds. */
+  /** Reads the keeper's clock, in milliseconds. */
   async clock(): Promise<number> {
     return ((await this.#ask("clock")) as ClockReply).nowMs;
   }
 
   /**
-   * Tells it that a renewal of the node's Lease was accepted. @param sentAtMs its clock, asked for before the renewal
-   * was sent. @throws QuorateError
+   * Notifies the keeper that the API server accepted a renewal of the node's Lease.
+   * @param sentAtMs the keeper's clock, read before the renewal was sent. @throws QuorateError
    */
   async renewed(sentAtMs: number): Promise<KeeperStatus> {
     return (await this.#ask("renewed", { sentAtMs })) as KeeperStatus;
   }
 
   /**
-   * Tells it when a quorum override ends. Undefined: corosync runs without one.
-   * @throws QuorateError, also from a keeper of an earlier release
+   * Notifies the keeper of when the quorum override expires. Undefined clears the override.
+   * @throws QuorateError, also if the keeper is too old to support this request
    */
   async override(override: OverrideLimit | undefined): Promise<KeeperStatus> {
     return (await this.#ask("override", override === undefined ? {} : { override })) as KeeperStatus;
   }
 
-  /** Ends the connection that is kept. */
+  /** Closes the idle connection, and stops reusing connections. */
   close(): void {
     this.#keeps = false;
     this.#kept?.close();
   }
 
-  /** @throws QuorateError: KeeperUnreachable (transient), or what the keeper refused with (environment) */
+  /** @throws QuorateError KeeperUnreachable (transient), or the keeper's reason for refusing (environment) */
   async #ask(op: Operation, more: Omit<Request, "op"> = {}): Promise<Exclude<Reply, Refusal>> {
     const reply = await this.#exchange({ op, ...more });
     if (reply.ok) return reply;
@@ -171,7 +168,7 @@ class Line {
     return !this.#socket.destroyed;
   }
 
-  /** @throws NoReply, or in words how the connection ended */
+  /** @throws NoReply on timeout, or a string that describes why the connection closed */
   async ask(request: string, timeoutMs: number): Promise<string> {
     const asked = Promise.withResolvers<string>();
     this.#asked = asked;

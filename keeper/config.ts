@@ -2,46 +2,45 @@ import { readFileSync } from "node:fs";
 
 /** /etc/quorate/keeper.json. The agent writes it from Cluster.spec.ha and ClusterNode.spec.watchdog. */
 export interface KeeperConfig {
-  /** E.g. /dev/watchdog0. */
+  /** Path of the watchdog device, e.g. /dev/watchdog0. */
   device: string;
-  /** W: asked of the device and read back. */
+  /** The watchdog timeout to set on the device (W in the fencing protocol). */
   timeoutSeconds: number;
-  /** F: how old a proof of quorum may be when the device is petted. */
+  /** Maximum age of a proof of quorum when the watchdog is petted (F in the fencing protocol). */
   proofMaxAgeMilliseconds: number;
   /**
-   * After this time, a question to corosync counts as unanswered. It may be longer than F: an answer that is too late
-   * for a pet still shows that corosync was not silent. More than the token time-out makes no sense, because then
-   * corosync was silent.
+   * Timeout of a corosync query. It may exceed the maximum proof age: an answer too old for a pet still shows that
+   * corosync was not frozen. An answer slower than the token timeout does not even show that.
    */
   corosyncTimeoutMilliseconds: number;
-  /** D: how old a ping may be whose answer shows that a member hears this host. Absent: corosync's word is enough. */
+  /** Maximum age of an answered ping that proves contact with a member (D). If absent, quorum alone suffices. */
   contactMaxAgeMilliseconds?: number;
   /**
-   * F_L: the host also lives without quorum while a renewal of the node's Lease that was sent at most this long ago was
-   * accepted. Absent: it needs quorum.
+   * Without quorum, the keeper still pets if an accepted Lease renewal was sent at most this long ago (F_L in the
+   * fencing protocol). If absent, petting requires quorum.
    */
   leaseMaxAgeMilliseconds?: number;
-  /** Token time-out of corosync: a longer silence may have cost it its membership without its knowing. [3000] */
+  /** Corosync's token timeout (default 3000). If frozen for longer, it may have lost its membership unawares. */
   tokenMilliseconds: number;
   /**
-   * How long corosync must answer again after such a silence before it is believed: its consensus time-out and some.
-   * [5000]
+   * How long corosync must respond after a freeze before its quorum is trusted again: the consensus timeout plus a
+   * margin. Default: 5000.
    */
   settleMilliseconds: number;
   /**
-   * Required: arm only when systemd takes a copy of the open device. The kernel pets a watchdog that is closed without
-   * the magic letter, so a keeper that dies without this gives the host up to one time-out more. None: for tests.
-   * [Required]
+   * Required (default): arm only if systemd holds a copy of the device's descriptor. The kernel pets a watchdog that is
+   * closed without the magic character, so a crashing keeper would otherwise delay the reset by up to one timeout.
+   * None: for tests.
    */
   descriptorStore: "Required" | "None";
-  /** [/sys/class/watchdog] */
+  /** The watchdogs' directory in sysfs. Default: /sys/class/watchdog. */
   sysfs: string;
 }
 
-/** Pause between two questions to corosync. */
+/** Interval between corosync queries. */
 export const POLL_MS = 500;
 
-/** For a question to corosync: two late ones after each other are no silence yet. */
+/** Timeout of a corosync query, chosen so that two slow answers in a row do not count as a freeze. */
 export function questionLimitMs(proofMaxAgeMilliseconds: number, tokenMilliseconds: number): number {
   return Math.max(proofMaxAgeMilliseconds, Math.floor((tokenMilliseconds - 200) / 2));
 }
@@ -99,7 +98,7 @@ export function parseConfig(text: string): KeeperConfig {
   return config;
 }
 
-/** From one pet to the next on a host whose corosync only just answers in time, and one poll to spare. */
+/** The interval between pets when corosync answers as slowly as allowed, plus one poll as a margin. */
 export function shortestUsableTimeoutMs(config: KeeperConfig): number {
   return config.proofMaxAgeMilliseconds + 2 * POLL_MS;
 }

@@ -1,12 +1,12 @@
 import type { LinkTraffic, PeerLink, QuorumState } from "./corosync-library/index.ts";
 
 /**
- * Which peers hear this host, and since when a peer is silent. Both follow from the counters of pings of corosync's
- * transport, which pings every peer on every link. Pure. Times are CLOCK_BOOTTIME milliseconds.
+ * When this host last reached each peer, and last received a ping from it. Both are derived from the counters of
+ * corosync's transport, which pings every peer on every link. Times are CLOCK_BOOTTIME milliseconds.
  *
- * - The transport counts an answer only if it came soon after the ping. So when that count has grown, the peer heard a
- *   ping that was sent at most that time before the previous reading, however late anything was delivered or read.
- * - The transport counts a ping before it answers it. So while that count stands still, this host has answered nothing.
+ * - A reply is counted only within the ping timeout. So if that counter has grown, the peer received a ping sent at
+ *   most one ping timeout before the previous reading, regardless of delays in delivery or reading.
+ * - An incoming ping is counted before it is answered. So while that counter is unchanged, this host sent no reply.
  */
 export interface Contacts {
   readonly askedAtMs: number;
@@ -15,9 +15,9 @@ export interface Contacts {
 }
 
 interface Contact {
-  /** The peer heard a ping that was sent after this. */
+  /** The peer answered a ping that was sent after this time. */
   readonly reachedAtMs: number;
-  /** No ping of the peer came after this. */
+  /** No ping from the peer arrived after this time. */
   readonly heardAtMs: number;
 }
 
@@ -27,7 +27,7 @@ export interface Reading {
   readonly traffic: LinkTraffic;
 }
 
-/** @param before undefined: nothing is known of the time before, or corosync has started anew since */
+/** Updates the contacts from new counters. `before` is undefined at first, and if corosync may have restarted. */
 export function listen(before: Contacts | undefined, { askedAtMs, answeredAtMs, traffic }: Reading): Contacts {
   const links = new Map(traffic.links.map((link) => [`${link.nodeId}.${link.link}`, link]));
   const peers = new Map<number, Contact>();
@@ -41,7 +41,7 @@ export function listen(before: Contacts | undefined, { askedAtMs, answeredAtMs, 
     } = peers.get(nodeId) ?? {};
     peers.set(nodeId, {
       reachedAtMs: old !== undefined && answered > old.answered ? Math.max(reachedAtMs, sentAfterMs) : reachedAtMs,
-      // Any other value counts as a ping: somebody may have set the counters back.
+      // Any change counts as a ping, even a decrease: the counters may have been cleared.
       heardAtMs: old?.heard === heard ? heardAtMs : answeredAtMs,
     });
   }
@@ -49,20 +49,20 @@ export function listen(before: Contacts | undefined, { askedAtMs, answeredAtMs, 
 }
 
 /**
- * Whether members with enough votes for the quorum have heard this host. Votes of a quorum device count as corosync has
- * them.
- * @param sinceMs a ping that was sent before this proves nothing
+ * Whether this host and the members that answer its pings have enough votes for quorum. QDevice votes count as corosync
+ * reports them.
+ * @param sinceMs pings sent before this time are ignored
  */
 export function isInTouch(contacts: Contacts | undefined, word: QuorumState, sinceMs: number): boolean {
   const heard = word.members.filter(
     ({ nodeId }) => nodeId === word.nodeId || (contacts?.peers.get(nodeId)?.reachedAtMs ?? Number.NaN) >= sinceMs,
   );
   const votes = heard.reduce((sum, member) => sum + member.votes, word.qdeviceVotes ?? 0);
-  // Corosync has rules by which less than `needed` is enough. Then all members are.
+  // Some corosync options grant quorum with fewer votes than `needed`. Contact with all members then suffices.
   return votes >= Math.min(word.votes.needed, word.votes.total);
 }
 
-/** For how long nothing came from each peer, in milliseconds, up to the last reading. */
+/** Milliseconds since each peer's last ping, as of the last reading. */
 export function silences({ askedAtMs, peers }: Contacts): [nodeId: number, milliseconds: number][] {
   return [...peers].map(([nodeId, { heardAtMs }]) => [nodeId, Math.max(0, askedAtMs - heardAtMs)]);
 }

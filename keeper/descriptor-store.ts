@@ -1,18 +1,18 @@
 import { notifySystemd } from "./libc.ts";
 
-/** Systemd keeps a copy of the open device's descriptor, so that the end of a keeper does not close the device. */
+/** Systemd's file descriptor store, which keeps the watchdog device open when the keeper exits. */
 export interface DescriptorStore {
   /** This process is a service that may store descriptors. */
   readonly available: boolean;
-  /** What an earlier keeper of this boot stored. */
+  /** The watchdog descriptor that a previous keeper stored in this boot. */
   readonly inherited: number | undefined;
-  /** @throws Error */
+  /** Passes a copy of the descriptor to systemd. @throws Error */
   hold(fd: number): void;
-  /** Systemd closes its copy. @throws Error */
+  /** Makes systemd close its copy of the descriptor. @throws Error */
   drop(): void;
-  /** Ends systemd's start timeout, and begins its timeout for a keeper that hangs. */
+  /** Sends READY=1, which ends systemd's start timeout and starts its hang detection (WatchdogSec). */
   ready(): void;
-  /** Resets systemd's own time-out for a keeper that hangs. */
+  /** Sends WATCHDOG=1, so that systemd does not restart the keeper as hung. */
   alive(): void;
 }
 
@@ -26,7 +26,7 @@ export function descriptorStore(environment: NodeJS.ProcessEnv, pid: number): De
   return {
     available,
     inherited: inherited(environment, pid),
-    // FDPOLL=0: systemd must not drop it when it reports an error or a hang-up.
+    // FDPOLL=0: systemd must keep the descriptor even if it signals an error or a hang-up.
     hold: (fd) => notifySystemd(`FDSTORE=1\nFDNAME=${NAME}\nFDPOLL=0`, fd),
     drop: notify(`FDSTOREREMOVE=1\nFDNAME=${NAME}`),
     ready: notify("READY=1"),

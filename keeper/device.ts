@@ -6,24 +6,24 @@ import { ioctl } from "./libc.ts";
 
 /** A watchdog device of the kernel (Documentation/watchdog/watchdog-api), or a double of one. */
 export interface WatchdogDevice {
-  /** From sysfs, without touching the device. */
+  /** Reads the watchdog's properties from sysfs, without opening it. */
   facts(): WatchdogFacts;
-  /** Opening arms. @throws Error */
+  /** Opens the device, which starts its timer. @throws Error */
   open(): OpenWatchdog;
-  /** The open device that systemd kept for an earlier keeper. */
+  /** Wraps the open descriptor that systemd kept from a previous keeper. */
   adopt(fd: number): OpenWatchdog;
 }
 
-/** What is known; undefined is unknown. */
+/** Properties of a watchdog device. Undefined means unknown. */
 export interface WatchdogFacts {
   identity?: string | undefined;
   timeoutSeconds?: number | undefined;
-  /** So long before the timeout the driver raises an alarm, at which the kernel may panic. Absent: it has none. */
+  /** How long before the timeout the driver raises an alarm, which may panic the kernel. Absent if disabled. */
   pretimeoutSeconds?: number | undefined;
   /** False: the driver is set up to do nothing when the timeout is over. */
   resets?: boolean | undefined;
   nowayout?: boolean | undefined;
-  /** The letter V before closing disarms, and closing without it does not. */
+  /** The device supports magic close: closing disarms it only after the character V was written. */
   magicClose?: boolean | undefined;
   active?: boolean | undefined;
 }
@@ -31,16 +31,13 @@ export interface WatchdogFacts {
 export interface OpenWatchdog {
   readonly fd: number;
   facts(): WatchdogFacts;
-  /**
-   * Turns the pretimeout off, asks for a time-out and returns what the device says it has now; undefined when it does
-   * not say.
-   */
+  /** Disables the pretimeout and sets the timeout. @returns the effective timeout, if the device reports it */
   setTimeout(seconds: number): number | undefined;
   /** @throws Error */
   pet(): void;
   /**
-   * Disarms: the letter, then `drop` (which makes systemd close its copy), then close. False when sysfs says that it is
-   * still active after two seconds. @throws Error when it could not be closed: it is open and counting as before.
+   * Disarms the device: writes V, calls `drop` to close systemd's copy, and closes it. Returns false if sysfs still
+   * shows it active after two seconds. @throws Error if closing fails; the device is then still open and armed
    */
   magicClose(drop: () => void): Promise<boolean>;
   /** Closes without disarming. The kernel pets once more. */
@@ -55,14 +52,14 @@ const GETPRETIMEOUT = 0x80045709;
 const OPTION_MAGICCLOSE = 0x0100;
 const CLOSE_LIMIT_MS = 2000;
 
-/** Sends a request to the open device. False when it does not support that. Other problems show at the next pet. */
+/** Runs an ioctl on the watchdog. Returns false if it is unsupported; other faults surface at the next pet. */
 type Control = (fd: number, request: number, argument: Buffer) => boolean;
 
 /** @param sysfs /sys/class/watchdog */
 export function watchdogDevice(path: string, sysfs: string, control: Control = tryIoctl): WatchdogDevice {
   const facts = () => sysfsFacts(`${sysfs}/${sysfsName(path)}`);
   const ipmi = join(sysfs, "../../module/ipmi_watchdog/parameters");
-  // The IPMI driver has no folder among the watchdogs. The first one there is of another device.
+  // The IPMI driver has no entry in /sys/class/watchdog, so watchdog0 there is a different device.
   const adopt = (fd: number) =>
     openWatchdog(fd, control, () => (supported(fd, control).identity === "IPMI" ? ipmiFacts(ipmi) : facts()));
   return {
@@ -106,7 +103,7 @@ function openWatchdog(fd: number, control: Control, sysfs: () => WatchdogFacts):
   };
 }
 
-/** The device's own answer counts more than sysfs. */
+/** Reads the identity and options with WDIOC_GETSUPPORT. They take precedence over sysfs. */
 function supported(fd: number, control: Control): WatchdogFacts {
   const info = Buffer.alloc(40);
   if (!control(fd, GETSUPPORT, info)) return {};
@@ -120,9 +117,9 @@ function tryIoctl(fd: number, request: number, argument: Buffer): boolean {
 }
 
 function sysfsName(path: string): string {
-  // While the device is not there, its usual name will do.
+  // If the device does not exist yet, use the configured name.
   const name = basename(attempt(() => realpathSync(path)) ?? path);
-  // The old name of the first one.
+  // /dev/watchdog is the legacy alias of watchdog0.
   return name === "watchdog" ? "watchdog0" : name;
 }
 

@@ -1,6 +1,7 @@
 /**
- * The watchdog's keeper as others see it: how it is asked, and where its files are. The keeper itself starts from
- * main.ts.
+ * The keeper owns a host's watchdog. It pets only while it has a recent proof of quorum or a recent Lease renewal, so
+ * an armed host is reset before its guests start elsewhere. This file exports its client, paths and components; the
+ * program starts in main.ts.
  */
 export { CorosyncView } from "./ask-corosync.ts";
 export { KeeperClient, type KeeperLine } from "./client.ts";

@@ -17,47 +17,46 @@ export interface KeeperParts {
   state: StateFile;
   record: ProofRecord;
   ask: AskCorosync;
-  /** CLOCK_BOOTTIME: it counts suspend. */
+  /** Reads CLOCK_BOOTTIME, which includes time spent suspended. */
   nowMs: () => number;
   wallTime: () => string;
   log: Logger;
 }
 
-/** /proc/uptime counts in these steps. */
+/** Resolution of /proc/uptime, the keeper's clock. */
 const CLOCK_STEP_MS = 10;
 const REPEAT_LOG_MS = 10_000;
 
 /**
- * The rules by which the watchdog is petted. What must never be broken:
+ * Decides when to pet the watchdog. Invariants:
  *
- * 1. A pet needs evidence that nobody may recover the guests of this host: a proof of quorum that is at most F old when
- *    the pet is written, or the word that the node's Lease was renewed, sent at most F_L ago. Nothing else pets: no
- *    timer, no opening or setting of the device without that evidence, no end of this process while systemd holds the
- *    device.
- * 2. What is armed or expiring is on the disk before anyone is told, and holds until the host was reset.
- * 3. After `expire`, or when the host outlived a time in which it had to be reset, nothing pets again in this boot.
- * 4. The device never has a longer time-out than was asked for when it was armed.
+ * 1. A pet requires evidence that this host's guests cannot be recovered elsewhere: a proof of quorum no older than
+ *    proofMaxAgeMilliseconds, or an accepted Lease renewal sent within leaseMaxAgeMilliseconds. Opening or configuring
+ *    the device counts as a pet. Exiting does not pet while systemd holds the device.
+ * 2. The armed and expiring states are on disk before they are confirmed, and survive restarts of the keeper.
+ * 3. After `expire`, or if the host survived a deadline for its reset, nothing pets again in this boot.
+ * 4. The device's timeout never exceeds the one requested at arming.
  *
- * Only a proof of quorum arms. The keeper never arms by itself, and while it is not armed it touches nothing.
+ * Arming requires a request and a proof of quorum. A disarmed keeper does not touch the device.
  */
 export class Keeper {
   readonly #parts: KeeperParts;
   readonly #watchdog: Watchdog;
   #state: StoredState;
-  /** The state file still says that the watchdog is armed, and could not be corrected. */
+  /** The watchdog is closed, but the state file still records it as armed because a write failed. */
   #isDiskStale = false;
   /** The state file cannot be read. So it is not known whether the watchdog was armed or ordered to expire. */
   #unreadable: string | undefined;
   #history: History | undefined;
-  /** When the last question was asked whose answer proved quorum. */
+  /** Start time of the last corosync query that proved quorum. */
   #proofAtMs: number | undefined;
-  /** When the last renewal of the node's Lease was sent that is known to be accepted. */
+  /** Send time of the last Lease renewal known to have been accepted. */
   #renewedAtMs: number | undefined;
-  /** When the newest evidence began by which this host lives: the question to corosync, or the renewal. */
+  /** Time of the newest evidence that permits petting: a proof of quorum or a Lease renewal. */
   #aliveAtMs: number | undefined;
-  /** Corosync has not answered otherwise since. Silence alone does not end the proof before F is over. */
+  /** Corosync's latest answer proved quorum. A missing answer leaves this set; the proof then expires by age. */
   #isProofFinal = false;
-  /** Corosync says that it is quorate, but is not believed yet, because it was silent before. */
+  /** Corosync reports quorum, but is not trusted yet because it was recently unresponsive. */
   #isSettling = false;
   #error: string | undefined;
   #logged: { text: string; atMs: number } | undefined;
@@ -76,7 +75,7 @@ export class Keeper {
     const last = record.load();
     try {
       const stored = state.load();
-      // An earlier keeper of this boot petted the device and gave it up after a failure. Later orders are not known.
+      // A previous keeper of this boot petted the device and abandoned it while active. Later commands are unknown.
       const isLeft = stored === undefined && last !== undefined && this.#watchdog.facts().active === true;
       if (stored?.bootId === bootId) this.#state = stored;
       else if (this.#watchdog.isOpen || isLeft) this.#takeUp("is gone", last);
@@ -91,7 +90,7 @@ export class Keeper {
       }
     }
     if (!this.#state.armed) {
-      // An earlier keeper died between the magic letter and the last close. So this keeper closes the device.
+      // A previous keeper died between writing the magic character and the last close. Complete that close.
       if (this.#watchdog.isOpen) this.#watchdog.abandon();
       return;
     }
@@ -101,17 +100,14 @@ export class Keeper {
     log.warn({ since: this.#state.since, expiring: this.#state.expiring }, "armed by an earlier keeper: resuming");
   }
 
-  /**
-   * Systemd has handed over the open device, or the device is still counting. It counts as armed, unless the state file
-   * says "closed".
-   */
+  /** Assumes the armed state when the device is open or active but the state file is missing or unreadable. */
   #takeUp(why: string, last: Proof | undefined): void {
     this.#state = { ...this.#state, armed: true, expiring: last?.expiring === true };
     this.#parts.log.error(`the keeper's state ${why}, and the watchdog is open: it counts as armed`);
     this.#orComplain(() => this.#save({}));
   }
 
-  /** Asks corosync once, and pets only if the answer is a proof, or if the node's Lease is renewed. */
+  /** Queries corosync once, and pets only if the answer proves quorum or the node's Lease was recently renewed. */
   async tick(): Promise<void> {
     const doubt = this.#doubtIn(await this.#parts.ask());
     if (doubt !== undefined && !this.#isLeaseFresh()) return this.#noPet(doubt);
@@ -123,7 +119,7 @@ export class Keeper {
     else this.#noPet(doubt);
   }
 
-  /** @returns why the answer is no proof of quorum; undefined: it is one */
+  /** Records a corosync answer. @returns why it does not prove quorum, or undefined if it does */
   #doubtIn(answer: Awaited<ReturnType<AskCorosync>>): string | undefined {
     this.#isSettling = false;
     if ("silent" in answer) return answer.silent;
@@ -156,7 +152,7 @@ export class Keeper {
     return this.#status();
   }
 
-  /** The word counts from when the renewal was sent, however late it comes. */
+  /** Records a Lease renewal. Its age counts from when it was sent, however late the notification arrives. */
   #hearOfRenewal(sentAtMs: number | undefined): void {
     if (sentAtMs === undefined || !(sentAtMs <= this.#parts.nowMs()))
       throw new Refused("NotMyClock", "sentAtMs must be a time that this keeper gave, by the operation clock");
@@ -167,7 +163,7 @@ export class Keeper {
     return this.#state.armed;
   }
 
-  /** @param doubt why there is no quorum. Then the Lease keeps this host alive. */
+  /** Pets the watchdog. @param doubt why quorum is unproven, if only the Lease permits this pet */
   #keepAlive(doubt: string | undefined): void {
     try {
       this.#requireFreshEvidence();
@@ -248,8 +244,7 @@ export class Keeper {
       const why = `${device} cannot be closed before the next boot (nowayout); the keeper keeps petting it`;
       throw new Refused("WatchdogNoWayOut", why);
     }
-    // Written before anything is done: if the disk cannot take this write, it could not take the later one ("closed")
-    // either.
+    // Check that the state file is writable first, because the close must be recorded afterwards.
     this.#save({});
     try {
       // A watchdog that an earlier keeper armed is still counting, also before this one has opened it.
@@ -288,7 +283,7 @@ export class Keeper {
     this.#orComplain(() => this.#letExpire(why, { outlived: true }));
   }
 
-  /** Set in memory first: this keeper never pets again, even if the write to the disk fails. @throws Refused */
+  /** Stops petting for this boot. Updates memory first, so it holds even if the disk write fails. @throws Refused */
   #letExpire(why: string, more: Pick<StoredState, "outlived"> = {}): void {
     this.#state = { ...this.#state, ...more, expiring: true };
     this.#parts.log.fatal({ why }, "not petting again: the host resets");
@@ -322,7 +317,7 @@ export class Keeper {
       throw new Error("the proof of quorum was too old when it came");
   }
 
-  /** The node's Lease was renewed so lately that nobody else can have it while this host lives on. */
+  /** Whether the last Lease renewal is so recent that nobody can take the Lease over before this host resets. */
   #isLeaseFresh(): boolean {
     const { leaseMaxAgeMilliseconds: maxAgeMs } = this.#parts.config;
     return maxAgeMs !== undefined && this.#renewedAtMs !== undefined && this.#ageMs(this.#renewedAtMs) <= maxAgeMs;
@@ -336,12 +331,12 @@ export class Keeper {
     );
   }
 
-  /** Rounded up, as the clock rounds down. */
+  /** An upper bound on the time since `atMs`: adds one clock step, because the clock rounds down. */
   #ageMs(atMs: number): number {
     return this.#parts.nowMs() - atMs + CLOCK_STEP_MS;
   }
 
-  /** Counted from the last evidence: the last possible pet, the time-out, and one second for the device. */
+  /** The longest a host can run after its last evidence: the latest possible pet, the timeout, and a 1 s margin. */
   #longestSurvivalMs(): number {
     const { timeoutSeconds, proofMaxAgeMilliseconds, leaseMaxAgeMilliseconds = 0 } = this.#parts.config;
     const lastPetMs = Math.max(proofMaxAgeMilliseconds, leaseMaxAgeMilliseconds);
@@ -392,7 +387,7 @@ export class Keeper {
     }
   }
 
-  /** Logs every failure at first, then one every ten seconds, so that the log does not stall the keeper. */
+  /** Records and logs an error. Repeats are logged every ten seconds, so that logging cannot stall the keeper. */
   #complain(text: string): void {
     this.#error = text;
     const now = this.#parts.nowMs();

@@ -8,7 +8,7 @@ const setschedulerCall = libc.func("int sched_setscheduler(int thread, int polic
 const madviseCall = libc.func("int madvise(uintptr_t address, size_t length, int advice)");
 const mlockCall = libc.func("int mlock2(uintptr_t address, size_t length, unsigned int flags)");
 
-/** @throws Error with `code` as Node's own calls: ENOTTY on what is no watchdog. */
+/** @throws Error with an errno `code`, as Node's own calls do: ENOTTY if the file is not a watchdog */
 export function ioctl(fd: number, request: number, argument: Buffer): void {
   if (ioctlCall(fd, request, argument) !== 0) throw systemError("ioctl");
 }
@@ -59,14 +59,14 @@ export function raisePriority(): void {
 
 let sdNotify: ReturnType<LibraryHandle["func"]> | undefined;
 
-/** Every host that systemd runs has it. @throws Error */
+/** Loads libsystemd, which every systemd host has. @throws Error */
 export function loadSystemd(): void {
   sdNotify ??= koffi
     .load("libsystemd.so.0")
     .func("int sd_pid_notify_with_fds(int pid, int unset, const char *state, const int *fds, unsigned int count)");
 }
 
-/** Tells systemd something, with a copy of `fd` where one is given. @throws Error when it could not be sent. */
+/** Sends an sd_notify message, with a copy of `fd` if given. @throws Error if sending fails */
 export function notifySystemd(message: string, fd?: number): void {
   loadSystemd();
   const sent: number = sdNotify?.(0, 0, message, fd === undefined ? null : [fd], fd === undefined ? 0 : 1);

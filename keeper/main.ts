@@ -20,10 +20,10 @@ import { listen } from "./server.ts";
 import { proofRecord, readBootId, stateFile } from "./state-file.ts";
 import { hostVacancy } from "./vacancy/index.ts";
 
-/** The time in a round beside the question: reading the answer and petting. */
+/** Time allowed in each loop iteration, beyond the corosync query, for evaluating the answer and petting. */
 const ROUND_GRACE_MS = 1000;
 
-/** For corosync's configuration and links. */
+/** Timeout for reading corosync's configuration and link statistics. */
 const CMAP_LIMIT_MS = 2000;
 
 const USAGE = `usage: quorate keeper [--config FILE] [--state FILE] [--socket PATH] [--release NAME] [--reset-host] [--self-check]
@@ -43,7 +43,7 @@ const OPTIONS = {
   help: { type: "boolean", short: "h", default: false },
 } as const;
 
-/** All that a keeper loads on a host beside its own files. @throws Error */
+/** Loads every host library that the keeper needs for petting. @throws Error */
 function selfCheck(): void {
   loadSystemd();
   loadQuorumLibrary();
@@ -60,7 +60,7 @@ function corosyncView(config: KeeperConfig, nowMs: () => number): CorosyncView {
   });
 }
 
-/** The keeper of this host's watchdog; ends on SIGTERM, without closing the watchdog. */
+/** Runs the keeper. Exits on SIGTERM without disarming the watchdog. */
 export async function main(args: string[]): Promise<void> {
   const { values } = parseArgs({ args, options: OPTIONS });
   if (values.help) return void process.stdout.write(USAGE);
@@ -110,7 +110,7 @@ export async function main(args: string[]): Promise<void> {
   for (const signal of ["SIGTERM", "SIGINT"] as const) process.once(signal, () => stop.abort());
   if (values["reset-host"]) void resetWhenOverdue({ keeper, sleep: systemClock.sleep, reset: resetMachine, log });
   let roundBegan = nowMs();
-  // Tells systemd that this process is alive. Stops when a round takes too long.
+  // Heartbeat to systemd. It pauses when a loop iteration takes too long, so that a hung keeper is restarted.
   const alive = setInterval(() => {
     if (nowMs() - roundBegan <= config.corosyncTimeoutMilliseconds + ROUND_GRACE_MS) store.alive();
   }, POLL_MS);

@@ -1,37 +1,34 @@
 /**
- * Decides whether an answer of corosync proves that this host may live. Pure.
+ * Decides whether a corosync answer proves quorum, and so permits a pet. Pure.
  *
- * All times are CLOCK_BOOTTIME milliseconds. A proof is as old as its question: an answer only describes the moment in
- * which it was made.
+ * Times are CLOCK_BOOTTIME milliseconds. A proof's age counts from the start of the query.
  *
- * One trap: a corosync that was frozen for longer than its token time-out is out of the ring, but says "quorate" from
- * memory for another consensus time-out after it wakes up (measured: 4.4 s with a token of 3.65 s). So after a silence
- * that long its word counts only when the ring id has changed, which shows that it took part in a new membership, or
- * when it has gone on answering for the settle time. That counts from the answer that ended the silence: the question
- * may have waited for a corosync that slept.
+ * A corosync that was frozen for longer than its token timeout has left the ring, but reports stale quorum for another
+ * consensus timeout after it resumes (measured: 4.4 s with a token of 3.65 s). After such a gap, it is trusted only
+ * once the ring id changes, which shows a new membership, or once it has responded for the settle time. That time
+ * counts from the first answer after the gap, because the query may have waited during the freeze. An answer too old
+ * for a pet still shows that corosync was not frozen.
  *
- * An answer that comes too late to pet with still shows that corosync was not silent.
- *
- * Without contact nothing is proven, also while corosync still says "quorate": it takes its token and consensus
- * time-outs to notice a cut. The others count on it that a host which they do not hear pets no longer.
+ * Quorum without ping replies proves nothing: corosync needs its token and consensus timeouts to detect a partition,
+ * and the other hosts assume that a host whose pings they do not receive has stopped petting.
  */
 export interface Answer {
   askedAtMs: number;
   answeredAtMs: number;
   quorate: boolean;
   ringId: string;
-  /** Members with enough votes have lately answered pings of this host. Undefined: not asked for. */
+  /** Whether members with enough votes for quorum recently answered this host's pings. Undefined: not checked. */
   inTouch?: boolean;
-  /** Votes of the members, with those of a quorum device. */
+  /** Total votes of the current members and the QDevice. */
   votes?: number;
 }
 
-/** The memory of the previous answer. */
+/** The state that `judge` carries from one corosync answer to the next. */
 export interface History {
   askedAtMs: number;
-  /** Undefined: nothing is known, so no ring counts as a new one. */
+  /** The previous ring id. If undefined, the next answer does not count as a membership change. */
   ringId: string | undefined;
-  /** When the answer came that ended a silence. Set while corosync is not believed again yet. */
+  /** Time of corosync's first answer after a freeze. Set until corosync is trusted again. */
   doubtedSinceMs?: number;
 }
 
@@ -42,7 +39,7 @@ export interface DoubtLimits {
 
 export interface Verdict {
   history: History;
-  /** The answer says quorate and is believed. */
+  /** Corosync reports quorum, and the report is trusted. */
   proves: boolean;
 }
 

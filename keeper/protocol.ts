@@ -1,45 +1,43 @@
 import type { CmapEntries, QuorumState } from "./corosync-library/index.ts";
 
-/** Those that need no corosync. */
+/** Operations that the keeper serves without querying corosync. */
 const WATCHDOG_OPERATIONS = ["hello", "status", "arm", "disarm", "expire", "clock", "renewed", "override"] as const;
 
 /**
  * The protocol of the keeper's socket: requests and replies, each a JSON object on one line.
  *
- * - `hello`: which keeper this is.
- * - `status`: changes nothing.
- * - `arm`: open the watchdog; from now on the host resets unless its corosync is quorate. Needs a fresh proof of
- *   quorum.
- * - `disarm`: close it, verified. Refused after `expire`.
- * - `expire`: never pet again until the host was reset. Survives a restart of the keeper.
- * - `quorum`: the answer of corosync and its age. Corosync is asked anew if the last answer is not fresh. If it does
- *   not answer at once, the last answer is returned.
- * - `cmap`: corosync's configuration and links, read now.
- * - `clock`: the keeper's clock, for the next.
- * - `renewed`, with `sentAtMs`: the API server has accepted a renewal of the node's Lease by its agent. `sentAtMs` is
- *   the keeper's clock, asked for before the renewal was sent. While it is not too old, nobody else can have the Lease,
- *   and the host may live without quorum. Like `arm`, it ends the announcement of a vacant boot.
- * - `override`, with `override`: a quorum override is in force. Once it has expired, quorum counts only with the votes
- *   that are needed without it, so that a host that is cut off does not stay quorate alone for ever. Survives a restart
- *   of the keeper. Without `override`: forget it.
+ * - `hello`: returns the keeper's release and pid.
+ * - `status`: returns the watchdog's state.
+ * - `arm`: opens the watchdog. Requires a fresh proof of quorum.
+ * - `disarm`: closes the watchdog and verifies that it stopped. Refused after `expire`.
+ * - `expire`: stops petting until the host is reset. Survives a restart of the keeper.
+ * - `quorum`: returns corosync's quorum state and its age. A stale state is refreshed if corosync answers promptly.
+ * - `cmap`: reads corosync's configuration and link statistics.
+ * - `clock`: returns the keeper's clock, for use in `renewed` and `override`.
+ * - `renewed`: the API server accepted a renewal of the node's Lease. `sentAtMs` is the keeper's clock, read before the
+ *   renewal was sent. While that is recent, nobody else can hold the Lease, and the keeper pets without quorum. Like
+ *   `arm`, it withdraws the announcement that no agent has run in this boot.
+ * - `override`: records a quorum override, or clears it if the field is absent. After its expiry, quorum counts only
+ *   with the normal majority, so that a partitioned host does not stay quorate alone indefinitely. Survives a restart
+ *   of the keeper.
  */
 export const OPERATIONS = [...WATCHDOG_OPERATIONS, "quorum", "cmap"] as const;
 export type Operation = (typeof OPERATIONS)[number];
 
 export interface Request {
   op: Operation;
-  /** With `renewed`. */
+  /** For `renewed`: the keeper's clock just before the Lease renewal was sent. */
   sentAtMs?: number;
-  /** With `override`. */
+  /** For `override`: the quorum override in force. Absent clears it. */
   override?: OverrideLimit;
 }
 
 export interface OverrideLimit {
-  /** As the Cluster has it. Only shown: the keeper does not trust the wall clock. */
+  /** The override's expiry from the Cluster's spec. For display only: the keeper does not trust the wall clock. */
   expirationTime: string;
-  /** The same moment on the keeper's clock. */
+  /** The override's expiry on the keeper's clock. */
   endsAtMs: number;
-  /** The majority of all votes. */
+  /** Votes required after the override expires: the majority of all votes. */
   neededVotes: number;
 }
 
@@ -55,7 +53,7 @@ export interface KeeperStatus {
   ok: true;
   /** The watchdog is armed according to the state file, or the file cannot be read. False is certain. */
   armed: boolean;
-  /** Since when, wall clock. */
+  /** Wall-clock time at which the watchdog was armed. */
   since?: string;
   /** `expire` was ordered: the host resets at the latest one time-out after its last pet. */
   expiring: boolean;
@@ -63,61 +61,52 @@ export interface KeeperStatus {
   outlived?: true;
   device: string;
   identity?: string;
-  /** As read back from the open device; absent while it is not open. Never more than was asked for. */
+  /** The timeout read back from the device, absent while it is closed. Arming fails if it exceeds `askedSeconds`. */
   timeoutSeconds?: number;
   /** The configured time-out in seconds that this process sets on a device. Absent from earlier versions. */
   askedSeconds?: number;
   /** A watchdog that cannot be closed again before the next boot. */
   nowayout?: boolean;
-  /** There is a proof of quorum that is young enough to pet with. */
+  /** The keeper has a proof of quorum that is recent enough for a pet. */
   quorate: boolean;
-  /**
-   * Corosync says that it is quorate, but is not believed yet, because it was silent for longer than its token
-   * time-out. This goes away by itself.
-   */
+  /** Corosync reports quorum, but is temporarily distrusted after a freeze longer than its token timeout. */
   settling?: true;
-  /** Age of the youngest proof; absent when there was none since the keeper started. */
+  /** Age of the latest proof of quorum. Absent if the keeper has none. */
   proofAgeMs?: number;
-  /** Since the device took the last pet of this keeper. */
+  /** Time since this keeper process last petted the watchdog. */
   petAgeMs?: number;
   /**
-   * The host also lives without quorum while the last renewal of the node's Lease was sent at most this long ago.
-   * Absent: it needs quorum, also from earlier versions.
+   * Without quorum, the keeper still pets if the last Lease renewal was sent at most this long ago. Absent if petting
+   * requires quorum, as it does in older keepers.
    */
   leaseMaxAgeMs?: number;
   /** Without quorum, the watchdog is petted because the node's Lease is renewed. */
   livesByLease?: true;
-  /** The end of the quorum override that this keeper was told of. */
+  /** Expiry of the quorum override that the keeper has recorded. */
   overrideExpirationTime?: string;
   /** Systemd holds the open device too, so that a keeper that dies does not pet it by closing it. */
   held: boolean;
-  /** What is wrong now, in words. */
+  /** Describes the keeper's current problem, if any. */
   error?: string;
 }
 
 export interface QuorumReply {
   ok: true;
-  /**
-   * Unresponsive: corosync did not answer in time. Nothing may be concluded from that. Stopped: corosync does not run.
-   * Unknown: this keeper cannot ask.
-   */
+  /** Corosync's state. Unresponsive (timeout) implies nothing about quorum. Unknown: the keeper cannot query. */
   state: "Running" | "Stopped" | "Unresponsive" | "Unknown";
-  /** Since corosync was asked for this. */
+  /** Time since the start of the corosync query behind this reply. */
   ageMs?: number;
   message?: string;
   quorum?: QuorumState;
-  /** Ids of the members whose keeper announces that no agent has worked in their present boot. */
+  /** Ids of the members whose keeper announces that no agent has run since they booted. */
   vacant?: number[];
-  /**
-   * This host pets its watchdog only while members with enough votes answer its pings. Absent: it pets by corosync's
-   * word alone.
-   */
+  /** Present if quorum counts for a pet only while members with enough votes answer this host's pings. */
   contact?: {
-    /** How old the ping may be that was answered. */
+    /** Maximum age of an answered ping that still proves contact. */
     maxAgeMs: number;
-    /** Members with enough votes answer now. */
+    /** Members with enough votes for quorum currently answer this host's pings. */
     inTouch: boolean;
-    /** For how long each peer has sent no ping, up to this answer. */
+    /** Time since each peer's last ping, as of this reply. */
     silences: [nodeId: number, milliseconds: number][];
   };
 }
@@ -131,7 +120,7 @@ export interface ClockReply {
 
 export interface Refusal {
   ok: false;
-  /** CamelCase, stable. */
+  /** A stable CamelCase code for the refusal. */
   reason: string;
   message: string;
 }

@@ -13,16 +13,16 @@ export interface StoredState {
   /** The watchdog expires because the host was not reset when it should have been. */
   outlived?: true;
   override?: OverrideLimit | undefined;
-  /** Wall clock, for people. */
+  /** Wall-clock time of arming, for display only. */
   since: string;
-  /** The boot of the host it belongs to: a reset ends all of it. */
+  /** The boot in which this state was written. State from another boot is ignored. */
   bootId: string;
 }
 
 export interface StateFile {
-  /** Undefined when there is none. @throws Error when there is one that cannot be read. */
+  /** Returns undefined if the file does not exist. @throws Error if it is unreadable */
   load(): StoredState | undefined;
-  /** Returns when it is on the disk. @throws Error */
+  /** Writes the state atomically and durably. @throws Error */
   save(state: StoredState): void;
 }
 
@@ -72,20 +72,17 @@ export function readBootId(): string {
 export interface Proof {
   /** When corosync was asked for its last proof of quorum. */
   askedAtMs: number;
-  /** When the evidence began by which the host lived last. Absent: with that proof. */
+  /** Time of the latest proof of quorum or Lease renewal that permitted a pet. Defaults to `askedAtMs`. */
   aliveAtMs?: number;
   ringId: string;
   /** This was the last pet. Nothing pets again in this boot. */
   expiring?: true;
 }
 
-/**
- * The last answer that led to a pet, stored in memory of the host. A restarted keeper sees from it how long it was
- * away.
- */
+/** Stores the evidence for the last pet on a tmpfs, so that a restarted keeper knows how long it was down. */
 export interface ProofRecord {
   load(): Proof | undefined;
-  /** A failure is ignored: without this file, the next keeper only believes corosync later. */
+  /** Ignores write errors: without the record, the next keeper merely takes longer to trust corosync. */
   save(proof: Proof): void;
 }
 

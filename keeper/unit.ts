@@ -1,10 +1,10 @@
 export const UNIT_NAME = "quorate-keeper.service";
 export const CONFIG_PATH = "/etc/quorate/keeper.json";
-/** The default of the keeper itself. */
+/** Must match the default of `--state` in main.ts. */
 export const STATE_PATH = "/var/lib/quorate/keeper-state.json";
 export const SOCKET_PATH = "/run/quorate/keeper.sock";
 
-/** Five times the interval of the keeper's signs of life. */
+/** Minimum WatchdogSec of the unit: five of the keeper's heartbeats to systemd. */
 const HANGS_AFTER_MS = 2500;
 
 /**
@@ -14,18 +14,18 @@ const HANGS_AFTER_MS = 2500;
 const BACK_OFF = `[ $SERVICE_RESULT = success ] || { [ -e ${SOCKET_PATH}.proof ] && ! grep -qs '"armed":false' ${STATE_PATH}; } || sleep 2`;
 
 /**
- * The keeper's unit. What the settings are for:
+ * Renders the keeper's systemd unit. The settings ensure that:
  *
- * - Nothing but its own end ends it: no default dependencies (shutdown.target conflicts with none), not isolated away,
- *   not stopped with a mount, no start limit. It goes down with the final kill of a shutdown.
- * - Its end does not pet: systemd keeps the open device (FileDescriptorStoreMax) and hands it to the next one.
- * - A keeper that hangs is restarted after a quarter of the watchdog's timeout, but no sooner than 2.5 s. That limit
- *   applies once the keeper has reported that it is ready. A slow start has its own.
- * - It is the last to be short of processor, memory or disk. Where a host does not grant that (a container without
- *   CAP_SYS_RESOURCE, control groups without these limits), systemd starts it all the same. So the settings that would
- *   keep it from starting, real time above all (CPUSchedulingPolicy), are not here: the keeper takes what it gets.
+ * - Systemd never stops it implicitly: it has no default dependencies (so no conflict with shutdown.target or a mount),
+ *   ignores isolation, and has no start limit. It runs until the final kill of a shutdown.
+ * - Exiting does not pet: systemd keeps the device open (FileDescriptorStoreMax) and passes it to the next keeper.
+ * - A hung keeper is restarted after a quarter of the watchdog's timeout, but no sooner than 2.5 s. That limit applies
+ *   once the keeper is ready; startup has its own timeout.
+ * - It has priority for CPU, memory and I/O. Systemd starts it even where these settings are denied, as in a container
+ *   without CAP_SYS_RESOURCE. Settings that would fail the start, such as CPUSchedulingPolicy, are omitted; the keeper
+ *   requests real-time priority itself.
  *
- * @param command absolute words; the first is the program
+ * @param command the program's absolute path, and its arguments
  * @param timeoutSeconds the watchdog's timeout
  */
 export function keeperUnit(command: readonly string[], timeoutSeconds: number): string {

@@ -29,7 +29,7 @@ export class Watchdog {
     return this.#open !== undefined;
   }
 
-  /** Systemd has a copy: the end of this process does not close the device. */
+  /** Whether systemd holds a copy of the descriptor, so that the device stays open if this process exits. */
   get isHeld(): boolean {
     return this.#isHeld;
   }
@@ -39,12 +39,12 @@ export class Watchdog {
     return this.#isClosing;
   }
 
-  /** Read back from the open device. */
+  /** The timeout read back from the open device. */
   get timeoutSeconds(): number | undefined {
     return this.#timeoutSeconds;
   }
 
-  /** Why the open device may fail to reset the host. Undefined when it is reliable. In doubt it is not. */
+  /** Why the open device cannot be trusted to reset the host. Undefined if it passed the checks of `setTimeout`. */
   get unfitness(): Refused | undefined {
     return this.#unfitness;
   }
@@ -67,7 +67,7 @@ export class Watchdog {
     this.#isHeld = true;
   }
 
-  /** Opens it, unless it is open, and gives systemd its copy. @throws Error */
+  /** Opens the device if necessary, and passes a copy of the descriptor to systemd. @throws Error */
   open(): void {
     if (this.#open !== undefined) return;
     this.#open = this.#device.open();
@@ -76,10 +76,10 @@ export class Watchdog {
     this.#isHeld = true;
   }
 
-  /** Sets the time-out, reads it back, and judges the device. */
+  /** Sets the timeout, reads it back, and checks that the device is fit for fencing. */
   setTimeout(): void {
     const granted = this.#opened().setTimeout(this.#config.timeoutSeconds);
-    // An IB700 counts in steps of two seconds, and does not say so.
+    // An IB700 counts in steps of two seconds, but reports the unrounded timeout.
     const step = this.facts().identity?.startsWith("IB700") === true ? 2 : 1;
     this.#timeoutSeconds = granted === undefined ? undefined : step * Math.ceil(granted / step);
     this.#unfitness = unfitness(this.#config, this.#timeoutSeconds, this.facts());
@@ -92,9 +92,9 @@ export class Watchdog {
   }
 
   /**
-   * Disarms, verified.
-   * @param closed called before another program can open the device
-   * @throws Refused when it is still counting
+   * Disarms the watchdog and verifies that it stopped.
+   * @param closed called before the device can be opened again
+   * @throws Refused if it is still active
    */
   async close(closed: () => void): Promise<void> {
     const notClosed = (why: string) =>
@@ -113,7 +113,7 @@ export class Watchdog {
     }
   }
 
-  /** Closes it without the magic letter: when it is gone, or when the letter was written already. */
+  /** Closes the device without the magic character. For a vanished device, or if the character is already written. */
   abandon(): void {
     attempt(() => {
       this.#store.drop();

@@ -17,7 +17,7 @@ export interface DeviceChecksOptions {
 }
 
 const EVERY_MS = 300_000;
-/** An agent renews its Lease every two seconds. */
+/** How long to watch a Lease for signs of a running agent, which renews it every two seconds. */
 const RENEWALS_MS = 10_000;
 const MESSAGE_LIMIT = 512;
 
@@ -28,16 +28,15 @@ const works = gauge("quorate_fence_device_works", "1 if the fence device of a no
 ]);
 
 interface Checked {
-  /** Of its spec. */
+  /** The ClusterNode's generation at the time of the check. */
   readonly generation: number | undefined;
   readonly at: number;
   readonly checks: readonly FenceDeviceCheck[];
 }
 
 /**
- * Asks the fence devices of the node that this one looks after whether they are there, before they are needed. Among
- * the members in the order of their names, each looks after the one before it. So each node has one agent that does it,
- * and all agree on it.
+ * Polls fence devices, so that faults show before a fence is needed. With the members in a ring sorted by name, each
+ * agent checks the devices of its predecessor. So every node has exactly one checker, without coordination.
  */
 export class DeviceChecks {
   readonly #options: DeviceChecksOptions;
@@ -48,7 +47,7 @@ export class DeviceChecks {
     this.#options = options;
   }
 
-  /** For the status of this node. */
+  /** The latest check results, for this node's status. */
   get results(): readonly FenceDeviceCheck[] {
     return [...this.#checked.values()].flatMap(({ checks }) => checks);
   }
@@ -70,7 +69,7 @@ export class DeviceChecks {
     });
   }
 
-  /** What is known of a lost node stays: that is when it matters. */
+  /** Drops results that this agent is not responsible for. Keeps a lost node's results, which fencing needs. */
   #forget(): void {
     const { namespace, nodes, members } = this.#options;
     const withDevices = nodes().filter(({ spec }) => (spec.fencing.devices ?? []).length > 0);
@@ -115,7 +114,7 @@ export class DeviceChecks {
     }
   }
 
-  /** The second renewal from now on was sent after now. So the host had power when the device denied it. */
+  /** Whether the node renews its Lease twice more. The second renewal proves that it had power after this call. */
   async #isAtWork(name: string): Promise<boolean> {
     const { client, clock, namespace } = this.#options;
     const renewals = new Set<string | undefined>();

@@ -7,13 +7,13 @@ import { withoutSecrets } from "./spoken.ts";
 export type Power = "On" | "Off";
 
 const TIMEOUT_SECONDS = 8;
-/** Some devices let the command wait until the power is off. */
+/** Extra time for the action `off`: some devices block until the power is off. */
 const SWITCH_MS = 7_000;
 const METADATA_LIMIT_MS = 5_000;
-/** With status, 2 means off. */
+/** Successful exit codes of a fence agent's action `status`: 0 is on, 2 is off. */
 const STATUS_CODES = [0, 2];
 
-/** One fence device, spoken to by the fence agent of the distribution on this host. */
+/** Controls one fence device through the distribution's fence agent on this host. */
 export class FenceAgent {
   readonly #host: Pick<Host, "run">;
   readonly #device: FenceDevice;
@@ -29,12 +29,12 @@ export class FenceAgent {
     return this.#device.name;
   }
 
-  /** The same for the periodic check and for a fence, so that a device that passes the one can do the other. */
+  /** The device's timeout. Periodic checks and fences share it, so that a passed check predicts a working fence. */
   get timeoutMs(): number {
     return (this.#device.timeoutSeconds ?? TIMEOUT_SECONDS) * 1000;
   }
 
-  /** Whether the host has power, as the device says. @throws QuorateError DeviceFailed: it does not say */
+  /** Queries the device for the host's power state. @throws QuorateError DeviceFailed */
   async status(limitMs = this.timeoutMs): Promise<Power> {
     const { stdout } = await this.#run("status", limitMs, STATUS_CODES);
     const said = /^\s*status:\s*(on|off)\s*$/im.exec(stdout)?.[1]?.toLowerCase();
@@ -42,15 +42,14 @@ export class FenceAgent {
     return said === "off" ? "Off" : "On";
   }
 
-  /** Orders the device to cut the power. Only a later status says whether it did. @throws QuorateError DeviceFailed */
+  /** Commands the device to cut the power. Only a later `status` proves success. @throws QuorateError DeviceFailed */
   async off(limitMs = this.timeoutMs + SWITCH_MS): Promise<void> {
     await this.#run("off", limitMs, [0]);
   }
 
   /**
-   * A parameter that the fence agent does not know would be ignored, and written into the log of the host with its
-   * value.
-   * @param known names of its parameters
+   * Rejects unknown parameters, which the fence agent would ignore and write to the host's log with their values.
+   * @param known the parameter names that the fence agent supports
    * @throws QuorateError InvalidDevice
    */
   requireKnown(known: ReadonlySet<string>): void {
@@ -79,7 +78,7 @@ export class FenceAgent {
   }
 }
 
-/** The message of the error itself has all that the program said, and is never shown. */
+/** Describes a fence agent's failure without secrets. Avoids the error's own message, which has the raw output. */
 function reasonOf({ reason, exitCode, stdout, stderr }: CommandError, timeoutMs: number, secrets: readonly string[]) {
   if (reason === "CommandNotFound") return "it is not installed on this host; on Debian: apt install fence-agents";
   if (reason === "CommandTimeout") return `no answer within ${timeoutMs / 1000} s`;
@@ -88,8 +87,8 @@ function reasonOf({ reason, exitCode, stdout, stderr }: CommandError, timeoutMs:
 }
 
 /**
- * Names of the parameters that a fence agent knows, with underscores.
- * @throws QuorateError DeviceFailed when it is not there, or cannot both switch off and say the status
+ * The parameter names that a fence agent supports, spelled with underscores.
+ * @throws QuorateError DeviceFailed if it is not installed, or lacks the action `off` or `status`
  */
 export async function knownParameters(host: Pick<Host, "run">, agent: string): Promise<ReadonlySet<string>> {
   let stdout: string;

@@ -13,13 +13,13 @@ export interface FenceWorkOptions {
   readonly client: Pick<KubeApi, "get">;
   readonly clock: Clock;
   readonly log: Logger;
-  /** As the caches have them. */
+  /** All ClusterNodes, from the cache. */
   readonly nodes: () => readonly ClusterNode[];
-  /** A fresh answer of this host's corosync says that it is quorate. */
+  /** Whether the local corosync has recently reported quorum. */
   readonly quorate: () => boolean;
-  /** The other members of its corosync. */
+  /** The other members of this host's corosync. */
   readonly members: () => readonly string[];
-  /** Writes the answers. */
+  /** Writes the results of fence orders to this node's status. */
   readonly report: () => Promise<void>;
 }
 
@@ -36,8 +36,7 @@ export class FenceWork {
   }
 
   /**
-   * For the status of this node. Also those that this agent gave before it was restarted, as long as they are asked
-   * for.
+   * Results of the fence orders that are still open, for this node's status. Includes results from before a restart.
    */
   get answers(): readonly FenceAnswer[] {
     const { node, nodes } = this.#options;
@@ -49,7 +48,7 @@ export class FenceWork {
     return [...answers.values()].filter(({ uid }) => asked.has(uid));
   }
 
-  /** Begins what this node is asked for. Does not wait for devices. */
+  /** Starts the fence orders assigned to this node. Does not wait for devices. */
   reconcile(): void {
     const { node, nodes } = this.#options;
     const answered = new Set(this.answers.map(({ uid }) => uid));
@@ -76,7 +75,7 @@ export class FenceWork {
       this.#answers.set(uid, { uid, nodeName, outcome: "Failed", message: message.slice(0, MESSAGE_LIMIT) });
       log.error({ node: nodeName, uid, reason }, `${nodeName} is not proven off: ${message}`);
     }
-    // Else the next report of this node has it.
+    // If this write fails, the node's next status report includes the result.
     await report().catch((error: unknown) => log.warn({ reason: classify(error).reason }, "the answer waits"));
   }
 
@@ -92,7 +91,7 @@ export class FenceWork {
   }
 
   /**
-   * The cache may be late, and the host may be back. So this reads with quorum.
+   * Checks that the fence order still applies. Bypasses the cache, which may not show yet that the host is back.
    * @throws QuorateError OrderOutdated, ApiError
    */
   async #requireInForce(lost: ClusterNode, { uid, boot, renewTime }: FenceOrder): Promise<void> {

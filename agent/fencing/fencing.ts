@@ -3,7 +3,7 @@ import { DeviceChecks } from "./device-checks.ts";
 import { FenceWork, type FenceWorkOptions } from "./fence-work.ts";
 import { DeviceOpener } from "./open-devices.ts";
 
-/** What the agent of a host does with the fence devices of other hosts. */
+/** Executes fence orders against other hosts, and polls their fence devices. */
 export class Fencing {
   readonly #work: FenceWork;
   readonly #checks: DeviceChecks;
@@ -20,7 +20,7 @@ export class Fencing {
     this.#checks.reconcile();
   }
 
-  /** Its part of the status of this node. */
+  /** The fencing fields of this node's status. */
   get status(): Pick<ClusterNodeStatus, "fenceAnswers" | "fenceDeviceChecks"> {
     const [answers, checks] = [this.#work.answers, this.#checks.results];
     return {

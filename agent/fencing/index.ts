@@ -1,5 +1,5 @@
 /**
- * Uses the fence devices of other hosts: switches a lost host off when the CRM orders it, and makes sure before that
- * they answer.
+ * Operates the fence devices of other hosts: polls them, and powers a host off when the CRM orders it. A host counts as
+ * off only when all devices of a level confirm it. Credentials never appear in messages.
  */
 export { Fencing } from "./fencing.ts";

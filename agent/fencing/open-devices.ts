@@ -8,7 +8,7 @@ import { deviceParameters } from "./parameters.ts";
 export class DeviceOpener {
   readonly #host: Pick<Host, "run">;
   readonly #client: Pick<KubeApi, "get">;
-  /** Asked once for each program: it starts Python. */
+  /** Supported parameters by fence agent. Cached, because each query starts Python. */
   readonly #known = new Map<string, ReadonlySet<string>>();
 
   constructor({ host, client }: { readonly host: Pick<Host, "run">; readonly client: Pick<KubeApi, "get"> }) {
@@ -16,7 +16,7 @@ export class DeviceOpener {
     this.#client = client;
   }
 
-  /** @param node whose power they switch. @throws QuorateError InvalidDevice, DeviceFailed; ApiError */
+  /** Prepares the fence agents for a node's devices. @throws QuorateError InvalidDevice, DeviceFailed; ApiError */
   async open({ metadata }: ClusterNode, devices: readonly FenceDevice[]): Promise<FenceAgent[]> {
     const { name, namespace = "" } = metadata;
     const secret = await this.#client.get(SECRETS, { namespace, name: FENCE_DEVICES_SECRET });

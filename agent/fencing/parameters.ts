@@ -5,17 +5,17 @@ import { QuorateError } from "../../lib/errors.ts";
 
 export interface DeviceParameters {
   readonly values: ReadonlyMap<string, string>;
-  /** Those of the values that nobody may see. */
+  /** The values that must never appear in logs or messages. */
   readonly secrets: readonly string[];
 }
 
 /**
- * What may be in the Secret. Whoever can write Secrets in the namespace must not be able to choose another device,
- * which would confirm anything, or a program that runs as root.
+ * Parameter names allowed in the Secret. Write access to Secrets must not allow redirecting a fence to another device,
+ * which could confirm anything, or choosing a program that runs as root.
  */
 const CREDENTIAL =
   /^(username|login|password|passwd|community|snmp[-_]priv[-_]passwd|hexadecimal[-_]kg|(api|auth|access|secret)?[-_]?(token|key))$/;
-/** As the schema has it. An object may be older than that. */
+/** Parameters that the CRD schema forbids. Checked again here, because an object may predate that rule. */
 const FORBIDDEN =
   /^(action|option|missing[-_]as[-_]off|verbose.*|debug.*|ssh[-_]options|.*[-_](script|path)|passwd|password)$/;
 const MAX_DELAY_SECONDS = 7;
@@ -24,9 +24,9 @@ const NAME = /^[a-z][a-z0-9_-]{0,62}$/;
 const ONE_LINE = /^[^\p{Cc}\u2028\u2029]*$/u;
 
 /**
- * @param node whose power the device switches
- * @param secret undefined: there is none
- * @throws QuorateError InvalidDevice; it names the parameter, never its value
+ * Merges a fence device's parameters with its credentials from the Secret, if that exists.
+ * @param node the node that the device powers off
+ * @throws QuorateError InvalidDevice, which names the parameter but never its value
  */
 export function deviceParameters(node: string, device: FenceDevice, secret: Secret | undefined): DeviceParameters {
   const values = new Map(Object.entries(device.parameters ?? {}));
@@ -36,17 +36,17 @@ export function deviceParameters(node: string, device: FenceDevice, secret: Secr
         "InvalidDevice",
         `fence device ${device.name} of ${node}: parameter ${name.slice(0, 63)} cannot be set like this; correct spec.fencing.devices`,
       );
-  // The periodic check is not delayed, so it would not show that each fence times out.
+  // A long delay would make every fence time out, unnoticed by the periodic check, which is not delayed.
   if (Number(values.get("delay")) > MAX_DELAY_SECONDS)
     throw new QuorateError(
       "InvalidDevice",
       `fence device ${device.name} of ${node}: parameter delay is above ${MAX_DELAY_SECONDS} s; remove it, because hosts never fence each other at the same time`,
     );
-  // The object may hold credentials too, against advice.
+  // The ClusterNode may contain credentials too, although that is discouraged.
   const secrets = [...values].flatMap(([name, value]) =>
     CREDENTIAL.test(name) && !/^(username|login)$/.test(name) ? value : [],
   );
-  // The more exact key comes last, and counts.
+  // The node-specific key is applied last, so it wins.
   for (const prefix of [`${device.name}.`, `${node}.${device.name}.`])
     for (const [key, data] of Object.entries(secret?.data ?? {})) {
       const name = key.startsWith(prefix) ? key.slice(prefix.length) : "";

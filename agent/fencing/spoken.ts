@@ -1,18 +1,17 @@
-/** What a fence agent says may contain the password that it was given. */
+/** Redacts a fence agent's output, which may contain its password. */
 
 const LIMIT = 300;
 
 /**
- * The last words of a program, without every line that may contain a secret, in whatever way that is written (quoted,
- * encoded for a URL or in base64).
- * @returns "" when there is nothing to tell
+ * Returns the last lines of a program's output, omitting lines that may contain a secret in plain, quoted, URL-encoded
+ * or base64 form. Returns "" if nothing is safe to show.
  */
 export function withoutSecrets(text: string, secrets: readonly string[]): string {
   const forms = secrets.flatMap(formsOf);
-  // Nobody can say where two letters come from.
+  // A secret this short cannot be recognized reliably, so show nothing.
   if (forms.some((form) => form.length < 3)) return "";
   const lines = text.split("\n").map((line) => line.trim());
-  // Beside its errors, Python may warn of itself.
+  // Prefer the fence agent's ERROR lines to Python's own warnings.
   const errors = lines.flatMap((line) => /^[\d-]+ [\d:,]+ ERROR: (.+)/.exec(line)?.[1] ?? []);
   const told = (errors.length > 0 ? errors : lines)
     .filter((line) => line !== "" && !line.startsWith("Please use '-h'"))
@@ -20,7 +19,7 @@ export function withoutSecrets(text: string, secrets: readonly string[]): string
   return told.slice(-2).join("; ").slice(0, LIMIT);
 }
 
-/** Only letters and digits count, because all else may be escaped. */
+/** Normalizes text to lowercase letters and digits for comparison, because other characters may be escaped. */
 function lettersOf(text: string): string {
   return text.replace(/[^\p{L}\p{N}]/gu, "").toLowerCase();
 }

@@ -2,16 +2,15 @@ import type { Clock } from "../../lib/clock.ts";
 import { classify, QuorateError } from "../../lib/errors.ts";
 import type { FenceAgent } from "./fence-agent.ts";
 
-/** From the order until all of them must report that the host is off, besides the time for one answer. */
+/** Time from the power-off command until all devices must report off. One device timeout is added to it. */
 const CONFIRM_MS = 17_000;
 const POLL_MS = 1_000;
 
 /**
- * Switches a host off by all of these devices, which belong together (such as those of two power supplies).
- * @param requireInForce asked when all devices have answered, right before the first is switched. Throws when the host
- * must be left alone.
- * @returns when all of them say in one look that the host is off. That look begins after the order.
- * @throws QuorateError DeviceFailed, or what `requireInForce` throws
+ * Powers a host off through all devices of one level, such as the switches of two power supplies. Returns once all
+ * report off in the same poll, which started after the command.
+ * @param requireInForce called after all devices have responded, just before the command. Throws to cancel the fence.
+ * @throws QuorateError DeviceFailed, or the error of `requireInForce`
  */
 export async function switchOff(
   devices: readonly FenceAgent[],

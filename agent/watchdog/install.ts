@@ -31,43 +31,35 @@ export interface InstallKeeperOptions {
   config: Partial<KeeperConfig> &
     Pick<KeeperConfig, "device" | "timeoutSeconds" | "proofMaxAgeMilliseconds" | "corosyncTimeoutMilliseconds">;
   clock?: Clock;
-  /**
-   * The running keeper still uses an older configuration than the one on the disk. It was not restarted after the last
-   * change.
-   */
+  /** Forces a restart, because the running keeper uses an older configuration than the one on disk. */
   isBehind?: boolean;
 }
 
-/** Where the release that runs is on the host. */
+/** Host path of the symlink to the running release. */
 export const KEEPER_PROGRAM = `${PATHS.releases}/current`;
 const VERSIONS = `${PATHS.releases}/versions`;
 
-/** The host's copy of this release. It is there once the keeper is installed. */
+/** Host directory of the release's copy. It exists once the keeper is installed. */
 export function programOnHost(release: Release): string {
   return `${VERSIONS}/${release.version}`;
 }
 
 const UNIT_PATH = `/etc/systemd/system/${UNIT_NAME}`;
-/**
- * The keeper does little and makes little garbage. So it gets no extra threads for garbage collection, and a small
- * heap. The memory stays in use as long as the host runs.
- */
+/** Minimizes the memory of the keeper, which runs permanently and allocates little: small heap, no GC threads. */
 const NODE_FLAGS = ["--single-threaded-gc", "--max-semi-space-size=1", "--optimize-for-size"];
 const COPY_LIMIT_MS = 120_000;
 const CHECK_LIMIT_MS = 30_000;
 const START_LIMIT_MS = 60_000;
 
 /**
- * Installs this release and configuration of the keeper on the host, and starts it. Does nothing if that is already the
- * case.
+ * Installs this release and configuration of the keeper on the host, and starts it. Idempotent.
  *
- * An armed keeper is replaced by a restart, and the watchdog goes on counting meanwhile. So there must be a fresh proof
- * of quorum, and the new release must have been loaded successfully on this host before. If the new keeper does not pet
- * the watchdog within half of its time-out, the old release is restored. An exception is a new keeper that reports that
- * it does not believe corosync yet.
+ * The watchdog keeps running while an armed keeper restarts. So a replacement requires a fresh proof of quorum and a
+ * successful self-check of the new release. If the new keeper does not pet within half the watchdog's timeout, the old
+ * release is restored, unless the new one reports that it is waiting for corosync to settle.
  *
- * @returns true when something was changed
- * @throws QuorateError KeeperExpiring, KeeperNotPetting (transient, not replaced), KeeperNotStarted (taken back)
+ * @returns whether anything changed
+ * @throws QuorateError KeeperExpiring, KeeperNotPetting (transient, not replaced), KeeperNotStarted (rolled back)
  */
 export async function installKeeper(
   host: Host,
@@ -118,9 +110,9 @@ export async function installKeeper(
 }
 
 /**
- * Orders the host's keeper to close the watchdog. When this returns, the watchdog is certainly not armed. Undefined if
- * no keeper is installed, or if it was stopped in order. @throws QuorateError KeeperUnreachable, KeeperArmed, or the
- * keeper's reason: it may be armed
+ * Makes the keeper close the watchdog. On return, the watchdog is guaranteed to be disarmed.
+ * @returns undefined if no keeper is installed, or it was stopped while disarmed
+ * @throws QuorateError KeeperUnreachable, WatchdogLeftArmed, or the keeper's reason; the watchdog may still be armed
  */
 export async function disarmKeeper(host: Host): Promise<KeeperStatus | undefined> {
   const state = await unitState(host, UNIT_NAME);
@@ -161,7 +153,7 @@ export async function removeKeeper(host: Host): Promise<void> {
   await host.folders.remove(PATHS.releases);
 }
 
-/** Reads the state file, for a keeper that cannot answer. */
+/** Whether the state file records an armed watchdog in this boot. For use when the keeper cannot answer. */
 async function isLeftArmed(host: Host): Promise<boolean> {
   const state = stateFile(host.path(STATE_PATH)).load();
   return state?.armed === true && state.bootId === (await host.bootId());
@@ -207,9 +199,8 @@ function checkReplaceable(running: KeeperStatus): void {
 }
 
 /**
- * Starts the new keeper and waits for it. If the watchdog is armed, it also waits for its first pet. If the keeper does
- * not believe corosync yet, the wait lasts until the watchdog would have fired: going back to the old keeper would only
- * start that time again.
+ * Starts the new keeper and waits until it responds and, if armed, has petted. While it waits for corosync to settle,
+ * the limit is the full watchdog timeout, because a rollback would only restart the settle time.
  */
 async function start(
   host: Host,
@@ -266,7 +257,7 @@ async function takenBack(
   }
 }
 
-/** For people and other units; relative, so that it is true from inside and outside of the host. */
+/** Updates the `current` symlink for administrators and other units. It is relative, so it works under any root. */
 async function pointCurrent(host: Host, version: string): Promise<void> {
   await host.folders.replaceLink(KEEPER_PROGRAM, `versions/${version}`);
 }

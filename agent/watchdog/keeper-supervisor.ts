@@ -19,7 +19,7 @@ export interface KeeperSupervisorOptions {
   readonly release: Release;
   readonly caches: NodeCaches;
   readonly corosync: CorosyncObserver;
-  /** The host is going down. Then nothing is installed. */
+  /** Whether the host is shutting down, in which case the keeper is not installed or updated. */
   readonly goesDown: () => boolean;
   /**
    * Writes the longest time-out of this host's watchdog (`longestTimeoutSeconds`) to the API server. @returns the
@@ -31,11 +31,11 @@ export interface KeeperSupervisorOptions {
 }
 
 const DEFAULT_DEVICE = "/dev/watchdog0";
-/** How often to look again for a missing watchdog driver. */
+/** Retry interval for loading a missing watchdog driver, and for finding the process that holds the device. */
 const DEVICE_RETRY_MS = 30_000;
-/** How often a correctly installed keeper is checked. Only somebody else could change it. */
+/** How often an installed keeper is checked for outside changes. */
 const INSTALLED_MS = 10_000;
-/** Beyond corosync's consensus time-out, until a corosync that was silent is believed again. */
+/** Added to the consensus timeout to get the time for which the keeper distrusts corosync after a freeze. */
 const SETTLE_MARGIN_MS = 500;
 
 /**
@@ -59,12 +59,12 @@ export class KeeperSupervisor {
   #retired = false;
   #arming: Promise<unknown> = Promise.resolve();
   #leaves = false;
-  /** Seconds: what keeper.json asks for, as last read or written. */
+  /** The watchdog timeout in keeper.json, in seconds, as last read. */
   #configured: number | undefined;
-  /** The time-out in seconds that is about to be set. Known from before its announcement until it is set. */
+  /** A pending watchdog timeout in seconds, held from just before it is published until it is applied. */
   #intended: number | undefined;
   #turn: Promise<unknown> = Promise.resolve();
-  /** Grows with each order that arms or disarms. An answer to an earlier question is then out of date. */
+  /** Incremented before and after arming, so that a status reply that overlaps the arming is discarded. */
   #orders = 0;
   #holder: { at: number; name: string | undefined } | undefined;
   #sleepForbidden: boolean | undefined;
@@ -79,7 +79,7 @@ export class KeeperSupervisor {
     });
   }
 
-  /** Its last answer; undefined when it gave none. */
+  /** The keeper's last status. Undefined if it did not answer. */
   get status(): KeeperStatus | undefined {
     return this.#status;
   }
@@ -103,7 +103,7 @@ export class KeeperSupervisor {
     return known.length === 0 ? undefined : Math.max(...known);
   }
 
-  /** The folder of the program on the host, once it is there. */
+  /** Host directory of the installed program. Undefined before installation and after removal. */
   get program(): string | undefined {
     return this.#retired ? undefined : this.#program;
   }
@@ -118,12 +118,12 @@ export class KeeperSupervisor {
     return this.#status?.armed === true ? undefined : this.#armingProblem;
   }
 
-  /** Nothing is asked any more. */
+  /** Closes the connection to the keeper. */
   close(): void {
     this.#client.close();
   }
 
-  /** Installs, updates and asks it. */
+  /** Installs or updates the keeper, and refreshes its status. */
   async keep(): Promise<void> {
     await this.#tellOfOverride().catch((error: unknown) =>
       this.#options.log.warn(`the keeper does not know when the quorum override ends: ${classify(error).message}`),
@@ -135,7 +135,7 @@ export class KeeperSupervisor {
     const proofAge = quorumProofAge?.milliseconds;
     // Uses the accepted time-out, which the fence delay covers. The value in the spec may not be accepted yet.
     const timeoutSeconds = cluster?.status?.config?.watchdogTimeoutSeconds;
-    // As corosync derived them from its configuration and the number of nodes.
+    // Use corosync's effective timeouts, which depend on its configuration and the number of nodes.
     const { tokenMilliseconds, consensusMilliseconds } = corosync.status?.running ?? {};
     if (
       this.#retired ||
@@ -177,8 +177,8 @@ export class KeeperSupervisor {
   }
 
   /**
-   * The keeper ends a quorum override on a host that is cut off. It may forget the override once corosync runs a later
-   * configuration.
+   * Passes the quorum override's expiry to the keeper, which enforces it even if the host is cut off. Clears it once
+   * corosync runs a later configuration.
    */
   async #tellOfOverride(): Promise<void> {
     const { caches, clock, corosync } = this.#options;
@@ -215,7 +215,7 @@ export class KeeperSupervisor {
       this.#program = KEEPER_PROGRAM;
       return changed;
     } finally {
-      // A keeper of an earlier release leaves no record of a renewal, so its successor would announce a vacant boot.
+      // An older keeper does not record renewals, so its successor would announce that no agent has run in this boot.
       this.#hasToldRenewal = false;
       await this.#readConfigured();
       this.#intended = undefined;
@@ -229,19 +229,15 @@ export class KeeperSupervisor {
     return mine;
   }
 
-  /**
-   * Reads the file even if another agent wrote it. An earlier agent may have ended after the write, before it restarted
-   * the keeper.
-   */
+  /** Reads the timeout from keeper.json. A previous agent may have written it without restarting the keeper. */
   async #readConfigured(): Promise<void> {
     const text = await this.#options.host.readFile(CONFIG_PATH);
     this.#configured = text === undefined ? undefined : timeoutIn(text.toString());
   }
 
   /**
-   * Announces a longer time-out first. It is set only if the API server still allows it after that. So the controllers
-   * never lower their wait without knowing of it. @throws QuorateError WatchdogTooLong, or the error of the
-   * announcement
+   * Publishes a watchdog timeout before it is applied, then checks that the Cluster still allows it. So the controllers
+   * never shorten the fence delay without knowing of it. @throws QuorateError WatchdogTooLong, or the write's error
    */
   async #announce(seconds: number): Promise<void> {
     this.#intended = seconds;
@@ -254,13 +250,13 @@ export class KeeperSupervisor {
   }
 
   /**
-   * Renews the node's Lease, and tells the keeper when that was sent. While it hears this, the host lives without
-   * quorum, too. A keeper that does not answer does not keep the Lease from being renewed.
-   * @param renew @returns whether this host holds the Lease, and the API server has accepted a renewal of it
+   * Renews the node's Lease and reports the send time to the keeper, which can then pet without quorum. An unresponsive
+   * keeper does not prevent the renewal.
+   * @param renew returns whether this host holds the Lease and the API server accepted the renewal
    */
   async renewing(renew: () => Promise<boolean>): Promise<void> {
     const livesByLease = this.#status?.armed === true && this.#status.leaseMaxAgeMs !== undefined;
-    // The first renewal also tells the keeper that this boot is not vacant.
+    // The first renewal also notifies the keeper that an agent has run in this boot.
     const isOfUse = livesByLease || (this.#status?.armed === false && !this.#hasToldRenewal);
     const sentAtMs = isOfUse ? await this.#client.clock().catch(() => undefined) : undefined;
     if (!(await renew()) || sentAtMs === undefined) return;
@@ -270,7 +266,7 @@ export class KeeperSupervisor {
     );
   }
 
-  /** Makes sure that the host has the device first. @throws QuorateError */
+  /** Arms the watchdog, loading its driver first if necessary. @throws QuorateError */
   async arm(): Promise<void> {
     const armed = this.#arm();
     this.#arming = armed.catch(() => undefined);
@@ -314,10 +310,7 @@ export class KeeperSupervisor {
     }
   }
 
-  /**
-   * Adds the program that has the device open, if that is the reason. Done seldom, because it looks at every process of
-   * the host.
-   */
+  /** Adds the process that holds the device to an EBUSY error. Cached, because it scans all processes. */
   async #withHolder(error: QuorateError): Promise<QuorateError> {
     if (error.reason !== "WatchdogUnavailable" || !error.message.includes("EBUSY")) return error;
     const { host, clock, caches } = this.#options;
@@ -339,15 +332,15 @@ export class KeeperSupervisor {
     try {
       this.#status = await this.#client.disarm();
     } catch (error) {
-      // The keeper may have given up the device even so.
+      // The keeper may have closed the device despite the error.
       await this.#ask();
       throw error;
     }
   }
 
   /**
-   * The node leaves the cluster. Its corosync stops soon, and an armed watchdog would reset the host. When this
-   * returns, the watchdog is certainly closed and stays closed. @throws QuorateError the reason if that is not possible
+   * Disarms permanently before the node leaves the cluster, because stopping corosync would reset an armed host.
+   * @throws QuorateError if the watchdog cannot be confirmed closed
    */
   async disarmToLeave(): Promise<void> {
     this.#leaves = true;
@@ -419,7 +412,7 @@ export class KeeperSupervisor {
   }
 }
 
-/** @returns undefined where it says none */
+/** The timeout in the text of keeper.json. Undefined if it is missing or the text is invalid. */
 function timeoutIn(config: string): number | undefined {
   try {
     const { timeoutSeconds } = JSON.parse(config) as { timeoutSeconds?: unknown };

@@ -8,7 +8,7 @@ $nrconf{override_rc}{qr(^quorate-(guest-|tpm-|keeper\.|shutdown\.))} = 0;
 $nrconf{override_rc}{qr(^corosync(-qdevice)?(\.service)?$)} = 0;
 `;
 
-/** Also where needrestart is not installed: it may come later, and Ubuntu runs it after each unattended upgrade. */
+/** Writes the exemption even if needrestart is not installed yet. Ubuntu runs it after each unattended upgrade. */
 export async function exemptFromNeedrestart(host: Host): Promise<void> {
   if ((await host.readFile(NEEDRESTART_PATH))?.toString() === CONTENT) return;
   await host.writeFileAtomic(NEEDRESTART_PATH, CONTENT, { mode: 0o644 });

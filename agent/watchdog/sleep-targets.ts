@@ -8,7 +8,7 @@ const TARGETS = [
   "hybrid-sleep.target",
   "suspend-then-hibernate.target",
 ];
-/** Units of this boot only. */
+/** Systemd's runtime unit directory, which a reboot clears. */
 const FOLDER = "/run/systemd/system";
 /** A file with the targets that this program masked. Targets that a person masked stay masked. */
 const MARKS = PATHS.sleepMasks;
@@ -25,7 +25,7 @@ export async function forbidSleep(host: Host): Promise<void> {
     const path = `${FOLDER}/${target}`;
     if ((await host.folders.linkTarget(path)) === NOTHING) continue;
     masked.add(target);
-    // Noted before the change. Otherwise a forgotten mask would stay.
+    // Record the mask before creating it, so that a crash cannot leave an untracked mask.
     await host.writeFileAtomic(MARKS, [...masked].join("\n"), { mode: 0o600 });
     if (!(await host.folders.addLink(path, NOTHING))) masked.delete(target);
   }

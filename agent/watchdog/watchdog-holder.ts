@@ -1,9 +1,6 @@
 import type { Host } from "../host/index.ts";
 
-/**
- * Describes the first process of the host that has the device open. Undefined if there is none. Looks at every process,
- * so call it seldom.
- */
+/** Describes the first process that has the device open, if any. Expensive: it scans all processes of the host. */
 export async function watchdogHolder(host: Host, device: string): Promise<string | undefined> {
   const names = await host.folders.list("/proc").catch(() => []);
   // The first device has two names.

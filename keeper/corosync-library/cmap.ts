@@ -18,7 +18,7 @@ const SINGLE = [
 const MEMBER = ["status", "config_version"];
 const LINK = ["enabled", "connected", "latency_samples", "latency_ave", "down_count"];
 
-/** Reads what the agent reports of corosync's configuration and links. @throws CorosyncError, LibraryMissing */
+/** Creates a reader of corosync's configuration and link statistics. @throws CorosyncError, LibraryMissing */
 export const cmapLibrary = (): (() => Promise<CmapEntries>) => overMaps(readMaps);
 
 async function readMaps(maps: Maps): Promise<CmapEntries> {

@@ -33,7 +33,7 @@ function bind() {
   };
 }
 
-/** The few events that a member is sent stay unread: cpg_dispatch needs more stack than an asynchronous call has. */
+/** Opens a corosync process group. Its few events stay unread: cpg_dispatch overflows an async call's stack. */
 export function processGroup(name: string): ProcessGroup {
   const group = Buffer.alloc(4 + NAME_BYTES);
   group.writeUInt32LE(group.write(name, 4));

@@ -1,4 +1,4 @@
-/** Calls corosync's own libraries. It only returns their answers and draws no conclusions. */
+/** Bindings to corosync's C libraries. They return corosync's state as it is, and make no decisions. */
 export { type CmapEntries, cmapLibrary } from "./cmap.ts";
 export { CorosyncError, LibraryMissing } from "./errors.ts";
 export { type ProcessGroup, processGroup } from "./group.ts";

@@ -8,12 +8,12 @@ const NOT_THERE = 12;
 const ICMAP = 0;
 const STATISTICS = 1;
 const KEY_BYTES = 256;
-/** Far beyond any value that is asked for. */
+/** Buffer size for one cmap value, much larger than any value that the keeper reads. */
 const VALUE_BYTES = 4096;
 const VERSION = "totem.config_version";
 const LINKS = 8;
 
-/** The numbers of `cmap_value_types_t`. Other types are not numeric or not needed. */
+/** Decoders for the integer types of `cmap_value_types_t`. */
 const NUMBERS: Readonly<Record<number, (bytes: Buffer) => bigint | number>> = {
   1: (bytes) => bytes.readInt8(),
   2: (bytes) => bytes.readUInt8(),
@@ -67,9 +67,9 @@ function bind(): Bindings {
 export type Entries = [key: string, value: string][];
 
 /**
- * A reading of corosync's maps over connections that are kept. It waits as long as corosync is frozen, and must not be
- * called while it waits.
- * @throws CorosyncError, LibraryMissing. The next call then begins with new connections.
+ * Wraps `read` with persistent cmap connections. The returned function waits while corosync is frozen, and must not be
+ * called concurrently.
+ * @throws CorosyncError, LibraryMissing. The next call reconnects.
  */
 export function overMaps<T>(read: (maps: Maps) => Promise<T>): () => Promise<T> {
   let maps: Maps | undefined;
@@ -115,12 +115,12 @@ export class Maps {
     await this.#library.finalize(this.#statistics);
   }
 
-  /** Those of the keys that are there. */
+  /** Reads keys from the configuration map. Missing keys are omitted. */
   config(keys: readonly string[]): Promise<Entries> {
     return valuesOf(this.#library, this.#config, keys);
   }
 
-  /** Those of the keys that are there. */
+  /** Reads keys from the statistics map. Missing keys are omitted. */
   statistics(keys: readonly string[]): Promise<Entries> {
     return valuesOf(this.#library, this.#statistics, keys);
   }
@@ -128,7 +128,7 @@ export class Maps {
   /** All nodes of the configuration with their addresses. */
   async nodelist(): Promise<Entries> {
     const [[, version] = []] = await this.config([VERSION]);
-    // The names of its keys change with the configuration only.
+    // The node list's keys change only with the configuration version, so they are cached.
     if (this.#nodelist === undefined || this.#nodelist.version !== version)
       this.#nodelist = { version, keys: await keysBelow(this.#library, this.#config, "nodelist.node.") };
     return this.config(this.#nodelist.keys);
@@ -169,7 +169,7 @@ async function keysBelow(library: Bindings, map: bigint, prefix: string): Promis
   }
 }
 
-/** Those of the keys that are there, as corosync-cmapctl writes them. */
+/** Reads the keys that exist, and formats their values as corosync-cmapctl does. */
 async function valuesOf(library: Bindings, map: bigint, keys: readonly string[]): Promise<Entries> {
   const entries: Entries = [];
   const [value, length, type] = [Buffer.alloc(VALUE_BYTES), Buffer.alloc(8), Buffer.alloc(4)];

@@ -2,35 +2,26 @@ import { promisify } from "node:util";
 import koffi, { type TypeObject } from "koffi";
 import { CorosyncError, LibraryMissing } from "./errors.ts";
 
-/** A complete answer of corosync. */
+/** Quorum, membership and votes, as the local corosync reports them. */
 export interface QuorumState {
   nodeId: number;
-  /**
-   * `<representative>.<sequence>` in hexadecimal, as corosync-quorumtool writes it: another one after every change of
-   * the membership.
-   */
+  /** `<representative>.<sequence>` in hexadecimal, as in corosync-quorumtool. Changes with each membership. */
   ringId: string;
   quorate: boolean;
-  /**
-   * In the order of node ids. `qdevice`: of its registration with the quorum device, e.g. `A,V,NMW`, or `NR`; absent
-   * without one.
-   */
+  /** Sorted by node id. `qdevice` has the member's QDevice flags (`A,V,NMW`, `NR`), if there is a QDevice. */
   members: { nodeId: number; votes: number; qdevice?: string }[];
   votes: { expected: number; highestExpected: number; total: number; needed: number };
-  /** E.g. Quorate, 2Node, WaitForAll, Qdevice. */
+  /** Votequorum flags, e.g. Quorate, 2Node, WaitForAll, Qdevice. */
   flags: string[];
-  /** What the quorum device gives to this node's partition; absent without one. */
+  /** Votes that the QDevice grants to this node's partition. Absent without a QDevice. */
   qdeviceVotes?: number;
 }
 
-/**
- * Corosync's own libraries, over permanent connections. A question costs corosync one message, and no process is
- * started.
- */
+/** Queries quorum through corosync's libraries, over persistent connections, without starting a process. */
 export interface QuorumLibrary {
   /**
-   * One question. It waits as long as corosync is frozen, and there must be only one at a time.
-   * @throws CorosyncError: no answer; LibraryMissing: it never will answer on this host
+   * Reads the quorum state. Waits while corosync is frozen, and must not be called concurrently.
+   * @throws CorosyncError if there is no answer; LibraryMissing if the host lacks the libraries
    */
   ask(): Promise<QuorumState>;
 }
@@ -38,12 +29,12 @@ export interface QuorumLibrary {
 const OK = 1;
 const TRY_AGAIN = 6;
 const TRACK_CURRENT = 1;
-/** Returns at once when nothing is left to hand over. */
+/** CS_DISPATCH_ALL: delivers all pending notifications without blocking. */
 const DISPATCH_ALL = 2;
 const MODEL_V1 = 1;
-/** Of struct votequorum_info, with room to spare: nine numbers and a name of 255 bytes. */
+/** Buffer size for struct votequorum_info (nine numbers and a 255-byte name), rounded up. */
 const INFO_BYTES = 512;
-/** Votes of the members are asked for when something changed, and after so many answers. */
+/** The members' votes are reread after this many queries, or when the quorum state changes. */
 const MEMBERS_EVERY = 10;
 
 const FLAGS: readonly (readonly [number, string])[] = [
@@ -84,9 +75,9 @@ interface Bindings {
   votequorumInitialize: Call;
   votequorumGetinfo: Call;
   votequorumFinalize: Call;
-  /** Calls back before it returns, and waits for nothing. */
+  /** Runs the pending callbacks synchronously, without blocking. */
   quorumDispatch: (handle: bigint, what: number) => number;
-  /** Where quorumDispatch puts what it hands over. */
+  /** The last notification that quorumDispatch delivered. */
   handedOver: { last: Notification | undefined };
   callbacks: { model: number; notify: unknown; nodelist: null };
 }
@@ -176,8 +167,7 @@ class Conversation implements QuorumLibrary {
           : { qdeviceVotes: (flags & QDEVICE.votes) === 0 ? 0 : own.qdeviceVotes }),
       };
     } catch (error) {
-      // Leftover data in the connection must not become the answer to another question. And after a restart of corosync
-      // the connection is useless.
+      // Reconnect: leftover data must not be mistaken for the next answer, and corosync may have restarted.
       const broken = this.#connection;
       this.#connection = undefined;
       this.#members = undefined;
@@ -253,7 +243,7 @@ async function info(library: Bindings, handle: bigint, nodeId: number): Promise<
   };
 }
 
-/** As corosync-quorumtool writes it. */
+/** Formats a member's QDevice flags as corosync-quorumtool does. */
 function registration(flags: number): string {
   if ((flags & QDEVICE.registered) === 0) return "NR";
   return [

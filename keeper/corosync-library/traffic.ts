@@ -6,27 +6,27 @@ export interface PeerLink {
   readonly link: number;
   /** Pings of this host that the peer answered within `answeredWithinMs`. */
   readonly answered: number;
-  /** Pings of the peer that came. */
+  /** Pings received from the peer. */
   readonly heard: number;
 }
 
 export interface LinkTraffic {
   readonly links: readonly PeerLink[];
   /**
-   * Later answers are not counted. Undefined: this corosync is not configured to count them all, so `answered` may
-   * stand still.
+   * The ping timeout: later replies are not counted. Undefined if corosync is not configured to count all replies, in
+   * which case `answered` may stop increasing.
    */
   readonly answeredWithinMs?: number;
 }
 
 /**
- * Corosync takes the mean latency of a link over at most so many answers (`knet_ping_precision`), and counts no
- * further. With this value it goes on counting for years, and only then the keeper uses the count.
+ * Corosync stops counting a link's ping replies at `knet_ping_precision`, the window of its mean latency. This value
+ * lasts for years, and the keeper ignores the counter if the setting is lower.
  */
 const UNLIMITED_SAMPLES = 1_000_000_000;
 
 /**
- * Reads the counters of all links. After an error corosync may have started anew, and earlier counts mean nothing.
+ * Creates a reader of all links' ping counters. An error invalidates earlier counts: corosync may have restarted.
  * @throws CorosyncError, LibraryMissing
  */
 export const trafficLibrary = (): (() => Promise<LinkTraffic>) => overMaps(readTraffic);
@@ -49,7 +49,7 @@ async function readTraffic(maps: Maps): Promise<LinkTraffic> {
   return { links: counted, ...(answeredWithinMs === undefined ? {} : { answeredWithinMs }) };
 }
 
-/** The longest time-out of an answer on any link; undefined when a link does not count all answers. */
+/** The longest ping timeout of any link. Undefined if a link does not count all replies. */
 async function longestWait(maps: Maps, links: readonly number[]): Promise<number | undefined> {
   const precisions = await maps.config(links.map((link) => `totem.interface.${link}.knet_ping_precision`));
   const waits = await maps.config(links.map((link) => `runtime.config.totem.interface.${link}.knet_ping_timeout`));

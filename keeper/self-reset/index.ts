@@ -1,6 +1,6 @@
 /**
- * The second line behind a watchdog that fires late or never: the keeper resets the host itself. It only reads the
- * keeper's status and has no part in petting. Fencing does not rely on it, because the keeper may be dead.
+ * A fallback for a watchdog that fires late or never: the keeper resets the host itself. This code only reads the
+ * keeper's status, and never affects petting. Fencing does not rely on it, because the keeper may be dead.
  */
 import { readlinkSync, writeFileSync } from "node:fs";
 import type { Logger } from "../../lib/log.ts";
@@ -14,17 +14,17 @@ export interface SelfResetParts {
   readonly log: Logger;
 }
 
-/** Shorter than any watchdog timeout. */
+/** Poll interval while no deadline is pending. Shorter than any watchdog timeout. */
 const IDLE_MS = 2000;
 /** The kernel gives its initial PID namespace this fixed number. */
 const INITIAL_PID_NAMESPACE = "pid:[4026531836]";
 
-/** Later than a punctual device fires, and earlier than W plus the guard of the fencing protocol. */
+/** Time from the last pet to the self-reset: after the watchdog is due, but within the fencing margin. */
 function selfResetMs(timeoutSeconds: number): number {
   return timeoutSeconds * 1020 + 260;
 }
 
-/** Runs until the process ends. */
+/** Resets the host if the watchdog is overdue. Runs until the process exits. */
 export async function resetWhenOverdue({ keeper, sleep, reset, log }: SelfResetParts): Promise<never> {
   for (;;) {
     // Both are absent while the device is closed. A restarted keeper knows them from its own first pet.

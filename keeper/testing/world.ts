@@ -9,7 +9,7 @@ import type { Reply, WatchdogRequest } from "../protocol.ts";
 import { Refused } from "../protocol.ts";
 import type { Proof, ProofRecord, StateFile, StoredState } from "../state-file.ts";
 
-/** One second of time-out for each of these. */
+/** The default keeper configuration in tests. */
 export const CONFIG = parseConfig(
   JSON.stringify({
     device: "/dev/watchdog0",
@@ -21,16 +21,16 @@ export const CONFIG = parseConfig(
   }),
 );
 
-/** What keeps a watchdog from firing, as the kernel does it. */
+/** An event at which the kernel restarts the watchdog's timer. */
 export type Ping = { atMs: number; by: "open" | "setTimeout" | "pet" | "close" };
 
 /** A kernel watchdog, by the rules of drivers/watchdog/watchdog_dev.c. */
 class FakeDevice implements WatchdogDevice {
   readonly pings: Ping[] = [];
   isActive = false;
-  /** Descriptions of what the driver can do. */
+  /** The capabilities that the driver reports. */
   supports: WatchdogFacts = { identity: "Fake Watchdog", magicClose: true, nowayout: false };
-  /** What the device makes of a time-out it is asked for; undefined: it does not say. */
+  /** Maps a requested timeout to the one that the device reports, or to undefined if it reports none. */
   granted: (seconds: number) => number | undefined = (seconds) => seconds;
   openFails: NodeJS.ErrnoException | undefined;
   petFails: NodeJS.ErrnoException | undefined;
@@ -75,7 +75,7 @@ class FakeDevice implements WatchdogDevice {
       pet: () => write(false),
       magicClose: async (drop) => {
         if (this.closeFails === "error") throw new Error("EIO");
-        // The write of the letter pets as any other; it is allowed because the device is closed by it.
+        // Writing the magic character also pets. That is not recorded, because the close follows at once.
         this.#letter = true;
         drop();
         if (this.closeFails === "stays active") this.#letter = false;
@@ -88,12 +88,12 @@ class FakeDevice implements WatchdogDevice {
 
   #keepers = new Set<object>();
 
-  /** Systemd takes or gives up its copy. */
+  /** Registers systemd's copy of the descriptor. */
   hold(store: object): void {
     this.#owners.add(store);
   }
 
-  /** The last close decides. */
+  /** Closes one descriptor. The last close disarms the device after the magic character, and otherwise pets it. */
   release(owner: object): void {
     this.#keepers.delete(owner);
     if (!this.#owners.delete(owner) || this.#owners.size > 0) return;
@@ -117,7 +117,7 @@ class FakeDevice implements WatchdogDevice {
   }
 }
 
-/** A host with a watchdog, a disk, systemd, a corosync that says what the test wants, and keepers that come and go. */
+/** A fake host for keeper tests, with a watchdog, a disk, systemd, a scripted corosync and a restartable keeper. */
 export class World {
   nowMs = 1_000_000;
   /** What corosync answers, and after what time. */
@@ -129,7 +129,7 @@ export class World {
   bootId = "boot-1";
   disk: StoredState | undefined;
   diskFails: "no" | "read" | "write" = "no";
-  /** Then the disk is full. */
+  /** Number of state writes that succeed before the disk is full. */
   writesLeft = Number.POSITIVE_INFINITY;
   record: Proof | undefined;
   systemd: "present" | "absent" = "present";
@@ -183,7 +183,7 @@ export class World {
     }
   }
 
-  /** The agent renews the Lease, and tells the keeper some time later. */
+  /** Simulates a Lease renewal that is reported to the keeper after `heardAfterMs`. */
   async renew(heardAfterMs = 0): Promise<Reply> {
     const clock = await this.ask("clock");
     assert.ok("nowMs" in clock);
@@ -200,7 +200,7 @@ export class World {
     }
   }
 
-  /** Armed and petted. */
+  /** Proves quorum and arms the watchdog. */
   async armed(): Promise<this> {
     await this.tick();
     const reply = await this.ask("arm");
@@ -208,7 +208,7 @@ export class World {
     return this;
   }
 
-  /** Forgets the pings so far; returns those of what follows. */
+  /** Returns the causes of the watchdog's timer restarts during `work`. */
   async pingsOf(work: () => Promise<unknown> | unknown): Promise<Ping["by"][]> {
     const before = this.device.pings.length;
     await work();

@@ -1,7 +1,7 @@
 /**
- * Announces to the other hosts that no agent has worked in this boot, so that its guests need not wait for one. The
- * announcement is the membership in a process group of corosync: it needs no API server, and leaves quorum as it is.
- * It has no part in petting, except that it is withdrawn before the watchdog is armed.
+ * Announces to the other hosts that no agent has run since this host booted (it is "vacant"), so that its guests can be
+ * recovered elsewhere. The announcement is membership in a corosync process group, which needs no API server and does
+ * not affect quorum. It is always withdrawn before the watchdog is armed.
  */
 import { existsSync, writeFileSync } from "node:fs";
 import { attempt } from "../attempt.ts";
@@ -10,17 +10,17 @@ import type { Reply, Request } from "../protocol.ts";
 
 export interface VacancyParts {
   readonly group: ProcessGroup;
-  /** Whether an agent has worked in this boot. It outlives the keeper, and ends with the boot. */
+  /** Records that an agent has run in this boot. Survives a keeper restart, but not a reboot. */
   readonly occupied: { load(): boolean; save(): void };
   readonly nowMs: () => number;
 }
 
 type Handler = (request: Request) => Promise<Reply>;
 
-/** An agent that starts with its host is usually there by then. */
+/** Delay before announcing that the host has no agent. An agent that starts at boot is usually up by then. */
 const ANNOUNCE_AFTER_MS = 10_000;
 const READ_EVERY_MS = 2_000;
-/** Older readings are not passed on. The controllers wait much longer than this for a withdrawal. */
+/** Maximum age of a reported list of agentless hosts. The controllers wait much longer for a withdrawal. */
 const MAX_AGE_MS = 5_000;
 
 export class Vacancy {
@@ -38,15 +38,13 @@ export class Vacancy {
     this.#isOccupied = parts.occupied.load();
   }
 
-  /** Call it in each round. It does not wait for corosync. */
+  /** Updates the announcement in the background. Call it in each iteration of the keeper's loop. */
   poll(isArmed: boolean): void {
     if (isArmed) this.#occupy();
     if (this.#parts.nowMs() - this.#syncedAtMs >= READ_EVERY_MS) void this.#sync();
   }
 
-  /**
-   * Withdraws the announcement before `handle` arms or hears of a renewed Lease, and adds the vacant nodes to `quorum`.
-   */
+  /** Wraps `handle`: withdraws the announcement before `arm` and `renewed`, and adds `vacant` to `quorum` replies. */
   serve(handle: Handler): Handler {
     return async (request) => {
       if (request.op === "arm" || request.op === "renewed") {

@@ -12,17 +12,14 @@ export interface IpmiAccount {
 
 export interface IpmiOptions extends IpmiAccount {
   readonly power: Power;
-  /** Where it listens (UDP). */
+  /** The UDP address on which the simulator listens. */
   readonly address: string;
   readonly port: number;
-  /**
-   * Starts a program that does not end by itself, for instance in the network of a lab. Default: on this machine.
-   * @returns what ends it
-   */
+  /** Starts the simulator, for instance in a lab's network. Default: on this machine. @returns a stop function */
   readonly start?: (command: string, args: readonly string[]) => Promise<() => void>;
 }
 
-/** How the simulator asks this process for the power of the host, and switches it. */
+/** The script through which ipmi_sim reads and sets the power state in this process. */
 const CHASSIS = `#!/bin/sh
 socket=$1
 shift
@@ -35,7 +32,7 @@ mc_add 0x20 0 no-device-sdrs 0x23 9 8 0x9f 0x1291 0xf02 persist_sdr
 mc_enable 0x20
 `;
 
-/** The management controller of a host: ipmi_sim of OpenIPMI, with a power that the caller gives. */
+/** An emulated management controller: OpenIPMI's ipmi_sim, with a power state that the caller supplies. */
 export class IpmiDevice implements AsyncDisposable {
   readonly #folder: string;
   readonly #server: Server;
@@ -83,7 +80,7 @@ user 2 true "${username}" "${password}" operator 10 none md5
 `;
 }
 
-/** `get power`, or `set power 0`. */
+/** Handles a chassis command from ipmi_sim, such as `get power` or `set power 0`. */
 function answer(socket: Socket, power: Power): void {
   let said = "";
   socket.on("error", () => undefined);

@@ -23,7 +23,7 @@ export class RedfishDevice implements AsyncDisposable {
     this.#server = server;
   }
 
-  /** On a free port of the loopback. Its certificate is signed by nobody. */
+  /** Listens on a free loopback port, with a self-signed certificate. */
   static async start(options: RedfishOptions): Promise<RedfishDevice> {
     const { certificate: cert, key } = await createAuthority("redfish");
     const server = createServer({ cert, key }, (request, response) => void answer(request, response, options));
