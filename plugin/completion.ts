@@ -7,7 +7,7 @@ import { API_VERSION, CLUSTERS } from "../crds/index.ts";
 import { connectTo } from "./shared/connection.ts";
 
 const [FILES, NO_FILES] = [":0", ":4"];
-/** Somebody waits at a prompt. */
+/** The API timeout is short, because the user is waiting at the shell prompt. */
 const TIMEOUT_MS = 2_000;
 
 interface Place {
@@ -19,7 +19,7 @@ interface Place {
   readonly option: Option | undefined;
 }
 
-/** Names of the objects of a kind; of "namespaces", those with a Cluster. */
+/** Lists the object names of a resource. For "namespaces", it lists only those that have a Cluster. */
 export type Names = (plural: string, flags: ReadonlyMap<string, string>) => Promise<readonly string[]>;
 
 /** @param words the last is the one to complete, and may be empty. @returns the lines for kubectl */
@@ -84,7 +84,7 @@ const BY_NAME: Readonly<Record<string, string>> = {
   store: "backupstores",
 };
 
-/** The help of each argument names its kind, so a new command needs nothing here. */
+/** The resources whose names complete this argument, inferred from its help text so that new commands need no entry. */
 function kindsOf({ command, given, option }: Place, slot: Option | Argument, placeholder: string): string[] {
   if (slot.name() === "namespace") return ["namespaces"];
   const isNew = /\bnew\b|another name/.test(slot.description) && slot.name() !== "node";

@@ -4,7 +4,7 @@ import { program } from "./program.ts";
 import { print, printProblem } from "./shared/command-line.ts";
 import { EXIT, failureOf } from "./shared/failures.ts";
 
-/** For mistakes that no similar name explains. */
+/** Hints for usage errors that commander's spelling suggestions do not cover. */
 const HINTS = [
   [/unknown option '--version'/, 'Use "kubectl quorate version".'],
   [/unknown command 'schedule'/, 'Use "quorate schedule", which needs no cluster.'],
@@ -12,7 +12,7 @@ const HINTS = [
 
 /** `kubectl quorate`: sets the exit code, 0 ok, 1 failure, 64 wrong usage; throws nothing. */
 export async function main(args: string[]): Promise<void> {
-  // A reader that has seen enough (`| head`) ends the output, and is no error.
+  // A closed pipe, as with `| head`, is not an error.
   process.stdout.on("error", (error: NodeJS.ErrnoException) => {
     if (error.code !== "EPIPE") throw error;
     process.exit(EXIT.ok);

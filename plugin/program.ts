@@ -1,13 +1,10 @@
-/**
- * The commands of `kubectl quorate`. Loading their modules is most of the time of a call, so only the called one is
- * loaded.
- */
+/** The command table of `kubectl quorate`. Module loading dominates the run time, so commands are loaded lazily. */
 import { Command } from "commander";
 import { addConnectionFlags } from "./shared/connection.ts";
 
 type Group = readonly [names: readonly string[], load: () => Promise<(top: Command) => void>];
 
-/** By task, in the order of the help. */
+/** The commands, grouped by task in the order of the help text. */
 const GROUPS: Readonly<Record<string, readonly Group[]>> = {
   Inspect: [
     [["status", "nodes"], async () => (await import("./status/command.ts")).addStatus],
@@ -63,7 +60,7 @@ const GROUPS: Readonly<Record<string, readonly Group[]>> = {
   ],
 };
 
-/** With the command that the arguments call. If they call none, with all: for the help, completion and suggestions. */
+/** Builds the program with only the command named in `args`, or with all for help, completion and suggestions. */
 export async function program(args: readonly string[] = []): Promise<Command> {
   const top = new Command("kubectl quorate")
     .description("Inspect and operate Quorate clusters. Each namespace holds one cluster.")

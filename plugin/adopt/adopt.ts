@@ -51,10 +51,10 @@ export async function adopt(client: Api, namespace: string): Promise<string> {
 }
 
 /**
- * Decides about the disks that hosts have of an earlier guest. The decision holds only for this Guest object.
- * @param asNew the guest gets disks of its own, and the others stay as they are
- * @param node the guest continues with the data on this node, where its disks do not decide
- * @returns what is to be printed
+ * Records whether a Guest adopts the disks that hosts have from an earlier guest. It holds only for this Guest object.
+ * @param asNew create new disks, and leave the existing ones untouched
+ * @param node the node whose disks to use, if it is unclear which node has the newest data
+ * @returns the message for the user
  * @throws QuorateError GuestNotFound, NothingToAdopt, ClusterNodeNotFound
  */
 export async function adoptGuest(
@@ -112,9 +112,8 @@ async function requireDisksOn(client: Api, { metadata: { namespace = "", name } 
 }
 
 /**
- * Gives up the corosync cluster that others configured on a host, so that it can join. The decision holds only for this
- * ClusterNode object.
- * @returns what is to be printed
+ * Allows a host's foreign corosync configuration to be replaced, so that it can join. Valid for this ClusterNode only.
+ * @returns the message for the user
  * @throws QuorateError ClusterNodeNotFound, NothingToAdopt
  */
 export async function adoptHost(client: Api, namespace: string, name: string): Promise<string> {

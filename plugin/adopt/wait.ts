@@ -3,7 +3,7 @@ import { findCluster } from "../shared/cluster-view.ts";
 import type { Connection } from "../shared/connection.ts";
 import { type Waiter, waitForObject } from "../shared/waiting.ts";
 
-/** Waits until the guest has a node, or the host is a member, or else the Cluster has its hosts. @returns the result */
+/** Waits until the guest or host is adopted, or the Cluster if neither is given. @returns the message for the user */
 export async function waitForAdoption(
   at: Connection,
   guest: string | undefined,

@@ -1,4 +1,4 @@
-/** Adds a volume with a source to a Guest, and follows it until the guest has it. */
+/** Adds a volume with a data source to a Guest, and waits until it is filled and attached. */
 import {
   awaitsSource,
   bytesOf,
@@ -21,13 +21,13 @@ export interface AttachFlags extends WaitFlags, VolumeFlags {
   readonly volume?: string;
 }
 
-/** The condition RestartRequired may be about an earlier change, or precede a hot-plug. */
+/** How long to wait for a hot-plug. Until then RestartRequired is ignored: it may be transient or unrelated. */
 const HOT_PLUG_MS = 15_000;
 const NEXT_START = "it gets the volume at its next start";
 const DUPLICATE_IDS =
   "The copy has the UUIDs and labels of its original, so a machine that boots with both may mount the wrong one";
 
-/** @returns the result in words */
+/** @returns the message for the user */
 export async function attach(at: Connection, offer: Offer, flags: AttachFlags): Promise<string> {
   const { client, namespace } = at;
   const { attachTo: name = "" } = flags;
@@ -53,7 +53,7 @@ export async function attach(at: Connection, offer: Offer, flags: AttachFlags): 
   return `${subject} is filled from ${offer.what}, as ${place}\n${name}: ${state}${notes}`;
 }
 
-/** Why a running machine does not get the volume, as far as its spec tells. */
+/** Why a running machine cannot hot-plug the volume, judging by its spec; undefined if it can. */
 export function whyRestart({ spec: { machine }, status }: Guest, { bus }: GuestVolume): string | undefined {
   if (machine === undefined || status?.state !== "Running") return undefined;
   const cause =
@@ -63,7 +63,7 @@ export function whyRestart({ spec: { machine }, status }: Guest, { bus }: GuestV
     : undefined;
 }
 
-/** The command fails if the list has changed meanwhile. @param guest without the volume */
+/** The kubectl command that removes the new volume, guarded by its name. @param guest before the volume was added */
 function removal({ metadata, spec }: Guest, { name }: GuestVolume, namespace: string): string {
   const path = `/spec/volumes/${spec.volumes?.length ?? 0}`;
   const patch = [
@@ -73,7 +73,7 @@ function removal({ metadata, spec }: Guest, { name }: GuestVolume, namespace: st
   return `kubectl patch guest ${metadata.name} -n ${namespace} --type=json -p '${JSON.stringify(patch)}'`;
 }
 
-/** Removes the volume again if that fails. */
+/** Waits until the volume is filled from its source. Grows it if it is too small, and removes it on failure. */
 function awaitFill(at: Connection, name: string, volumeName: string, waiter: Waiter): Promise<true> {
   const subject = `${name}: volume "${volumeName}"`;
   const advice = "The operation continues, unless you remove the volume from spec.volumes";
@@ -103,7 +103,7 @@ function awaitFill(at: Connection, name: string, volumeName: string, waiter: Wai
   });
 }
 
-/** @returns whether the guest has the volume, as its status says */
+/** Waits for the volume to be hot-plugged. @returns a message on whether it is attached */
 function awaitGuest(at: Connection, name: string, volume: string, waiter: Waiter): Promise<string> {
   let untilMs = waiter.clock.elapsedMs() + HOT_PLUG_MS;
   return waitForObject(at, { type: GUESTS, name }, waiter, (guest, report) => {

@@ -1,7 +1,4 @@
-/**
- * `--attach-to` for backups, snapshots and recovery points: the flags, and what is known of each source before a node
- * opens it.
- */
+/** The flags of `--attach-to`, and the lookup of the source volume in a backup, snapshot or recovery point. */
 import { type Command, InvalidArgumentError, Option } from "commander";
 import {
   BACKUP_STORES,
@@ -19,7 +16,7 @@ import { type AttachFlags, attach } from "./attach.ts";
 
 export type { AttachFlags };
 
-/** @param conflicts the options of the command's other uses */
+/** @param conflicts options that cannot be combined with `--attach-to` */
 export function addAttachFlags(command: Command, conflicts: string[] = []): Command {
   const to = new Option("--attach-to <guest>", "add a copy of one volume to this guest, to get files back");
   command
@@ -47,7 +44,7 @@ export async function attachBackup(at: Connection, backup: Backup, flags: Attach
   const store = await client.get(BACKUP_STORES, { namespace, name: storeName });
   if (store === undefined) throw notFound("BackupStore", "backupstores", storeName, namespace);
   const guest = await client.get(GUESTS, { namespace, name: guestName });
-  // Only the store knows the volumes of the backup. Its guest may have other ones by now.
+  // Only the store lists the backup's volumes. The Guest's current spec is a best guess.
   const spec = guest && isBackupOf(backup, guest) ? guest.spec : undefined;
   const what = `Backup "${backup.metadata.name}"`;
   const volume = flags.volume ?? onlyVolume(what, spec?.volumes?.filter(({ source }) => !source) ?? []);
@@ -62,7 +59,7 @@ export async function attachSnapshot(at: Connection, snapshot: GuestSnapshot, fl
   if (snapshotName === undefined)
     throw new QuorateError("DataMissing", `${what} has not been taken yet; see kubectl quorate snapshot list`);
   const spec = definitionOf(snapshot);
-  // Without those of UEFI and the TPM.
+  // Exclude the UEFI and TPM state volumes.
   const disks = volumes.filter((each) => spec?.volumes?.some(({ name }) => name === each.name) !== false);
   const volume = flags.volume ?? onlyVolume(what, disks);
   requireVolume(what, volume, disks);

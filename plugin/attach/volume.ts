@@ -22,9 +22,9 @@ export interface Offer {
   readonly what: string;
   readonly source: VolumeSource;
   readonly volume: string;
-  /** Of the guest that it is from, if that is known. */
+  /** The spec of the guest that the volume comes from, if known. */
   readonly spec: GuestSpec | undefined;
-  /** The nodes that can read it [all]. */
+  /** The nodes that can read the source; undefined means all. */
   readonly nodeNames: readonly string[] | undefined;
 }
 
@@ -106,7 +106,7 @@ function requireNode({ metadata: { name, namespace }, status }: Guest, { what, n
   );
 }
 
-/** A removed volume keeps its disk, so its name stays taken. */
+/** Chooses an unused name for the new volume. A removed volume keeps its disk, so its name stays taken. */
 function nameOf({ metadata, spec, status }: Guest, { volume }: Offer, { volumeName }: VolumeFlags): string {
   const known = [spec.volumes, status?.volumes, status?.volumeSources].flatMap(
     (list) => list?.map(({ name }) => name) ?? [],
@@ -116,7 +116,7 @@ function nameOf({ metadata, spec, status }: Guest, { volume }: Offer, { volumeNa
     const message = `Guest "${metadata.name}" has or had a volume "${volumeName}"; choose another --volume-name`;
     throw new QuorateError("NameTaken", message);
   }
-  // A disk's serial number has 20 characters, and must be unique too.
+  // The first 20 characters become the disk's serial number, which must be unique too.
   for (let number = 1; ; number++) {
     const suffix = number === 1 ? "" : `-${number}`;
     const name = `restored-${volume}`.slice(0, 20 - suffix.length).replace(/-+$/, "") + suffix;

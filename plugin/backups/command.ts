@@ -167,7 +167,7 @@ function guestOf({ spec, status }: Backup): string {
   return status?.origin === undefined ? spec.guestName : `${status.origin}/${spec.guestName}`;
 }
 
-/** A store that was just applied has not been listed yet, and would look empty. */
+/** Waits until each BackupStore has been listed, because a newly created one would otherwise appear empty. */
 async function awaitListings({ client, namespace }: Connection, refresh: boolean): Promise<void> {
   const stores = async () => (await client.list(BACKUP_STORES, { namespace })).items;
   const before = new Map(

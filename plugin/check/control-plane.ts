@@ -5,7 +5,7 @@ import { ForbiddenError } from "../../kube/index.ts";
 import { listIfServed } from "../shared/cluster-view.ts";
 import type { Connection } from "../shared/connection.ts";
 
-/** What the Cluster's condition `ControlPlaneRedundant` would say, also before there is a Cluster. */
+/** Runs the check behind the condition `ControlPlaneRedundant`, without needing a Cluster. */
 export async function checkControlPlane(
   { client, namespace }: Pick<Connection, "client" | "namespace">,
   hosts: readonly string[],

@@ -1,4 +1,4 @@
-/** An agent without a cluster reports nothing, so each is asked through its pod. */
+/** Runs `quorate check` in the agents' pods, because an agent without a cluster reports no status. */
 import type { HostCheck } from "../../agent/check/index.ts";
 import type { Cluster } from "../../crds/index.ts";
 import { NODES, PODS, type Pod } from "../../kube/index.ts";
@@ -8,10 +8,10 @@ import { AGENTS } from "../shared/agent-log.ts";
 import type { Connection, ConnectionFlags } from "../shared/connection.ts";
 
 const AT_ONCE = 8;
-/** A trial waits for several commits of a pool that may be busy, and for a trial of the agent. */
+/** Extra time per storage: its test waits for several commits of a busy pool, and for the agent's own test. */
 const TRIAL_MS = 120_000;
 
-/** @returns by host: its answer, or the cause of the failure */
+/** @returns for each host, its check results or an error message */
 export async function askHosts(
   { client }: Connection,
   named: readonly string[],

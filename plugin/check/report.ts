@@ -1,4 +1,4 @@
-/** What `kubectl quorate check` makes of the hosts' answers. Pure. */
+/** Builds and renders the report of `kubectl quorate check` from the hosts' results. Pure. */
 import ipaddr from "ipaddr.js";
 import type { Finding, HostCheck } from "../../agent/check/index.ts";
 import type { ClusterLink } from "../../crds/index.ts";
@@ -6,14 +6,14 @@ import { usageError } from "../shared/failures.ts";
 import type { Style } from "../shared/palette.ts";
 
 export interface CheckReport {
-  /** `ready`: nothing is missing. */
+  /** The findings per host. `ready`: no prerequisite is missing. */
   readonly hosts: readonly { readonly name: string; readonly ready: boolean; readonly findings: readonly Finding[] }[];
   /** Present if Kubernetes itself runs on the hosts, or in guests. */
   readonly controlPlane?: Finding;
 }
 
 /**
- * @param links of the planned Cluster. Without them, the networks that all hosts share are looked for.
+ * @param links the planned Cluster's links; without them, the report lists the networks that all hosts share
  * @throws QuorateError Usage
  */
 export function checkReport(
@@ -57,7 +57,7 @@ function onLink(host: HostCheck, { number, network, optional }: ClusterLink, ind
 /** The networks in which each host has an address of its own. */
 export function sharedNetworks(all: readonly HostCheck[]): string[] {
   return [...new Set(all[0]?.addresses.map(networkOf))].filter((network) => {
-    // Docker's bridge has the same address on each host.
+    // Require distinct addresses, to exclude host-local networks such as Docker's bridge.
     const found = all.map((each) => addressesIn(each, network)[0]);
     return !found.includes(undefined) && new Set(found).size === all.length;
   });

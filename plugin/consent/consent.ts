@@ -7,10 +7,9 @@ import { AS_PLUGIN } from "../shared/field-manager.ts";
 type Api = Pick<KubeApi, "get" | "mergePatch">;
 
 /**
- * Accepts that a guest of a lost node fails over to older data than its HAResource allows. It counts for this recovery
- * only.
- * @returns what happens now, in words
- * @throws QuorateError HAResourceNotFound; NoConsentNeeded: it does not wait for it
+ * Lets a guest of a lost node fail over to older data than its HAResource allows, for this recovery only.
+ * @returns the message for the user
+ * @throws QuorateError HAResourceNotFound; NoConsentNeeded if the guest is not waiting for consent
  */
 export async function consent(client: Api, namespace: string, name: string): Promise<string> {
   const resource = await client.get(HA_RESOURCES, { namespace, name });

@@ -5,7 +5,7 @@ import { notFound } from "../shared/failures.ts";
 import { openWithReplay, type Place } from "./session.ts";
 
 const AGAIN_MS = 1_000;
-/** When an agent refuses, each attempt costs a whole session. */
+/** A longer retry delay after an agent's refusal, because each attempt creates a new ConsoleSession. */
 const REFUSED_AGAIN_MS = 3_000;
 
 export interface GuestSession {
@@ -25,8 +25,8 @@ export async function openGuest(
 }
 
 /**
- * Like `openGuest`, but it waits while a guest that is not stopped has no screen yet.
- * @param tell gets each reason once
+ * Opens a VNC session, retrying while the guest is starting and has no screen yet.
+ * @param tell called whenever the reason for waiting changes
  */
 export async function openScreen(
   place: Place,
@@ -48,7 +48,7 @@ export async function openScreen(
   }
 }
 
-/** @throws QuorateError if the Guest shows that it cannot have such a session */
+/** The guest's current node. @throws QuorateError if the guest's kind or state rules out this type of session */
 async function nodeOf({ client, namespace, signal }: Place, { name, type }: GuestSession): Promise<string> {
   const guest = await client.get(GUESTS, { namespace, name }, { signal });
   if (guest === undefined) throw notFound("Guest", "guests", name, namespace);
@@ -66,11 +66,10 @@ async function nodeOf({ client, namespace, signal }: Place, { name, type }: Gues
 }
 
 /**
- * Opens a session, and another whenever one ends, wherever the guest is then. It ends when the signal aborts. It throws
- * if the first session cannot be opened, unless `wait` is set, and if the guest is deleted or the user has lost the
- * right.
+ * Keeps a session open until the signal aborts, reconnecting to the guest's current node whenever it ends. Throws if
+ * the first attempt fails without `wait`, if the guest is deleted, or if the user loses permission.
  * @param use resolves or throws when the tunnel has ended
- * @param tell gets a line for people at each change
+ * @param tell receives a message for the user whenever the connection state changes
  */
 export async function stayConnected(
   place: Place,

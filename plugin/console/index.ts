@@ -1,6 +1,6 @@
 /**
- * Connections of a user to an agent, through the API server. They know no terminal, so that other front ends can use
- * them.
+ * Sessions between a user and an agent, tunnelled through the API server and the relay. The exports do not depend on a
+ * terminal, so that the web UI can use them too.
  */
 export { type GuestSession, openGuest } from "./guest.ts";
 export { openSession, type Place } from "./session.ts";

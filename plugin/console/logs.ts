@@ -7,12 +7,12 @@ import { harmless, harmlessPieces } from "../shared/harmless.ts";
 import { openGuest, stayConnected } from "./guest.ts";
 import type { Place } from "./session.ts";
 
-/** More than any host keeps. */
+/** A limit above the size of any console log that an agent keeps. */
 const MAX_LOG_BYTES = 4 * 1024 * 1024;
 
 /**
- * Prints what the serial console of a guest has printed on its present node. Also a pipe gets harmless text: it often
- * ends on a terminal.
+ * Prints a guest's serial console log from its current node. Unless `raw` is set, control characters are sanitized even
+ * in a pipe, which often ends at a terminal.
  */
 export async function printLog(place: Place, name: string, { follow, raw }: { follow: boolean; raw: boolean }) {
   const text = harmlessPieces();

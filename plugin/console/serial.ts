@@ -59,10 +59,7 @@ function fromTerminal(leave: AbortController): Attach {
   };
 }
 
-/**
- * Input waits for a connection. After its end the answer is awaited, until the guest is silent or the connection
- * closes.
- */
+/** Forwards piped input, holding it while disconnected. After EOF, exits when the guest is idle or disconnects. */
 function fromPipe(leave: AbortController, idleMs: number): Attach {
   const { stdin } = process;
   const end = () => leave.abort();

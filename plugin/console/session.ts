@@ -9,9 +9,9 @@ import { connectByRelay, readBytes, readMessage, sessionKey } from "../../relay/
 import { AS_PLUGIN } from "../shared/field-manager.ts";
 
 const POLL_MS = 150;
-/** Longer than an agent tries to reach the relay. */
+/** How long to wait for the agent's answer. It exceeds the agent's own timeout for reaching the relay. */
 const ANSWER_MS = 20_000;
-/** Reasons of a refusal for which another session may succeed. */
+/** The reasons for a refused session that are transient, and worth a retry. */
 const PASSING = ["NetworkUnreachable", "ClusterNotFound", "ConnectionLost"];
 const MAX_REPLAY_BYTES = 1024 * 1024;
 const ROLES: Partial<Record<SessionRequest["type"], string>> = {
@@ -26,7 +26,7 @@ export interface Place {
   readonly client: KubeClient;
   readonly namespace: string;
   readonly clock: Clock;
-  /** Ends the session, also once it is open. */
+  /** Aborts the session, both while connecting and once it is open. */
   readonly signal: AbortSignal;
 }
 
@@ -39,10 +39,7 @@ export async function openSession(place: Place, request: SessionRequest): Promis
   return (await openWithReplay(place, request)).tunnel;
 }
 
-/**
- * As `openSession`. `replayed` is the end of the console's log, if the request asks for it and the agent knows
- * `replay`.
- */
+/** Like `openSession`, but also returns the tail of the console log, if requested and supported by the agent. */
 export async function openWithReplay(
   place: Place,
   request: SessionRequest,
@@ -67,7 +64,7 @@ export async function openWithReplay(
     return { tunnel, replayed: await buffer(readBytes(tunnel, bytes)) };
   } catch (error) {
     tunnel?.destroy();
-    // If this fails, the agent or the controllers delete it.
+    // If this deletion fails, the agent or the controllers clean up the ConsoleSession.
     await client.delete(CONSOLE_SESSIONS, metadata).catch(() => {});
     throw error;
   }

@@ -11,10 +11,7 @@ import {
 } from "../../relay/index.ts";
 import { openSession, type Place } from "./session.ts";
 
-/**
- * A Usage session with the agent of one node. The first request opens it, and so does the next after a failure. It ends
- * with the signal.
- */
+/** A session for querying one agent's resource usage. It connects on demand, and closes when the signal aborts. */
 export class UsageSession {
   readonly #place: Place;
   readonly #node: string;
@@ -27,14 +24,14 @@ export class UsageSession {
   }
 
   /**
-   * Of the guest with this uid, or without one of the host.
+   * The usage history of the guest with this uid, or of the host if no uid is given.
    * @throws QuorateError as `openSession`; NotSupported for an older release
    */
   history(range: UsageRange, guestUid?: string): Promise<UsageHistory> {
     return this.#ask({ ask: "History", range, guestUid });
   }
 
-  /** @throws as `history` */
+  /** The usage of the node's storage pools. @throws QuorateError as `history` */
   pools(): Promise<PoolUsage[]> {
     return this.#ask({ ask: "Pools" });
   }
@@ -62,7 +59,7 @@ export class UsageSession {
       const { reason, message } = classify(error);
       const older = (what: string) =>
         new QuorateError("NotSupported", `${what} of an older release, which reports no usage; upgrade Quorate`);
-      // Such an agent looks for a guest of that name.
+      // An older agent mistakes the target for the name of a guest, and answers WrongNode.
       if (reason === "WrongNode") throw older(`the agent of node "${this.#node}" is`);
       if (message.includes('Unsupported value: "Usage"')) throw older("the CRDs are");
       throw error;

@@ -12,7 +12,7 @@ import type { Place } from "./session.ts";
  */
 export async function serveScreen(place: Place, name: string, port: number): Promise<void> {
   const tell = (line: string) => process.stderr.write(`[${harmless(line)}]\n`);
-  // A missing right or screen is told now, not when a viewer fails.
+  // Connect once, to report a missing permission or screen before a viewer connects.
   (await openScreen(place, name, tell)).tunnel.destroy();
   const show = async (viewer: Socket) => {
     const left = new AbortController();

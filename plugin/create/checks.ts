@@ -1,4 +1,4 @@
-/** What the schema cannot know: whether this cluster can have the machine. Pure. */
+/** Validates a new guest against the cluster's nodes, storages and images, which the schema cannot do. Pure. */
 import {
   bytesOf,
   type Cluster,
@@ -23,7 +23,7 @@ export interface Surroundings {
 
 export interface Verdict {
   readonly storageName: string;
-  /** HA starts it, by --ha or by a policy. */
+  /** HA will start the guest, because of `--ha` or an HAPolicy. */
   readonly starts: boolean;
   readonly warnings: readonly string[];
 }
@@ -43,7 +43,7 @@ export function check(request: Request, around: Surroundings): Verdict {
     isSelected(spec.guestSelector, { metadata: { labels: { [GUEST_LABEL]: name } } });
   const policy = around.replicationPolicies.find(selectsIt)?.metadata.name;
   if (copies > 0) checkCopies(copies, storage, around.nodes);
-  // One of the guest's own name is reported as an object that exists.
+  // A policy with the guest's own name is reported later, as a name conflict.
   if (copies > 0 && policy !== undefined && policy !== name)
     throw usageError(`ReplicationPolicy "${policy}" selects ${name} and decides on its copies; leave out --copies`);
   const starts = request.ha === true || around.haPolicies.some(selectsIt);
@@ -73,7 +73,7 @@ function nodesWith({ nodeNames }: ClusterStorage, nodes: readonly ClusterNode[])
   return namesOf(nodes).filter((name) => nodeNames?.includes(name) !== false);
 }
 
-/** The API server sees these only when the controllers complete the Guest. */
+/** Checks `--address` against the template. The API server would reject it only later, when the template is applied. */
 function checkTemplate({ template, address }: Request): void {
   if (template === undefined) return;
   const [card] = (template.spec.machine ?? template.spec.container)?.networks ?? [];
@@ -96,7 +96,7 @@ function storageOf({ storage }: Request, storages: readonly ClusterStorage[]): C
 
 function checkContainer({ name, type }: ClusterStorage, nodes: readonly ClusterNode[]): void {
   if (type === "Directory") throw usageError(`storage "${name}" is a Directory; a container needs ZFS or Btrfs`);
-  // A node that has not reported yet may have it.
+  // A node that has not reported yet may have LXC.
   if (
     nodes.length > 0 &&
     nodes.every(({ status }) => status?.machines !== undefined && status.containers === undefined)
@@ -123,7 +123,7 @@ function checkImage({ image, disk, namespace }: Request, images: readonly GuestI
 
 /** @throws QuorateError Usage */
 export function checkBridge(bridge: string | undefined, nodes: readonly ClusterNode[]): void {
-  // A node that has not reported yet may have it.
+  // A node that has not reported yet may have the bridge.
   const mayHaveIt = ({ status }: ClusterNode) => status?.machines?.bridges?.includes(bridge ?? "") !== false;
   if (bridge === undefined || nodes.length === 0 || nodes.some(mayHaveIt)) return;
   const others = [...new Set(nodes.flatMap(({ status }) => status?.machines?.bridges ?? []))];

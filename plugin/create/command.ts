@@ -127,7 +127,7 @@ async function requestOf(namespace: string, name: string, flags: Flags): Promise
 async function readPassword(): Promise<string> {
   if (!process.stdin.isTTY) return readText(process.stdin, "standard input");
   process.stderr.write("Password: ");
-  // Without an output, nothing is echoed.
+  // Without an output stream, readline does not echo the password.
   const terminal = createInterface({ input: process.stdin, terminal: true });
   terminal.once("SIGINT", () => process.exit(EXIT.interrupted));
   try {
@@ -162,7 +162,7 @@ function countOf(text: string): number {
   throw new InvalidArgumentError("use a whole number.");
 }
 
-/** A bare number would be bytes, which nobody means. */
+/** Parses a size, and requires a unit: a bare number would mean bytes, which is never intended. */
 function sizeOf(text: string): string {
   if (/^\d{1,9}[MGT]i?$/.test(text)) return text;
   throw new InvalidArgumentError("use a whole number with Mi, Gi or Ti, such as 2Gi.");

@@ -29,9 +29,9 @@ export async function surroundingsOf(client: Pick<KubeApi, "list">, namespace: s
   throw new QuorateError("NoCluster", `namespace "${namespace}" has no Cluster; ${remedy}`);
 }
 
-/** Asks the API server whether it would take each object. @throws QuorateError with its refusal */
+/** Validates each object with a server-side dry run. @throws QuorateError if one is rejected */
 export async function validate(client: Pick<KubeApi, "create">, objects: readonly NewObject[]): Promise<void> {
-  // The Guest first: its refusal says the most.
+  // Validate the Guest first, because its errors are the most informative.
   for (const { type, object } of objects.toReversed()) {
     await client.create(type, object, { ...AS_PLUGIN, dryRun: true }).catch((error: unknown) => {
       const { name, namespace } = object.metadata;
@@ -48,7 +48,7 @@ export async function validate(client: Pick<KubeApi, "create">, objects: readonl
   }
 }
 
-/** If the server refuses one, those before it are deleted again. @param finish if it fails, all are */
+/** Creates the objects in order, then calls `finish`. On a failure, it deletes the objects that it created. */
 export async function createAll(
   client: Pick<KubeApi, "create" | "delete">,
   objects: readonly NewObject[],
@@ -60,7 +60,7 @@ export async function createAll(
     await finish?.();
   } catch (error) {
     const failure = classify(error);
-    // Without an answer the object may exist, and would need the others.
+    // Do not roll back after a lost response: the last object may exist, and would need the others.
     const isUndone = !(error instanceof UnreachableError) && (await deleteAll(client, made));
     const left = isUndone ? "nothing was created" : `some objects may exist; remove them: ${howToDelete(objects)}`;
     throw new QuorateError(failure, `${failure.message}; ${left}`, { cause: error });

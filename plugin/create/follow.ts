@@ -11,9 +11,9 @@ type Api = Pick<KubeApi, "get" | "list">;
 
 /** Long enough for the nodes of a new cluster to come online. */
 const PLACEMENT_TIMEOUT_MS = 120_000;
-/** The steps handle the timeout first, because a guest that only lacks its address is ready. */
+/** Added to the outer timeout, so that `follow` can first accept a guest that only lacks an IP address. */
 const MARGIN_MS = 5_000;
-/** Many images have no guest agent, and their machines are fine. */
+/** How long to wait for an IP address before succeeding without one. Many images have no guest agent. */
 const ADDRESS_TIMEOUT_MS = 300_000;
 
 /**

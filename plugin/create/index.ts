@@ -1,6 +1,6 @@
 /**
- * `kubectl quorate create guest`: from an image to a machine that runs. The forms of the web page share its checks and
- * objects.
+ * `kubectl quorate create`: creates a guest from an image, with its HA and replication objects. All objects are
+ * validated before any is created. The web UI's forms use the same checks and objects.
  */
 export { check, checkBridge, checkCopies, type Surroundings } from "./checks.ts";
 export { addCreating } from "./command.ts";

@@ -1,4 +1,4 @@
-/** Keys, user data and passwords as users save them. */
+/** Reads and validates SSH keys, cloud-init user data and passwords from the user's files. */
 import type { Readable } from "node:stream";
 import { cloudConfigOf } from "../../crds/index.ts";
 import { usageError } from "../shared/failures.ts";
@@ -62,10 +62,7 @@ function fromRfc4716(_block: string, body: string): string {
   return `${keyType(base64)} ${base64}`;
 }
 
-/**
- * A key is a row of fields with their lengths, and the first is its type (RFC 4253). Undefined for anything else, such
- * as half a key.
- */
+/** The type of an SSH public key: the first of its length-prefixed fields (RFC 4253). Undefined if malformed. */
 function keyType(base64: string): string | undefined {
   if (!/^AAAA[A-Za-z0-9+/]+=*$/.test(base64)) return undefined;
   const blob = Buffer.from(base64, "base64");
@@ -74,7 +71,7 @@ function keyType(base64: string): string | undefined {
   return end === blob.length && fields > 1 ? blob.toString("latin1", 4, 4 + blob.readUInt32BE(0)) : undefined;
 }
 
-/** cloud-init ignores, without a word, what has no header that it knows or is no YAML. @throws QuorateError Usage */
+/** Validates user data, which cloud-init silently ignores if its header or YAML is bad. @throws QuorateError Usage */
 export function userDataOf(saved: string, name: string): string {
   const text = saved.trimStart();
   if (!/^(#cloud-|#!|#include|#part-handler|## template:|Content-Type:|MIME-Version:)/i.test(text))
@@ -87,7 +84,7 @@ export function userDataOf(saved: string, name: string): string {
   return text;
 }
 
-/** Without blanks around it, as the agent reads it. @throws QuorateError Usage */
+/** Trims the password as the agent does, and requires a single line. @throws QuorateError Usage */
 export function passwordOf(text: string): string {
   const password = text.trim();
   if (password === "" || password.includes("\n"))

@@ -3,22 +3,22 @@ import { dump } from "js-yaml";
 import { GUESTS, type GuestTemplate, HA_RESOURCES, REPLICATION_POLICIES } from "../../crds/index.ts";
 import { type KubeObject, type ResourceType, SECRETS } from "../../kube/index.ts";
 
-/** On all objects of one machine, with its name. Its ReplicationPolicy selects the Guest by it. */
+/** The label with the guest's name on all objects created for it. Its ReplicationPolicy selects by this label. */
 export const GUEST_LABEL = "quorate.dev/guest";
 
 export function cloudInitSecretName(guest: string): string {
   return `${guest}-cloud-init`;
 }
 
-/** What the user asks for, with the contents of the files. */
+/** The user's options for a new guest, with file arguments replaced by their contents. */
 export interface Request {
   readonly namespace: string;
   readonly name: string;
   readonly image?: string;
   readonly imageFile?: string;
-  /** In place of an image: the disk starts empty, and this GuestImage is in a CD drive. */
+  /** An installer GuestImage for the CD drive, instead of `image`. The disk starts empty. */
   readonly iso?: string;
-  /** In place of an image. Of the hardware, only `cpu`, `memory` and `address` override it. */
+  /** A template to use instead of `image`. Only `cpu`, `memory` and `address` override its hardware. */
   readonly template?: GuestTemplate;
   readonly cpu?: number;
   readonly memory?: string;
@@ -37,15 +37,15 @@ export interface Request {
   readonly uefi?: boolean;
   readonly secureBoot?: boolean;
   readonly tpm?: boolean;
-  /** It gets devices for which Windows has drivers. */
+  /** Use emulated devices for which Windows has built-in drivers. */
   readonly windows?: boolean;
-  /** Its address can be learnt. Always so for a container. */
+  /** The guest can report its IP address, through the QEMU guest agent. Always true for a container. */
   readonly guestAgent: boolean;
   readonly isContainer?: boolean;
   readonly nesting?: boolean;
   readonly keyctl?: boolean;
   readonly ha?: boolean;
-  /** It is kept running, without HA. */
+  /** Keep the guest running without HA, by `runStrategy: Always`. */
   readonly runs?: boolean;
   readonly copies: number;
   readonly schedule?: string;
@@ -58,7 +58,7 @@ export interface NewObject {
 }
 
 export function newObject(type: ResourceType, metadata: KubeObject["metadata"], content: object): NewObject {
-  // Through JSON, which leaves out what is not given.
+  // The JSON round trip drops undefined fields.
   const text = JSON.stringify({ apiVersion: type.apiVersion, kind: type.kind, metadata, ...content });
   return { type, object: JSON.parse(text) as KubeObject };
 }
@@ -68,8 +68,8 @@ export function manifestsOf(objects: readonly object[]): string {
 }
 
 /**
- * In the order in which to create them. The Guest is last: until it exists, nothing happens on a host, and the others
- * can be taken back.
+ * The objects of a new guest, in creation order. The Guest is last: until it exists, nothing happens on a host, so the
+ * others can be rolled back.
  */
 export function objectsOf(request: Request, storageName: string): NewObject[] {
   const { namespace, name, password, userData, copies, schedule } = request;

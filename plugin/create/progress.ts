@@ -1,4 +1,4 @@
-/** How far a new machine is, from its objects. Pure. */
+/** Derives the progress of a guest's creation from its objects. Pure. */
 import { findCondition, type Guest, type GuestImage, type HAResource, type ReplicationJob } from "../../crds/index.ts";
 import { progressText } from "../shared/age.ts";
 import { obstacleOf } from "../shared/obstacle.ts";
@@ -13,15 +13,15 @@ export interface Seen {
 
 export interface Step {
   readonly name: "node" | "image" | "disks" | "start" | "copies" | "address";
-  /** Failed: it needs an administrator. */
+  /** Failed: the step cannot complete without an administrator. */
   readonly state: "Done" | "Waiting" | "Failed";
   readonly text: string;
 }
 
-/** A first run may meet a guest whose disks are not there yet. */
+/** Failed replication runs before giving up. The first run may fail because the disks do not exist yet. */
 const FAILED_RUNS = 3;
 
-/** In the order in which they end. */
+/** The steps of creating a guest, in order of completion. */
 export function stepsOf(request: Pick<Request, "copies" | "bridge" | "address" | "guestAgent">, seen: Seen): Step[] {
   const learnsAddress = request.address !== undefined || (request.bridge !== undefined && request.guestAgent);
   return [
@@ -63,7 +63,7 @@ function start(seen: Seen): Step {
   return trouble(seen) ?? { name: "start", state: "Waiting", text: "starting" };
 }
 
-/** HA tries again, and on another node, before it gives up. */
+/** What blocks the guest's start, if anything. Only state Error is a failure: HA retries first, on other nodes too. */
 function trouble({ guest, resource }: Seen): Step | undefined {
   const { state, message, result } = resource?.status ?? {};
   if (state === "Error") return { name: "start", state: "Failed", text: message ?? result?.message ?? state };

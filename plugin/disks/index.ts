@@ -1,3 +1,3 @@
-/** The disks that nodes hold, and the removal of a guest with its data. */
+/** `kubectl quorate disks` and `remove`. Data is destroyed only after the user confirms the guest's name or vmid. */
 export { addDisks } from "./command.ts";
 export { listDisks, showDisks } from "./list.ts";

@@ -5,9 +5,9 @@ import { table } from "../shared/table.ts";
 
 export interface ListedDisk extends DiskReport {
   readonly nodeName: string;
-  /** Absent: no Guest owns it. */
+  /** The Guest that owns the disk; absent if there is none. */
   readonly guestName?: string;
-  /** Its node is to destroy it. */
+  /** The node has been asked to destroy the disk. */
   readonly removing?: true;
 }
 
@@ -24,7 +24,7 @@ export function listDisks(inventories: readonly DiskInventory[], guests: readonl
   return disks.sort((a, b) => a.vmid - b.vmid || a.volume.localeCompare(b.volume));
 }
 
-/** A disk that records no uid may be one of other software, which names its disks in the same way. */
+/** Whether the disk belongs to the guest. A disk without a uid may belong to other software with the same naming. */
 function owns(guest: Guest, { uid, volume, storageName }: DiskReport): boolean {
   if (uid !== undefined) return uidsOf(guest).includes(uid);
   const had = [...volumesOf(guest), ...(guest.status?.volumes ?? [])];

@@ -1,6 +1,4 @@
-/**
- * Removes a guest with all its data. The objects go first, so an interruption leaves disks that can still be adopted.
- */
+/** Removes a guest with all its data. Objects are deleted first, so an interruption leaves adoptable disks. */
 
 import {
   BACKUP_POLICIES,
@@ -44,7 +42,7 @@ import { listDisks } from "./list.ts";
 export interface Removal extends Waiter {
   readonly client: KubeApi;
   readonly namespace: string;
-  /** What the person has typed as confirmation. */
+  /** The value of `--confirm`, which must repeat the guest's name or vmid. */
   readonly confirm: string | undefined;
 }
 
@@ -70,14 +68,14 @@ export async function removeGuest(name: string, removal: Removal): Promise<void>
   requireUnused(vmid, others);
   const { items: inventories } = await client.list(DISK_INVENTORIES, { namespace });
   const listed = listDisks(inventories, [guest]).filter((disk) => disk.vmid === vmid);
-  // A node removes the disks of a vmid that record no uid all together, or none of them.
+  // An agent can only remove a vmid's disks without a uid all together, so skip nodes where some are not this guest's.
   const mixed = new Set(listed.flatMap(({ uid, guestName, nodeName }) => (uid || guestName ? [] : nodeName)));
   const staying = listed.filter(({ uid, nodeName, role }) => !uid && mixed.has(nodeName) && role !== "Missing");
   const disks = listed.filter((disk) => disk.guestName === name && (disk.uid || !mixed.has(disk.nodeName)));
   requireConfirmed(name, disks, removal);
   const shared = await sharedFolders(guest, removal);
 
-  // A job that is deleted after its Guest goes at once, and leaves its copies to the nodes.
+  // Delete jobs after the Guest: they then disappear at once, and leave the removal of their copies to the nodes.
   const { items: jobs } = await client.list(REPLICATION_JOBS, { namespace });
   await deleteAll(client, [
     remove(GUESTS, guest),
@@ -90,15 +88,15 @@ export async function removeGuest(name: string, removal: Removal): Promise<void>
     printer.line(`${nodeName}: vm-${vmid}-${volume} in storage "${storageName}" names no Guest, and stays`);
   for (const folder of shared) printer.line(`${folder} is on a shared storage, and stays; remove it by hand`);
   if (vmid === undefined || volumesOf(guest).length + disks.length === 0) return;
-  // A node may have more than it has reported. But a disk that records no uid is removed only where it was seen.
+  // Request removal by uid on every node, in case of unreported disks; without a uid, only where one was reported.
   const uidsOn = (node: string) =>
     uidsOf(guest).filter((uid) => uid !== undefined || disks.some((disk) => disk.nodeName === node && !disk.uid));
   await destroy(vmid, uidsOn, removal);
 }
 
 /**
- * Its snapshots and drills. Also the policies and the Secret that `create guest` or a form has made, unless another
- * guest uses them.
+ * Deletes the guest's snapshots and drills. Also deletes the policies and the Secret that `create guest` or the web UI
+ * created for it, unless another guest uses them.
  */
 async function removeBelongings(name: string, others: readonly Guest[], removal: Removal): Promise<void> {
   const { client, namespace } = removal;
@@ -133,8 +131,8 @@ async function removeBelongings(name: string, others: readonly Guest[], removal:
 }
 
 /**
- * The Guest is gone by now, so a failure is only told: its disks must still be removed. A cluster of an older release
- * lacks some kinds.
+ * Deletes the objects that `find` returns. A failure is only printed, because the Guest is already gone and its disks
+ * must still be removed. NotFound is ignored: an older release lacks some kinds.
  */
 async function deleteFound(
   name: string,
@@ -197,7 +195,7 @@ async function sharedFolders(guest: Guest, { client, namespace }: Removal): Prom
   });
 }
 
-/** Asks all nodes, and waits for those that can answer. The others do it when they are back. */
+/** Asks all nodes to destroy the vmid's disks, and waits for the reachable ones. The others do so on their return. */
 async function destroy(
   vmid: number,
   uidsOn: (node: string) => (string | undefined)[],
@@ -229,7 +227,7 @@ async function destroy(
     }
     return true;
   }).catch(async (error: unknown) => {
-    // One late node must not leave the request in force on the others.
+    // After a timeout on one node, still withdraw the request from the nodes that have finished.
     if (classify(error).reason === "NotInTime") for (const name of pending) await isDoneOn(name);
     if (pending.size > 0) throw error;
   });
@@ -246,7 +244,7 @@ async function outcomeOn(name: string, removals: readonly DiskRemoval[], { clien
   return removals.some(isLeft) ? "Working" : "Done";
 }
 
-/** A request that stayed would destroy the guest again if it were restored from a backup. */
+/** Withdraws a completed removal request, which would otherwise destroy the guest again after a restore. */
 async function finishOn(node: string, vmid: number, removal: Removal): Promise<void> {
   const { client, namespace, printer } = removal;
   await replaceRemovals(node, vmid, [], removal);
@@ -286,7 +284,7 @@ async function replaceRemovals(
   }
 }
 
-/** A policy or an agent may have been faster. */
+/** Executes the deletions, ignoring objects that a policy or an agent has already deleted. */
 async function deleteAll(client: KubeApi, writes: readonly Write[]): Promise<void> {
   for (const write of writes)
     await execute(client, write).catch((error: unknown) => {

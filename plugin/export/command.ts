@@ -62,7 +62,7 @@ async function liveExport(at: Connection, { onlyStore, withSecrets }: ExportFlag
   return exportText(objects);
 }
 
-/** A failed export must leave the last good one. */
+/** Replaces the file atomically, so that a failed export leaves the last good one. */
 function replaceFile(path: string, text: string): void {
   const partial = `${path}.${process.pid}.partial`;
   try {

@@ -10,7 +10,7 @@ import type { Connection, ConnectionFlags } from "../shared/connection.ts";
 import { notFound } from "../shared/failures.ts";
 import { requireStore } from "./objects.ts";
 
-/** One host may have lost its mount or its route. More failures have a common cause. */
+/** How many hosts to try. One may have lost its mount or route, but more failures suggest a common cause. */
 const MOST_HOSTS = 3;
 
 /** @param beforeMs only an export from before this time counts */

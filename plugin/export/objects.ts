@@ -35,7 +35,7 @@ export async function storeObjects(at: Connection, name: string): Promise<Export
   return [{ ...headOf(BACKUP_STORES, store, exportedStateOf(store)), spec: store.spec }];
 }
 
-/** Puts the Secrets and ConfigMaps that exist before the objects that name them. */
+/** Prepends the Secrets and ConfigMaps that the objects refer to, skipping any that do not exist. */
 export async function withReferences(
   { client, namespace }: Connection,
   objects: readonly ExportedObject[],

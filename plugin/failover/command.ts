@@ -20,7 +20,7 @@ interface Saved {
   readonly filename?: string;
 }
 
-/** Commands that look at a fence afterwards, in the cluster or in files. */
+/** `kubectl quorate prove` and `timeline`, which analyse a past fence from the cluster or from saved objects. */
 export function addFences(top: Command): void {
   top
     .command("prove")

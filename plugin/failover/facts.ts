@@ -1,4 +1,4 @@
-/** What objects and events know of one failover, in milliseconds since the epoch. Pure. */
+/** Reconstructs one failover from objects and events. Times are milliseconds since the Unix epoch. Pure. */
 import type { ClusterNode, FenceProof, HAResource, ProofReport } from "../../crds/index.ts";
 import type { Event } from "../../kube/index.ts";
 
@@ -6,39 +6,36 @@ export interface FailoverFacts {
   /** The node that was lost. */
   readonly node: string;
   readonly namespace: string | undefined;
-  /**
-   * When it was last heard by one of the witnesses. If they do not say that: when it renewed its Lease for the last
-   * time.
-   */
+  /** When another node last had contact with the lost node or, if none reported that, its last Lease renewal. */
   readonly beganMs: number;
   readonly wasHeard: boolean;
-  /** Its Lease was taken. */
+  /** When the controllers took the lost node's Lease. */
   readonly fencedMs: number;
-  /** Its Lease changed for the last time. */
+  /** When the lost node last renewed its Lease. */
   readonly leaseMs: number;
-  /** By when its host was reset. Undefined when no watchdog proved that. */
+  /** The latest possible times of the last watchdog pet and of the reset. Undefined unless fenced by watchdog. */
   readonly reset: { readonly lastPetMs: number; readonly offMs: number } | undefined;
   readonly witnesses: readonly Witness[];
   readonly guests: readonly MovedGuest[];
 }
 
-/** A node whose report counted. */
+/** A surviving node whose report is part of the fence proof. */
 export interface Witness {
   readonly node: string;
-  /** Since when it heard nothing of the lost node. Undefined: it did not say so. */
+  /** When this node lost contact with the fenced node; undefined if it did not report that. */
   readonly deafMs: number | undefined;
-  /** Since when its membership lacked the node. */
+  /** When this node first reported a membership without the fenced node. */
   readonly withoutMs: number;
 }
 
 export interface MovedGuest {
   readonly name: string;
-  /** Where it goes on. */
+  /** The node that the guest failed over to. */
   readonly target: string;
   readonly orderedMs: number;
-  /** Undefined: it does not run yet. */
+  /** When the guest started on the target; undefined if it has not started yet. */
   readonly runsMs: number | undefined;
-  /** The times are those of events. Else they are rounded. */
+  /** True if the times come from events; false if they are approximated from the status. */
   readonly isExact: boolean;
 }
 
@@ -64,11 +61,11 @@ export function findFailover(objects: FailoverObjects, name: string | undefined)
     .filter((node) => decided(node) !== "" && (name === undefined || node.metadata.name === source))
     .sort((a, b) => (decided(a) > decided(b) ? -1 : 1));
   const facts = lost && failoverFacts(lost, name === undefined ? objects : { ...objects, resources: guest });
-  // The node was fenced once more since the guest left it.
+  // No guest matches if the node was fenced again after the guest left it.
   return name !== undefined && facts?.guests.length === 0 ? undefined : facts;
 }
 
-/** Times of objects are whole seconds. */
+/** The tolerance for comparing status timestamps, which have a resolution of one second. */
 const ROUNDING_MS = 2_000;
 
 /** @returns undefined when the node has no record of a fence with a proof. */
@@ -103,12 +100,12 @@ function witness(report: ProofReport, fencedMs: number): Witness {
   return { node, deafMs: silent === 0 ? undefined : deafMs, withoutMs: fencedMs - report.missingSinceMilliseconds };
 }
 
-/** The inequality of the proof as times: by then, the host had petted for the last time, and was reset. */
+/** The latest times at which the fenced host could have petted its watchdog, and been reset, by the proof's timings. */
 function resetOf({ evidence, timings }: FenceProof, witnesses: readonly Witness[], beganMs: number) {
   if (timings === undefined) return undefined;
   const { quorumProofAgeMilliseconds: f, watchdogMilliseconds: w } = timings;
   const isSilence = evidence === "Silence";
-  // Any majority has one of the witnesses in it, and that may be the last one that heard of the host.
+  // Use the latest time: every majority includes a witness, but that may be the last one to lose contact.
   const from = isSilence ? beganMs : Math.max(...witnesses.map(({ withoutMs }) => withoutMs));
   const lastPetMs = from + (isSilence ? timings.contactAgeMilliseconds : timings.membershipChangeMilliseconds) + f;
   return { lastPetMs, offMs: lastPetMs + w };
@@ -137,7 +134,7 @@ function movedGuest(
   const ordered = first("Recovered", fencedMs);
   const orderedMs = ordered ?? fencedMs;
   const recordedMs = startTime === undefined ? undefined : Math.max(orderedMs, Date.parse(startTime));
-  // The event has the time of another host. The record is of the controllers, who heard of the start later.
+  // The event's time is from another host's clock, so bound it by the controllers' later record of the start.
   const started = first("Started", orderedMs, recordedMs === undefined ? undefined : recordedMs + 1_000);
   const isExact = ordered !== undefined && (started !== undefined || recordedMs === undefined);
   return { name, target, orderedMs, runsMs: started ?? recordedMs, isExact };

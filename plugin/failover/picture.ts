@@ -3,7 +3,7 @@ import type { Lane, Mark, Picture, Span, Tone } from "../../timeline/index.ts";
 import type { FailoverFacts, MovedGuest, Witness } from "./facts.ts";
 
 const WIDTH = 960;
-/** More lanes than these say nothing new. */
+/** The maximum number of surviving hosts to draw. More lanes would add no information. */
 const MOST_WITNESSES = 6;
 const MOST_GUESTS = 20;
 
@@ -17,7 +17,7 @@ export function failoverPicture(facts: FailoverFacts): Picture {
   );
   const first = Math.min(facts.leaseMs, ...witnesses.map(({ deafMs, withoutMs }) => deafMs ?? withoutMs));
   const from = Math.min(-2, at(first) - 0.5);
-  // Room for the labels of what came last.
+  // Leave room for the labels of the last events.
   const to = Math.ceil(Math.max(5, at(last) * 1.3));
   const tones = new Map<string, Tone>();
   const span = (start: number, end: number, state: string, tone: Tone): Span[] => {

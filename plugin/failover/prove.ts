@@ -1,6 +1,4 @@
-/**
- * Checks the record of a fence again, with the functions by which the controllers decided. Pure: it needs no cluster.
- */
+/** Re-verifies a recorded fence proof with the controllers' own decision functions. Pure: it needs no cluster. */
 
 import {
   type Attestation,
@@ -22,14 +20,14 @@ import type {
   ProofTimings,
 } from "../../crds/index.ts";
 
-/** What `kubectl quorate prove` finds, as data. */
+/** The result of `kubectl quorate prove`. */
 export interface FenceCheck {
   readonly name: string;
   readonly namespace: string | undefined;
   readonly fenceTime: string | undefined;
-  /** As the record says: Watchdog, Released, Rebooted, ByHand, or the name of a fence device. */
+  /** The recorded fencing method: Watchdog, Released, Rebooted, ByHand, or the name of a fence device. */
   readonly by: string;
-  /** Whether the proof holds: each step does. */
+  /** Whether every step of the proof holds. */
   readonly holds: boolean;
   /** One sentence for each step of the proof. */
   readonly steps: readonly ProofStep[];
@@ -91,7 +89,7 @@ function reasonsFor(
   return timeSteps(node, proof, proof.timings, question);
 }
 
-/** The proof by time: the host must have been reset before its Lease was taken. */
+/** The steps of a watchdog fence proof, which show that the host was reset before its Lease was taken. */
 function timeSteps(node: string, proof: FenceProof, timings: ProofTimings, question: GateQuestion): ProofStep[] {
   const { evidence = "Membership" } = proof;
   const heard = attestations(question, 0, evidence);
@@ -155,7 +153,7 @@ function votesStep({ input }: GateQuestion, heard: readonly Attestation[], evide
   const proving = heard.filter(({ proven, needed }) => proven >= needed);
   const ofNodes = proving.reduce((sum, { reporter }) => sum + (input.votes[reporter] ?? 0), 0);
   const given = proving.map(({ reporter }) => input.observations[reporter]?.report?.qdeviceVotes ?? 0);
-  // The device may be for the node, so its votes are no word on silence.
+  // The QDevice may be voting for the lost node, so its votes are no evidence of that node's silence.
   const ofDevice = evidence === "Silence" ? 0 : Math.min(input.qdeviceVotes, Math.max(0, ...given));
   const votes = ofNodes + ofDevice;
   const total = totalVotes(input);
@@ -196,7 +194,7 @@ const OF_REPORT: readonly (keyof ProofReport)[] = [
   "silentMilliseconds",
 ];
 
-/** A comparison with something that is no number proves anything. So a record from a file is checked first. */
+/** Lists the proof's missing or invalid numbers. In a record from a file, they could make comparisons pass falsely. */
 function missingIn(proof: FenceProof, by: string): string[] {
   const { lease, timings, memberships, totalVotes, qdeviceVotes = 0 } = proof;
   const numbers: [string, unknown][] = [];

@@ -3,7 +3,7 @@ import type { Palette, Style } from "../shared/palette.ts";
 import type { FailoverFacts } from "./facts.ts";
 import { failoverPicture } from "./picture.ts";
 
-/** Of an output that is no terminal. */
+/** The width in columns when the output is not a terminal. */
 const WIDTH = 100;
 
 const BARS: Readonly<Partial<Record<Tone, keyof Palette>>> = {
@@ -17,7 +17,7 @@ const BARS: Readonly<Partial<Record<Tone, keyof Palette>>> = {
 };
 const MARKS: Readonly<Partial<Record<Accent, keyof Palette>>> = { good: "good", bad: "bad" };
 
-/** The failover as bars over time, and in order. */
+/** Renders the failover for the terminal, as a bar chart and a chronological list. */
 export function showFailover(facts: FailoverFacts, { colours, width = WIDTH }: Style): string {
   const paint = (how: keyof Palette | undefined, text: string) => (how === undefined ? text : colours[how](text));
   return drawText(failoverPicture(facts), {
@@ -28,7 +28,7 @@ export function showFailover(facts: FailoverFacts, { colours, width = WIDTH }: S
   });
 }
 
-/** The same as data, with times in UTC. */
+/** The failover for JSON or YAML output, with times in UTC. */
 export function failoverReport({ node, namespace, witnesses, guests, reset, ...facts }: FailoverFacts): object {
   const time = (ms: number | undefined) => (ms === undefined ? undefined : new Date(ms).toISOString());
   return {

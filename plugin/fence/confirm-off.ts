@@ -7,15 +7,15 @@ import { AS_PLUGIN } from "../shared/field-manager.ts";
 
 type Api = Pick<KubeApi, "get" | "mergePatch">;
 
-/** Longer than an agent takes from one renewal to the next. */
+/** How long to watch the Lease for a sign of life. It exceeds the agent's renewal interval. */
 const LISTEN_MS = 5_000;
 
 /**
- * Records a person's confirmation that a node's host is off and stays off. With it, guests are recovered even when time
- * proves nothing. It holds only for this boot of the host.
- * @param isSure the person has confirmed the consequences of a mistake
- * @returns what happens now, in words
- * @throws QuorateError Usage, ClusterNodeNotFound; HostSpeaks: it is not off
+ * Records the user's confirmation that a node's host is off and stays off, so that its guests are recovered even when
+ * no watchdog timeout can prove it. The confirmation holds only for this boot of the host.
+ * @param isSure the user has accepted the risk with `--yes`
+ * @returns the message for the user
+ * @throws QuorateError Usage, ClusterNodeNotFound; HostSpeaks if the agent still renews its Lease
  */
 export async function confirmOff(
   client: Api,

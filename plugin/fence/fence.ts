@@ -19,7 +19,7 @@ export interface FenceRequest {
   readonly namespace: string;
   readonly node: string;
   readonly reason: string;
-  /** The person has confirmed what happens to the guests. */
+  /** The user has confirmed with `--yes` that the guests will lose power. */
   readonly isSure: boolean;
 }
 
@@ -27,8 +27,8 @@ export interface FenceRequest {
 const MAX_VALID_MS = 600_000;
 
 /**
- * Has the fence devices of a node switch its host off, also when it is a healthy member.
- * @returns when they have confirmed that, what happens now, in words
+ * Powers a host off through its fence devices, even if it is a healthy member, and waits for their confirmation.
+ * @returns the message for the user
  * @throws QuorateError Usage, ClusterNodeNotFound; DeviceFailed, NotInTime: the host may have power, and the request is
  * withdrawn
  */
@@ -73,7 +73,7 @@ async function annotate(client: Api, { metadata }: ClusterNode, value: string | 
   await client.mergePatch(CLUSTER_NODES, { namespace, name }, change, AS_PLUGIN);
 }
 
-/** @returns the answer of the agent that has switched it off */
+/** Waits until the host is powered off. @returns the answer of the agent that operated the fence devices */
 function untilOff(client: Api, { metadata, status }: ClusterNode, waiter: Waiter): Promise<FenceAnswer> {
   const { name, namespace = "" } = metadata;
   const earlier = status?.fence?.order?.uid;

@@ -16,25 +16,22 @@ export interface FirewallInput {
   readonly nodes: readonly ClusterNode[];
   /** The cluster has a ClusterPeer. */
   readonly hasPeers?: boolean;
-  /**
-   * Only the rules, for a chain of the host's own firewall. Otherwise a whole table that also closes the ports for all
-   * others.
-   */
+  /** Print only accept rules, for the host's own chain, instead of a table that also blocks other sources. */
   readonly rulesOnly: boolean;
 }
 
 /**
- * A file for `nft -f`. It is the same for all hosts of the cluster, and can be loaded again. Rules in a table of their
- * own cannot open what another table drops, so a host with a firewall of its own includes the rules there.
+ * Renders an idempotent file for `nft -f`, identical for all hosts. A separate table cannot accept what another table
+ * drops, so a host with its own firewall must include the rules there.
  */
 export function firewallRules({ cluster, nodes, hasPeers, rulesOnly }: FirewallInput): string {
   const { name, namespace } = cluster.metadata;
   const incoming = (cluster.status?.requiredPorts ?? []).filter(({ to }) => to === "nodes" || isNetwork(to));
-  // One port may be open for several networks.
+  // A port may be open for several networks, so its drop rule must follow the last of them.
   const isLast = (port: RequiredPort) =>
     incoming.findLast(({ protocol, ports }) => protocol === port.protocol && ports === port.ports) === port;
   const rules = incoming.flatMap((port) => rulesFor(port, nodes, !rulesOnly && isLast(port)));
-  // Behind NAT, a peer's connections come from other addresses than those at which it is reached.
+  // No source filter: behind NAT, a peer connects from other addresses than those at which it is reached.
   if (hasPeers) rules.push("# agents of peers, known by their certificates", `tcp dport ${MIRROR_PORT} accept`);
   const without = nodes.filter(({ status }) => (status?.links ?? []).length === 0).map(({ metadata }) => metadata.name);
   const head = [
@@ -45,7 +42,7 @@ export function firewallRules({ cluster, nodes, hasPeers, rulesOnly }: FirewallI
   if (rulesOnly) return lines([...head, ...rules]);
   return lines([
     ...head,
-    // So that loading it again replaces it.
+    // Create and delete the table first, so that reloading the file replaces it.
     "table inet quorate",
     "delete table inet quorate",
     "table inet quorate {",
@@ -96,7 +93,7 @@ function addressesIn(from: string, nodes: readonly ClusterNode[]): string[] {
   if (!isNetwork(from)) return valid;
   const onLinks = valid.filter((address) => isInNetwork(address, from));
   if (onLinks.length > 0) return onLinks;
-  // A network of its own for copies.
+  // The network is no corosync link, but a dedicated replication network.
   const others = nodes.flatMap(({ status }) =>
     (status?.addresses ?? []).map(({ address }) => address.split("/")[0] ?? ""),
   );

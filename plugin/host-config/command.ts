@@ -43,7 +43,7 @@ function serverOf(text: string): string {
   throw new InvalidArgumentError("use https://HOST:PORT.");
 }
 
-/** Kubernetes signs for ten minutes at least. */
+/** Parses the certificate lifetime. Kubernetes requires at least ten minutes. */
 function lifetimeOf(text: string): number {
   const ms = durationOf(text);
   if (ms < 600_000 || ms > 87_600 * HOUR_MS) throw new InvalidArgumentError("use 10m to 87600h.");

@@ -1,7 +1,4 @@
-/**
- * The kubeconfig with which the agent of a host outside Kubernetes signs in. Loaded only when needed, because of its
- * X.509 library.
- */
+/** Creates the kubeconfig for an agent outside Kubernetes. Imported lazily, because of the X.509 library. */
 
 import { randomBytes, webcrypto, X509Certificate } from "node:crypto";
 import { closeSync, openSync, readFileSync, rmSync, writeFileSync } from "node:fs";
@@ -21,15 +18,14 @@ const SIGNER = "kubernetes.io/kube-apiserver-client";
 export interface HostConfigRequest {
   readonly node: string;
   readonly file: string;
-  /** The API server as the host reaches it. Undefined: as the administrator does. */
+  /** The API server's URL as the host reaches it. Default: the URL in the user's kubeconfig. */
   readonly server: string | undefined;
   readonly validForMs: number;
 }
 
 /**
- * Makes a key, has Kubernetes sign a certificate for it, and writes both into a new file. After a failure there is no
- * file.
- * @returns what was written and what to do next, in words
+ * Generates a key, has Kubernetes sign its certificate, and writes both to a new file, which a failure removes.
+ * @returns the message for the user, with the next steps
  */
 export async function writeHostConfig(
   connection: Connection,
@@ -41,7 +37,7 @@ export async function writeHostConfig(
   const isDeclared = (await client.get(CLUSTER_NODES, { namespace, name: node })) !== undefined;
   const user = `quorate:agent:${namespace}:${node}`;
   const cluster = clusterOf(connection, request.server);
-  // First, because a certificate cannot be revoked: none is issued that could not be stored.
+  // Create the file first: a certificate cannot be revoked, so none is issued unless it can be stored.
   const output = newFile(file);
   try {
     const keys = await webcrypto.subtle.generateKey(CURVE, true, ["sign", "verify"]);
@@ -58,7 +54,7 @@ export async function writeHostConfig(
       "current-context": "agent",
     };
     writeFileSync(output, dump(config, { lineWidth: -1 }));
-    // Another address may be one that only the host reaches.
+    // Skip the test with `--server`, which may be reachable only from the host.
     if (request.server === undefined) await checkSignIn(file, user, cluster.server);
     const ends = new X509Certificate(Buffer.from(certificate, "base64")).validToDate.toISOString().slice(0, 10);
     const isLocal = /^(localhost|127\.[\d.]+|\[::1\])$/.test(new URL(cluster.server).hostname);
@@ -128,7 +124,7 @@ async function signed(client: KubeApi, pem: string, request: HostConfigRequest, 
   }
 }
 
-/** A proxy before the API server may end TLS, and so drop the certificate. */
+/** Tests the new kubeconfig. A proxy in front of the API server may terminate TLS, and drop the client certificate. */
 async function checkSignIn(file: string, user: string, server: string): Promise<void> {
   const seen = await connectTo({ kubeconfig: file })
     .client.userName()

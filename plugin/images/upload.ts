@@ -21,13 +21,13 @@ export interface UploadOptions {
 /** A file, or a part of an archive. */
 export interface Upload {
   readonly file: string;
-  /** Where it begins in the file [0]. */
+  /** The image's byte offset in the file. Default: 0. */
   readonly start?: number;
-  /** Its SHA-256 as in a GuestImage, if that is known. */
+  /** The image's SHA-256 in the format of `GuestImage.spec.digest`, if already known. */
   readonly digest?: string;
   readonly bytes: number;
   readonly name: string;
-  /** Reads a file that is not on this computer. */
+  /** Supplies the bytes instead of a local file, as for an upload from the browser. */
   readonly chunks?: () => AsyncIterator<Buffer>;
 }
 
@@ -40,7 +40,7 @@ export async function uploadImage(place: Place, file: string, options: UploadOpt
   await sendImage(place, upload, options.node, printer);
 }
 
-/** As `uploadImage`. @param wanted the nodes [all] */
+/** Like `uploadImage`, for a prepared `Upload`. @param wanted the target nodes; undefined means all */
 export async function sendImage(
   place: Place,
   upload: Upload,
@@ -129,7 +129,7 @@ async function declare(place: Place, upload: Upload, printer: Printer): Promise<
   return created;
 }
 
-/** In hexadecimal, one for each algorithm. */
+/** Reads the upload once, and returns its hexadecimal hash for each algorithm. */
 export async function hashesOf(upload: Upload, algorithms: readonly string[], printer: Printer): Promise<string[]> {
   const hashes = algorithms.map((algorithm) => createHash(algorithm));
   for await (const chunk of read(upload, (percent) => printer.progress(`reading ${upload.file}: ${percent}%`)))
@@ -147,7 +147,7 @@ async function send(place: Place, upload: Upload, node: string, printer: Printer
   const show = (percent: number) => printer.progress(`${node}: ${percent < 100 ? `${percent}%` : "converting"}`);
   try {
     sendMessage(tunnel, { bytes: upload.bytes });
-    // The agent may refuse at any time. A broken tunnel is told by the reader.
+    // Read while sending, because the agent may refuse at any time. The read also reports a broken tunnel.
     const answered = readMessage(tunnel);
     const sent = pipeline(read(upload, show), tunnel, { end: false }).catch((error: unknown) => {
       if (error instanceof QuorateError) throw error;

@@ -1,4 +1,4 @@
-/** `kubectl quorate init`: from hosts with agents to a cluster with quorum. */
+/** `kubectl quorate init`: creates a cluster from the hosts that run agents, and waits for quorum. */
 import { createInterface } from "node:readline/promises";
 import { type Command, Option } from "commander";
 import { dump } from "js-yaml";
@@ -111,7 +111,7 @@ async function confirm(question: string): Promise<void> {
     throw new QuorateError("Aborted", "nothing was created");
 }
 
-/** It can be repeated after an interruption. The labels come last: no host changes before it has one. */
+/** Creates the objects idempotently. The Nodes are labelled last, because a host changes only once it has the label. */
 async function create({ client, namespace }: Connection, objects: Objects, hasCluster: boolean): Promise<void> {
   const unlessThere = (error: unknown) => {
     if (!(error instanceof ConflictError)) throw error;

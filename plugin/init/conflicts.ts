@@ -18,7 +18,7 @@ export function conflictOf(
       configured &&
       `${configured} is configured for the cluster "${clusterName}", and may have its guests; restore that cluster's objects (docs/how-to/disaster-recovery.md), or name other hosts`
     );
-  // Readiness alone would not do: a cluster with a failed host is not ready either.
+  // The condition Ready cannot show this: a formed cluster with a failed host is not ready either.
   const hasFormed = configured !== undefined || cluster.status?.config?.version !== undefined;
   const addsHosts = [...hosts.keys()].some((name) => !nodes.includes(name));
   const exists = `namespace ${namespace} has a Cluster already`;

@@ -20,7 +20,7 @@ export interface Proposal {
     readonly links: readonly { readonly network: string }[];
     readonly storages: readonly Storage[];
   };
-  /** What the cluster will lack or risk. */
+  /** Notes for the user on the proposed cluster's limitations and risks. */
   readonly notes: readonly string[];
 }
 
@@ -62,8 +62,8 @@ export function objectsOf(namespace: string, hosts: ReadonlyMap<string, HostChec
 }
 
 /**
- * A host with several addresses in a network joins only if its ClusterNode names one. kube-vip and keepalived add the
- * control plane's virtual address with a host prefix.
+ * Chooses the link address of a host that has several in one network, which its ClusterNode must then name. A /32 or
+ * /128 address is skipped, because kube-vip and keepalived add the control plane's virtual address that way.
  * @throws QuorateError Usage
  */
 function explicitAddress(name: string, host: HostCheck, network: string): string | undefined {
@@ -90,7 +90,7 @@ function failsOverFast(hosts: readonly HostCheck[], { failover }: Choices): bool
 
 function networksOf(hosts: readonly HostCheck[]): string[] {
   const all = sharedNetworks(hosts).sort();
-  // A network of each family is usually the same cable.
+  // Prefer IPv4: an additional IPv6 network usually shares the same cable, and adds no redundancy.
   const ipv4 = all.filter((network) => !network.includes(":"));
   const networks = ipv4.length > 0 ? ipv4 : all;
   if (networks.length === 0)
@@ -116,7 +116,7 @@ function storagesOf(hosts: readonly HostCheck[], { dataset, btrfs }: Choices): S
   throw usageError(`the hosts have btrfs at ${mounts.join(", ")}; name the folder for guests with --btrfs`);
 }
 
-/** After their pools and folders, and numbered where those have the same name. */
+/** Builds storages named after their pools and folders. Duplicate names get a number. */
 function named(datasets: readonly string[], paths: readonly string[]): Storage[] {
   const storages: Storage[] = [
     ...datasets.map((dataset) => ({ name: dataset.split("/")[0] ?? "", type: "ZFS" as const, dataset })),

@@ -23,7 +23,7 @@ export function addMaintenance(top: Command): void {
       const { client, namespace } = at;
       const nodes = await selectedNames(client, CLUSTER_NODES, namespace, words.slice(0, -1), flags);
       const [on, waiter] = [isOn(words), waiterOf(flags)];
-      // These load the placement of the HA controller.
+      // Imported lazily, because these modules load the HA controller's placement code.
       if (on) await (await import("./pauses.ts")).warnOfPauses(at, nodes);
       const wait = async (node: string) => (await import("./wait.ts")).waitForMaintenance(at, node, on, waiter);
       const setOne = async (node: string) => {

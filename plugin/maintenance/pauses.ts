@@ -7,7 +7,7 @@ import { lostTargetText } from "../simulate/sync-targets.ts";
 
 /** Names the guests that a reboot of these nodes would pause. */
 export async function warnOfPauses({ client, namespace }: Connection, nodes: readonly string[]): Promise<void> {
-  // A warning must not need more rights than its command.
+  // Ignore read errors: a warning must not require more permissions than the command itself.
   const jobs = await client.list(REPLICATION_JOBS, { namespace }).catch(() => undefined);
   if (!jobs?.items.some(({ spec }) => spec.onTargetFailure === "Pause")) return;
   const view = await readCluster(client, namespace, clock.wallMs()).catch(() => undefined);

@@ -17,8 +17,8 @@ import { type Waiter, waitForObject } from "../shared/waiting.ts";
 type Api = Pick<KubeApi, "get" | "list" | "mergePatch">;
 
 /**
- * Asks for maintenance of a node, or ends it.
- * @returns what happens now, in words.
+ * Starts or ends the maintenance of a node.
+ * @returns the message for the user
  * @throws QuorateError ClusterNodeNotFound
  */
 export async function setMaintenance(client: Api, namespace: string, node: string, on: boolean): Promise<string> {
@@ -56,7 +56,7 @@ export async function setMaintenance(client: Api, namespace: string, node: strin
   return `${node}: maintenance begins; ${guests}${leave}.${stay} It is free when its state is Maintenance and no guest is on it: kubectl quorate status -n ${namespace}`;
 }
 
-/** Disarms HA, or with undefined arms it again. @returns the cluster as it was and what happens now */
+/** Disarms HA, or arms it if `mode` is undefined. @returns the Cluster before the change, and a message for the user */
 export async function setDisarm(
   client: Api,
   namespace: string,

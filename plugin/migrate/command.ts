@@ -66,7 +66,7 @@ export function addMigrating(top: Command): void {
   );
 }
 
-/** A bare number would be seconds, and is mostly meant as milliseconds. */
+/** Parses `--max-downtime`. A unit is required: a bare number would be seconds, but users often mean milliseconds. */
 function downtimeOf(text: string): number {
   const milliseconds = /^[\d.]+m?s$/.test(text) ? durationOf(text) : 0;
   if (milliseconds >= 1 && milliseconds <= 5_000) return milliseconds;

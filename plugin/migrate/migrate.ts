@@ -12,13 +12,13 @@ export interface MigrateRequest {
   readonly namespace: string;
   readonly guest: string;
   readonly target: string;
-  /** Stop, move, start, also where the guest could move live. */
+  /** Stop the guest and start it on the target, even if it could migrate live. */
   readonly relocate: boolean;
-  /** Fail where the guest cannot move live. */
+  /** Fail if the guest cannot migrate live. */
   readonly live?: boolean;
   readonly bandwidth?: string | undefined;
   readonly maxDowntimeMs?: number | undefined;
-  /** Take it from its dead node, if the copy on the target is no older than this. */
+  /** Fail the guest over from its lost node, if the target's copy is no older than this. */
   readonly acceptDataAgeMs?: number | undefined;
 }
 
@@ -44,7 +44,7 @@ export async function createMigration(client: Api, request: MigrateRequest): Pro
       `Guest "${guest}" is not a virtual machine, so it cannot migrate live; use --relocate to stop, move and start it`,
     );
   const name = `${guest}-${randomBytes(4).toString("hex")}`;
-  // The API server fills in the rest.
+  // The API server applies defaults to the omitted fields.
   const spec = {
     guestName: guest,
     targetNodeName: target,
@@ -68,8 +68,8 @@ async function refuseSwapped(client: Api, { namespace, guest, target }: MigrateR
 }
 
 /**
- * Deletes the guest's Migrations that have not ended, the newest first, so that none of them begins meanwhile.
- * @returns what happens now, in words @throws QuorateError GuestNotFound, TooLateToCancel
+ * Deletes the guest's unfinished Migrations, the newest first, so that no queued one starts meanwhile.
+ * @returns the message for the user @throws QuorateError GuestNotFound, TooLateToCancel
  */
 export async function cancelMigrations(
   client: Pick<KubeApi, "get" | "list" | "delete">,

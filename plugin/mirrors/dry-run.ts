@@ -46,7 +46,7 @@ export async function dryRun(
   if (blocked.length > 0) throw new QuorateError("NotPromoted", `${blocked.join(", ")} cannot be promoted at present`);
 }
 
-/** Asks the API server about the Guest, as the controllers do. */
+/** Validates the Guest that a promotion would create with a server-side dry run, as the controllers do. */
 async function validated({ client }: Connection, { newGuest, ...report }: PromotionForecast): Promise<Report> {
   if (newGuest === undefined || report.obstacle !== undefined) return report;
   try {

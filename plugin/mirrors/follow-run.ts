@@ -6,7 +6,7 @@ import { clock } from "../shared/command-line.ts";
 import type { Connection } from "../shared/connection.ts";
 import { type WaitFlags, waiterOf, waitForObject } from "../shared/waiting.ts";
 
-/** What keeps a guest from being sent. It also shows for a moment while the sites come to terms. */
+/** The Ready reasons that block a mirror run. They also appear briefly while the two sites negotiate. */
 const OBSTACLES =
   /^(NotAtPeer|RefusedByPeer|NotAccepted|Peer(Missing|NotConnected)|InvalidSchedule|NoNodeFits|NoDisks|NameTaken)$/;
 const OBSTACLE_LASTS_MS = 15_000;
@@ -20,7 +20,7 @@ export async function guestsOf({ client, namespace }: Connection, mirror: string
   return (await client.list(GUEST_MIRRORS, { namespace })).items.filter(({ status }) => status?.mirrorName === mirror);
 }
 
-/** Until each guest was sent for this `runNow`, or cannot be. @throws QuorateError RunFailed, NothingSelected */
+/** Waits until each guest's run for this `runNow` has ended. @throws QuorateError RunFailed, NothingSelected */
 export async function followRun(at: Connection, { metadata, spec }: Mirror, flags: WaitFlags): Promise<void> {
   const { name, generation = 0 } = metadata;
   const waiter = waiterOf(flags);
@@ -57,7 +57,7 @@ function outcomeOf(
 ): Outcome | undefined {
   const { role, sent, transfer, dataTime = "" } = status;
   if (role === "Standby") {
-    // A standby sees no runs, only the time of their data, in whole seconds.
+    // A standby has no run status, only the timestamp of its copy, in whole seconds.
     const isNew = dataTime !== before?.dataTime && Date.parse(dataTime) > Date.parse(runNow) - 1000;
     return isNew ? { isSent: true, text: `received from ${spec.peerName}` } : undefined;
   }

@@ -24,7 +24,7 @@ import { encodeToken, type Token } from "./token.ts";
 /** The name of a storage or a bridge at this site, and at the peer. */
 export type NamePair = readonly [here: string, there: string];
 
-/** What is left out stays as it is. */
+/** The options of `peer pair`. An omitted option leaves the ClusterPeer's setting unchanged. */
 export interface PairFlags extends WaitFlags {
   readonly address?: readonly string[];
   readonly peerAddress?: readonly string[];
@@ -51,7 +51,7 @@ interface Wanted {
   readonly accept?: Partial<Record<keyof PeerAcceptance, unknown>>;
 }
 
-/** With the credentials of both sites. Each accepts the same from the other, so that guests can come back. */
+/** Pairs two sites using the credentials of both. They accept the same from each other, so guests can fail back. */
 export async function pairBoth(here: Side, other: Connection, flags: PairFlags): Promise<void> {
   const [ours, theirs] = await Promise.all([clusterOf(here), clusterOf(other)]);
   if (ours.metadata.uid === theirs.metadata.uid)
@@ -82,7 +82,7 @@ export async function pairBoth(here: Side, other: Connection, flags: PairFlags):
   if (flags.wait) for (const side of [here, there]) await untilConnected(side, flags);
 }
 
-/** With the credentials of this site alone. It takes the peer's token, if there is one yet, and prints its own. */
+/** Pairs using only this site's credentials: trusts the peer's token, if given, and prints this site's token. */
 export async function pairByToken(here: Side, flags: PairFlags): Promise<void> {
   const { token } = flags;
   const cluster = await clusterOf(here);
@@ -93,12 +93,12 @@ export async function pairByToken(here: Side, flags: PairFlags): Promise<void> {
   await check(here, wanted, flags.replace);
   await put(here, wanted);
   if (token !== undefined) print(`ClusterPeer ${here.name} trusts ${fingerprintText(token.trustRoots)}\n`);
-  // Who has a ClusterPeer already has handed over a token before.
+  // If the ClusterPeer already existed, this site's token was printed by an earlier call.
   if (token === undefined || isNew) printToken(await localRoots(here, flags), flags.address ?? [], "");
   else if (flags.wait) await untilConnected(here, flags);
 }
 
-/** Gives this cluster a new authority, and the peer its certificate. */
+/** Replaces this cluster's certificate authority, and makes the peer trust the new one. */
 export async function rotate(here: Side, other: Connection | undefined, flags: WaitFlags): Promise<void> {
   const { client, namespace } = here;
   await existing(here);
@@ -107,7 +107,7 @@ export async function rotate(here: Side, other: Connection | undefined, flags: W
   if (other !== undefined && partner === undefined)
     throw new QuorateError("OtherCluster", `the other site has no ClusterPeer that trusts this one; run "peer pair"`);
   const there = other && partner && { ...other, name: partner.metadata.name };
-  // Without the right to finish, the sites would stay apart.
+  // Check the permissions at the peer first: a half-finished rotation would leave the sites disconnected.
   if (there !== undefined) {
     await check(there, {}, true);
     await there.client.mergePatch(CLUSTERS, (await clusterOf(there)).metadata, {}, AS_PLUGIN);
@@ -158,7 +158,7 @@ function storageType({ spec }: Cluster, name: string, site: string): string {
 }
 
 /**
- * Changes nothing. The API server checks the fields and the user's rights.
+ * Validates a ClusterPeer change without making it. A server-side dry run checks the fields and permissions.
  * @throws QuorateError OtherCluster, Usage; ApiError
  */
 async function check(side: Side, wanted: Wanted, mayReplace = false): Promise<void> {
@@ -190,13 +190,13 @@ function draftOf({ namespace, name }: Side, wanted: Wanted): ClusterPeer {
 async function put(side: Side, spec: Wanted): Promise<void> {
   const { client, namespace, name } = side;
   const before = await find(side);
-  // First, because the spec forgets the roots that it loses.
+  // Record revocations first, because the removed roots cannot be read from the spec afterwards.
   if (spec.trustRoots !== undefined) await recordTrust(side, before?.spec.trustRoots ?? [], spec.trustRoots);
   if (before === undefined) await client.create(CLUSTER_PEERS, draftOf(side, spec), AS_PLUGIN);
   else await client.mergePatch(CLUSTER_PEERS, { namespace, name }, { spec }, AS_PLUGIN);
 }
 
-/** Revokes the roots that a peer loses, so that an older manifest cannot restore them, and reinstates those it gets. */
+/** Marks a peer's removed trust roots as revoked, so an old manifest cannot restore them, and unmarks the new ones. */
 async function recordTrust(side: Side, before: readonly string[], after: readonly string[]): Promise<void> {
   const { metadata } = await clusterOf(side);
   const wanted = new Map<string, string | undefined>();
@@ -222,15 +222,15 @@ async function existing(side: Side): Promise<ClusterPeer> {
   return peer;
 }
 
-/** Undefined while the cluster has no ClusterPeer. */
+/** This cluster's own CA certificates, from any ClusterPeer's status. Undefined while it has no ClusterPeer. */
 async function publishedRoots({ client, namespace }: Connection): Promise<string[] | undefined> {
   const { items } = await client.list(CLUSTER_PEERS, { namespace });
   return items.find(({ status }) => status?.localTrustRoots)?.status?.localTrustRoots;
 }
 
 /**
- * The ClusterPeer at the other site that stands for this one. A rotation or a revocation breaks only one direction of
- * their trust.
+ * Finds the other site's ClusterPeer for this site. Trust in either direction identifies it, because a rotation or a
+ * revocation breaks only one direction.
  */
 async function partnerOf(here: Side, { client, namespace }: Connection): Promise<ClusterPeer | undefined> {
   const ours = await find(here);

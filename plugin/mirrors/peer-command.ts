@@ -123,7 +123,7 @@ function otherSite(here: Connection, flags: PeerFlags, command: Command): Connec
   });
 }
 
-/** For an option that takes commas, and may be repeated. */
+/** Returns a parser for a repeatable option with comma-separated values. */
 function listOf<T>(parse: (text: string) => T): (text: string, before?: readonly T[]) => T[] {
   return (text, before = []) => [...before, ...text.split(",").filter(Boolean).map(parse)];
 }

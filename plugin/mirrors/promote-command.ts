@@ -85,7 +85,7 @@ async function promote(at: Connection, names: readonly string[], flags: PromoteF
   if (flags.wait) await follow(at, name, flags);
 }
 
-/** Without those whose primary this site is beyond doubt. */
+/** The GuestMirrors that the arguments select, except those for which this site is already the undisputed primary. */
 async function chosen({ client, namespace }: Connection, names: readonly string[], { mirror }: PromoteFlags) {
   const { items } = await client.list(GUEST_MIRRORS, { namespace });
   const known = new Set(items.map(({ metadata }) => metadata.name));
@@ -103,7 +103,7 @@ async function chosen({ client, namespace }: Connection, names: readonly string[
   return meant.filter((guest) => guest.status?.phase !== "Active" || DOUBTS.has(findCondition(guest, "Ready")?.reason));
 }
 
-/** @throws QuorateError Usage, with what the person has to decide on */
+/** Requires the confirmation flags of an unplanned promotion. @throws QuorateError Usage, explaining the risk */
 function requireConfirmation(guests: readonly GuestMirror[], { confirmOff, acceptDataAge }: PromoteFlags): void {
   const peers = [...new Set(guests.map(({ spec }) => spec.peerName))];
   if (peers.length > 1)

@@ -1,9 +1,9 @@
-/** What one site hands the other to be paired with it. It holds no secret. Pure. */
+/** The pairing token that two sites exchange: CA certificates and addresses, but no secret. Pure. */
 import { X509Certificate } from "node:crypto";
 import { usageError } from "../shared/failures.ts";
 
 export interface Token {
-  /** PEM. */
+  /** The site's CA certificates, in PEM format. */
   readonly trustRoots: readonly string[];
   readonly addresses: readonly string[];
 }

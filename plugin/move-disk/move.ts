@@ -24,12 +24,12 @@ import { requireAgent, type Waiter, waitForObject } from "../shared/waiting.ts";
 import { chosenVolumes, type MovePlan, type MoveRequest, planMove, requireStorage, type Surroundings } from "./plan.ts";
 
 export interface Order extends MoveRequest {
-  /** Absent: all guests. */
+  /** The guest whose volumes move; absent means all guests. */
   readonly guest?: string | undefined;
   readonly wait: boolean;
 }
 
-/** For so long after an edit, the agent may repeat the failure of the previous spec. */
+/** For this long after an edit, the agent may still report the failure of the previous spec. */
 const STALE_MS = 10_000;
 
 /** With `wait`, one guest moves at a time, which spares the storages. Nothing is written if any move is refused. */
@@ -55,7 +55,7 @@ export async function moveDisks(at: Connection, order: Order, waiter: Waiter, te
     waiter.printer.line(`before you remove ${order.from}, repeat this command: it lists what remains there`);
 }
 
-/** No move takes along removed volumes, their copies, or recovery points. */
+/** Lists what stays on the source storage: removed volumes, their copies, and recovery points are never moved. */
 async function showRemains({ client, namespace }: Connection, { from, guest }: Order, { printer, clock }: Waiter) {
   const [inventories, guests] = await Promise.all([
     client.list(DISK_INVENTORIES, { namespace }),
@@ -149,7 +149,7 @@ function follow(
     const lost = volumes.find((one) => (targetOf(one) ?? storageOf(one)) !== to);
     if (lost !== undefined)
       throw new QuorateError("Aborted", `${name}: the move of volume "${lost}" was cancelled by a change of the spec`);
-    // A move that was reverted at once may not be listed yet.
+    // A move that was cancelled immediately may not be in `status.volumeMoves` yet.
     const { status, observedGeneration } = findCondition(guest, VOLUMES_MOVED) ?? {};
     const isStale = status === "False" && observedGeneration !== guest.metadata.generation;
     const left = volumes.filter(

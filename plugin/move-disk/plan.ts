@@ -1,4 +1,4 @@
-/** Which volumes `move-disk` means, and the edit that moves them. Pure. */
+/** Selects the volumes for `move-disk`, and computes the spec patch that moves them. Pure. */
 import {
   type Cluster,
   type Guest,
@@ -10,7 +10,7 @@ import {
 } from "../../crds/index.ts";
 import { QuorateError } from "../../lib/errors.ts";
 
-/** It has `volume` or `from`. */
+/** Selects one `volume`, or all volumes on the storage `from`, to move to the storage `to`. */
 export interface MoveRequest {
   readonly volume?: string | undefined;
   readonly from?: string | undefined;
@@ -20,7 +20,7 @@ export interface MoveRequest {
 export interface Surroundings {
   readonly cluster: Cluster;
   readonly jobs: readonly ReplicationJob[];
-  /** Names of guests. */
+  /** The names of the guests that are mirrored to a peer. */
   readonly mirrored: ReadonlySet<string>;
 }
 
@@ -29,7 +29,7 @@ export interface MovePlan {
   readonly patch: object;
   /** The volumes that are not on the target yet, with the UEFI variables and the TPM's state if these follow. */
   readonly moving: readonly string[];
-  /** The volumes that are on the target, and were to leave it. */
+  /** The volumes that are already on the target storage, and whose pending move away from it is cancelled. */
   readonly cancelled: readonly string[];
 }
 
@@ -40,7 +40,7 @@ export function requireStorage({ spec: { storages = [] } }: Cluster, name: strin
   throw refusal("StorageNotFound", `the Cluster has no storage "${name}"; it has: ${known}`);
 }
 
-/** `from` includes volumes that would arrive there, and those that an earlier call has sent to the same target. */
+/** The selected volumes. `from` includes volumes moving to that storage, and those already moving from it to `to`. */
 export function chosenVolumes(guest: Guest, { volume, from, to }: MoveRequest): string[] {
   const placed = placedVolumes(guest);
   return (guest.spec.volumes ?? [])
@@ -76,10 +76,10 @@ export function planMove(guest: Guest, request: MoveRequest, { cluster, jobs, mi
   const own = { cluster, jobs: jobs.filter(({ spec }) => spec.guestName === name), isMirrored: mirrored.has(name) };
   const [why] = moves.flatMap((move) => whyNotMovable(guest, move, own) ?? []);
   if (why !== undefined) throw refusal(why.reason, `${name}: ${why.message}`);
-  // The templates controller would put an override back.
+  // Update template overrides too, or the templates controller would restore the old storage.
   const overrides = guest.spec.template?.overrides?.volumes ?? [];
   const template = overrides.some(isChanged) && { template: { overrides: { volumes: retarget(overrides) } } };
-  // The status also has a move that was reverted a moment ago.
+  // The status still lists a move that was just cancelled in the spec.
   const begun = [...volumeMoves(guest), ...(guest.status?.volumeMoves ?? [])];
   const moving = moves.map((move) => move.name);
   const cancelled = chosen.filter(

@@ -30,7 +30,7 @@ export function addNotify(top: Command): void {
   ).action(withConnection(test));
 }
 
-/** The controllers send it, so the test covers their rights and their network. */
+/** Has the controllers send a test notification, so that their permissions and network path are tested too. */
 async function test(connection: Connection, only: string | undefined, flags: WaitFlags): Promise<void> {
   const { client, namespace } = connection;
   const { metadata, spec } = await findCluster(client, namespace);

@@ -1,4 +1,4 @@
-/** What a rolling reboot waits for. Each function says what is still missing, or returns undefined. Pure. */
+/** The conditions of a rolling reboot. Each check returns a message on what is missing, or undefined. Pure. */
 import { remainingOn, remainingText } from "../../controllers/drain/index.ts";
 import {
   type ClusterNode,
@@ -43,7 +43,7 @@ export function etcdRisk(view: ClusterView, name: string): string | undefined {
   return whyEtcdNeeds(name, { ...view, wallMs: view.nowMs });
 }
 
-/** What waiting would not change. */
+/** Why the host cannot be rebooted: it is unhealthy, quorum depends on it, or a guest cannot leave it. */
 export function obstacle(view: ClusterView, name: string): string | undefined {
   const stuck = remaining(view, name).filter(({ isStuck }) => isStuck);
   const guests = stuck.length > 0 ? remainingText(stuck) : undefined;
@@ -62,7 +62,7 @@ export function untilBack(view: ClusterView, name: string, before: ClusterView):
   if (node.status?.agent?.bootId === old.status?.agent?.bootId) return "it has not booted again";
   const good = ["LinksHealthy", "StoragesAvailable", "Ready"].filter((type) => whyFalse(old, type) === undefined);
   const [votes = 0, votesBefore = 0] = [view, before].map(({ cluster }) => cluster.status?.quorum?.totalVotes);
-  // The conditions of the controllers may still be those of the boot before. This is the new agent's own report.
+  // The controllers' conditions may predate the reboot, so check the restarted agent's own report.
   if (node.status?.corosync?.quorate !== true) return "its corosync has no quorum";
   const lacksVotes = votes < votesBefore ? `the cluster has ${votes} of its ${votesBefore} votes` : undefined;
   const lacksEtcd = servesApi(before, name) && !servesApi(view, name) ? "its API server or etcd is down" : undefined;
@@ -86,7 +86,7 @@ export function jobsTo({ jobs, guests }: ClusterView, name: string): Replication
 
 const MOVING = new Set<HAState | undefined>(["Migrate", "Relocate", "RequestStartBalance", "RequestStart", "Starting"]);
 
-/** After the maintenance: the host takes guests again, and those that return have arrived. */
+/** What is still pending after maintenance, until the node is online and its returning guests have arrived. */
 export function untilSettled(view: ClusterView, name: string): string | undefined {
   const node = nodeIn(view, name);
   if (!wantsMaintenance(node) && node.status?.state !== "Online") return "the maintenance has not ended";

@@ -30,7 +30,7 @@ async function reboot(at: Connection, given: readonly string[], options: Selecti
   await warnOfPauses(at, names);
   const interrupt = new AbortController();
   const { signal } = interrupt;
-  // The request is withdrawn before the command ends.
+  // Handle signals, so that the reboot request is withdrawn before the command exits.
   for (const name of ["SIGINT", "SIGTERM"] as const) process.once(name, () => interrupt.abort());
   try {
     await rebootHosts(names, { ...waiterOf(options), beganMs: undefined, client, namespace, signal });

@@ -1,4 +1,4 @@
-/** Reboots one host: maintenance, reboot, health, copies, end of the maintenance. */
+/** Reboots hosts in turn: starts maintenance, reboots, waits for health and current copies, and ends maintenance. */
 
 import { CLUSTER_NODES, REBOOT_ANNOTATION } from "../../crds/index.ts";
 import type { KubeApi } from "../../kube/index.ts";
@@ -11,15 +11,15 @@ import { AS_PLUGIN } from "../shared/field-manager.ts";
 import { type Waiter, waitFor } from "../shared/waiting.ts";
 import { etcdRisk, jobsTo, nodeIn, obstacle, quorumRisk, untilBack, untilEmpty, untilSettled } from "./checks.ts";
 
-/** Its timeout is for each step. */
+/** The context of a rolling reboot. The timeout applies to each step separately. */
 export interface Rebooting extends Waiter {
   readonly client: Pick<KubeApi, "get" | "list" | "mergePatch">;
   readonly namespace: string;
 }
 
-/** An agent drops a request that is a minute old. */
+/** How long to wait for the host to go down. An agent ignores a reboot request that is over a minute old. */
 const GOES_DOWN_MS = 180_000;
-/** A run that was asked for may have failed, as while the host's transfer server was starting. */
+/** The delay before retrying a replication run, which can fail while the rebooted host's transfer server starts. */
 const RUN_AGAIN_MS = 15_000;
 
 /**
@@ -48,7 +48,7 @@ async function rebootHost(name: string, rebooting: Rebooting): Promise<void> {
   const { client, namespace, clock, printer } = rebooting;
   const beganMs = clock.elapsedMs();
   const first = await step(name, "the cluster", (view) => obstacle(view, name) ?? etcdRisk(view, name), rebooting);
-  // No agent takes this for a request. It fails for a user who may set maintenance, but may not reboot.
+  // Test the permission to reboot before starting maintenance. Agents ignore the value "pending".
   await annotate(name, "pending", rebooting);
   const wasActive = nodeIn(first, name).spec.availability === "Active";
   try {
@@ -80,7 +80,7 @@ async function rebootHost(name: string, rebooting: Rebooting): Promise<void> {
 async function restart(name: string, before: ClusterView, rebooting: Rebooting): Promise<void> {
   const { namespace, timeout, printer } = rebooting;
   const bootId = nodeIn(before, name).status?.agent?.bootId;
-  // The time of the host's own clock, by which its agent tells whether the request is fresh.
+  // Use the host's own clock, by which its agent judges whether the request is fresh.
   const hostTime = leaseOfNode(before, name)?.spec?.renewTime ?? new Date(before.nowMs).toISOString();
   await annotate(name, `${bootId}/${hostTime}`, rebooting);
   printer.line(`${name}: rebooting`);
@@ -96,7 +96,7 @@ async function restart(name: string, before: ClusterView, rebooting: Rebooting):
   await step(name, "it to come back", (view) => untilBack(view, name, before), rebooting);
 }
 
-/** Until its copies are current, a failover to the host would lose what was written while it was down. */
+/** Runs the replication jobs to the rebooted host, so that a failover to it does not lose the writes it missed. */
 async function refreshCopies(name: string, rebooting: Rebooting): Promise<void> {
   const { client, namespace, clock } = rebooting;
   const asked = new Map<string, { runNow: string | undefined; atMs: number }>();
@@ -122,7 +122,7 @@ async function annotate(name: string, value: string | null, { client, namespace 
   await client.mergePatch(CLUSTER_NODES, { namespace, name }, change, AS_PLUGIN);
 }
 
-/** The API server may run on the host that reboots. The wait outlasts that. */
+/** Polls until `missing` returns undefined. It tolerates an outage of an API server on the rebooting host. */
 async function step(
   name: string,
   what: string,

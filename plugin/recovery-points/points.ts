@@ -51,7 +51,7 @@ export async function ask(at: PointAt, spec: Partial<RecoveryPointSpec>): Promis
   return point;
 }
 
-/** As `ask`, without the wait. */
+/** Changes the spec of a RecoveryPoint whose agent is available, without waiting for the result. */
 export async function request(at: PointAt, spec: Partial<RecoveryPointSpec>): Promise<RecoveryPoint> {
   const { client, namespace, name } = at;
   const before = await client.get(RECOVERY_POINTS, { namespace, name });
@@ -60,7 +60,7 @@ export async function request(at: PointAt, spec: Partial<RecoveryPointSpec>): Pr
   return setSpec(at, spec);
 }
 
-/** The request is withdrawn afterwards, whatever its result. @returns the agent's message @throws as `ask` */
+/** Makes the recovery point its guest's disk, then withdraws the request. @returns the agent's message */
 export async function promote(at: PointAt): Promise<string> {
   await ask(at, { state: "Inspected" });
   try {
@@ -114,7 +114,7 @@ export async function pointsOfCopy(
   );
 }
 
-/** Waits for nobody, so it also works while the node is unreachable. */
+/** Patches the RecoveryPoint without checking its agent, so it also works while the node is unreachable. */
 export function setSpec(
   { client, namespace, name }: PointAt,
   spec: Partial<RecoveryPointSpec>,

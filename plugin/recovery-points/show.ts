@@ -31,7 +31,7 @@ export function showPoints(points: readonly RecoveryPoint[], nowMs: number, styl
   return `${table(headings, rows, style)}\n`;
 }
 
-/** Of a point that is inspected or compared. */
+/** Renders the paths and changed ranges of a recovery point that was opened by `inspect` or `diff`. */
 export function showOpenPoint({ metadata: { name, namespace }, spec, status = {} }: RecoveryPoint): string {
   const { path, basePath, difference } = status;
   const ranges = difference?.ranges ?? [];

@@ -19,8 +19,8 @@ export async function getJob(client: Pick<KubeApi, "get">, namespace: string, na
 }
 
 /**
- * Asks for a run now, whatever the schedule says.
- * @returns the job as asked
+ * Requests an immediate run, regardless of the schedule.
+ * @returns the patched job
  * @throws QuorateError ReplicationJobNotFound
  */
 export async function runJob(client: Api, namespace: string, name: string, clock: Clock): Promise<ReplicationJob> {
@@ -69,7 +69,7 @@ export async function followJob(
   ended(last, printer);
 }
 
-/** What the run may be waiting for. */
+/** Describes the operation that holds the guest's lock, which a queued run may be waiting for. */
 async function lockHolder(client: Pick<KubeApi, "get">, { metadata, spec }: ReplicationJob) {
   const { namespace = "" } = metadata;
   const guest = await client.get(GUESTS, { namespace, name: spec.guestName }).catch(() => undefined);

@@ -4,7 +4,6 @@ import type { JobReport } from "../reports/status.ts";
 import { bytes, duration } from "../shared/age.ts";
 import type { Style } from "../shared/palette.ts";
 
-/** All jobs of the cluster. */
 export function showJobs(jobs: readonly JobReport[], nowMs: number, style: Style): string {
   if (jobs.length === 0) return "there is no ReplicationJob; apply one, named <guest>.<target>\n";
   return `${jobTable(jobs, nowMs, style)}\n`;

@@ -2,7 +2,7 @@ import { findCondition, findProblems, type Problem } from "../../crds/index.ts";
 import { duration } from "../shared/age.ts";
 import { type ClusterView, leaseOfNode, type Safeguard } from "../shared/cluster-view.ts";
 
-/** Controllers that run have called a silent agent lost long before. */
+/** A Lease age by which running controllers would long have marked the agent as lost. */
 const UNNOTICED_MS = 30_000;
 
 export function problemsIn(view: ClusterView, safeguards: readonly Safeguard[]): Problem[] {
@@ -11,8 +11,8 @@ export function problemsIn(view: ClusterView, safeguards: readonly Safeguard[]):
 }
 
 /**
- * A warning when nobody keeps the status true, as when the controllers went off with the hosts. It shows by agents that
- * are called ready, and are all silent.
+ * Warns that the status is stale, as when the controllers lost power with the hosts. The sign is that all agents marked
+ * as ready have stopped renewing their Leases.
  */
 export function outOfDate(view: ClusterView): string | undefined {
   const silences = view.nodes

@@ -1,4 +1,4 @@
-/** Peers and mirrored guests as data, for the tables, the page and `-o json`. */
+/** The reports on peers and mirrored guests, for tables, the web UI and `-o json`. */
 import {
   CLUSTER_PEERS,
   type ClusterPeer,
@@ -15,34 +15,34 @@ import { listIfServed, type Reader, type Safeguard } from "../shared/cluster-vie
 export interface PeerReport {
   readonly name: string;
   readonly connected: boolean | undefined;
-  /** Empty: only the peer opens connections. */
+  /** The addresses at which this site reaches the peer. If empty, only the peer opens connections. */
   readonly addresses: readonly string[];
   /** SHA-256 of each trust root. */
   readonly fingerprints: readonly string[];
   readonly guests: number;
   readonly lastContactTime: string | undefined;
-  /** Why it is not connected, or what was refused last. */
+  /** Why the peer is not connected or, if it is, the last refusal that a node reported. */
   readonly message: string | undefined;
 }
 
 export interface GuestMirrorReport {
-  /** Of the guest. */
+  /** The guest's name. */
   readonly name: string;
   readonly mirrorName: string | undefined;
   readonly peerName: string;
-  /** Of this site: Primary or Standby. */
+  /** This site's role: Primary or Standby. */
   readonly role: string | undefined;
   readonly phase: string | undefined;
   readonly epoch: number | undefined;
   readonly schedule: string | undefined;
-  /** In place of the schedule. */
+  /** A fixed interval between runs, which replaces the schedule. */
   readonly intervalSeconds: number | undefined;
-  /** Of the standby's copy. Missing: there is none. */
+  /** The time of the data in the standby's copy; undefined if it has no copy. */
   readonly dataTime: string | undefined;
-  /** False: it is older than the schedule allows. */
+  /** False if the standby's copy is older than the schedule allows. */
   readonly fresh: boolean | undefined;
   readonly ready: boolean | undefined;
-  /** Why it is not ready. */
+  /** Why the GuestMirror is not ready. */
   readonly reason: string | undefined;
   readonly message: string | undefined;
 }

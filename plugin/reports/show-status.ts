@@ -134,12 +134,12 @@ function guestTable(guests: readonly GuestReport[], nowMs: number, style: Style)
   return table(headings, rows, style);
 }
 
-/** While it moves: from where to where. */
+/** The guest's node, or `source → target` during a move. */
 function placeOf({ nodeName = "", targetNodeName }: GuestReport): string {
   return targetNodeName === undefined ? nodeName : `${nodeName} → ${targetNodeName}`;
 }
 
-/** The jobs with the age of what the target has. */
+/** Renders the table of replication jobs, with the age of each copy. */
 export function jobTable(jobs: readonly JobReport[], nowMs: number, style: Style): string {
   const { colours } = style;
   if (jobs.length === 0) return "";
@@ -168,7 +168,7 @@ function dataAge({ lastSyncTime, fresh, inSync }: JobReport, nowMs: number, colo
   return { text: age, paint: fresh === false ? colours.bad : (text) => text };
 }
 
-/** Conditions of one object that say the same are one line. */
+/** Renders the problems. Conditions of one object with the same reason and message share a line. */
 function problemLines(problems: readonly ProblemReport[], { colours }: Style): string {
   const lines = new Map<string, string[]>();
   for (const { kind, name, type, status, reason, message } of problems) {

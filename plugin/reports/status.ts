@@ -21,9 +21,8 @@ import { outOfDate, problemsIn } from "./attention.ts";
 import { type GuestMirrorReport, mirrorReports, type PeerReport, peerReports, whyHeld } from "./mirrors.ts";
 
 /**
- * What the views show, as data. The tables for people and `-o json` for programs are made of it, and
- * docs/reference/cli.md describes it. What is missing is not known, or there is none. Scripts rely on these fields: add
- * some, but never rename one.
+ * The data behind the status tables and `-o json`, described in docs/reference/cli.md. An undefined field is unknown or
+ * not applicable. Scripts rely on these fields: add new ones, but never rename one.
  */
 export interface StatusReport {
   readonly cluster: ClusterReport;
@@ -38,11 +37,11 @@ export interface StatusReport {
 export interface ClusterReport {
   readonly name: string;
   readonly namespace: string;
-  /** Why nothing in the report can be believed. */
+  /** Why the whole report is stale; undefined if it is current. */
   readonly outOfDate: string | undefined;
   readonly quorate: boolean | undefined;
   readonly votes: { readonly present: number; readonly expected: number; readonly needed: number } | undefined;
-  /** Of the vote count, such as Qdevice. */
+  /** Corosync's quorum flags, such as Qdevice. */
   readonly flags: readonly string[];
   /** Reason of the condition Armed: Armed, Idle, Disarmed and others. */
   readonly ha: string | undefined;
@@ -50,13 +49,13 @@ export interface ClusterReport {
   readonly config:
     | { readonly version: number; readonly inSync: boolean; readonly message: string | undefined }
     | undefined;
-  /** How corosync sends and encrypts. */
+  /** Corosync's transport and encryption settings. */
   readonly transport: { readonly name: string; readonly cipher: string; readonly hash: string } | undefined;
   /** A change of the configuration that is under way. */
   readonly rollout:
     | { readonly step: string; readonly nodeName: string | undefined; readonly reason: string | undefined }
     | undefined;
-  /** Time from a cut to the order to start the guests elsewhere, if reports and writes are prompt. */
+  /** The time from a host's isolation to the order to start its guests elsewhere, if reports and writes are prompt. */
   readonly recoveryBoundMilliseconds: number | undefined;
   readonly ringId: string | undefined;
 }
@@ -65,14 +64,14 @@ export interface NodeReport {
   readonly name: string;
   readonly nodeId: number | undefined;
   readonly votes: number;
-  /** For HA. Missing: it has not joined. */
+  /** The node's HA state; undefined if it has not joined. */
   readonly state: string | undefined;
-  /** What is asked for: Active or Maintenance. */
+  /** The requested availability: Active or Maintenance. */
   readonly availability: string;
   readonly member: boolean | undefined;
-  /** Guests that are bound to it. */
+  /** The number of guests bound to the node. */
   readonly guests: number;
-  /** On the links, in their order. */
+  /** The node's corosync addresses, in link order. */
   readonly addresses: readonly string[];
   /** Links that reach every other member, such as 2/2. */
   readonly linksUp: string | undefined;
@@ -87,12 +86,12 @@ export interface NodeReport {
     readonly version: string | undefined;
     /** DaemonSet or SystemdUnit. */
     readonly runsAs: string | undefined;
-    /** Of its HA part: Idle, Active and others. */
+    /** The mode of the agent's local resource manager, such as Idle or Active. */
     readonly mode: string | undefined;
     readonly ready: boolean | undefined;
-    /** Why it is ready, or is not. */
+    /** The reason of the condition AgentReady. */
     readonly reason: string | undefined;
-    /** When it last renewed the Lease of the node. Missing also when you may not read Leases. */
+    /** When the agent last renewed the node's Lease. Also undefined if the user may not read Leases. */
     readonly renewTime: string | undefined;
   };
   readonly watchdog: { readonly armed: boolean | undefined; readonly summary: string | undefined };
@@ -102,24 +101,24 @@ export interface NodeReport {
 
 export interface GuestReport {
   readonly name: string;
-  /** False: only its HAResource is there. */
+  /** False if there is an HAResource of this name, but no Guest. */
   readonly exists: boolean;
   readonly vmid: number | undefined;
   readonly kind: string | undefined;
   readonly state: string | undefined;
-  /** Since when nobody has confirmed its state, because its host is lost. Missing: it is known. */
+  /** Since when the guest's state is unconfirmed because its host is lost; undefined while it is confirmed. */
   readonly unconfirmedSince: string | undefined;
   readonly nodeName: string | undefined;
   readonly addresses: readonly string[] | undefined;
-  /** Where it moves. */
+  /** The node that the guest is moving to. */
   readonly targetNodeName: string | undefined;
-  /** Missing: it is not under HA. */
+  /** The guest's HA state; undefined if it is not under HA. */
   readonly ha:
     | { readonly requestedState: string; readonly state: string; readonly lastTransitionTime: string | undefined }
     | undefined;
-  /** Whether it runs while it is not under HA. */
+  /** The Guest's `spec.runStrategy`, which decides whether it runs while it is not under HA. */
   readonly runStrategy: string | undefined;
-  /** Why it is not Ready. Missing: it is. */
+  /** Why the guest is not Ready; undefined if it is, or if the reason only repeats its state. */
   readonly reason: string | undefined;
   readonly message: string | undefined;
 }
@@ -131,14 +130,14 @@ export interface JobReport {
   readonly sourceNodeName: string | undefined;
   readonly targetNodeName: string;
   readonly schedule: string;
-  /** In place of the schedule. */
+  /** A fixed interval between runs, which replaces the schedule. */
   readonly intervalSeconds: number | undefined;
   readonly state: string | undefined;
-  /** Of the data that the target has. Missing: it has none. */
+  /** The time of the data in the target's copy; undefined if it has no copy. */
   readonly lastSyncTime: string | undefined;
-  /** False: they are older than the schedule allows. */
+  /** False if the copy is older than the schedule allows. */
   readonly fresh: boolean | undefined;
-  /** Of a synchronous job: a failover would lose nothing. */
+  /** Whether a failover would lose no writes. Set only for synchronous jobs. */
   readonly inSync?: boolean;
   readonly nextSyncTime: string | undefined;
   readonly message: string | undefined;
@@ -151,7 +150,7 @@ export interface LogReport {
   readonly lastRun: ReplicationRun | undefined;
 }
 
-/** A condition that is not as it should be. */
+/** An unhealthy condition, with the object that has it. */
 export interface ProblemReport extends Pick<Condition, "type" | "status" | "reason" | "message"> {
   readonly kind: string;
   readonly name: string;
@@ -267,7 +266,7 @@ function problemsOf(node: ClusterNode): string[] {
   ];
 }
 
-/** When the agent last renewed its Lease. Nothing when the last to write it was no agent of the node. */
+/** When the agent last renewed its Lease; undefined if the node's agent does not hold the Lease. */
 function renewTime(view: ClusterView, node: string): string | undefined {
   const { holderIdentity, renewTime } = leaseOfNode(view, node)?.spec ?? {};
   return holderIdentity?.startsWith(`${node}/`) === true ? renewTime : undefined;
@@ -275,7 +274,7 @@ function renewTime(view: ClusterView, node: string): string | undefined {
 
 const LOST_WATCHDOG = { armed: undefined, summary: undefined };
 
-/** Nobody hears its host. What its agent said last need not hold any more. */
+/** Whether the node has neither a live agent nor corosync membership, so that its last report may be stale. */
 function isLost(node: ClusterNode): boolean {
   return findCondition(node, "AgentReady")?.status === "False" && findCondition(node, "Member")?.status !== "True";
 }
@@ -331,7 +330,7 @@ function syncMessage(job: ReplicationJob): string | undefined {
   return status === "False" && !suspend ? `not in sync: ${message}` : undefined;
 }
 
-/** After a move, the target holds the guest's former disks before the reversed job has run. */
+/** The data time of the disks that a guest left on the job's target, for use until the reversed job has run. */
 function formerDisksTime({ spec, status }: ReplicationJob, view: ClusterView): string | undefined {
   const target = status?.targetNodeName ?? spec.targetNodeName;
   const guest = view.guests.find(({ metadata }) => metadata.name === spec.guestName);
@@ -379,7 +378,7 @@ function jobMessage(job: ReplicationJob): string | undefined {
   return `${tries}${[reason, message].filter((text) => text !== undefined).join(": ")}`;
 }
 
-/** Whether a condition is true. Nothing when that is not known. */
+/** Whether a condition is true; undefined if it is absent or Unknown. */
 function holds(object: Parameters<typeof findCondition>[0], type: string): boolean | undefined {
   const status = findCondition(object, type)?.status;
   return status === "True" ? true : status === "False" ? false : undefined;

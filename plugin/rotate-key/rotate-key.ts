@@ -6,8 +6,8 @@ import { AS_PLUGIN } from "../shared/field-manager.ts";
 type Api = Pick<KubeApi, "get" | "list" | "mergePatch">;
 
 /**
- * Asks for a new key of corosync. The members change to it without a loss of quorum.
- * @returns what happens now, in words
+ * Requests a new corosync key. The members switch to it without losing quorum.
+ * @returns the message for the user
  * @throws QuorateError NoCluster
  */
 export async function rotateKey(client: Api, namespace: string): Promise<string> {

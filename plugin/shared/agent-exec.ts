@@ -33,7 +33,7 @@ export function execInAgent(
           : stderr.trim() || `no answer within ${limits.timeout / 1000} s`;
       resolve({ stdout, stderr, failure: error === null ? undefined : cause });
     });
-    // A command that ends early closes its input. Its exit code has the cause.
+    // Ignore EPIPE from a command that exits early; the callback above reports its failure.
     child.stdin?.on("error", () => undefined).end(input);
   });
 }

@@ -7,9 +7,9 @@ type Api = Pick<KubeApi, "list" | "readText">;
 export const AGENTS = "app.kubernetes.io/name=quorate,app.kubernetes.io/component=agent";
 
 /**
- * The whole logs of a job's runs, oldest first, from the log of the agent that sends. A job that has changed its
- * direction has earlier runs in the logs of other agents.
- * @throws QuorateError LogNotFound when that agent is no pod, or no run is in its log any more
+ * The full logs of a job's runs, oldest first, from the source agent's pod log. Runs from before the job reversed its
+ * direction are in another agent's log, and are not included.
+ * @throws QuorateError LogNotFound if that agent is not a pod, or its log has no run of the job
  */
 export async function runsInAgentLog(client: Api, job: ReplicationJob): Promise<readonly string[]> {
   const { name, namespace } = job.metadata;
@@ -34,7 +34,7 @@ function logOf(client: Api, { metadata }: Pod): Promise<string> {
   return client.readText(path, { timeoutMs: 60_000 });
 }
 
-/** The log of a run of this job, if the line of the agent's log tells of one. */
+/** Extracts the run log from one JSON line of an agent's log; empty unless the line records a run of this job. */
 function runIn(line: string, job: string, namespace: string | undefined): readonly string[] {
   if (!line.includes(`"run":[`)) return [];
   try {

@@ -68,7 +68,7 @@ export interface ClusterView {
   readonly groups: readonly ResolvedGroup[];
   readonly rules: readonly ResolvedRule[];
   readonly jobs: readonly ReplicationJob[];
-  /** Empty when the user may not read them, or the cluster has no such kind. */
+  /** Empty if the user may not read DiskInventories, or their CRD is not installed. */
   readonly inventories: readonly DiskInventory[];
   readonly migrations: readonly Migration[];
   /** Undefined when the user may not read Leases. */
@@ -112,14 +112,14 @@ export async function readCluster(client: Reader, namespace: string, nowMs: numb
 }
 
 /**
- * The Cluster of a namespace. Of several, the one that the hosts follow, else the oldest.
+ * The Cluster of a namespace. If there are several: the owner of the published configuration, or else the oldest.
  * @throws QuorateError NoCluster
  */
 export async function findCluster(client: Reader, namespace: string): Promise<Cluster> {
   const { items } = await client.list(CLUSTERS, { namespace });
   const published = await publishedFor(client, namespace);
   const continued = theCluster(items, published);
-  // A Cluster that no host follows is shown, too. Its conditions say so.
+  // Fall back to a Cluster that has not adopted the hosts; its conditions explain that.
   const cluster = continued ?? theCluster(items, undefined);
   if (cluster !== undefined) return cluster;
   const elsewhere = await namespacesWithClusters(client);
@@ -132,7 +132,7 @@ export async function findCluster(client: Reader, namespace: string): Promise<Cl
   throw new QuorateError("NoCluster", `namespace "${namespace}" holds no Cluster; ${hint}`);
 }
 
-/** The uid of the Cluster that the hosts follow. Undefined if it is not known, or if the user may not read it. */
+/** The uid of the Cluster that owns the published corosync configuration; undefined if absent or not readable. */
 async function publishedFor(client: Reader, namespace: string): Promise<string | undefined> {
   const maps = await ifAllowed(async () => (await client.list(CONFIG_MAPS, { namespace })).items);
   return maps?.find(({ metadata }) => metadata.name === COROSYNC_CONFIG)?.data?.[CLUSTER_UID];
@@ -144,7 +144,7 @@ async function namespacesWithClusters(client: Reader): Promise<string[] | undefi
   return [...new Set(clusters.items.map(({ metadata }) => metadata.namespace ?? ""))].sort();
 }
 
-/** What protects the data of guests besides replication jobs, and can fail unnoticed. */
+/** The data protection objects, other than replication jobs, whose failures could otherwise go unnoticed. */
 export type Safeguard =
   | BackupStore
   | BackupPolicy
@@ -173,7 +173,7 @@ export async function readSafeguards(client: Reader, namespace: string): Promise
   return (await Promise.all(types.map((type) => listIfServed<Safeguard>(client, type, namespace)))).flatMap(byName);
 }
 
-/** None when the user may not read them, or the cluster is older than the plugin and has no such kind. */
+/** Lists objects, or returns none if the user may not read them or the cluster lacks their CRD. */
 export async function listIfServed<T extends KubeObject>(
   client: Reader,
   type: ResourceType<T>,
@@ -202,7 +202,7 @@ export async function readEvents(client: Reader, namespace: string): Promise<Eve
   return (await ifAllowed(async () => (await client.list(EVENTS, { namespace })).items)) ?? [];
 }
 
-/** When it happened last. */
+/** The time of the event's latest occurrence. */
 export function timeOfEvent({ series, eventTime, metadata }: Event): string {
   return series?.lastObservedTime ?? eventTime ?? metadata.creationTimestamp ?? "";
 }

@@ -6,10 +6,10 @@ import { harmless, makeHarmless } from "./harmless.ts";
 import type { Style } from "./palette.ts";
 import { palette, wantsColour } from "./palette.ts";
 
-/** What all commands share: the connection, the style of the terminal, and the formats for programs. */
+/** The clock that all commands use. */
 export const clock: Clock = systemClock;
 
-/** An action of commander that is given the connection first; commander adds itself as the last argument. */
+/** Wraps a commander action, passing the connection first and dropping the Command that commander appends. */
 export function withConnection<A extends unknown[]>(run: (connection: Connection, ...args: A) => Promise<void>) {
   return async (...given: unknown[]): Promise<void> => {
     const command = given.at(-1) as Command;
@@ -33,12 +33,12 @@ export function oneOf<T extends string>(...choices: readonly T[]): (value: strin
 
 type Output = "json" | "yaml" | "wide";
 
-/** Without one: tables for people. */
+/** The `--output` flag. Without it, commands print human-readable tables. */
 export interface Format {
   readonly output?: Output;
 }
 
-/** For commands that show something. */
+/** The `-o, --output` option of commands that print a report. */
 export function formatOption(formats: readonly Output[] = ["json", "yaml", "wide"]): Option {
   const wide = formats.includes("wide") ? "; wide has all columns in full" : "";
   return new Option("-o, --output <format>", `output format${wide}`).choices(formats);
@@ -51,15 +51,15 @@ export function isText({ output }: Format): boolean {
 /** Control characters that JSON leaves as they are. */
 const UNESCAPED = /[\x7f-\x9f\u202a-\u202e\u2066-\u2069]/g;
 
-/** Prints data for programs, or else the text, which must be made of these data. */
+/** Prints `data` as JSON or YAML, or else `text`, which must be rendered from `data` because only that is sanitized. */
 export function show(format: Format, data: object, text: (nowMs: number, style: Style) => string): void {
   process.stdout.write(formatted(format, data, text));
 }
 
-/** What `show` prints. */
+/** Returns the output of `show` as a string. */
 export function formatted({ output }: Format, data: object, text: (nowMs: number, style: Style) => string): string {
   if (output === undefined || output === "wide") {
-    // Before colours are added, which `print` would remove.
+    // Sanitize the data, not the rendered text, whose colours would be stripped too.
     makeHarmless(data);
     return text(clock.wallMs(), styleOf(output === "wide"));
   }
@@ -67,7 +67,7 @@ export function formatted({ output }: Format, data: object, text: (nowMs: number
     UNESCAPED,
     (one) => `\\u${one.charCodeAt(0).toString(16).padStart(4, "0")}`,
   );
-  // Through JSON, which leaves out what is not known.
+  // YAML is made from the JSON, which has dropped undefined fields.
   return harmless(output === "json" ? `${json}\n` : dump(JSON.parse(json), { lineWidth: -1, noRefs: true }));
 }
 
@@ -77,12 +77,12 @@ function styleOf(wide: boolean): Style {
   return { colours, wide, width: stdout.isTTY && !wide ? stdout.columns : undefined };
 }
 
-/** Text from objects cannot command the terminal. */
+/** Writes sanitized text to standard output, so that strings from objects cannot control the terminal. */
 export function print(text: string): void {
   process.stdout.write(harmless(text));
 }
 
-/** What went wrong for one of several objects. */
+/** Writes a sanitized line to standard error. */
 export function printProblem(problem: string): void {
   process.stderr.write(`${harmless(problem)}\n`);
 }

@@ -16,7 +16,7 @@ export interface Connection {
   readonly namespace: string;
 }
 
-/** Adds them to the program; they are accepted before and after a command's name. */
+/** Adds the kubectl connection flags, which are accepted before and after a command's name. */
 export function addConnectionFlags(program: Command): Command {
   return program
     .option("-n, --namespace <name>", "namespace of the cluster [that of the kubeconfig's context]", objectName)
@@ -32,7 +32,7 @@ export function addConnectionFlags(program: Command): Command {
 /** @throws QuorateError class user when there is no kubeconfig or it has no such context. */
 export function connectTo(flags: ConnectionFlags): Connection {
   const log = processLog("plugin");
-  // What fails is printed for people; the log is for those who ask for it.
+  // Failures are printed as messages, so the log is off unless the user enables it.
   if (process.env.QUORATE_LOG_LEVEL === undefined) log.level = "silent";
   const client = KubeClient.fromKubeconfig(flags.kubeconfig || undefined, {
     log,
@@ -52,10 +52,7 @@ export function durationOf(text: string): number {
   return Math.round(Number(match[1]) * factor);
 }
 
-/**
- * A name that goes into a URL: what no object can be called is refused before anything is asked.
- * @throws InvalidArgumentError
- */
+/** Validates an object name before it becomes part of a URL. @throws InvalidArgumentError */
 export function objectName(text: string): string {
   if (/^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$/.test(text) && text.length <= 253) return text;
   throw new InvalidArgumentError("not a name of an object; use lower-case letters, digits, dots and hyphens.");

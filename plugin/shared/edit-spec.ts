@@ -6,7 +6,7 @@ import { AS_PLUGIN } from "./field-manager.ts";
 
 const TRIES = 5;
 
-/** A merge patch replaces whole lists, so `change` gets the present Guest, and is called again after a conflict. */
+/** Patches a Guest's spec with optimistic locking, because a merge patch replaces whole lists. Retries on conflict. */
 export async function editSpec<T>(
   { client, namespace }: Connection,
   name: string,

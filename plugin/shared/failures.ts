@@ -1,13 +1,10 @@
 import { ForbiddenError, UnreachableError } from "../../kube/index.ts";
 import { type ErrorClass, QuorateError } from "../../lib/errors.ts";
 
-/**
- * Exit codes, after sysexits where there is one. `noRecord`: there is nothing to prove. `interrupted`: as shells show a
- * program that ended by Ctrl-C.
- */
+/** Exit codes, following sysexits where possible. `noRecord`: no fence is on record. `interrupted`: Ctrl-C. */
 export const EXIT = { ok: 0, failure: 1, noRecord: 2, usage: 64, interrupted: 130 } as const;
 
-/** An argument that makes no sense. @returns exit code 64 */
+/** An error for invalid arguments, which makes the plugin exit with code 64. */
 export function usageError(message: string): QuorateError {
   return new QuorateError("Usage", message);
 }
@@ -25,7 +22,7 @@ export interface Failure {
   readonly exitCode: number;
 }
 
-/** What is printed for an error, and how the program ends. */
+/** The message and exit code for an error. */
 export function failureOf(error: unknown): Failure {
   if (!(error instanceof QuorateError)) {
     const text = error instanceof Error ? (error.stack ?? error.message) : String(error);
@@ -46,7 +43,7 @@ function adviceFor(error: QuorateError): string {
     return 'You need the role "quorate-view" to read, "quorate-operator" for the daily work, and "quorate-admin" for the rest: kubectl create rolebinding NAME -n NAMESPACE --clusterrole=ROLE --user=YOU';
   if (error instanceof UnreachableError && error.status === 0)
     return "The API server does not answer: check --kubeconfig, --context and the network. Guests keep running without it.";
-  // Its message says whether the operation continues.
+  // A timeout's message already states whether the operation continues.
   if (error.reason === "NotInTime") return "";
   return CLASS_ADVICE[error.class] ?? "";
 }

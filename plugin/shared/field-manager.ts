@@ -1,2 +1,2 @@
-/** Flux reverts the changes of every field manager whose name begins with `kubectl`. */
+/** The plugin's field manager. Its name must not begin with `kubectl`, or Flux would revert its changes. */
 export const AS_PLUGIN = { fieldManager: "quorate-plugin" } as const;

@@ -6,10 +6,7 @@ const UNFINISHED = /(\x1b(\[[0-?]{0,64}[ -/]{0,4})?|\r{1,8})$/;
 /** All control characters but tab and newline, and those that reverse the direction of text. */
 const CONTROL = /[\x00-\x08\x0b-\x1f\x7f-\x9f\u202a-\u202e\u2066-\u2069]/g;
 
-/**
- * Text that cannot command a terminal, nor overwrite what is on it. Common sequences are dropped, and other control
- * characters are spelled out.
- */
+/** Sanitizes untrusted text for a terminal: drops CSI sequences, and escapes other control characters. */
 export function harmless(text: string): string {
   return text
     .replace(SEQUENCE, "")
@@ -17,7 +14,7 @@ export function harmless(text: string): string {
     .replace(CONTROL, (character) => `\\x${character.charCodeAt(0).toString(16).padStart(2, "0")}`);
 }
 
-/** The same for bytes that come in pieces. Call it without a piece at the end. */
+/** Returns a streaming version of `harmless` for chunks of bytes. Call it without a chunk to flush. */
 export function harmlessPieces(): (piece?: Uint8Array) => string {
   const decoder = new TextDecoder();
   let held = "";
@@ -28,9 +25,7 @@ export function harmlessPieces(): (piece?: Uint8Array) => string {
   };
 }
 
-/**
- * Replaces each text in a report by its harmless form, on one line: a line break could pass for output of the plugin.
- */
+/** Sanitizes all strings of a report in place. Line breaks are removed too, because they could forge plugin output. */
 export function makeHarmless(report: object): void {
   for (const [key, value] of Object.entries(report)) {
     if (typeof value === "object" && value !== null) makeHarmless(value);

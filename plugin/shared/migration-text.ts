@@ -13,7 +13,7 @@ export function migrationText(migration: Migration): string {
   return `${phase ?? state}${detail === undefined ? "" : `: ${detail}`}`;
 }
 
-/** The first bytes give no rate to go by: the time left would be days. */
+/** Omits the estimated time left until enough bytes are sent; an early estimate could be days. */
 function settled({ etaSeconds, ...progress }: TransferProgress): TransferProgress {
   const hasBegun = (progress.bytes ?? 0) >= Math.min(ENOUGH_FOR_A_RATE, (progress.total ?? 0) / 10);
   return hasBegun && etaSeconds !== undefined ? { ...progress, etaSeconds } : progress;

@@ -1,6 +1,6 @@
 import pc from "picocolors";
 
-/** The meanings that text can have here. Without colour each leaves its text as it is. */
+/** Text styles by meaning. With colour turned off, each returns its text unchanged. */
 export interface Palette {
   good(text: string): string;
   warn(text: string): string;
@@ -11,9 +11,9 @@ export interface Palette {
 
 export interface Style {
   readonly colours: Palette;
-  /** Columns of the terminal; absent: as wide as it needs. */
+  /** The terminal's width in columns; absent means unlimited. */
   readonly width?: number | undefined;
-  /** `-o wide`. */
+  /** Show the extra columns of `-o wide`. */
   readonly wide?: boolean;
 }
 
@@ -22,7 +22,7 @@ export function palette(colour: boolean): Palette {
   return { good: green, warn: yellow, bad: red, dim, strong: bold };
 }
 
-/** Colour only on a terminal that has it, unless NO_COLOR (https://no-color.org) says no. */
+/** Whether to use colour: only on a capable terminal, and unless NO_COLOR (https://no-color.org) is set. */
 export function wantsColour(stream: { isTTY?: boolean }, environment: NodeJS.ProcessEnv): boolean {
   return stream.isTTY === true && (environment.NO_COLOR ?? "") === "" && environment.TERM !== "dumb";
 }
@@ -30,7 +30,7 @@ export function wantsColour(stream: { isTTY?: boolean }, environment: NodeJS.Pro
 const GOOD = new Set(["True", "Online", "Running", "Started", "Active", "Armed", "Idle", "Succeeded"]);
 const BAD = new Set(["False", "Fence", "Unknown", "Gone", "Failed", "Error", "Lost", "Recovery"]);
 
-/** How a state of any kind is painted: well, in need of attention, or wrong. */
+/** The colour for a node's, guest's or job's state: good, bad, or otherwise a warning. */
 export function paintOfState(state: string, colours: Palette): (text: string) => string {
   if (GOOD.has(state)) return colours.good;
   return BAD.has(state) ? colours.bad : colours.warn;

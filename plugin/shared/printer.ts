@@ -2,13 +2,13 @@ import { harmless } from "./harmless.ts";
 
 /** Where a command prints its results and its progress. */
 export interface Printer {
-  /** A result. */
+  /** Prints a line of the command's result. */
   line(text: string): void;
-  /** Progress that keeps its line. */
+  /** Prints a progress line that is not overwritten. */
   step(text: string): void;
-  /** On a terminal it replaces the progress before it; elsewhere only some are printed, so that logs stay short. */
+  /** Overwrites the previous progress update on a terminal. Elsewhere, most updates are skipped to keep logs short. */
   progress(text: string): void;
-  /** Erases the progress that would have been replaced. */
+  /** Erases the last overwritable progress update. */
   clear(): void;
 }
 
@@ -18,7 +18,7 @@ export interface Output {
   columns?: number;
 }
 
-/** Without a terminal, one in so many updates is printed. */
+/** Without a terminal, only one in this many progress updates is printed. */
 const QUIET_STEPS = 10;
 
 export function printerOn(results: Output, display: Output = results): Printer {

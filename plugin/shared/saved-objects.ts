@@ -30,7 +30,7 @@ function filesIn(path: string): string[] {
     .map((name) => join(path, name));
 }
 
-/** A document is one object, or a List of some. */
+/** The Kubernetes objects in a document, which is a single object or a List. */
 function objectsIn(document: unknown): KubeObject[] {
   const { kind, metadata, items } = (document ?? {}) as { kind?: unknown; metadata?: object; items?: unknown };
   if (Array.isArray(items)) return items.flatMap(objectsIn);

@@ -12,10 +12,9 @@ export interface SelectionFlags {
 }
 
 /**
- * Lets a command act on several objects: by names, which are its only argument, or by flags. Wrong use is told before
- * anything is asked.
- * @param objects their kind, such as `Guests`: the labels are theirs
- * @param rest how many words after the names mean something else, as in `cp FILE... FOLDER`
+ * Adds `-l` and `--all` as alternatives to a list of names, and checks their use before any API request.
+ * @param objects the plural kind for the help text, such as `Guests`
+ * @param rest how many trailing arguments are not names, as in `cp FILE... FOLDER`
  */
 export function addSelection(command: Command, objects: string, rest = 0): Command {
   return command
@@ -30,12 +29,12 @@ export function addSelection(command: Command, objects: string, rest = 0): Comma
     });
 }
 
-/** For an argument that is a list of names. @throws InvalidArgumentError */
+/** Collects and validates a variadic argument of object names. @throws InvalidArgumentError */
 export function objectNames(name: string, before: readonly string[] = []): string[] {
   return [...before, objectName(name)];
 }
 
-/** The names of the objects that are meant. @throws QuorateError NothingSelected */
+/** The given names, or else those of the objects that `-l` or `--all` selects. @throws QuorateError NothingSelected */
 export async function selectedNames(
   client: Pick<KubeApi, "list">,
   type: ResourceType,
@@ -50,12 +49,12 @@ export async function selectedNames(
   throw new QuorateError("NothingSelected", `namespace "${namespace}" has no ${type.kind}${which}`);
 }
 
-/** Waits for what was requested. */
+/** Waits until a requested operation has completed. */
 type Completion = () => Promise<void>;
 
 /**
- * Acts on one object after the other, and then waits for each, so that they work side by side. If one of several
- * fails, that is reported, and the others continue.
+ * Calls `act` for each object, and only then waits for each, so that the operations run concurrently. A failure is
+ * reported, and the other objects continue.
  * @throws QuorateError NotAllDone when one of several failed; if there is only one, its own error
  */
 export async function forEachOf(

@@ -28,7 +28,7 @@ export function table(all: readonly string[], rows: readonly (readonly Cell[])[]
   return lines.map((line) => line.map(padded).join("").trimEnd()).join("\n");
 }
 
-/** Most cells are plain ASCII, for which the library is slow. */
+/** The display width of a text, with a fast path for plain ASCII because string-width is slow. */
 function widthOf(text: string): number {
   return /^[ -~]*$/.test(text) ? text.length : stringWidth(text);
 }

@@ -1,4 +1,4 @@
-/** The one wait of all commands: its flags, its progress display, and how it ends. */
+/** The waiting logic that all commands share: `--wait` and `--timeout`, polling, and the progress display. */
 import { type Command, Option } from "commander";
 import { CLUSTER_NODES, findCondition } from "../../crds/index.ts";
 import { type KubeApi, type KubeObject, type ResourceType, UnreachableError } from "../../kube/index.ts";
@@ -11,7 +11,7 @@ import { EXIT } from "./failures.ts";
 import { type Printer, printerOn } from "./printer.ts";
 
 const POLL_MS = 500;
-/** A wait without a timeout outlasts a restart of the API server, but not its loss. */
+/** How long a wait without a timeout tolerates an unreachable API server: long enough for a restart. */
 const OUTAGE_MS = 120_000;
 const printer = printerOn(process.stdout, process.stderr);
 
@@ -22,8 +22,8 @@ export interface WaitFlags {
 }
 
 /**
- * @param mode `Always`: the command itself does some of the steps, so it has no `--no-wait`
- * @param until completes "wait until"
+ * @param mode `Always`: the command itself performs some of the steps, so it has no `--no-wait`
+ * @param until the help text that follows "wait until"
  * @param zero what `--timeout 0` means
  */
 export function addWaitFlags(
@@ -50,19 +50,19 @@ export interface Waiter {
   readonly printer: Printer;
   /** Milliseconds; 0 is no limit. */
   readonly timeout: number;
-  /** Since when the timeout runs. Absent: each wait has the whole time. */
+  /** The start of a timeout shared by several waits. If absent, each wait gets the full timeout. */
   readonly beganMs?: number | undefined;
-  /** Ends the wait with its reason. Without one, Ctrl-C ends the process. */
+  /** Aborts the wait, which throws the signal's reason. Without a signal, Ctrl-C exits the process. */
   readonly signal?: AbortSignal;
 }
 
-/** All waits with it share one timeout. */
+/** Creates a Waiter whose waits share one timeout, starting now. */
 export function waiterOf({ timeout }: Pick<WaitFlags, "timeout">): Waiter {
   return { clock, printer, timeout, beganMs: clock.elapsedMs() };
 }
 
 interface Goal {
-  /** Completes "waiting for". */
+  /** The text that follows "waiting for" in the timeout message. */
   readonly what: string;
   /** What the user must know after a timeout or Ctrl-C. */
   readonly advice?: string | undefined;
@@ -140,7 +140,7 @@ export function waitForObject<O extends KubeObject, T>(
   );
 }
 
-/** The timeout for work that is not polled. @throws QuorateError NotInTime; what `work` throws */
+/** Applies `--timeout` to work that is not polled. @throws QuorateError NotInTime; what `work` throws */
 export async function withinTimeout<T>(
   { timeout }: Pick<WaitFlags, "timeout">,
   goal: Goal,
@@ -154,7 +154,7 @@ export async function withinTimeout<T>(
   }
 }
 
-/** Ends a wait for an agent that cannot answer. @throws QuorateError NodeNotReady */
+/** Fails if the node's agent is not ready, so that a wait for it does not hang. @throws QuorateError NodeNotReady */
 export async function requireAgent({ client, namespace }: Place, node: string | undefined): Promise<undefined> {
   const agent = node && findCondition(await client.get(CLUSTER_NODES, { namespace, name: node }), "AgentReady");
   if (!agent || agent.status === "True") return;
@@ -164,7 +164,7 @@ export async function requireAgent({ client, namespace }: Place, node: string | 
   );
 }
 
-/** A line of the progress display. */
+/** Prefixes a progress line with the elapsed time. */
 export function timed(elapsedMs: number, text: string): string {
   return `${duration(elapsedMs).padStart(5)}  ${text}`;
 }

@@ -7,9 +7,9 @@ type Api = Pick<KubeApi, "list" | "watch" | "readText" | "answeredAtMs">;
 
 const PROBE_EVERY_MS = 2_000;
 const PROBE_TIMEOUT_MS = 4_000;
-/** A stream that broke is usually back sooner. */
+/** A broken watch is reported only after this delay, because it usually reconnects sooner. */
 const GRACE_MS = 1_000;
-/** Each refusal is a line in the audit log. */
+/** The retry delay after a refused list. It is long because each refusal adds a line to the audit log. */
 const REFUSED_AGAIN_MS = 30_000;
 const LEAST_PAUSE_MS = 100;
 
@@ -20,11 +20,11 @@ interface Failure {
 
 interface Kind {
   readonly cache: WatchCache<KubeObject>;
-  /** Resolved when the first list has ended, in whichever way. */
+  /** Resolved when the first list request has succeeded or failed. */
   readonly tried: PromiseWithResolvers<void>;
-  /** The user may not list it, or the cluster has no such kind. */
+  /** Set if the user may not list this kind, or its CRD is not installed. */
   refusal?: QuorateError | undefined;
-  /** The cache gets no changes. */
+  /** Set while the list or watch is failing, so that the cache may be stale. */
   failure?: Failure | undefined;
 }
 
@@ -54,7 +54,7 @@ export class WatchedObjects {
     return failures.find((each) => each && this.#clock.elapsedMs() - each.sinceMs >= GRACE_MS)?.error.message;
   }
 
-  /** Selectors are not supported. @throws ApiError as the client's, if the kind is refused or was never listed */
+  /** Lists from the cache, without selectors. @throws ApiError if the kind is refused or could never be listed */
   readonly list: Api["list"] = async <T extends KubeObject>(
     type: ResourceType<T>,
     options: { namespace?: string | undefined } = {},
@@ -68,8 +68,8 @@ export class WatchedObjects {
   };
 
   /**
-   * Calls `draw` now, after each change, and at least every `everyMs`, until the signal aborts. It takes at most half
-   * of the time.
+   * Calls `draw` now, after each change, and at least every `everyMs`, until the signal aborts. After each call it
+   * pauses for as long as the call took, up to `everyMs`, to limit CPU use.
    */
   async follow(draw: () => Promise<void>, everyMs: number, signal: AbortSignal): Promise<void> {
     const clock = this.#clock;
@@ -95,7 +95,7 @@ export class WatchedObjects {
 
   #watch(type: ResourceType): Kind {
     const log = processLog("plugin").child({}, process.env.QUORATE_LOG_LEVEL === undefined ? { level: "silent" } : {});
-    // Leases change all the time, and show nothing but ages.
+    // Leases change constantly and only affect displayed ages, so they trigger no redraw.
     const onChange = () => type !== LEASES && this.#changed();
     const client = this.#observed(() => kind);
     const cache = new WatchCache({ client, type, namespace: this.#namespace, clock: this.#clock, log, onChange });
@@ -105,7 +105,7 @@ export class WatchedObjects {
     return kind;
   }
 
-  /** A cache retries for ever and tells nobody. This client for it notes how its requests end. */
+  /** Wraps the client to record failed requests, because a WatchCache retries forever without reporting them. */
   #observed(kindOf: () => Kind): Api {
     const client = this.#client;
     const failed = (thrown: unknown) => {
@@ -144,7 +144,7 @@ export class WatchedObjects {
     };
   }
 
-  /** A server that hangs, or a network that drops packets, leaves the streams open and silent. */
+  /** Polls the API server, because a hung server or dropped packets leave watches open without an error. */
   async #probe(): Promise<void> {
     const { signal } = this.#stop;
     while (!signal.aborted) {

@@ -63,7 +63,7 @@ export async function createSnapshot(
       report(`${name}: ${ready?.message ?? "taking the snapshot"}`);
       return requireAgent(at, guest.status?.nodeName);
     }
-    // It would be taken whenever the cause is gone, which is not the moment that was asked for.
+    // Delete the request, or the snapshot would be taken at some later moment, when the obstacle is gone.
     await client.delete(GUEST_SNAPSHOTS, { namespace, name });
     throw refused(name, ready);
   });
@@ -144,7 +144,7 @@ export async function restoreSnapshot(
   return `${said}\n${guestName}: its ${spec.container ? "container" : "machine"}, resources and readiness probe are as in ${name}. This merge patch undoes that: ${back}`;
 }
 
-/** Another guest may have got the earlier addresses since. */
+/** The earlier spec with the present IP and MAC addresses, because another guest may now use the earlier ones. */
 function withAddressesOf(present: GuestSpec, earlier: GuestSpec): GuestSpec {
   if (earlier.container?.networks !== undefined) {
     const networks = earlier.container.networks.map(({ name, bridge, vlan }) => {
@@ -164,7 +164,8 @@ function withAddressesOf(present: GuestSpec, earlier: GuestSpec): GuestSpec {
 }
 
 /**
- * Volumes can neither shrink nor return, also those of UEFI and TPM. Whether the guest runs is no part of a snapshot.
+ * The spec fields that a snapshot restore reverts. It excludes the run state, and the volumes (also those of UEFI and
+ * TPM), which can neither shrink nor be added back.
  */
 function hardwareOf({ machine, container, resources, readinessProbe }: GuestSpec): object {
   return { machine: machine && { ...machine, stateGeneration: undefined }, container, resources, readinessProbe };
@@ -179,7 +180,7 @@ function mergePatchOf(from: unknown, to: unknown): unknown {
   return Object.fromEntries(changed.map((key) => [key, mergePatchOf(from[key], to[key])]));
 }
 
-/** The snapshot has moved with its volumes, so these get the storages that they are on today. */
+/** The spec for a clone, with the volumes' current storages, because a snapshot moves with its volumes. */
 async function definitionForClone(at: Connection, snapshot: GuestSnapshot): Promise<GuestSpec> {
   const { guestName: name } = snapshot.spec;
   const spec = definitionOf(snapshot) ?? (await read(at, GUESTS, name)).spec;
@@ -206,7 +207,7 @@ export async function clone(
   return waitForObject(at, { type: GUESTS, name }, waiterOf(flags), (guest, report) => {
     const { source, nodeName } = guest.status ?? {};
     const ready = findCondition(guest, "Ready");
-    // A new guest first waits a moment for the agents, which is no problem.
+    // A new guest is briefly unbound in any case. Fail only if its requested node is the obstacle.
     if (nodeName === undefined && ready?.message.includes("spec.initialNodeName")) throw refused(name, ready);
     if (source?.state === "Failed") throw refused(name, source);
     if (hadDisks(guest)) return `${name}: made from ${snapshotName} on ${initialNodeName}`;

@@ -1,6 +1,6 @@
 /**
- * Objects share their names in a namespace, but each guest can have its own `before-upgrade`. The first object gets the
- * plain name, and the others `GUEST.NAME`. That form addresses any of them.
+ * Lets several guests use one snapshot name, although object names are unique in a namespace. The first GuestSnapshot
+ * gets the plain name, and later ones `GUEST.NAME`. That qualified form can address any of them.
  */
 import { GUEST_SNAPSHOTS, type GuestSnapshot } from "../../crds/index.ts";
 import type { KubeApi } from "../../kube/index.ts";
@@ -23,7 +23,7 @@ export async function nameForNew({ client, namespace }: Place, guest: string, na
 }
 
 /**
- * It never guesses, because the snapshot may be restored or destroyed.
+ * Finds one snapshot. An ambiguous name is an error, because the caller may restore or destroy the result.
  * @param words `NAME`, `GUEST.NAME`, or `GUEST` and `NAME`
  * @throws QuorateError Usage, GuestSnapshotNotFound
  */

@@ -62,7 +62,7 @@ export function addStarting(top: Command): void {
 }
 
 /**
- * A guest with neither an HAResource nor a run strategy may be a template, so it has to be named.
+ * The guests that `-l` or `--all` selects. One without an HAResource or run strategy is skipped: it may be a template.
  * @throws QuorateError NothingSelected
  */
 async function selectedGuests(client: Api, namespace: string, flags: SelectionFlags): Promise<readonly string[]> {
@@ -79,9 +79,9 @@ async function selectedGuests(client: Api, namespace: string, flags: SelectionFl
 }
 
 /**
- * Asks for a start, a stop or a restart of any guest.
- * @returns what happens now, in words
- * @throws QuorateError GuestNotFound; GuestInError: the message explains how it leaves that state; GuestNotRunning
+ * Requests a start, stop or restart of a guest, with or without HA.
+ * @returns the message for the user
+ * @throws QuorateError GuestNotFound; GuestInError, with the way out of that state; GuestNotRunning
  */
 export async function ask(client: Api, namespace: string, name: string, action: Action): Promise<string> {
   const key = { namespace, name };
@@ -95,7 +95,7 @@ export async function ask(client: Api, namespace: string, name: string, action: 
       "NotPromoted",
       `${mirror.spec.peerName} is the primary of ${name}; to run it here: kubectl quorate promote ${name} -n ${namespace}`,
     );
-  // The peer gets the state from before the handover, and a failback overwrites the one here.
+  // The request would be lost: the peer gets the run state from before the handover, and a failback overwrites ours.
   if (action !== "Stop" && (mirror?.status?.phase === "Stopping" || mirror?.status?.phase === "Sending"))
     throw new QuorateError(
       "NotPromoted",
@@ -139,7 +139,7 @@ interface GuestChange {
   readonly isRequest?: true;
 }
 
-/** `Always` and `Halted` follow under HA too, so that deleting the HAResource changes nothing. */
+/** The Guest edit for an action. `Always` and `Halted` are updated under HA too, so leaving HA changes nothing. */
 function changeOf({ spec }: Guest, isUnderHa: boolean, action: Action): GuestChange {
   const { runStrategy: before } = spec;
   if (action === "Restart") return { isRequest: true };

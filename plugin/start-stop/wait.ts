@@ -16,7 +16,7 @@ import { type Waiter, waitFor } from "../shared/waiting.ts";
 interface Goal {
   readonly name: string;
   readonly state: "Started" | "Stopped";
-  /** The lost node, whose last report does not count. */
+  /** A lost node. A status that still shows the guest running there does not end the wait. */
   readonly awayFrom?: string | undefined;
 }
 
@@ -30,7 +30,7 @@ export async function waitForGuest(
   const see = `see kubectl quorate why ${name} -n ${namespace}`;
   const what = `${name} to ${state === "Started" ? "start" : "stop"}`;
   const result = await waitFor(waiter, { what, advice: `The request stays in force; ${see}` }, async (report) => {
-    // The Guest first: its request is removed only after the HAResource has recorded it.
+    // Read the Guest first: its request annotation is removed only after the HAResource has recorded the request.
     const guest = await client.get(GUESTS, { namespace, name });
     if (guest === undefined) throw notFound("Guest", "guests", name, namespace);
     const resource = (await client.get(HA_RESOURCES, { namespace, name })) ?? implicitResource(guest);

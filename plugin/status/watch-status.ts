@@ -48,7 +48,7 @@ function withoutAges(key: string, value: unknown): unknown {
   return key === "renewTime" ? undefined : value;
 }
 
-/** Overwrites the terminal. Of a text that is too long, the middle is left out: the problems are at its end. */
+/** The output that redraws the terminal. Overlong text is cut in the middle, to keep the problems at its end. */
 export function screen(text: string, rows: number): string {
   const lines = text.trimEnd().split("\n");
   const space = rows > 0 ? Math.max(rows - 1, 3) : lines.length;

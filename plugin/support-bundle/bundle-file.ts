@@ -8,7 +8,7 @@ import type { BundleFile } from "./collect.ts";
 const ARCHIVE = /\.(tar\.gz|tgz)$/;
 const TAR_TIMEOUT_MS = 60_000;
 
-/** Where a bundle goes that is given no name. */
+/** The default file name of a support bundle. */
 export function bundleName(namespace: string, wallMs: number): string {
   const stamp = new Date(wallMs).toISOString().replaceAll(/[-:]|\.\d+/g, "");
   return `quorate-support-${namespace}-${stamp}.tar.gz`;

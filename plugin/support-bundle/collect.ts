@@ -43,7 +43,7 @@ export interface BundleFile {
 
 export interface BundleRequest {
   readonly namespace: string;
-  /** Where the release is; undefined: where its pods are found. */
+  /** The Helm release's namespace. If undefined, all namespaces are searched for Quorate's pods. */
   readonly systemNamespace: string | undefined;
 }
 
@@ -57,7 +57,7 @@ const DEPLOYMENTS: ResourceType = {
 };
 const DAEMON_SETS: ResourceType = { apiVersion: "apps/v1", kind: "DaemonSet", plural: "daemonsets", namespaced: true };
 
-/** Never Secrets: they are not even asked for. */
+/** The kinds collected from the cluster's namespace. Secrets are never requested. */
 const OF_CLUSTER: readonly ResourceType[] = [
   CLUSTERS,
   CLUSTER_NODES,
@@ -150,7 +150,7 @@ function yamlOf(items: readonly KubeObject[]): string {
     .join("");
 }
 
-/** The published corosync.conf. Its key is a Secret and stays where it is. */
+/** The ConfigMap with the published corosync.conf. The corosync key is in a Secret, and is not collected. */
 async function configFile(client: Api, namespace: string): Promise<BundleFile> {
   const config = await client.get(CONFIG_MAPS, { namespace, name: COROSYNC_CONFIG });
   return { path: "cluster/configmap-quorate-corosync.yaml", text: yamlOf(config === undefined ? [] : [config]) };

@@ -1,11 +1,9 @@
-/**
- * Takes out of objects and logs what could be a secret, before they are given to somebody. In doubt it takes out more.
- */
+/** Redacts possible secrets from objects and logs before they are shared, erring on the side of removal. */
 
 export const REMOVED = "REMOVED";
 
 const SECRET_NAME = /passw|secret|token|credential|private|authkey|api-?key|^key$|cookie|login/i;
-/** Names that look secret and are not: a reference to one, a number of milliseconds, the kind itself. */
+/** Field names that match `SECRET_NAME`, but hold only a reference or a timeout. */
 const NOT_SECRET = new Set(["secretRef", "tokenMilliseconds", "secretName", "imagePullSecrets"]);
 /** Annotations that may hold anything. People keep passwords in their notes. */
 const FREE_TEXT = /\/last-applied-configuration$|^quorate\.dev\/notes$/;
@@ -43,9 +41,9 @@ function isSecretName(name: string): boolean {
   return SECRET_NAME.test(name) && !NOT_SECRET.has(name);
 }
 
-/** The status of a Restore has a whole Guest as text. */
+/** Matches the notes annotation in embedded JSON, such as the Guest in a Restore's status. */
 const NOTES_IN_JSON = /("quorate\.dev\/notes":\s*")(?:[^"\\]|\\.)*/g;
-/** Corosync's `token` is a number of milliseconds. */
+/** Matches assignments such as `password=…`, except corosync's numeric `token`, which is a timeout. */
 const ASSIGNMENT =
   /(passw(?:or)?d|secret|token(?!"?\s*[=:]\s*\d{1,6}\b)|(?:auth|api|access|[-_.])key)(["*]*\s*[=:]\**\s*"?)[^\s",;]+/gi;
 

@@ -28,7 +28,7 @@ interface Draft {
   readonly status?: object;
 }
 
-/** Seconds before the moment the view is of. */
+/** Returns the timestamp that many seconds before the test view's current time. */
 export type Ago = (seconds: number) => string;
 
 export function agoOf(nowMs: number): Ago {

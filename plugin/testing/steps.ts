@@ -1,7 +1,7 @@
-/** For tests of what follows an object: a clock that never waits, an API that shows one moment after another. */
+/** Test doubles for commands that poll an object: a virtual clock, and an API that returns a sequence of states. */
 import type { Clock } from "../../lib/clock.ts";
 
-/** A clock on which each sleep passes at once; what it wakes is the next of a list of moments. */
+/** A virtual clock that each sleep advances immediately. */
 export function stepping(): Clock {
   let now = 0;
   return {
@@ -13,7 +13,7 @@ export function stepping(): Clock {
   };
 }
 
-/** An API whose object is another one at each read, and stays the last one. */
+/** A fake API whose `get` returns these objects in turn, and then repeats the last. */
 export function moments<T>(...objects: (T | undefined)[]) {
   let reads = 0;
   return { get: async () => objects[Math.min(reads++, objects.length - 1)] as never };

@@ -6,11 +6,11 @@ import { table } from "../shared/table.ts";
 
 export interface Usage {
   readonly name: string;
-  /** Of a guest. */
+  /** The guest's node; absent in a node's own entry. */
   readonly nodeName?: string;
   readonly cpuMillicores: number | undefined;
   readonly memoryBytes: number | undefined;
-  /** What the host has, or what the guest is defined with. */
+  /** The host's total resources, or those in the guest's spec. */
   readonly capacity: { readonly cpu?: number | undefined; readonly memoryBytes?: number | undefined };
   readonly measurementTime: string | undefined;
 }

@@ -15,7 +15,7 @@ export interface ConvertedFile {
 }
 
 /**
- * The files with former names among these files and folders, converted. Nothing is written.
+ * Converts the manifests under these paths in memory, and returns those that had former field names.
  * @throws QuorateError class user
  */
 export function convertFiles(paths: readonly string[]): ConvertedFile[] {
@@ -68,7 +68,7 @@ function filesIn(path: string): string[] {
     .filter((file) => reading(file, () => statSync(file).isFile()));
 }
 
-/** The bytes of all that is not replaced stay, in the file's own encoding. */
+/** Converts one file, preserving its encoding and every byte that is not replaced. */
 function convert(file: string, bytes: Buffer): ConvertedFile {
   const mark = bytes.subarray(0, 3).toString("hex");
   const isBigEndian = mark.startsWith("feff");

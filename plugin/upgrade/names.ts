@@ -1,4 +1,4 @@
-/** Finds the former names in an object, and gives it the present ones. Pure. */
+/** Replaces the former field names in an object with the current ones. Pure. */
 import { FORMER_NAMES, type FormerName, keepsName, placeOf } from "../../crds/index.ts";
 
 export type Data = Record<string, unknown>;
@@ -7,9 +7,9 @@ export type Path = readonly (string | number)[];
 /** A change of the field at `path`, which is its place in the object before any change. */
 export interface Edit {
   readonly path: Path;
-  /** Its new name. Absent: it is removed. */
+  /** The field's new name; absent if the field is removed. */
   readonly name?: string;
-  /** Its new value. Absent: the value stays. */
+  /** The field's new value; absent if the value is unchanged. */
   readonly value?: string;
 }
 
@@ -17,7 +17,7 @@ export function isData(value: unknown): value is Data {
   return typeof value === "object" && value !== null && !Array.isArray(value);
 }
 
-/** What gives a manifest, or a List of them, the present names. Objects of others get no edit. */
+/** The edits that replace the former field names in a manifest or List. Objects of other API groups get none. */
 export function editsOf(object: unknown): Edit[] {
   if (!isData(object)) return [];
   if (Array.isArray(object.items)) {
@@ -33,7 +33,7 @@ export function editsOf(object: unknown): Edit[] {
 /** A copy with the edits made. */
 export function edited<T>(object: T, edits: readonly Edit[]): T {
   const copy = structuredClone(object);
-  // All holders are looked up first, because an edit may rename the way to another.
+  // Resolve all parent objects first, because one edit may rename a field on another edit's path.
   const found = edits.map(({ path }) => path.slice(0, -1).reduce((at, step) => at[step] as Data, copy as Data));
   for (const [index, { path, name, value }] of edits.entries()) {
     const holder = found[index] ?? {};
@@ -77,7 +77,7 @@ function fieldEdits(holder: Data, parent: Path, former: FormerName): Edit[] {
   const [path, before] = [[...parent, was], holder[was]];
   if (before === undefined || (keepsName(former) && typeof before !== "boolean")) return [];
   if (now === undefined || before === null) return [{ path }];
-  // As at admission, the former field wins: the successor may only be a default.
+  // As at admission, the former field wins, because the value under the new name may be just a default.
   const overridden = now !== was && now in holder ? [{ path: [...parent, now] }] : [];
   // A value of the wrong type stays as it is, for the API server to refuse.
   const value =

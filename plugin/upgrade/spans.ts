@@ -3,14 +3,14 @@ import { COLLECTION_STYLE, EVENT_ID, type Event, getScalarValue, SCALAR_STYLE } 
 import type { Path } from "./names.ts";
 
 export interface Span {
-  /** With its quotes or brackets, and without its anchor or tag. */
+  /** The node's start offset, including its quote or bracket, but not its anchor or tag. */
   readonly start: number;
   readonly end: number;
-  /** Of a scalar. */
+  /** The value, if the node is a scalar. */
   readonly value?: string;
-  /** Of a sequence. */
+  /** The items, if the node is a sequence. */
   readonly items?: readonly Span[];
-  /** Of a mapping. */
+  /** The entries, if the node is a mapping. */
   readonly entries?: readonly Entry[];
 }
 
@@ -62,7 +62,7 @@ export function spansOf(text: string, events: readonly Event[]): Span[] {
   return untilPop();
 }
 
-/** Undefined if the entry is not written out there, as behind an alias or a merge key. */
+/** The mapping entry at `path`; undefined if it is not written there literally, as with an alias or a merge key. */
 export function entryAt(root: Span | undefined, path: Path): Entry | undefined {
   const named = (span: Span | undefined, name: unknown) => span?.entries?.find(({ key }) => key.value === name);
   const holder = path

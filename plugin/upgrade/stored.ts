@@ -30,7 +30,7 @@ export interface Unconverted {
   readonly edits: readonly Edit[];
 }
 
-/** Guests and their copies come before the HAResources that decide by them. */
+/** The conversion order. Guests and ReplicationJobs precede HAResources, because HA decisions depend on them. */
 const ORDER: readonly ResourceType[] = [
   GUESTS,
   REPLICATION_JOBS,
@@ -42,11 +42,11 @@ const ORDER: readonly ResourceType[] = [
   CLUSTERS,
 ];
 const LAST_APPLIED = "kubectl.kubernetes.io/last-applied-configuration";
-/** Lines in the log of a job could be longer. */
+/** The schema's length limit for a line of a job's log. Unconverted objects may have longer lines. */
 const LOG_LINE = 300;
 const AS_UPGRADE = { fieldManager: UPGRADE_MANAGER };
 
-/** In the order of their conversion. @param namespace undefined: all */
+/** The objects that need conversion, in conversion order. @param namespace undefined means all namespaces */
 export async function findUnconverted(api: Api, namespace: string | undefined): Promise<Unconverted[]> {
   const found: Unconverted[] = [];
   for (const type of ORDER as readonly ResourceType<Stored>[]) {
@@ -59,7 +59,7 @@ export async function findUnconverted(api: Api, namespace: string | undefined): 
 /** @throws ApiError when the API server refuses the converted object */
 export async function convertStored(api: Api, { type, object, edits }: Unconverted): Promise<void> {
   const wanted = converted(object, edits);
-  // The status first: the binding of a guest is taken from its former spec.
+  // Write the status first, because a guest's node binding is copied from its unconverted spec.
   const written = await api.replace(type, wanted, { ...AS_UPGRADE, subresource: "status" });
   await handOver(api, type, await api.replace(type, at(written, wanted), AS_UPGRADE), wanted);
 }
@@ -75,7 +75,7 @@ function converted(object: Stored, edits: readonly Edit[]): Stored {
     const applied: unknown = JSON.parse(annotations[LAST_APPLIED]);
     annotations[LAST_APPLIED] = `${JSON.stringify(edited(applied, editsOf(applied)))}\n`;
   }
-  // The controllers kept the binding and the vmid of a guest in its spec.
+  // An unconverted Guest has its node binding and vmid in the spec; copy them to the status.
   if (object.kind === "Guest" && object.spec?.nodeName !== undefined)
     wanted.status = { nodeName: object.spec.nodeName, vmid: object.spec.vmid, ...wanted.status };
   if (Array.isArray(wanted.status?.log)) wanted.status.log = wanted.status.log.map((line) => line.slice(0, LOG_LINE));
@@ -88,14 +88,12 @@ function at(stored: Stored, wanted: Stored): Stored {
   return { ...wanted, metadata: { ...stored.metadata, ...(annotations === undefined ? {} : { annotations }) } };
 }
 
-/**
- * Gives each field to the manager of its former name, who could otherwise never remove it. This ends the conversion.
- */
+/** Completes the conversion by returning each field to its original manager, which could otherwise never remove it. */
 async function handOver(api: Api, type: ResourceType<Stored>, stored: Stored, { metadata }: Stored): Promise<void> {
   const entries = (metadata.managedFields ?? [])
     .filter(({ manager }) => manager !== UPGRADE_MANAGER)
     .map((entry) => ({ ...entry, fieldsV1: renamedOwnership(type.kind, entry.fieldsV1 ?? {}) }));
-  // An empty list would leave the entries as they are.
+  // `[{}]` clears managedFields; the API server ignores an empty list.
   const managedFields = entries.length > 0 ? entries : [{}];
   await api.replace(type, { ...stored, metadata: { ...stored.metadata, managedFields } }, AS_UPGRADE);
 }

@@ -1,7 +1,4 @@
-/**
- * Gives the manifests in a YAML or JSON text the present names. Only the changed words are replaced, so comments and
- * layout stay. Pure.
- */
+/** Replaces former field names in YAML or JSON text word by word, preserving comments and layout. Pure. */
 import { isDeepStrictEqual } from "node:util";
 import { constructFromEvents, type Event, parseEvents, YAML11_SCHEMA, YAMLException } from "js-yaml";
 import { QuorateError } from "../../lib/errors.ts";
@@ -30,13 +27,13 @@ export function upgradeText(text: string, file: string): { text: string; edits: 
   const result = splices
     .sort((a, b) => b.start - a.start)
     .reduce((before, splice) => before.slice(0, splice.start) + splice.text + before.slice(splice.end), text);
-  // A changed word may have had an anchor that other places refer to.
+  // Verify the result, because an edited node may have an anchor that aliases refer to.
   const wanted = found.map((each) => edited(each.data, each.edits));
   if (!isDeepStrictEqual(dataOf(result, file), wanted)) throw notInPlace(file, "its former names");
   return { text: result, edits };
 }
 
-/** Keeps all offsets. UTF-8 is read as Latin-1, which makes control characters that the parser would refuse. */
+/** Replaces lone CRs, and the control characters of UTF-8 read as Latin-1, for the parser. Offsets are preserved. */
 function forParser(text: string): string {
   return text
     .replaceAll(/\r(?!\n)/g, "\n")
@@ -121,7 +118,7 @@ function removal(text: string, inFlow: boolean, start: number, end: number): Spl
   const lineStart = before.lastIndexOf("\n") + 1;
   const lineEnd = text[end - 1] === "\n" ? end : end + length(/^[^\n]*\n?/, after);
   if (before.slice(lineStart).trim() === "") return { start: lineStart, end: lineEnd, text: "" };
-  // It follows the dash of a list: the next key moves up.
+  // The entry follows a list item's dash, so the next key moves up to take its place.
   return { start, end: lineEnd + length(/^ */, text.slice(lineEnd)), text: "" };
 }
 

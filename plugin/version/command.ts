@@ -9,7 +9,7 @@ import { table } from "../shared/table.ts";
 
 interface Component {
   readonly component: "plugin" | "controllers" | "agent";
-  /** Of the pod or the node. */
+  /** The name of the controller's pod, or of the agent's node. */
   readonly name?: string;
   readonly version: string | undefined;
   readonly image?: string | undefined;

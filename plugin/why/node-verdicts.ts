@@ -31,11 +31,11 @@ export interface NodeVerdict {
    */
   readonly data: string;
   readonly verdict: string;
-  /** The guest is there, or could be. */
+  /** The guest is on this node, or could be placed there. */
   readonly possible: boolean;
 }
 
-/** The nodes that a resource prefers, and the rule or group that says so. */
+/** A guest's preferred nodes, and the HARule or HAGroup that defines them. */
 export interface Preference {
   /** Such as `group first-two` or `rule near-disk`. */
   readonly from: string;
@@ -43,13 +43,13 @@ export interface Preference {
   readonly strict: boolean;
 }
 
-/** Each node with the verdict of the CRM's placement. Of the possible nodes, the load decides. */
+/** Each node with the verdict of the CRM's placement. Among the possible nodes, the CRM chooses by load. */
 export function nodeVerdicts(view: ClusterView, resource: HAResource, guest: Guest | undefined): NodeVerdict[] {
   const { name: id } = resource.metadata;
   const { state, view: seen } = onRecord({ ...view, leases: view.leases ?? [] }, view.nowMs);
   const world = worldOf(state, seen);
   const record = named(state.guests, id) ?? { node: guest?.status?.nodeName ?? "", triedNodes: [] };
-  // Its own node can send the data in a move, but not in a recovery.
+  // Evaluate both cases: the guest's node can send its data in a planned move, but not in a recovery.
   const inMove = place(id, record, "retry", world).verdicts();
   const others = { ...world, placeable: world.placeable.filter((node) => node !== record.node) };
   const inRecovery = place(id, record, "recover", others).verdicts();
@@ -76,7 +76,7 @@ export function nodeVerdicts(view: ClusterView, resource: HAResource, guest: Gue
   });
 }
 
-/** A rule in force that names the resource goes before its group. */
+/** The guest's node preference. An active node affinity rule takes precedence over its HAGroup. */
 export function preferenceOf(view: ClusterView, resource: HAResource): Preference | undefined {
   const { name } = resource.metadata;
   const rule = view.rules.find((one) => isInForce(one) && one.spec.nodeAffinity?.guestNames.includes(name));
@@ -98,7 +98,7 @@ export function preferenceOf(view: ClusterView, resource: HAResource): Preferenc
       };
 }
 
-/** Wanted, and not found impossible by the controller. One whose nodes do not exist holds all the same. */
+/** Whether the rule is enabled and not rejected by the controller. A rule that names missing nodes still applies. */
 export function isInForce(rule: ResolvedRule): boolean {
   const ready = findCondition(rule, "Ready");
   return rule.spec.enabled && (ready?.status !== "False" || ready.reason === "NodeNotFound");
@@ -108,7 +108,7 @@ function prioritiesOf(nodes: readonly { name: string; priority: number }[]): Map
   return new Map(nodes.map(({ name, priority }) => [name, priority]));
 }
 
-/** After a failed start, the node of the record is not the one that has the data. */
+/** The verdict for the guest's own node. After a failed start, that node may not have the newest data. */
 function here(against: string | undefined, hasData: boolean): string {
   const place = hasData ? "it is here" : "it is assigned to this node";
   return against === undefined ? place : `${place}, but ${against}`;
@@ -164,7 +164,7 @@ function unusable(node: ClusterNode): string {
   return `the agent of ${name} is not ready (${findCondition(node, "AgentReady")?.reason})`;
 }
 
-/** Why HA does not recover the guest there. */
+/** A suffix for the node's verdict, naming the storage or copy problem that stands against a recovery there. */
 function lackOf(verdict: Verdict | undefined, data: NodeData | undefined): string | undefined {
   if (data?.is === "NoStorage") return `; without storage ${data.volume.storageName} it cannot start there`;
   if (data?.is === "NoCopy")
@@ -199,7 +199,7 @@ export function newestDataOn(guest: Guest | undefined): string | undefined {
   return guest?.status?.lastNodeName ?? guest?.status?.nodeName;
 }
 
-/** Where the data of a guest is, with the age of each copy. Undefined: see `newestDataOn`. */
+/** Describes where a guest's data is, with the age of each copy. Undefined if it has no volumes or no node. */
 export function whereDataIs(view: ClusterView, guest: Guest | undefined): string | undefined {
   const newest = newestDataOn(guest);
   if (newest === undefined) return undefined;

@@ -15,10 +15,7 @@ import type { ClusterView } from "../shared/cluster-view.ts";
 import { migrationText } from "../shared/migration-text.ts";
 import { copiesOf, isInForce, newestDataOn, preferenceOf } from "./node-verdicts.ts";
 
-/**
- * The reasons for a resource's place and state, the most general first. Each function checks one thing, and returns
- * nothing when that is in order.
- */
+/** The explanations of an HA guest's node and state, the most general first. Each of `CHECKS` may contribute some. */
 export function reasonsOf(view: ClusterView, resource: HAResource, guest: Guest | undefined): string[] {
   const one = { view, resource, guest };
   const found = CHECKS.flatMap((check) => check(one));
@@ -32,7 +29,7 @@ const STRATEGIES = {
   Unset: "it has no spec.runStrategy: it runs on demand, and maintenance does not move it",
 };
 
-/** The same for a guest without an HAResource. */
+/** The explanations of the node and state of a guest without an HAResource. */
 export function reasonsWithoutHa(view: ClusterView, guest: Guest | undefined): string[] {
   if (guest === undefined) return [];
   const { name } = guest.metadata;
@@ -110,7 +107,7 @@ function guestMissing({ resource, guest }: Case): string[] {
     : [];
 }
 
-/** No node can start such a guest, so a failover is no remedy. */
+/** Reports volumes on a storage that the Cluster lacks. No node can start such a guest, so a failover cannot help. */
 function storageUnknown({ view: { cluster }, guest }: Case): string[] {
   return (guest === undefined ? [] : placedVolumes(guest))
     .filter(({ storageName }) => !cluster.spec.storages?.some(({ name }) => name === storageName))
@@ -148,7 +145,7 @@ function groupMissing({ view, resource }: Case): string[] {
   return [`there is no HAGroup "${group}"; apply it, or remove spec.groupName`];
 }
 
-/** Why its lost node is not proven off yet, in the words of the controller. */
+/** Reports the controller's reasons why the guest's lost node is not proven off yet. */
 function fenced({ view, resource }: Case): string[] {
   if (resource.status?.state !== "Fence") return [];
   const { nodeName: node } = resource.status;
@@ -157,7 +154,7 @@ function fenced({ view, resource }: Case): string[] {
   return [lost, ...reasons.map((reason) => `not proven off yet: ${reason}`)];
 }
 
-/** A node that is no member counts as lost only after enough time to be sure that it is off. */
+/** Reports that the guest's node is out of the membership, but not yet for long enough to be fenced. */
 function nodeAway({ view, resource }: Case): string[] {
   const { state } = resource.status ?? {};
   const node = view.nodes.find(({ metadata }) => metadata.name === resource.status?.nodeName);
@@ -179,7 +176,7 @@ function noPlace({ resource }: Case): string[] {
   ];
 }
 
-/** An operation's lock is a reason only while a request is not fulfilled. */
+/** Reports a manual lock always, and an operation's lock only while the guest is not in its requested state. */
 function locked({ resource, guest }: Case): string[] {
   const holder = resource.status?.state === resource.spec.state ? undefined : guest?.status?.lockHolder?.message;
   return [manualLockMessage(guest) ?? [], holder ?? []].flat();
@@ -237,7 +234,7 @@ function lockedOrFailed({ resource, guest }: Case): string[] {
   return [`its last command, ${command.action}, ended with ${result.outcome}: ${result.message ?? "no message"}`];
 }
 
-/** What the guest's agent says beyond its state: why it does not start, or does not work. */
+/** Reports the Guest's Ready condition if it explains more than the state does, such as a failed start. */
 function notWorking({ guest }: Case): string[] {
   const ready = findCondition(guest, "Ready");
   const state = guest?.status?.state;
@@ -279,7 +276,7 @@ function staysThoughBetter({ view, resource }: Case): string[] {
   return [`${preference.from} prefers ${better.metadata.name}${stays}`];
 }
 
-/** Not why it is where it is, but why it could not be elsewhere. */
+/** Warns that the guest has no copy to fail over to, or that its copies are not being updated. */
 function dataNowhereElse({ view, guest }: Case): string[] {
   const volumes = guest === undefined ? [] : placedVolumes(guest);
   const local = volumes.filter(({ storageName: storage }) => {

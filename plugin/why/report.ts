@@ -15,29 +15,29 @@ import { moveObstacle, moveTexts } from "../shared/volume-move-text.ts";
 import { isInForce, type NodeVerdict, nodeVerdicts, whereDataIs } from "./node-verdicts.ts";
 import { reasonsOf, reasonsWithoutHa } from "./reasons.ts";
 
-/** Why a guest is where it is, as data: `kubectl quorate why`. What reports.ts says of its fields holds here, too. */
+/** The data behind `kubectl quorate why`. As with `StatusReport`, scripts rely on the fields: never rename one. */
 export interface WhyReport {
   readonly name: string;
   readonly namespace: string;
-  /** The reasons for its place and state, one sentence each. */
+  /** The explanations of the guest's node and state, one sentence each. */
   readonly reasons: readonly string[];
-  /** Missing: only its HAResource is there. */
+  /** Undefined if there is an HAResource of this name, but no Guest. */
   readonly guest: GuestFacts | undefined;
-  /** Missing: it is not under HA. */
+  /** Undefined if the guest is not under HA. */
   readonly ha: HAFacts | undefined;
 }
 
 export interface GuestFacts {
-  /** The node that it is bound to. */
+  /** The node that the guest is bound to. */
   readonly nodeName: string | undefined;
   readonly state: string | undefined;
-  /** The node that last reported it. */
+  /** The node that last reported the guest. */
   readonly lastNodeName: string | undefined;
   readonly lock: string | undefined;
   readonly message: string | undefined;
-  /** Since when nobody has confirmed its state, because its host is lost. Missing: it is known. */
+  /** Since when the guest's state is unconfirmed because its host is lost; undefined while it is confirmed. */
   readonly unconfirmedSince: string | undefined;
-  /** Where its data is, with the age of each copy. Missing: it has no volumes. */
+  /** Where the guest's data is, with the age of each copy; undefined if it has no volumes. */
   readonly data: string | undefined;
 }
 
@@ -45,22 +45,22 @@ export interface HAFacts {
   readonly requestedState: string;
   readonly state: string;
   readonly nodeName: string | undefined;
-  /** Where it moves. */
+  /** The node that the guest is moving to. */
   readonly targetNodeName: string | undefined;
-  /** The node that it left for maintenance, and goes back to. */
+  /** The node that the guest left for maintenance, and will return to. */
   readonly homeNodeName: string | undefined;
   readonly lastTransitionTime: string | undefined;
   readonly command: CommandFacts | undefined;
   readonly conditions: readonly Pick<Condition, "type" | "status" | "reason" | "message">[];
-  /** What speaks for and against each node. */
+  /** Whether each node could take the guest, and why. */
   readonly nodes: readonly NodeVerdict[];
   readonly rules: readonly RuleFacts[];
   readonly lastFailover: Failover | undefined;
-  /** The newest warnings, the oldest first. */
+  /** The most recent warning events, in chronological order. */
   readonly warnings: readonly { readonly time: string; readonly reason: string; readonly message: string }[];
 }
 
-/** The last command for the agent of its node. Without an outcome it has not been answered. */
+/** The last HA command sent to the guest's agent. It has no outcome until the agent has answered. */
 export interface CommandFacts {
   readonly uid: string;
   readonly action: string;
@@ -72,16 +72,16 @@ export interface CommandFacts {
 /** An HARule that names the guest. */
 export interface RuleFacts {
   readonly name: string;
-  /** Such as `apart from web2`. */
+  /** The rule's requirement for this guest, such as `apart from web2`. */
   readonly says: string;
   readonly enabled: boolean;
   readonly inForce: boolean;
-  /** What is wrong with it. */
+  /** Why the rule is not Ready. */
   readonly message: string | undefined;
 }
 
 /**
- * @param name of a guest, of which there is the Guest, the HAResource or both
+ * @param name the guest's name; its Guest, its HAResource or both must exist
  * @param warnings events about its HAResource, oldest first
  */
 export function whyReport(
@@ -117,7 +117,7 @@ function guestFacts(view: ClusterView, guest: Guest): GuestFacts {
   return { nodeName, state, lastNodeName, lock, message, unconfirmedSince, data };
 }
 
-/** The newest warnings. They show failed moves and starts. */
+/** How many of the latest warning events to show. They reveal failed moves and starts. */
 const SHOWN_WARNINGS = 5;
 
 function haFacts(
@@ -150,7 +150,7 @@ function haFacts(
   };
 }
 
-/** A result counts for the command whose uid it echoes. */
+/** The last HA command, with its result if the stored result has that command's uid. */
 function commandFacts({ status }: HAResource): CommandFacts | undefined {
   const { command, result } = status ?? {};
   if (command === undefined) return undefined;
@@ -181,7 +181,7 @@ function rulesOf(view: ClusterView, guest: string): RuleFacts[] {
   });
 }
 
-/** What the rule asks for the guest. */
+/** Describes what the rule requires of the guest, such as `apart from web2`. */
 function saysOf(rule: ResolvedRule, guest: string): string {
   const { nodeAffinity, guestAffinity, spread } = rule.spec;
   if (nodeAffinity !== undefined) {

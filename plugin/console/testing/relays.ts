@@ -7,7 +7,7 @@ export const OWN_ADDRESS = Object.values(networkInterfaces())
   .flat()
   .find((each) => each?.family === "IPv4" && !each.internal && !each.address.startsWith("169.254."))?.address;
 
-/** Makes the Service of the relay lead to these ports of this machine, as kubelets and the controller manager would. */
+/** Points the relay's Service at these local ports, standing in for the kubelet and the controller manager. */
 export async function publishRelays(controlPlane: ControlPlane, ports: readonly number[]): Promise<void> {
   const metadata = { name: "quorate-relay", namespace: RELEASE_NAMESPACE };
   const targetRef = { kind: "Pod", ...metadata };
@@ -24,7 +24,7 @@ export async function publishRelays(controlPlane: ControlPlane, ports: readonly 
       metadata,
       spec: { clusterIP: "None", ports: [{ name: "relay", port: 8090 }] },
     },
-    // Older API servers read these, newer ones the slices.
+    // Older API servers read Endpoints; newer ones read EndpointSlices.
     { apiVersion: "v1", kind: "Endpoints", metadata, subsets },
     ...subsets.map(({ ports }, index) => ({
       apiVersion: "discovery.k8s.io/v1",
