@@ -9,9 +9,7 @@ import { isBridge } from "./machines.ts";
 import { type Imported, yamlOf } from "./manifests.ts";
 import type { OvaOptions } from "./ova/index.ts";
 
-/**
- * Each reader is loaded on demand: they bring controllers and an XML parser with them, which no other command needs.
- */
+/** `kubectl quorate import`. The importers are loaded lazily, because they pull in controllers and an XML parser. */
 export function addImporting(top: Command): void {
   const importing = top
     .command("import")

@@ -18,8 +18,8 @@ export interface Proposal {
 }
 
 /**
- * Proposes objects for a corosync cluster that others made, from what the agents of its hosts report. Changes nothing.
- * @throws QuorateError NothingToAdopt; NotSupported, with all that is in the way
+ * Proposes the objects for an existing corosync cluster, from the configuration its hosts report. Changes nothing.
+ * @throws QuorateError NothingToAdopt; NotSupported, listing all obstacles
  */
 export async function proposeImport(client: Pick<KubeApi, "list">, namespace: string): Promise<Proposal> {
   const { items } = await client.list(CLUSTER_NODES, { namespace });

@@ -1,14 +1,14 @@
-/** Configuration files as users save them. */
+/** Reads configuration files, accepting the common encodings and line endings. */
 import { readFile, stat } from "node:fs/promises";
 import { classify, QuorateError } from "../../lib/errors.ts";
 
-/** Also the limit of Proxmox VE's cluster file system. */
+/** The maximum size of a configuration file, which is also the limit in Proxmox VE's cluster file system. */
 export const MAX_FILE_BYTES = 1 << 20;
 
 /** @throws QuorateError InvalidFile */
 export async function readTextFile(path: string): Promise<string> {
   const stats = await stat(path).catch(unreadable(path));
-  // A pipe or a device would never end.
+  // Reading a pipe or a device might never end.
   if (!stats.isFile()) throw new QuorateError("InvalidFile", `${path} is no regular file; save it as one`);
   requireSmall(path, stats.size);
   return textOf(await readFile(path).catch(unreadable(path)));
@@ -26,7 +26,7 @@ export function unreadable(path: string): (cause: unknown) => never {
   };
 }
 
-/** With LF as line end, and without a byte order mark. */
+/** Decodes UTF-8, UTF-16 or Windows-1252 to text with LF line endings and no byte order mark. */
 export function textOf(bytes: Buffer): string {
   const encoding = { fffe: "utf-16le", feff: "utf-16be" }[bytes.toString("hex", 0, 2)];
   const text = encoding === undefined ? utf8OrLatin(bytes) : new TextDecoder(encoding).decode(bytes);

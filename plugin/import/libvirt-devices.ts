@@ -18,7 +18,7 @@ export interface LibvirtOptions {
   readonly storage?: string;
   readonly node?: string;
   readonly vmid?: number;
-  /** Default: libvirt if the domain has what fields cannot say. */
+  /** Default: libvirt if the domain uses features that a Guest's fields cannot express, otherwise qemu. */
   readonly driver?: "qemu" | "libvirt";
 }
 
@@ -36,7 +36,7 @@ interface Drive {
   readonly isCd: boolean;
 }
 
-/** For a domain that keeps its XML, in which the driver finds each volume by the target of its disk. */
+/** The volumes of a domain that keeps its XML. The Libvirt driver matches them to disks by their target names. */
 export function keptDisks(devices: Element, domain: Domain): object[] {
   const disks = devices.all("disk").filter(({ attributes: { device = "disk" } }) => device === "disk");
   const drives = disks.flatMap((element) => driveOf(element, domain.notices) ?? []);
@@ -107,7 +107,7 @@ function driveOf(element: Element, notices: Notices): Drive | undefined {
   return void notices.add(element.place, why);
 }
 
-/** A domain has orders on its devices, or else kinds of devices in `<os>`. */
+/** The boot order, from the drives' `<boot order>` or else from the device types listed in `<os>`. */
 function bootOrderOf(disks: readonly Drive[], cds: readonly Drive[], boots: readonly string[]): Drive[] {
   const orderOf = ({ element }: Drive) => Number(element.of("boot").order);
   const ordered = [...disks, ...cds].filter((drive) => orderOf(drive) > 0).sort((a, b) => orderOf(a) - orderOf(b));

@@ -1,13 +1,10 @@
-/**
- * What a domain may have that the fields of a Guest cannot say. With any of it, libvirt goes on running the domain.
- * Pure.
- */
+/** Finds the features of a domain that a Guest cannot express, and that therefore need the Libvirt driver. Pure. */
 import type { Element } from "./xml.ts";
 
 const TUNING = ["commandline", "override", "cputune", "numatune", "memoryBacking", "sysinfo", "launchSecurity"];
 const DEVICES = ["smartcard", "vsock", "memory", "iommu"];
 
-/** Reads the elements that it looks at, so give it a tree of its own. */
+/** The host devices and other elements that need libvirt. It marks elements as read, so pass a separate parse. */
 export function beyondFields(domain: Element): { readonly ofHost: Element[]; readonly others: Element[] } {
   const devices = domain.one("devices") ?? domain;
   const isOfHost = (device: Element) =>
@@ -34,7 +31,7 @@ export function beyondFields(domain: Element): { readonly ofHost: Element[]; rea
   };
 }
 
-/** The files that a kept domain opens, apart from its volumes and its UEFI. */
+/** The host files that a domain's XML refers to, apart from its disks and UEFI firmware. */
 export function namedFiles(domain: Element): { readonly element: Element; readonly path: string }[] {
   const [os = domain, devices = domain] = [domain.one("os"), domain.one("devices")];
   const drives = devices.all("disk").filter(({ attributes: { device } }) => device === "cdrom" || device === "floppy");

@@ -1,4 +1,4 @@
-/** A domain of libvirt as a Guest: with the driver QEMU, or else with its XML. Pure. */
+/** Converts a libvirt domain to a Guest, for the QEMU driver if possible, or else for the Libvirt driver. Pure. */
 import { QuorateError } from "../../lib/errors.ts";
 import { usageError } from "../shared/failures.ts";
 import { devicesOf, isAgentChannel, keptDisks, type LibvirtOptions } from "./libvirt-devices.ts";
@@ -67,7 +67,7 @@ export function importLibvirt(file: string, text: string, options: LibvirtOption
   };
 }
 
-/** The driver Libvirt runs the file as it is. */
+/** The `machine` spec for the Libvirt driver, which runs the domain from its original XML. */
 function keptMachine(
   domain: Element,
   ofHost: readonly Element[],
@@ -99,7 +99,7 @@ function keptMachine(
   };
 }
 
-/** Call it last: it tells of all that nobody has read. */
+/** The `machine` spec for the QEMU driver. Call it last, because it adds a notice for every unread element. */
 function plainMachine(domain: Element, os: Element, type: Element, notices: Notices): object {
   const { machine: board = "pc" } = type.attributes;
   if (!board.includes("q35")) notices.add(type.place, `${quoted(board)} is not taken over: ${OTHER_BOARD}`);
@@ -113,7 +113,7 @@ function plainMachine(domain: Element, os: Element, type: Element, notices: Noti
     machineType: /^pc-q35-[0-9]{1,3}\.[0-9]{1,3}$/.exec(board)?.[0],
   };
   const devices = domain.one("devices") ?? domain;
-  // Every machine has these, or they only place other devices.
+  // These need no notice: every machine has them, or they are controllers for other devices.
   devices.all("emulator", "controller", "input", "memballoon", "rng", "panic", "watchdog");
   domain.all("on_poweroff", "on_reboot", "on_crash", "pm", "resource", "genid");
   for (const { name, place } of [domain, os, devices].flatMap((parent) => parent.unread()))
@@ -161,7 +161,7 @@ function resourcesOf(domain: Element, notices: Notices, isKept: boolean): object
   return { cpu, memory: quantityOf(bytes) };
 }
 
-/** `MB` is decimal, `M` and `MiB` are binary. NaN for anything else. */
+/** A libvirt memory amount in bytes, or NaN if invalid. `MB` is decimal; `M` and `MiB` are binary. */
 function bytesOf(amount: Element | undefined): number {
   const { unit = "KiB" } = amount?.attributes ?? {};
   const [, prefix, ending] = /^(?:b|bytes?|([kmgtpe])(b|ib)?)$/.exec(unit.toLowerCase()) ?? [undefined, "?"];

@@ -1,4 +1,4 @@
-/** What the imports of machines share: the bounds of a Guest, and the notices for what all of them lose. Pure. */
+/** The schema limits, validators and notices that all machine importers share. Pure. */
 import { labelOf } from "./names.ts";
 
 export const MAX_GUEST_NAME = 40;
@@ -38,7 +38,7 @@ export function imageOfIso(path: string): string {
   return labelOf(path.slice(path.lastIndexOf("/") + 1).replace(/\.iso$/i, ""), 63) || "cd";
 }
 
-/** For a shell, in a command that a notice proposes. */
+/** Quotes a text as one shell word, for the commands that notices suggest. */
 export function shellWord(text: string): string {
   return /^[\w/.:@+-]+$/.test(text) && !text.startsWith("-") ? text : `'${text.replaceAll("'", "'\\''")}'`;
 }
@@ -47,10 +47,7 @@ export function uploadCommand(file: string, image: string): string {
   return `kubectl quorate image upload ${shellWord(file)} --name ${image}`;
 }
 
-/**
- * How the disk of a machine that is off becomes an image. Only a raw device, or a file without a backing file, can be
- * uploaded as it is.
- */
+/** The commands that flatten a stopped machine's disk and upload it. An upload cannot include a backing file. */
 export function exportCommands(source: string, image: string): string {
   return `qemu-img convert -O qcow2 ${source} ${image}.qcow2, then ${uploadCommand(`${image}.qcow2`, image)}`;
 }

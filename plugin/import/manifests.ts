@@ -1,4 +1,4 @@
-/** What an import makes: objects, and notices of what it did not take over. Pure. */
+/** The output of an import: manifests, and notices about what could not be imported. Pure. */
 import { dump } from "js-yaml";
 import { API_VERSION } from "../../crds/index.ts";
 
@@ -17,7 +17,7 @@ export interface Manifest {
 
 export interface Imported {
   readonly manifests: readonly Manifest[];
-  /** One line each, for standard error. */
+  /** Notices about what was changed or not imported, one line each, for standard error. */
   readonly notices: readonly string[];
 }
 
@@ -29,12 +29,12 @@ export interface Place {
 export class Notices {
   readonly #all: (Place & { readonly text: string })[] = [];
 
-  /** @param text what is not taken over, and what to do */
+  /** @param text what is not imported, and the remedy */
   add(place: Place, text: string): void {
     this.#all.push({ ...place, text });
   }
 
-  /** As compilers print them, by file and line. */
+  /** The notices as `file:line: text`, sorted and without duplicates. */
   lines(): string[] {
     const { compare } = new Intl.Collator("en", { numeric: true });
     const lines = this.#all
@@ -43,7 +43,7 @@ export class Notices {
     return [...new Set(lines)];
   }
 
-  /** The text for the annotation. */
+  /** The text for the notes annotation, truncated with a notice if it is too long. */
   notes(place: Place, text: string | undefined): string | undefined {
     const bytes = Buffer.from(text?.trim() ?? "");
     if (bytes.length > MAX_NOTES_BYTES) this.add(place, "the notes are cut after 32 KiB; keep the rest elsewhere");
@@ -51,12 +51,12 @@ export class Notices {
   }
 }
 
-/** A value of the input in a message. */
+/** Quotes and truncates an input value for use in a message. */
 export function quoted(text: string): string {
   return JSON.stringify(text.length > 120 ? `${text.slice(0, 120)}…` : text);
 }
 
-/** The shortest way to write whole mebibytes, rounded up. */
+/** Formats bytes as the shortest Kubernetes quantity, rounded up to whole mebibytes. */
 export function quantityOf(bytes: number): string {
   const mebibytes = Math.max(1, Math.ceil(bytes / 2 ** 20));
   if (mebibytes % 2 ** 20 === 0) return `${mebibytes / 2 ** 20}Ti`;
@@ -74,7 +74,7 @@ export function objectOf({ kind, name, labels = {}, notes, spec }: Manifest, nam
   return JSON.parse(JSON.stringify({ apiVersion: API_VERSION, kind, metadata, spec }, withoutEmpty));
 }
 
-/** @param namespace absent: that of kubectl apply */
+/** @param namespace if absent, the manifests have none, and `kubectl apply` chooses it */
 export function yamlOf(manifests: readonly Manifest[], namespace?: string): string {
   return manifests.map((manifest) => dump(objectOf(manifest, namespace), { lineWidth: -1 })).join("---\n");
 }

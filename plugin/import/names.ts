@@ -1,4 +1,4 @@
-/** Names that Kubernetes accepts, for names that it may not. Pure. */
+/** Converts arbitrary names to valid, unique Kubernetes names. Pure. */
 
 /** `Büro_PC.example` gives `buro-pc-example`. Empty if nothing is left. */
 export function labelOf(name: string, maxLength: number): string {
@@ -13,16 +13,13 @@ export function labelOf(name: string, maxLength: number): string {
 
 export interface Naming {
   readonly wanted: string;
-  /** For a name of which nothing is left. */
+  /** The name to use if `wanted` has no valid characters. */
   readonly fallback: string;
-  /** Tells it from another of the same name [a count]. */
+  /** Appended to resolve a name collision. Default: a counter. */
   readonly suffix?: string;
 }
 
-/**
- * A different name for each, in their order. One that is valid as it is goes before one that has to be changed, and
- * else the earlier one.
- */
+/** Assigns each item a unique name. In a collision, a name that was already valid wins, and then the earlier item. */
 export function uniqueNames<T>(all: readonly T[], maxLength: number, naming: (item: T) => Naming): Map<T, string> {
   const candidates = all.map((item) => {
     const { wanted, fallback, suffix } = naming(item);

@@ -1,4 +1,4 @@
-/** An XML document as elements that know their lines, and whether they were read. Pure. */
+/** Parses XML into elements that record their line number and whether they were read. Pure. */
 import { XMLParser, XMLValidator } from "fast-xml-parser";
 import { classify, QuorateError } from "../../lib/errors.ts";
 import type { Place } from "./manifests.ts";
@@ -6,7 +6,7 @@ import type { Place } from "./manifests.ts";
 type Parsed = Record<string | symbol, unknown>;
 
 export class Element {
-  /** Without its namespace, as those of the attributes are. */
+  /** The element's name. Namespace prefixes are stripped from it, and from attribute names. */
   readonly name: string;
   readonly place: Place;
   readonly text: string;
@@ -27,7 +27,7 @@ export class Element {
     this.#children = content.filter((child) => !("#text" in child)).map((child) => new Element(child, placeOf));
   }
 
-  /** The children of these names, which then count as read. */
+  /** Returns the children with these names, and marks them as read. */
   all(...names: readonly string[]): Element[] {
     const found = this.#children.filter(({ name }) => names.includes(name));
     for (const child of found) child.#isRead = true;
@@ -38,7 +38,7 @@ export class Element {
     return this.all(name)[0];
   }
 
-  /** The attributes of a child. Empty without one. */
+  /** The attributes of the first child with this name; empty if there is none. */
   of(name: string): Element["attributes"] {
     return this.one(name)?.attributes ?? {};
   }
@@ -52,10 +52,10 @@ export class Element {
 export function parseXml(file: string, text: string, root: string, remedy: string): Element {
   const refusal = (line: number, problem: string) =>
     new QuorateError("InvalidFile", `${file}:${line}: ${problem}; ${remedy}`);
-  // Entities of its own could name other files, or grow without bounds.
+  // A DOCTYPE could define entities that read other files or expand without bound.
   if (text.includes("<!DOCTYPE")) throw refusal(1, "a document with a DOCTYPE is not read");
   const ends = [...text.matchAll(/\n/g)].map(({ index }) => index);
-  // Elements come in the order of the text.
+  // Elements are visited in document order, so the line counter only moves forward.
   let line = 0;
   const placeOf = (index: number) => {
     while ((ends[line] ?? Infinity) < index) line++;

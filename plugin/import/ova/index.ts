@@ -1,4 +1,4 @@
-/** An OVA as GuestImages and a GuestTemplate. */
+/** Imports an OVA as GuestImages and a GuestTemplate. Only files inside the archive are read. */
 import { isDeepStrictEqual } from "node:util";
 import { GUEST_TEMPLATES, type GuestTemplate } from "../../../crds/index.ts";
 import { QuorateError } from "../../../lib/errors.ts";
@@ -73,7 +73,7 @@ const ALGORITHMS: Readonly<Record<number, string>> = {
   128: "sha512",
 };
 
-/** Lines as OpenSSL 1 and 3 and BSD write them, or as sha256sum does. The length of a digest tells its algorithm. */
+/** Parses checksum lines in the formats of OpenSSL 1 and 3, BSD and sha256sum. The length identifies the algorithm. */
 function checksumsOf(manifest: string): { name: string; algorithm: string; expected: string }[] {
   return manifest.split(/[\r\n]+/).flatMap((line) => {
     const tagged = /^(?:MD5|SHA(?:2?-)?(?:1|224|256|384|512)) *\((?<name>.+)\) *= *(?<expected>[0-9a-f]+)$/i;
@@ -84,7 +84,7 @@ function checksumsOf(manifest: string): { name: string; algorithm: string; expec
   });
 }
 
-/** The template comes last, so one that exists has its images. It can be repeated. @returns the notices */
+/** Uploads the images, then creates the template, so that it never lacks them. Idempotent. @returns the notices */
 export async function createOva(
   place: Place,
   file: string,

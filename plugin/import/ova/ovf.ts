@@ -18,7 +18,7 @@ import { type Element, parseXml } from "../xml.ts";
 /** ResourceType of CIM_ResourceAllocationSettingData. */
 const TYPE = { cpu: "3", memory: "4", scsi: "6", network: "10", disk: "17" };
 const CD_TYPES = ["15", "16"];
-/** Controllers, floppy drives and screens: a machine has its own, or needs none. */
+/** The resource types that are dropped without a notice: controllers, floppy drives and graphics cards. */
 const WITHOUT_COUNTERPART = ["5", TYPE.scsi, "14", "20", "23", "24"];
 
 export interface OvfOptions {
@@ -29,7 +29,7 @@ export interface OvfOptions {
 
 export interface Appliance {
   readonly template: Manifest;
-  /** The names of the files in the archive, by the names of their GuestImages. */
+  /** Maps each GuestImage name to its file in the archive. */
   readonly images: ReadonlyMap<string, string>;
 }
 
@@ -93,7 +93,7 @@ export function applianceOf(file: string, text: string, options: OvfOptions, not
   return { template: { kind: "GuestTemplate", name, notes, spec: { resources, volumes, machine } }, images };
 }
 
-/** Cloud Director exports one machine as a collection of one. */
+/** Finds the appliance's only machine, also inside a collection, as VMware Cloud Director exports it. */
 function machineOf(envelope: Element): { system: Element; hardware: Element; collections: Element[] } {
   if (envelope.attributes.version === "0.9" || envelope.one("Content") !== undefined)
     throw refusal(envelope, "it is OVF 0.9, and only versions 1 and 2 are read; convert it with VMware's ovftool");
@@ -123,7 +123,7 @@ function diskOf(envelope: Element, item: Element): { bytes: number; fileRef: str
   );
 }
 
-/** In the order in which the guest finds them. Kinds of controllers keep the order of the file. */
+/** Sorts devices as the guest enumerates them: by controller type (in file order), controller and unit address. */
 function byAddress(devices: readonly Element[], items: readonly Element[]): Element[] {
   const controllerOf = (item: Element) => items.find((each) => value(each, "InstanceID") === value(item, "Parent"));
   const kinds = devices.map((item) => value(controllerOf(item), "ResourceType"));
@@ -140,7 +140,7 @@ function byAddress(devices: readonly Element[], items: readonly Element[]): Elem
   );
 }
 
-/** A card may have been kept from its network on purpose. */
+/** Whether a card or CD is connected. If not, it is omitted with a notice, since its isolation may be deliberate. */
 function isConnected(item: Element, notices: Notices): boolean {
   if (!/^(false|0)$/i.test(value(item, "AutomaticAllocation"))) return true;
   const [what, field] = value(item, "ResourceType") === TYPE.network ? ["card", "networks"] : ["CD", "cdDrives"];
@@ -148,7 +148,7 @@ function isConnected(item: Element, notices: Notices): boolean {
   return false;
 }
 
-/** VMware names a device by its id, or the first one of a kind. A disk is always tried. Empty: the default order. */
+/** The drives of VMware's BootOrderSections, always including a disk. Empty means the default boot order. */
 function bootOrderOf(system: Element, disks: readonly Element[], cds: readonly Element[], notices: Notices): Element[] {
   const named = system.all("BootOrderSection").flatMap(({ attributes: { instanceId, type }, place }, index) => {
     const kind = type === "disk" ? disks : type === "cdrom" ? cds : [];
@@ -165,7 +165,7 @@ function isTpm(item: Element): boolean {
   return /tpm/i.test(value(item, "ResourceSubType"));
 }
 
-/** @param surplus those beyond the bounds of a Guest */
+/** Adds a notice for each unsupported device. @param surplus supported devices that exceed a Guest's limits */
 function tellOfLeftOut(items: readonly Element[], surplus: readonly Element[], notices: Notices): void {
   const known = [...Object.values(TYPE), ...CD_TYPES, ...WITHOUT_COUNTERPART];
   for (const item of [
@@ -185,12 +185,12 @@ function value(item: Element | undefined, name: string): string {
   return item?.one(name)?.text ?? "";
 }
 
-/** `ovf:/disk/ID` or `/file/ID`. */
+/** The ID in an item's HostResource, which is `ovf:/disk/ID` or `/file/ID`. */
 function referenceOf(item: Element): string | undefined {
   return value(item, "HostResource").split("/").at(-1);
 }
 
-/** Those of the default size, where the appliance comes in several. */
+/** The hardware items of the default deployment option, if the appliance offers several. */
 function itemsOf(envelope: Element, hardware: Element): Element[] {
   const sizes = envelope.one("DeploymentOptionSection")?.all("Configuration") ?? [];
   const { id = "" } = (sizes.find(({ attributes }) => attributes.default === "true") ?? sizes[0])?.attributes ?? {};
@@ -204,7 +204,7 @@ function itemsOf(envelope: Element, hardware: Element): Element[] {
   return [...new Map(items.map((item) => [value(item, "InstanceID") || item, item])).values()];
 }
 
-/** `byte * 2^20`, or `MegaBytes` as VirtualBox writes it. NaN for anything else. */
+/** The bytes in a unit such as `byte * 2^20`, or VirtualBox's `MegaBytes`. NaN for an unknown unit. */
 function bytesIn(unit: string): number {
   const [isByte, base = 1, power = 1] = /^bytes?(?:\*(2|10)\^([0-9]+))?$/i.exec(unit.replaceAll(" ", "")) ?? [];
   if (isByte !== undefined) return Number(base) ** Number(power);
@@ -222,7 +222,7 @@ function resourcesOf(cpus: Element | undefined, memory: Element | undefined): ob
   return { cpu, memory: quantityOf(bytes) };
 }
 
-/** An appliance may have no virtio drivers, and nearly every system has one for SATA. */
+/** The bus for a controller's disks. SATA unless it is virtio, because an appliance may lack virtio drivers. */
 function busOf(controller: Element | undefined, notices: Notices): string {
   const kind = value(controller, "ResourceSubType");
   if (/virtio/i.test(kind)) return "SCSI";
@@ -243,7 +243,7 @@ function modelOf(card: Element, bridge: string, notices: Notices): string | unde
   return isVirtio ? undefined : "E1000e";
 }
 
-/** Firmware is no part of the standard. VMware has it as a setting, and VirtualBox in a section of its own. */
+/** The firmware, TPM and OS settings. OVF has no firmware field, so VMware's and VirtualBox's extensions are read. */
 function systemOf(system: Element, hardware: Element, tpm: Element | undefined, notices: Notices): object {
   const setting = (key: string) =>
     hardware.all("Config").find(({ attributes }) => attributes.key === key)?.attributes.value;
@@ -263,7 +263,7 @@ function systemOf(system: Element, hardware: Element, tpm: Element | undefined, 
   };
 }
 
-/** @param parents the machine, and the collections that it is in */
+/** Adds notices for OVF properties and licence agreements. @param parents the machine and its collections */
 function tellOfTerms(parents: readonly Element[], notices: Notices): void {
   const sections = (name: string) => parents.flatMap((parent) => parent.all(name));
   const [property] = sections("ProductSection").flatMap((section) => section.all("Property"));

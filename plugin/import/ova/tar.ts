@@ -48,10 +48,10 @@ export async function readArchive(file: string): Promise<Archive> {
       return read(start, bytes);
     };
     extended = {};
-    // Long names and sizes, by POSIX and by GNU tar.
+    // Extension headers for long names and large sizes: POSIX pax (x) and GNU (L).
     if (type === "x") extended = paxOf((await content()).toString());
     else if (type === "L") extended = { path: field(await content(), 0, bytes) };
-    // macOS adds a file `._NAME` for each.
+    // Skip the `._NAME` metadata files that macOS adds.
     else if ((type === "0" || type === "\0") && !/(^|\/)\._/.test(name)) {
       members.set(name, { start, bytes });
       if (/\.(ovf|mf)$/i.test(name)) texts.set(name, textOf(await content()));
@@ -65,13 +65,13 @@ function field(block: Buffer, start: number, length: number): string {
   return block.toString("utf8", start, start + length).split("\0")[0] ?? "";
 }
 
-/** The sum of its bytes, with blanks in place of the sum. */
+/** Verifies a tar header's checksum: the sum of its bytes, with spaces in place of the checksum field. */
 function hasChecksum(header: Buffer): boolean {
   const sum = header.reduce((total, byte, index) => total + (index >= 148 && index < 156 ? 32 : byte), 0);
   return sum === Number.parseInt(field(header, 148, 8), 8);
 }
 
-/** Octal, or binary for 8 GiB and more. */
+/** The size field of a tar header: octal, or binary for 8 GiB and more. */
 function sizeIn(header: Buffer): number {
   return header[124] === 0x80 ? Number(header.readBigUInt64BE(128)) : Number.parseInt(field(header, 124, 12), 8);
 }

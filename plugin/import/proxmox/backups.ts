@@ -1,6 +1,4 @@
-/**
- * The backup jobs of jobs.cfg and vzdump.cron as BackupPolicies, with a BackupStore where a folder can be one. Pure.
- */
+/** Converts the jobs of jobs.cfg and vzdump.cron to BackupPolicies, and shared folders to BackupStores. Pure. */
 
 import { classify } from "../../../lib/errors.ts";
 import { parseSchedule } from "../../../lib/schedule/index.ts";
@@ -13,7 +11,7 @@ import { type Guest, type Guests, POOL_LABEL, poolLabel } from "./guests.ts";
 import type { Leftovers, Settings } from "./settings.ts";
 import type { Storage, Storages } from "./storages.ts";
 
-/** With the name of a policy, a label of the Guests that its job lists or excludes. */
+/** The prefix of the per-policy label on the Guests that a backup job lists or excludes. */
 const JOB_PREFIX = "backup.quorate.dev/";
 const ALERTS = "use the alerts of the chart (docs/reference/metrics.md)";
 
@@ -80,7 +78,7 @@ function problemOf(schedule: string): string | undefined {
   }
 }
 
-/** Labels the guests that the job names. Undefined: it is for none. */
+/** The guest selector for a backup job, adding labels to guests as needed. Undefined if it selects no guest. */
 function selectorOf(settings: Settings, label: string, { nodes }: Context, guests: Guests): object | undefined {
   const named = (key: string) =>
     settings.list(key).flatMap((id): Guest[] => {
@@ -113,7 +111,7 @@ function selectorOf(settings: Settings, label: string, { nodes }: Context, guest
   return selected.length === 0 ? undefined : { matchLabels: { [label]: "true" } };
 }
 
-/** That of the job, or else that of its storage. Undefined: all are kept. */
+/** The job's retention, or else that of its storage. Undefined means that all backups are kept. */
 function retentionOf(job: Settings, storage: Storage | undefined): object | undefined {
   const settings = [job, storage?.settings].find(
     (each) => each !== undefined && each.keys(/^(prune-backups|maxfiles)$/).length > 0,
@@ -134,7 +132,7 @@ function retentionOf(job: Settings, storage: Storage | undefined): object | unde
   return kept.length > 0 ? Object.fromEntries(kept) : last ? { last } : undefined;
 }
 
-/** Without its Secret, nothing is written there. */
+/** The BackupStore for a folder that all nodes share. It stays unused until the user creates its Secret. */
 function storeOf(name: string, storage: Storage | undefined, job: Settings, { nodes }: Context): Manifest | undefined {
   const { path = "", isShared, nodeNames } = storage ?? {};
   const isOneFolder = isShared === true || (nodeNames?.length ?? nodes.size) === 1;

@@ -1,4 +1,4 @@
-/** The file of a container as the spec of a Guest. Pure. */
+/** Converts a Proxmox VE container configuration to a Guest spec. Pure. */
 import { MAX_BYTES, MAX_CPUS, MAX_NETWORKS, MAX_VOLUMES } from "../machines.ts";
 import { type Notices, quantityOf } from "../manifests.ts";
 import { uniqueNames } from "../names.ts";
@@ -55,7 +55,7 @@ export interface Container {
   readonly container: { readonly privileged: true | undefined; readonly hostFolders: readonly HostFolder[] };
 }
 
-/** Call `finishContainer` when HA has read its settings too. @returns why it is not taken over, if so */
+/** Call `finishContainer` after the HA import has read its settings. @returns a reason if it cannot be imported */
 export function containerOf(
   owner: Owner & { readonly raw: readonly Entry[] },
   storages: Storages,
@@ -103,7 +103,7 @@ export function finishContainer(settings: Settings): void {
   settings.finish(LEFTOVERS);
 }
 
-/** What the Cluster must allow for them. Undefined: nothing. */
+/** The `Cluster.spec.containers` permissions that these containers need; undefined if they need none. */
 export function allowanceFor(containers: readonly Container[]): object | undefined {
   const folders = containers.flatMap(({ container }) => container.hostFolders);
   const hostFolders = [...Map.groupBy(folders, ({ hostPath }) => hostPath)].map(([path, uses]) => ({
@@ -127,7 +127,7 @@ function resourcesOf(settings: Settings): object {
   return { cpu, cpuWeight: cpuWeightOf(settings), memory: quantityOf(mebibytes * 2 ** 20) };
 }
 
-/** With any other map, its files would have the wrong owners. @returns why it cannot be kept, if so */
+/** Converts `lxc.idmap` exactly, since any change would alter file owners. @returns a reason if that is impossible */
 function idMapOf(entries: readonly Entry[]): object[] | string {
   const ranges = entries.map(({ value }) => {
     const [, kind, ...numbers] = /^([ug])\s+([0-9]+)\s+([0-9]+)\s+([0-9]+)$/.exec(value) ?? [];

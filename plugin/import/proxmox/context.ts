@@ -1,4 +1,4 @@
-/** What the parts of an import know of each other. */
+/** The state and helpers that all parts of the Proxmox VE import share. */
 import type { Notices } from "../manifests.ts";
 import type { Settings } from "./settings.ts";
 
@@ -14,14 +14,14 @@ export interface Context extends ProxmoxOptions {
   readonly nodes: ReadonlyMap<string, string>;
 }
 
-/** The ClusterNode for a name in a setting. */
+/** The ClusterNode name for a Proxmox VE node. An unknown node gives undefined and a notice. */
 export function nodeOf(name: string, settings: Settings, key: string, { nodes }: Context): string | undefined {
   const node = nodes.get(name);
   if (node === undefined) settings.note(key, `${name.slice(0, 80)} is no node of the cluster, and is left out`);
   return node;
 }
 
-/** Bytes in a second as a bandwidth, within the bounds of such fields. Undefined: no limit. */
+/** Formats bytes per second as a `bandwidth` quantity within the schema's bounds. Undefined means no limit. */
 export function bandwidthOf(bytes: number | undefined): string | undefined {
   if (!bytes || bytes > 1e12) return undefined;
   if (bytes < 100_000) return "100k";

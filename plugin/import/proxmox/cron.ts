@@ -33,7 +33,7 @@ export function parseCron(text: string | undefined, notices: Notices): Section[]
   });
 }
 
-/** Words that are no options are vmids. */
+/** Parses vzdump's arguments into key-value pairs. Positional arguments are vmids. */
 function optionsOf(words: readonly string[]): [string, string][] {
   const options: [string, string][] = [];
   const vmids: string[] = [];
@@ -49,7 +49,7 @@ function optionsOf(words: readonly string[]): [string, string][] {
   return vmids.length === 0 ? options : [...options, ["vmid", vmids.join()]];
 }
 
-/** With both days of the month and of the week, cron runs on either, and a calendar event only where both match. */
+/** Converts cron fields to a calendar event. Undefined if day and weekday are both set: cron ORs them, not ANDs. */
 function scheduleOf(fields: readonly string[]): string | undefined {
   const [minute, hour, day, month, weekday] = fields.map((field) => field.replaceAll("-", ".."));
   if (weekday === undefined || (day !== "*" && weekday !== "*")) return undefined;

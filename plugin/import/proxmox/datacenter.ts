@@ -32,7 +32,7 @@ const LEFTOVERS: Leftovers = {
 export interface Datacenter {
   readonly spec: object;
   readonly notes: string | undefined;
-  /** For each ReplicationJob. */
+  /** The `spec.transfer` of each imported ReplicationJob. */
   readonly transfer: object | undefined;
 }
 
@@ -70,7 +70,7 @@ export function datacenterOf({ files, notices }: Context, corosync: readonly str
   return { spec, transfer, notes: notices.notes({ file: FILE }, description) };
 }
 
-/** Above all guests of the tree: those that stay behind have disks on hosts that may join later. */
+/** The vmid range for new guests, above all existing ones: guests that are not imported still have disks on hosts. */
 function freeIds(files: Context["files"], { lower, upper }: typeof DEFAULT_IDS): object {
   const vmids = [...files.keys()].map((path) => Number(/\/([0-9]+)\.conf$/.exec(path)?.[1]));
   const above = vmids.filter((vmid) => vmid + 1 < upper).reduce((least, vmid) => Math.max(least, vmid + 1), lower);
@@ -92,7 +92,7 @@ function transferOf(options: Settings, corosync: readonly string[]): object | un
   return unlessEmpty({ type, network });
 }
 
-/** Proxmox VE also takes a host's address with its prefix length. */
+/** Normalizes a CIDR to its network address, since Proxmox VE also accepts a host address. Undefined if unusable. */
 function networkOf(text: string | undefined): string | undefined {
   if (text === undefined || !ipaddr.isValidCIDR(text)) return undefined;
   const [address, bits] = ipaddr.parseCIDR(text);

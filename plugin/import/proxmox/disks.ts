@@ -28,7 +28,7 @@ export interface Volume {
   readonly mountPath?: string | undefined;
   readonly limits?: object | undefined;
   readonly replicate: false | undefined;
-  /** Absent: the disk is adopted in place. */
+  /** The GuestImage that fills the volume; undefined if the existing disk is adopted in place. */
   readonly image: string | undefined;
 }
 
@@ -59,7 +59,7 @@ export function drivesOf(owner: Owner, storages: Storages): Drives {
   const [disks, cds] = [drives.filter(({ isCd }) => !isCd), drives.filter(({ isCd }) => isCd)];
   const order = bootOrderOf(settings, disks, cds);
   const placeOf = ({ key }: Drive) => (order.includes(key) ? order.indexOf(key) + 1 : undefined);
-  // A zvol keeps its name where that is one of Quorate's for this guest.
+  // A zvol keeps its name if that already fits Quorate's pattern `vm-VMID-VOLUME`.
   const ownName = ({ file }: Drive) => new RegExp(`[:/]vm-${vmid}-(disk-[0-9]{1,9})$`).exec(file)?.[1];
   const isZvol = ({ file }: Drive) => !owner.isTemplate && storages.get(idOf(file))?.spec?.type === "ZFS";
   const names = uniqueNames(disks, 32, (disk) => ({
@@ -150,7 +150,7 @@ function bootOrderOf(settings: Settings, disks: readonly Drive[], cds: readonly 
   return known;
 }
 
-/** Its own if the Cluster has that, or else the best one of its node. */
+/** The storage for a disk: its current one if the Cluster can use that, or else the best one on its node. */
 export function storageFor(
   { file, options }: Pick<Drive, "file" | "options">,
   { node }: Owner,
@@ -217,7 +217,7 @@ export function tellOfDataset(
     );
 }
 
-/** A guest waits while a disk is larger than its volume's size. */
+/** The disk's size, or a placeholder with a notice. The guest will not start while the size is too small. */
 function sizeOf({ options }: Drive): string {
   const bytes = bytesOfSize(options.text("size")) ?? 0;
   if (bytes > 0 && bytes <= MAX_BYTES) return quantityOf(bytes);
@@ -225,7 +225,7 @@ function sizeOf({ options }: Drive): string {
   return "1Mi";
 }
 
-/** SATA needs no driver, and Linux names its disks as those on IDE and SCSI. */
+/** The disk's bus. The fallback is SATA, which needs no extra driver and keeps Linux's IDE and SCSI device names. */
 function busOf({ key, options }: Drive, scsi: string): string | undefined {
   if (key.startsWith("virtio")) return undefined;
   if (key.startsWith("scsi") && scsi.startsWith("virtio-scsi")) return "SCSI";

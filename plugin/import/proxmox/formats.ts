@@ -1,9 +1,9 @@
-/** The formats of the files in /etc/pve, as the manual of Proxmox VE describes them. Each takes any text. Pure. */
+/** Lenient parsers for the file formats in /etc/pve, as the Proxmox VE manual describes them. Pure. */
 import { utf8OrLatin } from "../files.ts";
 import type { Notices, Place } from "../manifests.ts";
 import { type Entry, Settings } from "./settings.ts";
 
-/** A file of lines `key: value`, as guests and the data center have. */
+/** A parsed file of `key: value` lines, such as a guest's configuration or datacenter.cfg. */
 export interface KeyFile {
   readonly settings: Settings;
   /** The comments before the first section, decoded. */
@@ -39,13 +39,13 @@ export interface Section {
   readonly settings: Settings;
 }
 
-/** Of two sections with one id, the later one counts. */
+/** Parses a file of `type: id` sections. If an id repeats, the last section wins. */
 export function parseSections(file: string, text: string | undefined, notices: Notices): Section[] {
   const found = new Map<string, { type: string; id: string; line: number; entries: Entry[] }>();
   let entries: Entry[] | undefined;
   for (const { line, content } of linesOf(text ?? "")) {
     if (content.startsWith("#")) continue;
-    // Not by its indentation, which is lost when a file is pasted.
+    // Headers are recognized by syntax, not by indentation, which can be lost when a file is pasted.
     const [, type, id = ""] = /^([a-z][\w-]*):\s*(\S+)$/i.exec(content) ?? [];
     const [, key, value = ""] = /^([a-z][\w-]*)(?:\s(.*))?$/is.exec(content) ?? [];
     if (type !== undefined) {
@@ -67,19 +67,19 @@ export function parseSections(file: string, text: string | undefined, notices: N
   }));
 }
 
-/** Those that are not empty, without blanks around them. */
+/** The non-empty lines, trimmed, with their line numbers. */
 export function linesOf(text: string): { line: number; content: string }[] {
   return text
     .split("\n")
     .flatMap((content, index) => (content.trim() === "" ? [] : { line: index + 1, content: content.trim() }));
 }
 
-/** A percent sign that begins no byte stays. */
+/** Decodes `%XX` escapes, leaving any other percent sign as it is. */
 export function percentDecoded(text: string): string {
   return text.replaceAll(/(?:%[0-9a-f]{2})+/gi, (run) => utf8OrLatin(Buffer.from(run.replaceAll("%", ""), "hex")));
 }
 
-/** `32G` and the like, which are binary. Undefined for another text. */
+/** Parses a size with a binary unit, such as `32G`. Undefined if it is invalid. */
 export function bytesOfSize(text: string | undefined): number | undefined {
   const [, number, unit = ""] = /^([0-9]{1,16}(?:\.[0-9]{1,16})?)([KMGT])?(?:i?B)?$/i.exec(text ?? "") ?? [];
   return number === undefined

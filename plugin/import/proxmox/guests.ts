@@ -1,4 +1,4 @@
-/** The guests in the folders of the nodes. Pure. */
+/** Converts the guest configurations under nodes/ to Guests and GuestTemplates. Pure. */
 import { MAX_GUEST_NAME } from "../machines.ts";
 import { type Manifest, quoted } from "../manifests.ts";
 import { labelOf, uniqueNames } from "../names.ts";
@@ -13,25 +13,25 @@ import type { Storages } from "./storages.ts";
 export const POOL_LABEL = "quorate.dev/pool";
 const TAG_PREFIX = "tag.quorate.dev/";
 
-/** One that becomes a Guest. */
+/** A Proxmox VE guest that is imported as a Guest. */
 export interface Guest {
   readonly vmid: number;
   readonly name: string;
   readonly node: string;
   readonly volumes: readonly Volume[];
-  /** The options of `startup`. */
+  /** The options of the guest's `startup` setting: order, up and down. */
   readonly startup: Settings;
-  /** Backup jobs add theirs. */
+  /** The Guest's labels. The import of backup jobs adds to them. */
   readonly labels: Record<string, string>;
 }
 
 export interface Guests {
   readonly taken: readonly Guest[];
-  /** `Cluster.spec.containers`. */
+  /** The value for `Cluster.spec.containers`. */
   readonly containers: object | undefined;
   /** The guest for an id in another file, such as `100` or `vm:100`; or else why there is none. */
   find(id: string): Guest | string;
-  /** Call it when all others have read the guests. */
+  /** Builds the manifests. Call it last: the other importers add labels and read settings first. */
   manifests(): Manifest[];
 }
 
@@ -111,7 +111,7 @@ export function guestsOf(context: Context, storages: Storages): Guests {
   };
 }
 
-/** By vmid. @param missing gets those that are left out, with the reason */
+/** Parses all guest configurations, sorted by vmid. @param missing receives skipped vmids, with the reason */
 function configsOf({ files, nodes, notices }: Context, missing: Map<number, string>): Config[] {
   const configs = new Map<number, Config>();
   for (const [file, text] of files) {
@@ -168,7 +168,7 @@ function tellOfSections({ sections, raw, settings, isContainer }: Config, { noti
       if (changes.length > 0)
         notices.add(place, `the pending changes (${changes.join(", ")}) are not applied; make them in the Guest`);
     } else if (name.startsWith("special:")) {
-      // The other one is a cache of what cloud-init was last given.
+      // `special:cloudinit` only caches the last cloud-init settings, and needs no notice.
       if (name !== "special:cloudinit")
         notices.add(place, `the section ${quoted(name)} is not taken over; let running tasks end, and import again`);
     } else {

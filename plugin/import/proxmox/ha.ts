@@ -9,7 +9,7 @@ import type { Settings } from "./settings.ts";
 const NO_ADVICE = { advice: {} };
 const STATES = { started: "Started", enabled: "Started", stopped: "Stopped", disabled: "Disabled", ignored: "Ignored" };
 
-/** @returns also the guests that are under HA */
+/** @returns the HAGroups, HAResources and HARules, and the set of guests under HA */
 export function haOf(context: Context, guests: Guests): { manifests: Manifest[]; underHa: ReadonlySet<Guest> } {
   const named = (file: string) => {
     const sections = parseSections(file, context.files.get(file), context.notices);
@@ -67,10 +67,7 @@ function groupOf({ id, settings }: Section, name: string, context: Context): Man
   return finished("HAGroup", name, spec, settings, context);
 }
 
-/**
- * Of a list such as `n1:2,n2`. Only the order of priorities counts, so those that are too high are replaced by their
- * ranks.
- */
+/** Parses a node list such as `n1:2,n2`. If a priority exceeds the limit, all become ranks, keeping their order. */
 function nodesOf(settings: Settings, context: Context): { name: string; priority: number }[] {
   const entries = settings.list("nodes").flatMap((entry) => {
     const [, node = entry, priority = 0] = /^(.*):([0-9]{1,15})$/.exec(entry) ?? [];

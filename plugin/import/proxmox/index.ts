@@ -1,4 +1,4 @@
-/** A copy of /etc/pve as manifests. Only `readTree` touches files. */
+/** Converts a copy of /etc/pve to manifests, with notices for unsupported settings. Only `readTree` does I/O. */
 import { type Imported, Notices, quoted } from "../manifests.ts";
 import { backupsOf } from "./backups.ts";
 import type { Context, ProxmoxOptions } from "./context.ts";
@@ -12,7 +12,7 @@ import type { Tree } from "./tree.ts";
 
 export { readTree } from "./tree.ts";
 
-/** Keys, certificates, the links at the top, and the state of services: nothing that a person has configured. */
+/** Files that are skipped without a notice: keys, certificates, top-level symlinks and service state. */
 const WITHOUT_SETTINGS =
   /(^|\/)(\.[^/]*|priv|authkey\.pub(\.old)?|[^/]*\.(pem|key)|lrm_status|manager_status|crm_commands|ssh_known_hosts)$|^(local|qemu-server|lxc|openvz)$/;
 

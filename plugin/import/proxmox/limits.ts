@@ -25,7 +25,7 @@ export function cpuWeightOf(settings: Settings): number | undefined {
   return settings.text("cpuunits") === "0" ? undefined : settings.integer("cpuunits", 1, 10_000);
 }
 
-/** The setting is in megabytes a second, and 0 is no limit. */
+/** Converts a limit in megabytes per second to a `bandwidth` quantity. 0 means no limit. */
 function bandwidthOf(options: Settings, key: string): string | undefined {
   const megabytes = options.decimal(key);
   if (!megabytes) return undefined;

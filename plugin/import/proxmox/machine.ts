@@ -1,4 +1,4 @@
-/** The file of a virtual machine as the spec of a Guest. Pure. */
+/** Converts a Proxmox VE virtual machine configuration to a Guest spec. Pure. */
 import {
   isCpuModel,
   isUuid,
@@ -99,7 +99,7 @@ export interface Machine {
   readonly machine: object;
 }
 
-/** Call `finishMachine` when HA has read its settings too. @returns why it is not taken over, if so */
+/** Call `finishMachine` after the HA import has read its settings. @returns a reason if it cannot be imported */
 export function machineOf(owner: Owner, storages: Storages): Machine | string {
   const { settings } = owner;
   if ((settings.text("arch") ?? "x86_64") !== "x86_64") return "Quorate runs x86-64 machines only";
@@ -122,7 +122,7 @@ export function machineOf(owner: Owner, storages: Storages): Machine | string {
       "localtime",
       `the clock is in ${windows ? "local time" : "UTC"}, by machine.operatingSystem; tell the guest so`,
     );
-  // What Proxmox VE records for itself, or what makes no difference.
+  // These are Proxmox VE's own bookkeeping, or make no difference to the guest.
   settings.ignore("meta", "parent", "digest", "vmgenid", "hotplug", "tablet", "vmstatestorage");
   if (settings.keys(/^balloon$/).length > 0 && settings.integer("balloon", 0, 2 ** 31) !== 0)
     settings.note("balloon", `not taken over; ${LEFTOVERS.advice.balloon}`);

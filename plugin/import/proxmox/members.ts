@@ -10,13 +10,13 @@ import type { Tree } from "./tree.ts";
 const FILE = "corosync.conf";
 
 export interface Members {
-  /** Of the Cluster object. */
+  /** The name of the Cluster object. */
   readonly name: string;
-  /** The part of its spec that is about corosync. */
+  /** The corosync fields of the Cluster's spec. */
   readonly spec: object;
   readonly names: ReadonlyMap<string, string>;
   readonly manifests: readonly Manifest[];
-  /** Those of the link that carries corosync's traffic. */
+  /** The nodes' addresses on the highest-priority link, which carries corosync's traffic. */
   readonly preferredAddresses: readonly string[];
 }
 
@@ -89,7 +89,8 @@ function describe(text: string): ConfDescription {
 }
 
 /**
- * Proxmox VE requires that a host's name resolves to its address. A renamed host leaves a folder without guests behind.
+ * A substitute configuration for a standalone host. Its name serves as its address, since Proxmox VE requires it to
+ * resolve. Node folders with guests are preferred, because a renamed host leaves an empty one behind.
  */
 function alone({ files, nodes: folders }: Tree, notices: Notices): ConfDescription {
   const used = folders.filter((node) => [...files.keys()].some((path) => path.startsWith(`nodes/${node}/`)));
@@ -106,7 +107,7 @@ function alone({ files, nodes: folders }: Tree, notices: Notices): ConfDescripti
   return { ...conf, nodes, links: [{ number: 0, priority: 1, port: 5405 }] };
 }
 
-/** Each with a word by which its line is found. */
+/** The notices for corosync settings that are not imported, each with a keyword that locates its line. */
 function lostSettings({
   transport,
   linkMode,

@@ -19,7 +19,7 @@ export interface HostFolder {
   readonly readOnly: true | undefined;
 }
 
-/** @returns why the container is not taken over, if so */
+/** @returns the volumes and host folders, or the reason why the container cannot be imported */
 export function mountsOf(owner: Owner, storages: Storages): { volumes: Volume[]; hostFolders: HostFolder[] } | string {
   const { settings } = owner;
   const isOfStorage = (file: string) => /^[a-z][^:/]*:./i.test(file);
@@ -74,7 +74,7 @@ function volumeOf(
     options.say(
       `${quoted(file)} is imported from an archive. With the container off: vzdump ${vmid} --stdout >${image}.tar, then ${uploadCommand(`${image}.tar`, image)}`,
     );
-  // Only from within does tar see the container's own ids: below pct mount, the files have the host's.
+  // Run tar inside the container to get its own uids; under `pct mount`, the files have the host's.
   else
     options.say(
       `${quoted(file)} is imported from an archive. Before you shut the container down, with its services stopped: pct exec ${vmid} -- tar -c --numeric-owner --acls --xattrs -C ${shellWord(mountPath)} . >${image}.tar, then ${uploadCommand(`${image}.tar`, image)}`,

@@ -27,7 +27,7 @@ export function networksOf(settings: Settings, hasCloudInit: boolean): Network[]
   const isNamedBySlot = !hasCloudInit && !isWindows(settings);
   for (const key of settings.keys(/^net[0-9]{1,2}$/)) {
     const card = settings.options(key, "model");
-    // The usual way to write both is `virtio=MAC`.
+    // Model and MAC address are usually written together, as `virtio=MAC`.
     const [short] = card.keys(MODELS);
     const model = short ?? card.text("model") ?? "virtio";
     const plug = plugOf(card, short ?? "macaddr", macAddresses, "machine");
@@ -60,8 +60,8 @@ export function networksOf(settings: Settings, hasCloudInit: boolean): Network[]
 }
 
 /**
- * Where a card is plugged in. Undefined if it is left out, which is better than a network that it was kept from.
- * @param macAddresses of the guest's other cards. It gets this one's
+ * A card's bridge, VLAN, MAC address and limits. Undefined omits the card, rather than risk a wrong network.
+ * @param macAddresses the addresses of the guest's other cards; this card's is added
  */
 export function plugOf(
   card: Settings,
@@ -90,7 +90,7 @@ function problemOf(card: Settings, bridge: string, vlan: string | undefined, add
   return vlan === undefined && card.text("tag") !== undefined ? `its VLAN is not known; ${add}` : undefined;
 }
 
-/** The static address of one family, with its gateway. @param modes what may stand in its place */
+/** A card's static address and gateway for one IP version. @param modes keywords allowed instead, such as `dhcp` */
 export function addressAt(
   card: Settings,
   ip: string,
@@ -105,7 +105,7 @@ export function addressAt(
   return { address, gateway: card.valid(gw, (text) => isAddress(text) && isOfFamily(text), "an IP address") };
 }
 
-/** A card has one static address, or else DHCP for IPv4. */
+/** Converts an `ipconfig` setting. A Guest's card has one static address, or else uses DHCP for IPv4. */
 function addressOf(config: Settings): Pick<Network, "address" | "gateway"> {
   const [ip, gw] = config.keys(/^ip$/).length === 0 && isCidr(config.text("ip6") ?? "") ? ["ip6", "gw6"] : ["ip", "gw"];
   const address = config.valid(ip, (text) => text === "dhcp" || isCidr(text), "an address with its prefix length");
@@ -131,7 +131,7 @@ function isCidr(text: string): boolean {
   return isAddress(address) && Number(bits) <= (isIP(address) === 4 ? 32 : 128);
 }
 
-/** As many valid entries of a list as a Guest takes. @param place for the others */
+/** The first `most` valid entries of a list. @param place where the notice advises putting the rest */
 export function within(
   settings: Settings,
   key: string,

@@ -58,7 +58,7 @@ export function replicationOf(context: Context, around: Around): Manifest[] {
   return [...jobs.values()];
 }
 
-/** @returns why there is no job, if so */
+/** @returns the job's guest and target node, or the reason why it cannot be imported */
 function endsOf(
   { id, settings }: Section,
   { nodes }: Context,

@@ -1,4 +1,4 @@
-/** Settings that know which of them were read, so that none is dropped without a notice. Pure. */
+/** A settings map that tracks which keys were read, so that none is dropped without a notice. Pure. */
 import { type Notices, type Place, quoted } from "../manifests.ts";
 
 export interface Entry {
@@ -8,13 +8,13 @@ export interface Entry {
 }
 
 /**
- * For the settings that nobody has read, by key without its number. An option of a setting is `key.option`, or
- * `.option` of any.
+ * How to report settings that the import did not read. Keys omit their trailing number. `key.option` names an option of
+ * one setting, and `.option` that option of any setting.
  */
 export interface Leftovers {
-  /** What to do instead. */
+  /** The advice to print for each unsupported setting. */
   readonly advice: Readonly<Record<string, string>>;
-  /** Values that are as if the setting were absent. */
+  /** Default values. A setting with its default value needs no notice. */
   readonly defaults?: Readonly<Record<string, string>>;
 }
 
@@ -26,7 +26,7 @@ export class Settings {
   readonly #entries = new Map<string, Entry>();
   readonly #read = new Set<string>();
   readonly #children = new Map<string, Settings>();
-  /** The key whose options these are. */
+  /** If these settings are the options within one value, the key of that value. */
   readonly #parent: string | undefined;
 
   constructor(place: Place, entries: readonly Entry[], notices: Notices, parent?: string) {
@@ -42,7 +42,7 @@ export class Settings {
     this.#read.clear();
   }
 
-  /** In natural order: `scsi2` before `scsi10`. */
+  /** The matching keys in natural order: `scsi2` before `scsi10`. */
   keys(pattern: RegExp): string[] {
     return [...this.#entries.keys()].filter((key) => pattern.test(key)).sort(naturally);
   }
@@ -52,18 +52,18 @@ export class Settings {
     return this.#entries.get(key)?.value;
   }
 
-  /** A list with commas, semicolons or blanks. */
+  /** Reads a list separated by commas, semicolons or spaces, without duplicates. */
   list(key: string): string[] {
     return [...new Set(this.text(key)?.match(/[^\s,;]+/g))];
   }
 
-  /** A key without a value is true. */
+  /** Reads a boolean. A key without a value is true. */
   flag(key: string): boolean | undefined {
     const text = this.valid(key, (value) => value === "" || YES.test(value) || NO.test(value), "0 or 1");
     return text === undefined ? undefined : !NO.test(text);
   }
 
-  /** The nearest value within the bounds. */
+  /** Reads an integer, and clamps it to the bounds with a notice. */
   integer(key: string, least: number, most: number): number | undefined {
     const text = this.valid(key, (value) => /^-?[0-9]+$/.test(value), "a whole number");
     if (text === undefined) return undefined;
@@ -83,7 +83,7 @@ export class Settings {
     return text === undefined ? undefined : choices[text];
   }
 
-  /** @param wanted what it should be, for the notice */
+  /** Reads a value, or adds a notice if it is invalid. @param wanted describes a valid value, such as "a number" */
   valid(key: string, isValid: (text: string) => boolean, wanted: string): string | undefined {
     const text = this.text(key);
     if (text === undefined || isValid(text)) return text;
@@ -109,19 +109,19 @@ export class Settings {
     return child;
   }
 
-  /** They need no counterpart. */
+  /** Marks keys as read, so that they produce no notice. */
   ignore(...keys: readonly string[]): void {
     for (const key of keys) this.#read.add(key);
   }
 
-  /** A notice at the line of the setting, which then counts as read. */
+  /** Adds a notice at the setting's line, and marks the setting as read. */
   note(key: string, text: string): void {
     this.#read.add(key);
     const name = [this.#parent, key.slice(0, 80)].filter(Boolean).join(" ");
     this.#notices.add(this.#placeOf(key), `${name}: ${text}`);
   }
 
-  /** A notice of the whole, which stands for all its settings. */
+  /** Marks all settings as read, and adds a single notice for them. */
   drop(text: string): void {
     this.ignore(...this.#entries.keys());
     this.#children.clear();
@@ -132,7 +132,7 @@ export class Settings {
     this.#notices.add(this.place, this.#parent === undefined ? text : `${this.#parent}: ${text}`);
   }
 
-  /** Tells of all that nobody has read. Their values are not shown: they may be passwords. */
+  /** Adds a notice for each unread setting. Values are not shown, because they may be passwords. */
   finish(leftovers: Leftovers): void {
     for (const { key, value } of this.#entries.values()) {
       if (this.#read.has(key)) continue;

@@ -34,20 +34,20 @@ export interface Storage {
   readonly id: string;
   readonly type: string;
   readonly name: string;
-  /** Absent: all. */
+  /** The nodes that have the storage; undefined means all. */
   readonly nodeNames: readonly string[] | undefined;
-  /** Of a storage of files. */
+  /** The directory, for a file-based storage. */
   readonly path: string | undefined;
-  /** Of a pool of ZFS. */
+  /** The dataset, for a ZFS storage. */
   readonly dataset: string | undefined;
   readonly isShared: boolean;
-  /** For the retention of backups. */
+  /** The raw settings, from which backup jobs read their default retention. */
   readonly settings: Settings;
-  /** Absent: the Cluster does not get it. */
+  /** The entry for `Cluster.spec.storages`; undefined if the storage is not imported. */
   readonly spec: StorageSpec | undefined;
 }
 
-/** By their ids. */
+/** The storages by their Proxmox VE ids. */
 export type Storages = ReadonlyMap<string, Storage>;
 
 export function storagesOf(context: Context): Storages {
@@ -57,7 +57,7 @@ export function storagesOf(context: Context): Storages {
   const placeOf = ({ spec }: Storage) => spec && `${spec.dataset ?? spec.path}/`;
   const storages = new Map<string, Storage>();
   const kept: Storage[] = [];
-  // The inner one of two has the guests, as rpool/data beside rpool.
+  // Longest path first: of nested storages, such as rpool and rpool/data, the inner one has the guests and is kept.
   for (const storage of all.toSorted((a, b) => (placeOf(b)?.length ?? 0) - (placeOf(a)?.length ?? 0))) {
     const [{ id, settings, spec }, place] = [storage, placeOf(storage)];
     const other = kept.find((each) => place !== undefined && placeOf(each)?.startsWith(place));

@@ -4,16 +4,16 @@ import { join } from "node:path";
 import { QuorateError } from "../../../lib/errors.ts";
 import { readTextFile, unreadable } from "../files.ts";
 
-/** Also the limit of the cluster file system. */
+/** The maximum total size of the configuration, which is also the limit of Proxmox VE's cluster file system. */
 const MAX_TREE_BYTES = 128 << 20;
 
 const READ =
   /^((corosync\.conf|vzdump\.cron|(datacenter|storage|replication|jobs|user)\.cfg)|ha\/(groups|resources|rules)\.cfg|nodes\/[^/]+\/(qemu-server|lxc)\/[1-9][0-9]{0,8}\.conf)$/;
-/** The links at the top (`local`, `qemu-server`, `lxc`) lead into `nodes`, and are not followed. */
+/** The folders to descend into. The top-level symlinks into `nodes` (`local`, `qemu-server`, `lxc`) are skipped. */
 const ENTERED = /^(ha|firewall|sdn|mapping|virtual-guest|nodes(\/[^/]+(\/(qemu-server|lxc|openvz))?)?)$/;
 
 export interface Tree {
-  /** By their paths in the tree. */
+  /** The contents of the known files, by relative path. */
   readonly files: ReadonlyMap<string, string>;
   /** The paths of all other files and folders that were seen. */
   readonly others: readonly string[];

@@ -6,10 +6,10 @@ import { importProxmox, readTree } from "../proxmox/index.ts";
 export const TESTDATA = join(import.meta.dirname, "../testdata");
 export type Files = Readonly<Record<string, string>>;
 
-/** In the style of versions 6 and 7. */
+/** A sample /etc/pve in the style of Proxmox VE 6 and 7. */
 export const SAMPLE: Files = Object.fromEntries((await readTree(join(TESTDATA, "proxmox"))).files);
 
-/** What versions 8 and 9 write, with the sample's nodes. */
+/** A sample /etc/pve in the style of Proxmox VE 8 and 9, with the same nodes as `SAMPLE`. */
 export const VERSION_9: Files = {
   "corosync.conf": SAMPLE["corosync.conf"] ?? "",
   "datacenter.cfg": [
@@ -107,7 +107,7 @@ export function imported(files: Files, timeZone?: string) {
 
 const ODD = ["", "0", "-1", "99999999999999999999", "1.5", "a b", "Ü", "_", "..", "constructor", "%", "=", "\u202e"];
 
-/** The text with some of its words replaced by others of it or by odd ones, and some lines doubled or removed. */
+/** Generates corrupted versions of a text, with some words replaced and some lines doubled or removed. */
 export function damaged(text: string, keeps = /[\s,;=]+/): fc.Arbitrary<string> {
   const parts = text.split(new RegExp(`(${keeps.source})`));
   const word = fc.oneof(fc.constantFrom(...ODD), fc.constantFrom(...parts), fc.string({ unit: "grapheme" }));
