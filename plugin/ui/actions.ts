@@ -1,4 +1,4 @@
-/** The daily actions. Each calls what its command calls. Nothing here can lose data. */
+/** The web UI's routine actions. Each calls the same function as its CLI command, and none can lose data. */
 import { named } from "../../lib/named.ts";
 import { startBackup } from "../backups/index.ts";
 import { setMaintenance } from "../maintenance/settings.ts";
@@ -101,7 +101,7 @@ const ACTIONS: Readonly<Record<Verb, Definition>> = {
   },
 };
 
-/** Undefined when the user lacks the right, or there is nothing to choose. */
+/** Describes an action's button. Undefined if the user lacks the permission, or `choices` is empty. */
 export async function offer(
   scene: Scene,
   verb: Verb,
@@ -114,7 +114,7 @@ export async function offer(
   return { verb, name, label, effect, inputLabel, choices, command: scene.kubectl(`quorate ${words(name)}`) };
 }
 
-/** @param request from the page, so not trusted. @returns what happens now, in words. @throws QuorateError */
+/** Runs an action. @param request untrusted browser input @returns the message for the user @throws QuorateError */
 export function perform(at: Connection, { verb, name, input = "" }: ActionRequest): Promise<string> {
   const action = named(ACTIONS, verb);
   if (action === undefined || typeof input !== "string") throw usageError("the page has no such action");

@@ -7,10 +7,7 @@ import type { Connection } from "../shared/connection.ts";
 import { harmless } from "../shared/harmless.ts";
 import type { ConsoleOpening } from "./model.ts";
 
-/**
- * Joins a page's socket to one session on the guest's present node. After a restart or a move, the page opens another.
- * Never throws.
- */
+/** Pipes a browser's WebSocket to one console session. The browser reconnects after a move or restart. Never throws. */
 export async function serveConsole(page: WebSocket, connection: Connection, request: GuestSession): Promise<void> {
   const left = new AbortController();
   page.once("close", () => left.abort());

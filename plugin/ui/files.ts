@@ -1,12 +1,12 @@
 /**
- * All files of the page. Browsers load its sources as modules, without their types, so nothing is built. The bundle of
- * a release has the result of `pageFiles` in place of this file (image/bundle.ts).
+ * The static files of the web UI. Its sources are served as modules with their types stripped, so there is no build
+ * step. In a release bundle, the result of `pageFiles` replaces this file (image/bundle.ts).
  */
 import { globSync, readFileSync } from "node:fs";
 import { findPackageJSON, stripTypeScriptTypes } from "node:module";
 import { dirname, join } from "node:path";
 
-/** Of each library: the files that the page loads, and its licence. */
+/** For each library, the files that the browser loads, and its licence. */
 const LIBRARIES = {
   preact: ["dist/preact.mjs", "hooks/dist/hooks.mjs", "LICENSE"],
   "@xterm/xterm": ["lib/xterm.mjs", "css/xterm.css", "LICENSE"],
@@ -21,7 +21,7 @@ const LIBRARIES = {
   ],
 };
 
-/** The text of each file, by its path in the address. */
+/** The content of each file, by URL path. */
 export function pageFiles(): Record<string, string> {
   const files: Record<string, string> = { "licenses.txt": "The page contains these libraries, unmodified.\n" };
   const plugin = join(import.meta.dirname, "..");

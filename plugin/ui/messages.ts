@@ -1,4 +1,4 @@
-/** The text on the page's sockets. */
+/** Encodes and decodes the messages on the web UI's WebSockets. */
 import { failureOf } from "../shared/failures.ts";
 import { harmless } from "../shared/harmless.ts";
 import type { ToForm } from "./forms/model.ts";
@@ -9,7 +9,7 @@ export function textOf(error: unknown): string {
   return failureOf(error).text.replace(/^error: /, "");
 }
 
-/** Control characters could reverse the direction of text on the page, or be pasted into a terminal. */
+/** Serializes a message without control characters, which could reverse text or be pasted into a terminal. */
 export function encode(message: ToPage | ToForm | LoadView): string {
   return JSON.stringify(message, (_, value: unknown) => (typeof value === "string" ? harmless(value) : value));
 }

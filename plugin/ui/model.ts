@@ -1,4 +1,4 @@
-/** What the plugin and its page say to each other. Both come from one installation, so none of this is a stable API. */
+/** The messages between the plugin and its web page. Both ship together, so this is not a stable API. */
 import type { FormLink, Setting } from "./forms/model.ts";
 
 export type Tone = "good" | "warn" | "bad" | "idle" | "busy";
@@ -8,7 +8,7 @@ export interface Badge {
   readonly tone: Tone;
 }
 
-/** `path` is what follows `#/` in the address, such as `guests/web1`. */
+/** Messages from the browser. `path` is the part of the URL after `#/`, such as `guests/web1`. */
 export type FromPage =
   | { readonly type: "show"; readonly path: string }
   | { readonly type: "act"; readonly id: number; readonly request: ActionRequest };
@@ -22,7 +22,7 @@ export interface Heartbeat {
   readonly namespace: string;
   readonly user: string | undefined;
   readonly nowMs: number;
-  /** Why the API server's objects are not known. */
+  /** Why the plugin's watches on the API server are failing; undefined while they work. */
   readonly lost: string | undefined;
 }
 
@@ -30,7 +30,7 @@ export interface Heartbeat {
 export type ConsoleOpening =
   /** `replayed`: the end of the console's log, in base64. */
   | { readonly node: string; readonly replayed: string }
-  /** `retry`: it is known to pass. `isFinal`: it is known not to. */
+  /** `retry`: the error is known to be transient. `isFinal`: it is known to be permanent. */
   | { readonly error: string; readonly retry: boolean; readonly isFinal: boolean };
 
 export type Verb = "start" | "stop" | "restart" | "move" | "drain" | "resume" | "run" | "snapshot" | "backup";
@@ -48,7 +48,7 @@ export interface Action extends ActionRequest {
   /** The kubectl command that does the same. `{}` stands for the input. */
   readonly command: string;
   readonly inputLabel?: string | undefined;
-  /** Without these, the input is free text and optional. */
+  /** The allowed values of the action's input. Without them, the input is optional free text. */
   readonly choices?: readonly { readonly value: string; readonly note: string }[] | undefined;
 }
 
@@ -77,9 +77,9 @@ export interface Peer {
   readonly name: string;
   readonly state: Badge;
   readonly heardTime: string | undefined;
-  /** How many are mirrored in each direction. */
+  /** A summary of how many guests are mirrored in each direction. */
   readonly guests: string;
-  /** Of the oldest copy at either site. */
+  /** The data time of the oldest mirrored copy, at either site. */
   readonly dataTime: string | undefined;
 }
 
@@ -91,19 +91,19 @@ export interface Standby {
   readonly state: Badge;
 }
 
-/** The objects of one kind that have the same thing wrong. */
+/** One type of problem, with the objects that have it. */
 export interface Problem {
   readonly title: string;
   readonly tone: Tone;
   readonly objects: readonly { readonly name: string; readonly path: string | undefined; readonly message: string }[];
-  /** Objects that are left out. */
+  /** The number of further affected objects that are not listed. */
   readonly more: number;
   readonly remedy: string;
   readonly command: string;
 }
 
 export interface Meter {
-  /** From 0 to 1. Undefined: not known. */
+  /** The filled fraction, from 0 to 1; undefined if unknown. */
   readonly share: number | undefined;
   readonly text: string;
 }
@@ -114,7 +114,7 @@ export interface Host {
   readonly cpu: Meter;
   readonly memory: Meter;
   readonly guestCount: number;
-  /** The first ones; those in trouble come first. */
+  /** The first few guests on the host, with unhealthy ones first. */
   readonly guests: readonly { readonly name: string; readonly state: Badge }[];
 }
 
@@ -123,7 +123,7 @@ export type Reach = "up" | "slow" | "down" | "unknown" | "self";
 export interface Link {
   readonly title: string;
   readonly nodes: readonly string[];
-  /** As the node of the row reports it of the node of the column. */
+  /** The reachability matrix: what the row's node reports about the column's node. */
   readonly rows: readonly (readonly Reach[])[];
 }
 
@@ -135,7 +135,7 @@ export interface GuestRow {
   readonly ha: string | undefined;
   readonly size: string;
   readonly address: string | undefined;
-  /** Of the newest copy on another node. */
+  /** The data time of the newest copy on another node. */
   readonly copyTime: string | undefined;
   readonly copyIsLate: boolean;
   readonly backupTime: string | undefined;
@@ -153,7 +153,7 @@ export interface ImageRow {
   readonly state: Badge;
   readonly use: string | undefined;
   readonly size: string | undefined;
-  /** Those that have it. */
+  /** The hosts that have the image, as display text. */
   readonly hosts: string;
   readonly guests: string;
   readonly note: string | undefined;
@@ -172,7 +172,7 @@ export interface Transfer {
   readonly state: Badge;
   readonly time: string | undefined;
   readonly detail: string;
-  /** Undefined: it has ended. */
+  /** Undefined once the transfer has ended. */
   readonly progress: Meter | undefined;
 }
 
@@ -187,7 +187,7 @@ export interface EventRow {
 export interface Kept {
   readonly name: string;
   readonly place: string;
-  /** Of its data. */
+  /** The point in time that the data represents. */
   readonly time: string | undefined;
   readonly state: Badge;
   readonly note: string;
@@ -209,7 +209,7 @@ export interface GuestView {
   readonly backups: readonly Kept[];
   readonly snapshots: readonly Kept[];
   readonly recoveryPoints: readonly Kept[];
-  /** Undefined: the user may not read them. */
+  /** Undefined if the user may not read events. */
   readonly events: readonly EventRow[] | undefined;
   readonly yaml: string;
   readonly settings: readonly Setting[];
@@ -224,7 +224,7 @@ export interface HostView {
   readonly facts: Facts;
   readonly problems: readonly Problem[];
   readonly guests: readonly GuestRow[];
-  /** Undefined: it is lost already, or has not joined. */
+  /** The forecast for the loss of this host; undefined if it is not a member. */
   readonly loss: Loss | undefined;
   readonly actions: readonly Action[];
 }

@@ -3,7 +3,7 @@ import type { KubeObject, ResourceType } from "../../kube/index.ts";
 import type { Clock } from "../../lib/clock.ts";
 import type { Connection } from "../shared/connection.ts";
 
-/** A verb on a resource of Quorate. A role may name single objects. */
+/** An RBAC permission on a Quorate resource, optionally for a single object. */
 export interface Right {
   readonly verb: "create" | "patch";
   readonly resource: string;
@@ -25,10 +25,7 @@ const ACCESS_REVIEWS: ResourceType<AccessReview> = {
 const KEPT_MS = 30_000;
 const TIMEOUT_MS = 3_000;
 
-/**
- * What the user may do, as `kubectl auth can-i` says. It only decides which buttons are shown: the API server checks
- * each action.
- */
+/** Caches the user's RBAC permissions, only to decide which buttons to show. The API server checks each action. */
 export class Rights {
   readonly #connection: Connection;
   readonly #clock: Clock;
@@ -39,7 +36,7 @@ export class Rights {
     this.#clock = clock;
   }
 
-  /** False also when the API server does not answer. */
+  /** Whether the user has all these permissions. Also false if the API server does not answer. */
   async has(...rights: readonly Right[]): Promise<boolean> {
     const nowMs = this.#clock.elapsedMs();
     for (const [key, { atMs }] of this.#answers) if (nowMs - atMs > KEPT_MS) this.#answers.delete(key);

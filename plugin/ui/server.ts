@@ -23,12 +23,12 @@ import { Rights } from "./rights.ts";
 import { type Backend, serveViews } from "./session.ts";
 
 export interface Ui extends AsyncDisposable {
-  /** With the token. */
+  /** The page's URL, including the secret access token. */
   readonly url: string;
 }
 
 const INDEX = "ui/page/index.html";
-/** The largest messages of a page are a paste into a console, and a part of an upload. */
+/** The WebSocket message limit, which must fit a paste into a console and a chunk of an upload. */
 const MAX_MESSAGE_BYTES = 1024 * 1024;
 const TYPES: Readonly<Record<string, string>> = {
   ".html": "text/html",
@@ -58,7 +58,7 @@ export async function serveUi(connection: Connection, options: { port: number; f
   const server = createServer((request, response) => serveFile(request, admitted(request, token), response));
   server.on("upgrade", (request, socket, head) => {
     socket.on("error", () => {});
-    // Browsers always name the origin of a WebSocket.
+    // Browsers always send Origin with a WebSocket request, so refuse one without it.
     const path = request.headers.origin === undefined ? undefined : admitted(request, token);
     const [, type, guest = ""] = /^(Serial|VNC)\/([a-z0-9][a-z0-9.-]{0,252})$/.exec(path ?? "") ?? [];
     const load = subjectAt(path);
@@ -86,9 +86,9 @@ export async function serveUi(connection: Connection, options: { port: number; f
 }
 
 /**
- * The path after the token, or undefined for a request that is refused. Another name in `Host` is DNS rebinding, and
- * another `Origin` is a foreign page. The port may differ, as behind `ssh -L`. The token is in no cookie, because
- * browsers send those to all ports of a host.
+ * Authenticates a request, and returns the path after the token, or undefined to refuse it. Checking `Host` stops DNS
+ * rebinding, and checking `Origin` stops other sites. Any port is allowed, for `ssh -L`. The token is not a cookie,
+ * because browsers send cookies to all ports of a host.
  */
 function admitted({ headers: { host = "", origin }, url = "" }: IncomingMessage, token: string): string | undefined {
   if (!/^(127\.0\.0\.1|localhost|\[::1\])(:\d+)?$/.test(host)) return undefined;

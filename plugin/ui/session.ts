@@ -1,4 +1,4 @@
-/** One open page: it says which view it shows, and gets that view whenever it changes. */
+/** Serves one browser tab: it subscribes to a view, and receives that view whenever it changes. */
 import type { WebSocket } from "ws";
 import { classify } from "../../lib/errors.ts";
 import { outOfDate } from "../reports/attention.ts";
@@ -22,9 +22,9 @@ export interface Backend extends Connection {
 }
 
 const HEARTBEAT_MS = 1_000;
-/** Some texts have ages in them, and heartbeats of agents are no change. */
+/** Views are also rebuilt at this interval, because they contain ages, and Lease renewals trigger no update. */
 const REDRAW_MS = 5_000;
-/** A page that reads no more, as in a frozen tab, is dropped. It reconnects when it wakes. */
+/** A browser that falls this far behind, as a frozen tab does, is disconnected. It reconnects when it wakes. */
 const MAX_UNREAD_BYTES = 16 * 1024 * 1024;
 
 export function serveViews(page: WebSocket, backend: Backend): void {

@@ -1,13 +1,13 @@
 import { QuorateError } from "../../../lib/errors.ts";
 
 const CHUNK_BYTES = 512 << 10;
-/** Hides the round trip of a forwarded port. */
+/** How many chunks are requested ahead, to hide the latency of a forwarded port. */
 const READ_AHEAD = 8;
 
-/** The file that a form has chosen. It stays in the browser, which sends the parts that the plugin asks for. */
+/** Reads a file that the user has selected in a form, by requesting byte ranges from the browser. */
 export class BrowserFile {
   readonly #ask: (start: number, end: number) => void;
-  /** The page answers in order. */
+  /** The resolvers of the pending reads. The browser answers in request order. */
   readonly #waiting: ((chunk: Buffer) => void)[] = [];
   #isClosed = false;
 
@@ -15,7 +15,7 @@ export class BrowserFile {
     this.#ask = ask;
   }
 
-  /** False if nothing was asked for. */
+  /** Delivers a chunk to the oldest pending read. Returns false if no read is pending. */
   receive(chunk: Buffer): boolean {
     const resolve = this.#waiting.shift();
     resolve?.(chunk);

@@ -1,6 +1,4 @@
-/**
- * The writes of a form: how they are described, checked by the API server, and made. Nothing here deletes stored data.
- */
+/** Describes, dry-runs and commits the object changes of a form. Nothing here deletes guest data. */
 import { isDeepStrictEqual } from "node:util";
 import { headOf } from "../../../crds/index.ts";
 import { ConflictError, type KubeClient, type KubeObject, type ResourceType } from "../../../kube/index.ts";
@@ -13,11 +11,11 @@ type Specified = KubeObject & { readonly spec?: object };
 
 export interface Change extends NewObject {
   readonly object: Specified;
-  /** The object as the form has read it. Undefined: it is new. */
+  /** The object as the form read it; undefined for a new object. */
   readonly before?: Specified;
 }
 
-/** Status writes change the resourceVersion too. */
+/** Retries after a conflict, which an unrelated status write can cause. */
 const MAX_CONFLICTS = 5;
 
 /** @param spec replaces these fields of the spec; undefined removes one. @param labels are added */
@@ -52,7 +50,7 @@ function leavesOf(value: unknown, path: string): [string, string][] {
   });
 }
 
-/** For Git, so without Secrets and without what the API server has added. */
+/** The changed objects as YAML for Git, without Secrets and server-set fields. */
 export function yamlOf(changes: readonly Change[]): string {
   const secrets = changes.filter(({ type }) => type.kind === "Secret");
   const others = changes.filter((change) => !secrets.includes(change));
@@ -68,7 +66,7 @@ export async function dryRun(client: KubeClient, changes: readonly Change[]): Pr
   for (const change of changes.filter(isEdit)) await update(client, change, true);
 }
 
-/** New objects come first, and are deleted again if an edit fails. */
+/** Creates the new objects, then applies the edits. If an edit fails, the new objects are deleted again. */
 export async function commit(client: KubeClient, changes: readonly Change[]): Promise<string> {
   const [created, edits] = [changes.filter(isNew), changes.filter(isEdit)];
   const named = (some: readonly Change[]) =>
@@ -91,7 +89,7 @@ const isNew = ({ before }: Change): boolean => before === undefined;
 
 export const isEdit = (change: Change): boolean => !isNew(change) && linesOf(change).length > 0;
 
-/** Never overwrites what somebody else has changed since the form was opened. */
+/** Updates an object, but fails if its spec or labels have changed since the form was opened. */
 async function update(client: KubeClient, { type, object, before }: Change, isDryRun: boolean): Promise<void> {
   const { name, labels } = object.metadata;
   const versionOf = (each?: KubeObject) => [each?.metadata.uid, each?.metadata.generation, each?.metadata.labels];

@@ -1,4 +1,4 @@
-/** A form is data: its fields, and a function from their values to objects. `socket.ts` does the rest for all forms. */
+/** A form consists of fields, and a function from their values to object changes. `socket.ts` runs all forms. */
 import { GUEST_MIRRORS, GUESTS, type Guest, isStandby } from "../../../crds/index.ts";
 import type { KubeObject, ResourceType } from "../../../kube/index.ts";
 import type { Place } from "../../console/index.ts";
@@ -21,7 +21,7 @@ export interface Plan {
   readonly changes: readonly Change[];
   readonly notes?: readonly string[];
   readonly warnings?: readonly string[];
-  /** Runs after the changes. */
+  /** Further work after the changes are committed, such as an upload. Returns the message for the user. */
   readonly finish?: () => Promise<string>;
   /** The view that shows the result. */
   readonly path?: string;
@@ -34,14 +34,14 @@ export interface OpenForm extends Sheet {
 
 export interface Form {
   readonly label: string;
-  /** The form is offered to users who may create these. */
+  /** The kinds that the user must be allowed to create for the form to be offered. */
   readonly needs: readonly ResourceType[];
   /** @throws QuorateError if the form cannot be used */
   readonly open: (context: Context) => Promise<OpenForm>;
 }
 
 export interface GuestForm extends Form {
-  /** The present setting in words. Undefined: the guest cannot have one. */
+  /** Describes the guest's current setting. Undefined if the form does not apply to this guest. */
   readonly summary: (guest: Guest, scene: Scene) => string | undefined;
 }
 
@@ -78,7 +78,7 @@ export async function list<T extends KubeObject>({ client, namespace }: Context,
   return (await client.list(type, { namespace })).items;
 }
 
-/** @throws QuorateError …NotFound */
+/** Reads the object that the form edits. @throws QuorateError …NotFound */
 export async function subjectOf<T extends KubeObject>(context: Context, type: ResourceType<T>): Promise<T> {
   const { client, namespace, subject: name } = context;
   const found = name === "" ? undefined : await client.get(type, { namespace, name });

@@ -1,6 +1,6 @@
 import type { KubeObject } from "../../../kube/index.ts";
 
-/** Set if the object has the marks of a tool that would revert a change. Flux and Argo CD may also install charts. */
+/** A warning if Argo CD, Flux or Helm manages the object. Helm is checked last, as the others also install charts. */
 export function gitOpsWarning({ kind, metadata }: KubeObject): string | undefined {
   const { name, labels = {}, annotations = {} } = metadata;
   const synced = (tool: string, source: string) =>

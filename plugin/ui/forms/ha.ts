@@ -1,4 +1,4 @@
-/** A guest's HAResource, and HAGroups. `maxDataAgeSeconds` is left out: raising it can give up data. */
+/** The forms for HAResources and HAGroups. They omit `maxDataAgeSeconds`, because raising it can lose data. */
 import {
   CLUSTER_NODES,
   GUESTS,
@@ -20,7 +20,7 @@ import { type Context, choice, field, type GuestForm, guestOf, heading, list, na
 import type { Input } from "./input.ts";
 import type { Field } from "./model.ts";
 
-/** Not a valid name of a group. */
+/** The value of the choice "New group". It cannot collide with a valid group name. */
 const NEW_GROUP = "+";
 
 export const ha: GuestForm = {
@@ -122,7 +122,7 @@ function haFields(
   ] as const;
   const inNewGroup = { when: { group: NEW_GROUP } };
   return [
-    // Afterwards, Start and Stop set it.
+    // Only for a new HAResource; later, the Start and Stop buttons set the requested state.
     ...(resource
       ? []
       : [choice("state", "Requested state", states, { value: runs ? "Started" : "Stopped", wide: true })]),
@@ -184,7 +184,7 @@ function groupSpec(input: Input, hosts: readonly string[]): object {
   return { nodes: nodes.length === 0 ? undefined : nodes, enforcement: input.given("enforcement") };
 }
 
-/** HA would recover the guest at once, from a copy that lacks its last writes. */
+/** Refuses to enable HA while the guest's host or storage is down: HA would at once fail over to an older copy. */
 async function requireOnlineHost(context: Context): Promise<void> {
   const { client, namespace, subject } = context;
   const name = (await subjectOf(context, GUESTS)).status?.nodeName;

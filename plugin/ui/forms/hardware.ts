@@ -1,4 +1,4 @@
-/** CPUs, memory, disks, CD drives and cards of a guest that exists. Fields that a form lacks keep their values. */
+/** The forms for a guest's CPUs, memory, disks, CD drives and cards. Fields that they omit keep their values. */
 import { GUESTS, type Guest, networksOf } from "../../../crds/index.ts";
 import { checkBridge, type Surroundings, surroundingsOf } from "../../create/index.ts";
 import { usageError } from "../../shared/failures.ts";
@@ -145,14 +145,14 @@ export const cards: GuestForm = {
   },
 };
 
-/** @param inUse also offered, although the Cluster may lack them */
+/** @param inUse the guest's current storages, which are offered even if the Cluster lacks them */
 export function storageField({ cluster }: Surroundings, inUse: readonly string[] = []): Field {
   const names = (cluster.spec.storages ?? []).map(({ name }) => name);
   if (names.length === 0) throw usageError("the Cluster has no storage for disks; add one to spec.storages");
   return choice("storageName", "Storage", [...new Set([...inUse, ...names])]);
 }
 
-/** Free text while no host has reported a bridge. @param none the label of no bridge, if that is allowed */
+/** A choice of bridges, or free text if hosts report none. @param none the label of an optional "no bridge" choice */
 export function bridgeField({ nodes }: Surroundings, inUse: readonly string[], none?: string): Field {
   const reported = nodes.flatMap(({ status }) => status?.machines?.bridges ?? []);
   if (reported.length === 0)
@@ -193,13 +193,13 @@ function tableField(
   return field("rows", "rows", label, { table: { columns, rows, addLabel, keepsRows } });
 }
 
-/** A choice that the item leaves out shows its default. */
+/** Converts a spec item to a table row. An unset choice shows its default. */
 function rowOf(columns: readonly Field[], item: object): Row {
   const textOf = ({ name, kind, value }: Field) => String((item as Fields)[name] ?? (kind === "choice" ? value : ""));
   return Object.fromEntries(columns.map((column) => [column.name, textOf(column)]));
 }
 
-/** The items of the form's rows. An item that exists changes only where its row does. */
+/** Converts the table's rows back to spec items. An existing item changes only in the cells that were edited. */
 function merged(input: Input, columns: readonly Field[], items: readonly Named[]): Fields[] {
   return input.rows("rows").map((row) => {
     const item = items.find(({ name }) => name === row.given("name"));
@@ -214,7 +214,7 @@ function orNone(items: Fields[]): Fields[] | undefined {
   return items.length === 0 ? undefined : items;
 }
 
-/** The controllers would put a template's overrides back, so these get the new values too. */
+/** Plans a Guest edit. Template overrides are updated too, or the controllers would restore the old values. */
 function planOf(guest: Guest, fields: Fields): Plan {
   const { template } = guest.spec;
   if (template?.overrides === undefined) return { changes: [edited(GUESTS, guest, fields)] };

@@ -1,7 +1,4 @@
-/**
- * How far back a policy's backups or snapshots reach. A retention counts runs, so that depends on the schedule too.
- * Pure.
- */
+/** Computes how far back a policy's backups or snapshots reach, from its retention and its schedule. Pure. */
 import type { KeepRules } from "../../../crds/index.ts";
 import { nextRun, parseSchedule, type Schedule } from "../../../lib/schedule/index.ts";
 
@@ -13,7 +10,7 @@ export interface Keeping {
 }
 
 const DAY = 86_400;
-/** The least time between two runs that a rule keeps. */
+/** For each retention rule, the minimum seconds between two runs that it keeps. */
 const PERIODS: Readonly<Record<Rule, number>> = {
   last: 1,
   hourly: 3600,
@@ -22,7 +19,7 @@ const PERIODS: Readonly<Record<Rule, number>> = {
   monthly: 28 * DAY,
   yearly: 365 * DAY,
 };
-/** Months and years differ in length, so their spans are estimates. */
+/** Tolerance factors for comparing time spans, because months and years vary in length. */
 const SLACK: Partial<Record<Rule, number>> = { monthly: 31 / 28, yearly: 372 / 365 };
 
 /**
@@ -44,7 +41,7 @@ export function shortenedRule(before: Keeping, after: Keeping, nowSeconds: numbe
   )?.rule;
 }
 
-/** Seconds until `count` later runs have replaced one. */
+/** The seconds that a run is retained under a rule that keeps `count` runs, one per `period`. */
 function spanOf(schedule: Schedule, period: number, count: number, from: number): number {
   const first = nextRun(schedule, from, "UTC");
   let time = first;

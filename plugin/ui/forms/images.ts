@@ -1,4 +1,4 @@
-/** A GuestImage from a URL, or from a file on the user's computer. */
+/** The forms that create a GuestImage from a URL, or from a file on the user's computer. */
 import { CONSOLE_SESSIONS, GUEST_IMAGES, type GuestImage } from "../../../crds/index.ts";
 import { newObject } from "../../create/index.ts";
 import { identify, nameOf, sendImage, type Upload } from "../../images/upload.ts";
@@ -10,7 +10,7 @@ import type { Input } from "./input.ts";
 
 export type ImageUse = "Disk" | "ISO" | "Container";
 
-/** What agents accept. */
+/** The largest upload that agents accept. */
 const MAX_FILE_BYTES = 256 * 2 ** 30;
 const FORMATS = "qcow2, raw, vmdk, vhdx, ISO or tar, also compressed with xz, gzip or zstd";
 const NAME = field("text", "name", "Name", {
@@ -19,7 +19,7 @@ const NAME = field("text", "name", "Name", {
   wide: true,
 });
 
-/** By its content, or else by its URL. Undefined until a host has read it. */
+/** The image's type, from the format that a host detected, or else from its URL. Undefined if neither shows it. */
 export function useOf({ spec, status }: GuestImage): ImageUse | undefined {
   const format =
     status?.nodes?.find((node) => node.format !== undefined)?.format ??

@@ -1,4 +1,4 @@
-/** What the plugin and a form's dialog say to each other. Each open form has a socket of its own. */
+/** The messages between the plugin and a form's dialog in the browser. Each open form has its own WebSocket. */
 
 /** A button that opens a form. */
 export interface FormLink {
@@ -7,7 +7,7 @@ export interface FormLink {
   readonly label: string;
 }
 
-/** One topic of a guest's settings. */
+/** A row in a guest's settings: a summary of the current value, and the form that edits it. */
 export interface Setting extends FormLink {
   readonly summary: string;
 }
@@ -31,17 +31,17 @@ export interface Field {
   readonly placeholder?: string | undefined;
   readonly required?: boolean;
   readonly wide?: boolean;
-  /** It is shown only while these earlier fields have these values. `true` stands for any but the empty one. */
+  /** The field is shown only while these earlier fields have these values. `true` matches any non-empty value. */
   readonly when?: Readonly<Record<string, string | true>>;
-  /** Of a choice; for a text, they are suggestions. */
+  /** The allowed values of a choice field, or suggestions for a text field. */
   readonly choices?: readonly Choice[];
-  /** The flag of the command line by which shared messages call it. */
+  /** The equivalent CLI flag. In error messages, it is replaced by this field's label. */
   readonly flag?: string;
-  /** The fields of a spec by which the API server calls it [its name]. */
+  /** The spec fields that are replaced by this field's label in API server errors. Default: `name`. */
   readonly specFields?: readonly string[];
-  /** Of a column: it is read-only in the rows that exist. */
+  /** For a table column: it is read-only in existing rows. */
   readonly fixed?: boolean;
-  /** Of a column: new rows get this prefix and a free number. */
+  /** For a table column: a new row's value is this prefix plus an unused number. */
   readonly series?: string;
   readonly table?: Table;
 }
@@ -68,7 +68,7 @@ export interface Review {
   readonly yaml: string;
 }
 
-/** A binary message is the answer to `read`. It is empty if the file cannot be read. */
+/** Messages from the browser. It also answers each `read` with a binary message, which is empty on failure. */
 export type FromForm = { readonly type: "review"; readonly values: Values } | { readonly type: "apply" };
 
 export type ToForm =

@@ -1,4 +1,4 @@
-/** A new machine or container. The checks and the objects are those of `kubectl quorate create`. */
+/** The forms for a new machine or container. They share the checks and objects of `kubectl quorate create`. */
 import { GUEST_TEMPLATES, GUESTS, type GuestTemplate, overriddenFields } from "../../../crds/index.ts";
 import {
   check,
@@ -163,7 +163,7 @@ function sizeFields(around: Surroundings): Field[] {
   ];
 }
 
-/** @param configurable when the guest's address can be set */
+/** @param configurable the field values under which the static address field is shown */
 function networkFields(around: Surroundings, configurable: Readonly<Record<string, string>>): Field[] {
   return [
     heading("Network"),

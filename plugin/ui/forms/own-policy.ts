@@ -21,14 +21,14 @@ export function isOwn({ metadata, spec }: Policy, { metadata: { name } }: Guest)
   return metadata.name === name && isDeepStrictEqual(spec.guestSelector, { matchLabels: { [GUEST_LABEL]: name } });
 }
 
-/** The oldest that selects it. */
+/** The oldest policy that selects the guest and is not being deleted. */
 export function policyOf<P extends Policy>(guest: KubeObject, policies: readonly P[]): P | undefined {
   return policies
     .toSorted(byAge)
     .find(({ metadata, spec }) => !metadata.deletionTimestamp && isSelected(spec.guestSelector, guest));
 }
 
-/** @throws QuorateError Usage if another policy has the name */
+/** The policy dedicated to this guest, if any. @throws QuorateError Usage if another policy has the guest's name */
 export function ownPolicy<P extends Policy>(policies: readonly P[], guest: Guest): P | undefined {
   const found = policies.find(({ metadata }) => metadata.name === guest.metadata.name);
   if (found === undefined || isOwn(found, guest)) return found;
@@ -50,7 +50,7 @@ export async function ownChanges<P extends Policy>(
     : newObject(type, { name, namespace, labels }, { spec: { guestSelector: { matchLabels: labels }, ...spec } });
   if (guest.metadata.labels?.[GUEST_LABEL] === name) return [change];
   const labelled = edited(GUESTS, guest, {}, labels);
-  // A guest can lose copies when it leaves its ReplicationPolicy, or when an older one takes it.
+  // The new label must not move the guest to another policy: a change of ReplicationPolicy can destroy copies.
   const kinds = [await list(context, REPLICATION_POLICIES), await list(context, HA_POLICIES)];
   const isAffected = (policies: readonly Policy[]) => {
     const present = policyOf(guest, policies);

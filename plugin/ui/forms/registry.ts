@@ -26,7 +26,7 @@ export async function openForm(name: string, context: Context): Promise<OpenForm
   return { ...setting, plan: (input) => guestOf(context).then(() => setting.plan(input)) };
 }
 
-/** Those of the forms for which the user has the rights. */
+/** Links to the named forms that the user's RBAC permissions allow. */
 export async function formLinks(scene: Scene, ...names: (keyof typeof OTHERS)[]): Promise<FormLink[]> {
   const allowed = await Promise.all(names.map((name) => mayUse(scene, OTHERS[name].needs)));
   return names.filter((_, index) => allowed[index]).map((path) => ({ path, label: OTHERS[path].label }));
@@ -42,7 +42,7 @@ export async function settingsOf(scene: Scene, guest: Guest | undefined): Promis
   if (guest === undefined || awaitsTemplate(guest) || guest.metadata.labels?.[DRILL_LABEL] !== undefined) return [];
   const mirrors = scene.safeguards.filter((each) => each.kind === "GuestMirror");
   if (mirrors.some((mirror) => isStandby(mirror, guest))) return [];
-  // An operator may update Guests too, but only to start and stop them.
+  // Require the permission to create Guests: the operator role may update them, but only to start and stop them.
   if (!(await mayUse(scene, [GUESTS]))) return [];
   const { name } = guest.metadata;
   const { groupName } = scene.cluster.resources.find(({ metadata }) => metadata.name === name)?.spec ?? {};

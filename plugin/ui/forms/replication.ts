@@ -1,4 +1,4 @@
-/** How many copies a guest has, and when they are updated. Fewer copies would destroy one, so the number only rises. */
+/** The form for a guest's copies and their schedule. It never lowers their number, which would destroy a copy. */
 import {
   type Guest,
   POLICY_LABEL,
@@ -107,12 +107,12 @@ const isManual = ({ metadata }: ReplicationJob): boolean => metadata.labels?.[PO
 const timingIn = ({ intervalSeconds, schedule }: { schedule?: string; intervalSeconds?: number | undefined }) =>
   intervalSeconds ?? schedule;
 
-/** A policy leaves a setting that somebody has changed on its job. */
+/** Whether the job has its own schedule: it was created manually, or edited to differ from its policy. */
 function hasOwnTiming(job: ReplicationJob, policy: ReplicationPolicy | undefined): boolean {
   return isManual(job) || (policy !== undefined && timingIn(job.spec) !== timingIn(policy.spec));
 }
 
-/** @param job empty for the policy */
+/** @param job the ReplicationJob's name, or "" for the policy's own fields */
 function timingFields(job: string, { schedule = "*/15", intervalSeconds }: Timing, label = "Schedule"): Field[] {
   return [
     scheduleField(`schedule/${job}`, label, schedule, REPLICATION_SCHEDULES),

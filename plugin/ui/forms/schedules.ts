@@ -1,4 +1,4 @@
-/** A guest's own BackupPolicy and SnapshotPolicy. A shorter history would delete data, so it only grows. */
+/** The forms for a guest's BackupPolicy and SnapshotPolicy. They never shorten the history, which would delete data. */
 import {
   BACKUP_POLICIES,
   BACKUP_STORES,
@@ -31,7 +31,7 @@ interface Kind {
   readonly schedule: string;
   readonly retention: KeepRules;
   readonly rules: readonly (keyof KeepRules)[];
-  /** Whether a policy of the guest's name has made some. A new policy takes over those of a deleted one. */
+  /** Whether backups or snapshots exist from a policy named after the guest. A new policy would inherit them. */
   readonly hasMadeSome: (context: Context) => Promise<boolean>;
   readonly ownFields?: (context: Context, policy: Scheduled | undefined) => Promise<Field[]>;
 }
@@ -174,7 +174,7 @@ async function requireSameHistory(
     throw usageError(
       `with this schedule, "${RULES[rule]}" covers a shorter time, which deletes older ${things}; raise the numbers to cover the same time, or use: ${editCommand(policy)}`,
     );
-  // Two that were kept for different days or years can fall into the same one.
+  // In another time zone, two runs kept for different days or years can fall into the same one.
   const usesCalendar = Object.entries(retention).some(([name, count]) => name !== "last" && count > 0);
   if (next.timeZone !== timeZone && usesCalendar && (await hasMadeSome(context)))
     throw usageError(`another time zone can delete ${things} that are kept now; to do that: ${editCommand(policy)}`);

@@ -1,4 +1,4 @@
-/** One open form. The page sends values, never objects, and only the values that were last reviewed can be applied. */
+/** The server side of a form. The browser sends values, never objects, and can apply only the last reviewed ones. */
 import type { WebSocket } from "ws";
 import { clock } from "../../shared/command-line.ts";
 import type { Connection } from "../../shared/connection.ts";
@@ -12,7 +12,7 @@ import { Input } from "./input.ts";
 import type { FromForm, ToForm } from "./model.ts";
 import { openForm } from "./registry.ts";
 
-/** Closing the socket ends an upload. Never throws. */
+/** Serves one form on a WebSocket. Closing the socket aborts an upload. Never throws. */
 export function serveForm(page: WebSocket, connection: Connection, name: string, subject: string): void {
   const send = (message: ToForm) => page.send(encode(message));
   const progress = (stays: boolean) => (text: string) => send({ type: "progress", text, stays });
@@ -88,7 +88,7 @@ class Dialog {
     return { type: "done", text: (await finish?.()) ?? text, path };
   }
 
-  /** A message of the API server or of a command, for somebody who sees the form. */
+  /** Rewrites an API server or CLI message for the form, replacing flags and spec fields with field labels. */
   worded(message: string): string {
     const labelOf = (flag: string) => this.#form?.fields.find((field) => field.flag === flag)?.label;
     return message

@@ -46,7 +46,7 @@ export function requireJobSchedule(text: string, timeZone: string): void {
   if (problem !== undefined) throw usageError(problem);
 }
 
-/** A sentence with its next three times. @throws QuorateError InvalidSchedule, InvalidTimeZone, Usage */
+/** A sentence listing a schedule's next three runs. @throws QuorateError InvalidSchedule, InvalidTimeZone, Usage */
 export function nextRuns(text: string, timeZone: string): string {
   const schedule = parseSchedule(text);
   const times: number[] = [];
@@ -56,7 +56,7 @@ export function nextRuns(text: string, timeZone: string): string {
     times.push(time);
   }
   if (times.length === 0) throw usageError(`schedule "${text}" never runs again; leave out the year`);
-  // Swedish writes 2026-01-31 13:00.
+  // The Swedish locale gives an ISO-like format: 2026-01-31 13:00.
   const format = new Intl.DateTimeFormat("sv-SE", { timeZone, dateStyle: "short", timeStyle: "short" });
   return `Next runs (${timeZone}): ${times.map((time) => format.format(time * 1000)).join(", ")}.`;
 }

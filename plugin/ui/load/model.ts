@@ -4,14 +4,14 @@ export interface LoadView {
   readonly startMs: number;
   readonly endMs: number;
   readonly runs: readonly Run[];
-  /** What the host has, or what the guest is defined with. */
+  /** The host's total CPUs, or those in the guest's spec. */
   readonly cpus: number | undefined;
   readonly memoryBytes: number | undefined;
   /** Why samples are missing. */
   readonly notes: readonly string[];
   /** No agent has answered or failed yet. */
   readonly isWaiting: boolean;
-  /** Of a host, once its agent has answered. */
+  /** A host's storage pools, once its agent has answered. Undefined for a guest. */
   readonly pools: readonly Pool[] | undefined;
 }
 
@@ -25,14 +25,14 @@ export type Point = readonly [atMs: number, ...values: (number | null)[]];
 
 export interface Pool {
   readonly name: string;
-  /** Its type, and its dataset or path. */
+  /** The storage's type, and its dataset or path. */
   readonly place: string;
   readonly note: string | undefined;
   readonly usedBytes: number;
   readonly freeBytes: number;
-  /** Empty: it is not measured. */
+  /** The used space by category; empty if the pool has not been measured. */
   readonly shares: readonly Share[];
-  /** The largest first. */
+  /** The guests and copies that use space, the largest first. */
   readonly holders: readonly Holder[];
 }
 
@@ -44,7 +44,7 @@ export interface Share {
 
 export interface Holder {
   readonly name: string;
-  /** Of its view, if it has one. */
+  /** The path of the guest's view, if the Guest exists in this cluster. */
   readonly path: string | undefined;
   readonly isCopy: boolean;
   readonly bytes: number;

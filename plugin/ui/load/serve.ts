@@ -7,9 +7,9 @@ import { encode } from "../messages.ts";
 import type { UsageSessions } from "./sessions.ts";
 import { type Answers, isSilent, loadView, nodesOf, type Objects, type Subject } from "./view.ts";
 
-/** As often as the agents take samples. */
+/** The polling interval, equal to the agents' sampling interval. */
 const ASK_MS = 10_000;
-/** A page that reads no more, as in a frozen tab, is dropped. */
+/** A browser that falls this far behind, as a frozen tab does, is disconnected. */
 const MAX_UNREAD_BYTES = 4 * 1024 * 1024;
 
 interface Sources {
@@ -18,7 +18,7 @@ interface Sources {
   readonly usage: UsageSessions;
 }
 
-/** What the path of a socket asks for. Undefined for the path of another socket. */
+/** Parses a WebSocket path of the form `Usage/SECTION/NAME/RANGE`; undefined for any other path. */
 export function subjectAt(path = ""): Subject | undefined {
   const [, section, name, range] = /^Usage\/(hosts|guests)\/([a-z0-9][a-z0-9.-]{0,252})\/(Hour|Day)$/.exec(path) ?? [];
   return range === undefined ? undefined : ({ section, name, range } as Subject);
@@ -59,7 +59,7 @@ export function serveLoad(page: WebSocket, { objects, namespace, usage }: Source
     if (nodes.length === 0) send(cluster);
     await Promise.all(nodes.filter((node) => !asking.has(node)).map((node) => ask(cluster, node)));
   };
-  // The view itself reports a cluster that cannot be read. The page opens another socket.
+  // On a read error, just close: the main view reports the error, and the browser reconnects.
   const tryRound = () => void round().catch(() => page.close());
   const timer = setInterval(tryRound, ASK_MS);
   page.once("close", () => clearInterval(timer));

@@ -3,9 +3,9 @@ import { UsageSession } from "../../console/index.ts";
 import { clock } from "../../shared/command-line.ts";
 import type { Connection } from "../../shared/connection.ts";
 
-/** A session outlasts a change of the view, because each opening writes to the API server. */
+/** An idle session stays open this long, across navigation, because opening one writes to the API server. */
 const IDLE_MS = 60_000;
-/** A refusal that only an upgrade or a new right ends is repeated for so long, without a new attempt. */
+/** How long a permanent error, such as a missing permission, is cached before another attempt. */
 const REFUSED_MS = 30_000;
 
 interface Open {

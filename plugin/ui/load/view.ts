@@ -5,7 +5,7 @@ import type { ClusterView } from "../../shared/cluster-view.ts";
 import type { Holder, LoadView, Point, Pool, Run, Share } from "./model.ts";
 
 const SPAN_MS: Readonly<Record<UsageRange, number>> = { Hour: 3_600_000, Day: 86_400_000 };
-/** Each costs a session. */
+/** The maximum number of nodes asked for a guest's samples. Each needs a ConsoleSession. */
 const MOST_NODES = 4;
 
 export interface Objects extends ClusterView {
@@ -48,7 +48,7 @@ export function loadView(cluster: Objects, subject: Subject, answers: ReadonlyMa
   const nodes = nodesOf(cluster, subject);
   const problems = nodes.flatMap((node) => answers.get(node)?.problem ?? []);
   const runs = [...answers].flatMap(([node, { history }]) => (history ? runsOf(node, history, startMs) : []));
-  // Old samples have their time, but old pools would pass for the present ones.
+  // After an error, keep the timestamped samples, but hide the pools, which would look current.
   const pools = section === "hosts" && problems.length === 0 ? answers.get(name)?.pools : undefined;
   return {
     startMs,
@@ -83,7 +83,7 @@ function runsOf(node: string, history: NonNullable<Answers["history"]>, startMs:
   return runs.map((points) => ({ node, points }));
 }
 
-/** The target of a live migration has samples while the guest still runs on the source, which it may never leave. */
+/** Removes overlapping samples: a live migration's target has samples while the guest still runs on the source. */
 function inSequence(runs: readonly Run[]): Run[] {
   let endMs = -Infinity;
   return runs

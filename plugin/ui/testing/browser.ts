@@ -5,7 +5,7 @@ import { ensureHostPackages } from "../../../lab/index.ts";
 import { startPlugin, type User } from "../../console/testing/index.ts";
 
 const CHROMIUM = "/usr/bin/chromium";
-/** For a loaded machine. */
+/** The timeout of browser operations, long enough for a heavily loaded machine. */
 const PATIENCE_MS = 120_000;
 
 export function whyNoBrowser(): string | undefined {
@@ -20,7 +20,7 @@ export async function launchBrowser(): Promise<Browser> {
   return chromium.launch({ executablePath: CHROMIUM, args, timeout: PATIENCE_MS });
 }
 
-/** @returns also what the page has thrown or its policy has refused, and what it has asked of other servers */
+/** @returns the page, and a live list of its exceptions, CSP violations, failed loads and external requests */
 export async function newPage(
   browser: Browser,
   options: BrowserContextOptions = {},

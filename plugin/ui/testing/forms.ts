@@ -6,7 +6,7 @@ type Entries = Readonly<Record<string, string | boolean>>;
 export function formsOf(page: Page) {
   const dialog = page.locator("dialog");
   const press = (name: string, within: Locator = dialog) => within.getByRole("button", { name, exact: true }).click();
-  /** Presses the button, and throws the refusal unless `expected` follows. */
+  /** Presses the button and waits for `expected`. Throws the form's error message if one appears. */
   const submit = async (name: string, expected: Locator) => {
     await press(name);
     await dialog.getByText("Working…").waitFor({ state: "detached" });

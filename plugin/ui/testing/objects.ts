@@ -43,7 +43,7 @@ export async function setStatus(
   await client.mergePatch(typeOf(kind), { namespace, name }, { status }, { ...BY_TEST, subresource: "status" });
 }
 
-/** What n1 and web1 have on record after n1 was fenced, and the events of that. */
+/** The saved statuses of n1 and web1 after n1 was fenced, and the events of that failover. */
 export function savedFailover(): { statuses: Draft[]; events: Draft[] } {
   const saved: Draft[] = savedObjects(join(import.meta.dirname, "../../testdata/failover.yaml"));
   return { statuses: saved.filter(({ status }) => status), events: saved.filter(({ kind }) => kind === "Event") };

@@ -30,7 +30,7 @@ export async function activity(scene: Scene): Promise<Activity> {
   return { kind: "activity", transfers: transfers.slice(0, MOST_TRANSFERS), events };
 }
 
-/** Those that are under way first, then the newest. Of each job only the last run is known. */
+/** All transfers: running ones first, then the newest. A replication job contributes only its last run. */
 export async function transfersOf(scene: Scene): Promise<Transfer[]> {
   const [backups, restores, promotions] = await Promise.all([
     all(scene, BACKUPS),
@@ -122,7 +122,7 @@ function ofRun({ metadata, spec, status = {} }: ReplicationJob): Transfer {
   const runs = status.state === "Running";
   return {
     guest: spec.guestName,
-    // The job may have turned round since its last run.
+    // Name no target for a past run: the job may have reversed its direction since.
     what: runs ? `Replication to ${status.targetNodeName ?? spec.targetNodeName}` : `Replication ${metadata.name}`,
     state: runs ? { text: "Running", tone: "busy" } : badgeOf(outcome),
     time: runs ? (status.lastAttemptTime ?? startTime) : (completionTime ?? startTime),
@@ -131,7 +131,7 @@ function ofRun({ metadata, spec, status = {} }: ReplicationJob): Transfer {
   };
 }
 
-/** The newest first. Undefined when the user may not read events. */
+/** The latest events, newest first. Undefined if the user may not read events. */
 export async function eventsOf(
   { objects, cluster }: Scene,
   only: (event: Event) => boolean = () => true,

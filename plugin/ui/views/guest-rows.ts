@@ -4,7 +4,7 @@ import { bytes } from "../../shared/age.ts";
 import type { Badge, GuestRow } from "../model.ts";
 import { all, badgeOf, byNumber, type Scene } from "./scene.ts";
 
-/** What HA does with a guest says more than that its process is gone. */
+/** The HA states that are shown instead of the guest's own state, because they are more informative. */
 const HA_STATES: Readonly<Record<string, Badge>> = {
   Fence: { text: "Waits for fence", tone: "bad" },
   Recovery: { text: "Waits for a host", tone: "bad" },
@@ -33,12 +33,12 @@ export async function guestRows(scene: Scene, only: (guest: GuestReport) => bool
     .sort((a, b) => byNumber(a.name, b.name));
 }
 
-/** Another cluster may share the store, and have a guest of the same name. */
+/** Whether the backup is complete, intact and from this cluster. Another cluster may share the store. */
 export function isRestorable({ spec, status }: Backup): boolean {
   return status?.phase === "Completed" && spec.state !== "Discarded" && status.origin === undefined && !status.damaged;
 }
 
-/** A job to the guest's own node has nothing to do. */
+/** Whether the job's target differs from its source. A job to the guest's own node is idle. */
 export function isElsewhere({ sourceNodeName, targetNodeName }: JobReport): boolean {
   return sourceNodeName !== targetNodeName;
 }

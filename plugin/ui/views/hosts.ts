@@ -21,7 +21,7 @@ export function hostsOf({ status, cluster }: Scene): Host[] {
     .sort((a, b) => byNumber(a.name, b.name));
 }
 
-/** HA says so some seconds before its agent counts as silent. */
+/** Whether HA considers the host lost, which it does some seconds before the agent is marked as not ready. */
 export function isLost({ state }: NodeReport): boolean {
   return state === "Unknown" || state === "Fence" || state === "Gone";
 }

@@ -43,7 +43,7 @@ export function peersOf({ status }: Scene): Peer[] {
   });
 }
 
-/** None without a peer. */
+/** The overview's tile for mirrors; empty if the cluster has no peer. */
 export function mirrorTiles({ status: { peers, mirrors } }: Scene): Overview["tiles"] {
   const title = "Mirrors";
   if (peers.length === 0) return [];

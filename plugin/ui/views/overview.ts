@@ -104,7 +104,7 @@ function linksOf({ cluster: { cluster, nodes }, status }: Scene): Link[] {
   const members = nodes
     .filter((node) => node.status?.nodeId !== undefined)
     .sort((a, b) => byNumber(a.metadata.name, b.metadata.name));
-  // What a lost host said last need not hold any more.
+  // Ignore the link reports of lost hosts, which may be stale.
   const heard = new Set(
     status.nodes
       .filter((node) => node.linksUp !== undefined && node.agent.ready !== false && !isLost(node))
@@ -121,7 +121,7 @@ function linksOf({ cluster: { cluster, nodes }, status }: Scene): Link[] {
         const id = to.status?.nodeId ?? 0;
         if (to === from) return "self";
         if (report?.unreachedNodeIds?.includes(id)) return "down";
-        // A host that is about to join is no peer yet.
+        // A host that has not joined is in no link report, so its absence does not mean that it is reachable.
         if (report?.unreachedNodeIds === undefined || to.status?.state === undefined) return "unknown";
         return report.slowPeers?.some(({ nodeId }) => nodeId === id) ? "slow" : "up";
       });

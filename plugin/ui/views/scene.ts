@@ -5,7 +5,7 @@ import { type Palette, paintOfState } from "../../shared/palette.ts";
 import type { Badge, Facts, Tone } from "../model.ts";
 import type { Right } from "../rights.ts";
 
-/** What all views are made of. */
+/** The input from which all views of the web UI are built. */
 export interface Scene {
   readonly objects: Reader;
   readonly cluster: ClusterView;
@@ -13,7 +13,7 @@ export interface Scene {
   /** What `kubectl quorate status` shows. */
   readonly status: StatusReport;
   readonly may: (...rights: Right[]) => Promise<boolean>;
-  /** A command for this cluster. */
+  /** Builds a kubectl command line with this cluster's namespace and connection flags. */
   readonly kubectl: (words: string) => string;
 }
 
@@ -21,7 +21,7 @@ export function all<T extends KubeObject>({ objects, cluster }: Scene, type: Res
   return listIfServed(objects, type, cluster.namespace);
 }
 
-/** Paints a text as the name of its colour, so that the page has the colours of the tables. */
+/** A palette that returns tone names instead of coloured text, so that the web UI reuses the CLI's colour rules. */
 export const TONES: Palette = {
   good: () => "good",
   warn: () => "warn",
@@ -39,7 +39,7 @@ export function counted(count: number, noun: string, plural = `${noun}s`): strin
   return `${count} ${count === 1 ? noun : plural}`;
 }
 
-/** Those that are known. */
+/** Converts facts to label-value pairs, omitting undefined and empty values. */
 export function factsOf(facts: Readonly<Record<string, string | number | undefined>>): Facts {
   return Object.entries(facts).flatMap(([label, value]) =>
     value === undefined || value === "" ? [] : [[label, String(value)] as const],
@@ -55,5 +55,5 @@ export function newestFirst<T extends { readonly time: string | undefined }>(ite
   return timed.sort((a, b) => b.at - a.at).map(({ item }) => item);
 }
 
-/** n2 before n10. */
+/** Compares names in natural order: n2 before n10. */
 export const byNumber: (a: string, b: string) => number = new Intl.Collator("en", { numeric: true }).compare;
