@@ -35,7 +35,7 @@ export async function bundlePlugin({ folder, store, stampOf }: Cache): Promise<v
     write: false,
     logLevel: "silent",
   });
-  // npm replaces a library as a whole.
+  // npm replaces a library as a whole, so checking its package.json is enough to detect a change.
   const inputs = Object.keys(metafile.inputs).map((file) =>
     join(root, file.replace(/(.*node_modules\/(@[^/]+\/)?[^/]+)\/.*/, "$1/package.json")),
   );
@@ -43,7 +43,7 @@ export async function bundlePlugin({ folder, store, stampOf }: Cache): Promise<v
   const stamp = stampOf(files);
   if (files.some((file) => statSync(file).ctimeMs >= began)) return;
   const code = `(function (module, require) {"use strict";${outputFiles[0]?.text}\n})`;
-  // V8 checks only the length of the source that bytecode was made from, so the names tell bundles apart.
+  // Name the files by content hash, because V8 validates cached bytecode only by the length of its source.
   const id = hash("sha256", code);
   store(`${id}.js`, code);
   store("index.json", JSON.stringify({ id, files, stamp }));
@@ -51,7 +51,7 @@ export async function bundlePlugin({ folder, store, stampOf }: Cache): Promise<v
     if (/\.(js|bin)$/.test(name) && !name.startsWith(id)) rmSync(join(folder, name), { force: true });
 }
 
-/** kube/kubeconfig.ts without its hook, which `inPlace` replaces. */
+/** A replacement for kube/kubeconfig.ts without its module resolution hook, whose work `inPlace` does at build time. */
 const KUBECONFIG = `import { createRequire } from "node:module";
 import { loadWith } from "./kubeconfig-stand-ins.ts";
 loadWith(createRequire(${JSON.stringify(import.meta.resolve(CONFIG_MODULE.slice(1)))}));

@@ -9,8 +9,8 @@ const repository = join(import.meta.dirname, "..");
 const ONLY_IN_CHECKOUT = /^(lab|kube\/testing\/control-plane)\//;
 
 /**
- * Bundles main.ts into `folder` as ES modules, one chunk a part, so that the keeper still loads little, with koffi and
- * its prebuilt library beside it. The result depends on the sources alone.
+ * Bundles main.ts into `folder` as ES modules, with koffi and its prebuilt library beside it. Each subcommand has its
+ * own chunk, so that the keeper loads little. The output is reproducible.
  */
 export async function bundleProgram(
   folder: string,
@@ -41,7 +41,7 @@ export async function bundleProgram(
   copyKoffi(join(folder, "node_modules"));
 }
 
-/** Replaces each part that only a checkout has by one that says so. */
+/** Replaces the checkout-only subcommands with a stub that prints an error. */
 const checkoutParts: Plugin = {
   name: "checkout-parts",
   setup({ onResolve, onLoad }) {
@@ -58,7 +58,7 @@ const checkoutParts: Plugin = {
   },
 };
 
-/** Does at build time what kube/kubeconfig.ts does when it is loaded. */
+/** Bundles only client-node's kubeconfig parser, as kube/kubeconfig.ts arranges at run time in a checkout. */
 const kubeconfigAlone: Plugin = {
   name: "kubeconfig-alone",
   setup({ onResolve, onLoad }) {
@@ -78,7 +78,7 @@ const kubeconfigAlone: Plugin = {
   },
 };
 
-/** The files of `kubectl quorate ui` are read from the sources and from node_modules, which a bundle does not have. */
+/** Embeds the static files of `kubectl quorate ui`, because a bundle has no sources or node_modules to read. */
 const webPage: Plugin = {
   name: "web-page",
   setup({ onLoad }) {
@@ -88,10 +88,7 @@ const webPage: Plugin = {
   },
 };
 
-/**
- * koffi finds its library relative to itself, so it stays outside of the bundle; only what it loads at run time is
- * copied.
- */
+/** Copies koffi's run-time files. It cannot be bundled, because it locates its native library relative to itself. */
 function copyKoffi(modules: string): void {
   const koffi = join(repository, "node_modules", "koffi");
   const prebuilt = `@koromix/koffi-linux-${process.arch}`;
@@ -116,12 +113,12 @@ export function nodeBinary(): string {
   return join(repository, "node_modules", "node", "bin", "node");
 }
 
-/** Its licence, which asks to be passed on with it. */
+/** The path of Node's licence, which must be distributed with the binary. */
 export function nodeLicence(): string {
   return join(repository, "node_modules", "node", "node_modules", `node-linux-${process.arch}`, "LICENSE");
 }
 
-/** Files beside the bundle: what it is, its licence, and the command that runs it from wherever the folder lies. */
+/** Writes the files that accompany the bundle: package.json, the licence, and the relocatable launcher scripts. */
 export function writeWrapper(folder: string): void {
   mkdirSync(join(folder, "bin"), { recursive: true });
   writeFileSync(

@@ -31,7 +31,7 @@ try {
   process.exitCode = 1;
 }
 
-/** Writing the root removes programs from its usr/bin, so it must not be one that is in use. */
+/** Requires a folder that does not exist yet, because writing the image's root deletes programs from its usr/bin. */
 function newFolder(path: string): string {
   if (path === "" || existsSync(path))
     throw new QuorateError("InvalidPath", `--root "${path}": name a folder that does not exist yet`);

@@ -1,3 +1,4 @@
+/** Builds the container image without a container engine. The same inputs always give the same digests. */
 import { createHash } from "node:crypto";
 import {
   existsSync,
@@ -20,16 +21,16 @@ import { type ImageConfig, type Layer, packLayer, writeArchive } from "./oci.ts"
 import { resolvePackages } from "./packages.ts";
 
 export interface ImageOptions {
-  /** Full name with tag [`docker.io/quorate/quorate:VERSION`]: what a pod's `image` must say. */
+  /** The image's name and tag, as pods refer to it. Default: `docker.io/quorate/quorate:VERSION`. */
   tag?: string;
-  /** Told what is made [standard error]. */
+  /** Receives progress messages. Default: standard error. */
   progress?: Progress;
 }
 
 export interface Image {
   /** An OCI archive (a tar of an image layout). */
   archive: string;
-  /** The name containerd gives it on import. */
+  /** The image's full name, under which containerd imports it. */
   name: string;
   layers: readonly Layer[];
 }
@@ -80,7 +81,7 @@ export async function installProgram(folder: string): Promise<string> {
   return join(bin, "quorate");
 }
 
-/** Part of every key: a change of how the image is made makes it anew. */
+/** A hash of this folder's sources. It is part of every cache key, so that a change of the build rebuilds the image. */
 const RECIPE = shortHash(
   ...globSync("*.ts", { cwd: import.meta.dirname, exclude: (name) => name.includes(".test.") || name === "command.ts" })
     .sort()
@@ -103,7 +104,7 @@ async function baseLayer(progress: Progress): Promise<Layer> {
   });
 }
 
-/** Bundling is how we learn whether the sources changed: it takes a second, packing the result another. */
+/** The program's layer, cached by a hash of its bundle. Bundling always runs, but a cache hit saves the packing. */
 async function programLayer(): Promise<Layer> {
   return withStaging(async (root) => {
     await makeProgramLayer(root);
@@ -114,7 +115,7 @@ async function programLayer(): Promise<Layer> {
   });
 }
 
-/** A layer from the cache, or packed from a root, which is a folder or what fills an empty one. */
+/** Returns a cached layer, or packs it. @param root a folder, or a function that fills an empty one */
 async function cachedLayer(name: string, root: string | ((folder: string) => Promise<void>)): Promise<Layer> {
   const file = join(cacheFolder("image"), `${name}.tar.gz`);
   const description = `${file}.json`;
@@ -127,7 +128,7 @@ async function cachedLayer(name: string, root: string | ((folder: string) => Pro
           await root(folder);
           return pack(folder);
         });
-  // Last, so that a layer with a description is a whole one.
+  // Write the description last: its presence marks the layer as complete.
   writeFileSync(`${description}.new`, JSON.stringify(layer));
   renameSync(`${description}.new`, description);
   return layer;
@@ -162,7 +163,7 @@ export function imageConfig(): ImageConfig {
   };
 }
 
-/** containerd knows images by full names only: `docker.io/` is what a kubelet puts before a name without a registry. */
+/** Qualifies an image name with `docker.io/` as the kubelet does, because containerd matches only full names. */
 function fullName(tag: string): string {
   if (!/^[a-z0-9][a-z0-9._/:-]*:[A-Za-z0-9_][A-Za-z0-9._-]{0,127}$/.test(tag)) {
     throw new QuorateError("InvalidTag", `image tag "${tag}": give NAME:TAG, as quorate/quorate:0.1.0`);

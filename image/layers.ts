@@ -15,10 +15,10 @@ import { resticBinary } from "../tools/index.ts";
 import { bundleProgram, nodeBinary, nodeLicence, writeWrapper } from "./bundle.ts";
 import { controlParagraphs, type DebianPackage, unpackPackages } from "./packages.ts";
 
-/** The user controllers run as; numbers, so that Kubernetes can check `runAsNonRoot`. */
+/** The controllers' uid and gid. It is numeric, so that Kubernetes can verify `runAsNonRoot`. */
 export const USER_ID = 65532;
 
-/** What the shell script in the image, probes and a person with `kubectl exec` use. */
+/** The BusyBox applets needed by the image's scripts, by probes, and for debugging with `kubectl exec`. */
 const APPLETS = [
   "sh",
   "cat",
@@ -39,7 +39,7 @@ const APPLETS = [
   "wget",
 ];
 
-/** The layer below: C and C++ libraries, busybox, Node, restic. Changes only with these. */
+/** Writes the base layer: C and C++ libraries, BusyBox, Node and restic. It does not depend on Quorate's program. */
 export async function makeBaseLayer(root: string, packages: readonly DebianPackage[]): Promise<void> {
   for (const folder of [
     "usr/bin",
@@ -79,7 +79,7 @@ export async function makeBaseLayer(root: string, packages: readonly DebianPacka
   await copyRestic(join(root, "opt/quorate"));
 }
 
-/** Agents run it on their hosts, from the copy of the program folder that they make for the keeper. */
+/** Adds restic to the program folder. Agents run it on the host, from the copy that they install for the keeper. */
 export async function copyRestic(folder: string): Promise<void> {
   copyFileSync(await resticBinary(), join(folder, "bin/restic"));
   chmodSync(join(folder, "bin/restic"), 0o755);
@@ -99,7 +99,7 @@ export async function makeProgramFolder(folder: string): Promise<void> {
   copyNode(folder);
 }
 
-/** The layer above: the program alone, a few megabytes. */
+/** Writes the top layer, which has only the program and is a few megabytes. */
 export async function makeProgramLayer(root: string): Promise<void> {
   const folder = join(root, "opt/quorate");
   mkdirSync(folder, { recursive: true });

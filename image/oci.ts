@@ -9,7 +9,7 @@ import { execa } from "execa";
 export interface Layer {
   file: string;
   digest: string;
-  /** Digest of the tar inside. */
+  /** The digest of the uncompressed tar. */
   diffId: string;
   size: number;
   uncompressedSize: number;
@@ -21,7 +21,7 @@ export interface ImageConfig {
   entrypoint: string[];
   environment: string[];
   labels: Record<string, string>;
-  /** RFC 3339; fixed, for the same image of the same sources. */
+  /** The creation time in RFC 3339. It is fixed, to keep the image reproducible. */
   created: string;
 }
 

@@ -11,8 +11,8 @@ export interface DebianPackage {
 }
 
 /**
- * What Node needs to run, a shell with nsenter, authorities, and the words on where it comes from (os-release,
- * licences). And corosync-qnetd, which gives an outside vote, with the tools that write its database of certificates.
+ * The image's Debian packages: Node's libraries, a shell, nsenter, CA certificates, os-release and licences, and
+ * corosync-qnetd with the NSS tools that write its certificate database.
  */
 export const PACKAGES = [
   "base-files",
@@ -35,15 +35,15 @@ export const PACKAGES = [
   "libstdc++6",
   "libsystemd0",
   "libzstd1",
-  // Its nsenter: that of busybox runs its own applet instead of the host's command of that name.
+  // For nsenter. BusyBox's version would run its own applets instead of the host's commands of the same name.
   "util-linux",
   "zlib1g",
 ];
 
-/** Of all programs of the packages, the image has these. Others would need more libraries. */
+/** The only executables kept from the packages. The others would need more libraries. */
 const PROGRAMS = ["busybox", "certutil", "corosync-qnetd", "nsenter", "pk12util"];
 
-/** Not needed to run: documentation but the licences, character sets of iconv, hooks of package tools. */
+/** Paths excluded from the image: documentation except licences, iconv's character sets, and packaging hooks. */
 const LEFT_OUT = [
   "./usr/share/man",
   "./usr/share/lintian",

@@ -58,12 +58,12 @@ export async function writeHostDeb(out: string): Promise<string> {
   return name;
 }
 
-/** A tilde sorts a prerelease before its release. */
+/** The version in Debian's syntax, in which a tilde sorts a prerelease before its release. */
 function debianVersion(): string {
   return programVersion().replace("-", "~");
 }
 
-/** The commit's time keeps a build reproducible. Debian's tools reject files of 1970. */
+/** The timestamp for packaged files: the commit's time, which is reproducible. Debian's tools reject 1970. */
 async function sourceEpoch(): Promise<number> {
   const options = { cwd: import.meta.dirname, reject: false, timeout: 60_000 };
   const seconds = process.env.SOURCE_DATE_EPOCH ?? (await execa("git", ["log", "-1", "--format=%ct"], options)).stdout;

@@ -1,4 +1,4 @@
-/** The files of a release, for the architecture of this machine. */
+/** Builds the release files for this machine's architecture. SHA256SUMS is written last, and covers them all. */
 import { copyFileSync, mkdirSync, renameSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { execa } from "execa";
@@ -21,8 +21,8 @@ export { writeHostDeb };
 const repository = join(import.meta.dirname, "..");
 
 /**
- * Writes them into `out`, and their checksums last.
- * @param url of the folder in which they are published, for krew's manifest; may be empty
+ * Writes all release files into `out`.
+ * @param url the base URL at which they will be published, for krew's manifest; may be empty
  */
 export async function writeRelease(out: string, url: string, progress: Progress): Promise<void> {
   mkdirSync(out, { recursive: true });
@@ -51,7 +51,7 @@ export async function writeAgentPackage(out: string): Promise<string> {
   return join(out, await withProgram((program) => writeAgent(program, out)));
 }
 
-/** Only the agent needs restic, so the plugin is packed before this. */
+/** Adds restic to `program`, and packs the agent. Pack the plugin first, because it does not need restic. */
 async function writeAgent(program: string, out: string): Promise<string> {
   await copyRestic(program);
   return writeDeb(program, out);
@@ -77,7 +77,7 @@ async function writeChart(out: string, progress: Progress): Promise<string> {
     `--destination=${out}`,
   ];
   await execa(helm, args, { cwd: repository, timeout: 300_000 });
-  // Helm's name for it is that of npm's archive.
+  // Rename the chart, because Helm's file name collides with that of the npm archive.
   const name = `quorate-chart-${version}.tgz`;
   renameSync(join(out, `quorate-${version}.tgz`), join(out, name));
   return name;

@@ -4,7 +4,7 @@ import { execa } from "execa";
 import { programVersion, resolvePackages } from "../image/index.ts";
 import { RESTIC_VERSION } from "../tools/index.ts";
 
-/** esbuild only compiles the plugin where npm installs it. No file of a release contains it. */
+/** A JSON reviver that drops esbuild from the SBOM: npm installs it to compile the plugin, but no release has it. */
 function withoutBundler(_key: string, value: unknown): unknown {
   if (!Array.isArray(value)) return value;
   return value.filter((each) => !/^@?esbuild[@/]/.test(each["bom-ref"] ?? each.ref ?? each));
@@ -21,7 +21,7 @@ export async function writeSbom(repository: string, out: string): Promise<string
     metadata: { component: { name: string } };
     components: object[];
   };
-  // npm names it after the folder of the checkout.
+  // npm names the root component after the checkout's folder.
   sbom.metadata.component.name = "quorate";
   const vendor = /^ID=(\w+)$/m.exec(readFileSync("/etc/os-release", "utf8"))?.[1] ?? "debian";
   for (const { file, sha256 } of await resolvePackages()) {

@@ -4,8 +4,8 @@ const HEARTBEAT_MS = 3_000;
 const MISSED_LIMIT = 4;
 
 /**
- * Ends a connection whose other end is silent: a host that loses power closes nothing. Both ends ping, because an end
- * that has stopped reading answers no ping. For the same reason, silence does not count while this end is paused.
+ * Terminates a WebSocket whose peer is silent, as after a power loss. Both ends send pings, because an end that is
+ * paused by backpressure cannot answer them. For the same reason, silence is ignored while this end is paused.
  */
 export function keepAlive(socket: WebSocket): void {
   let missed = 0;

@@ -1,4 +1,7 @@
-/** What users and agents need to talk through the relay. The relay itself is `main.ts`. */
+/**
+ * Tunnels between users and agents, for consoles, uploads and usage data. The relay server (`main.ts`) only joins
+ * connections: traffic is encrypted end to end, and the relay has neither keys nor API permissions.
+ */
 export { sessionKey } from "./keys.ts";
 export { newInLog, readBytes, readMessage, readPiece, sendError, sendMessage, sendPiece } from "./messages.ts";
 export { connectByRelay, listenAtRelay } from "./tunnel.ts";

@@ -1,11 +1,11 @@
 import { createPublicKey, diffieHellman, generateKeyPairSync, hkdfSync } from "node:crypto";
 import { QuorateError } from "../lib/errors.ts";
 
-/** What only the two ends of a session know. */
+/** The values that the user and the agent derive from their key exchange. */
 export interface SessionSecret {
-  /** By this they meet at the relay. It opens nothing. */
+  /** Identifies the session to the relay, which pairs connections by it. It cannot decrypt or authenticate. */
   readonly token: string;
-  /** The pre-shared key of their TLS. */
+  /** The TLS pre-shared key, known only to the two ends. */
   readonly psk: Buffer;
 }
 
@@ -16,7 +16,7 @@ export interface SessionKey {
   secretWith(publicKey: string): SessionSecret;
 }
 
-/** A key for one session. Its private half never leaves the process. */
+/** Generates a key pair for one session. The private key never leaves the process. */
 export function sessionKey(): SessionKey {
   const { privateKey, publicKey } = generateKeyPairSync("x25519");
   return {

@@ -1,23 +1,23 @@
 /**
- * What is said in a tunnel. A message is a line of JSON, which may announce raw bytes that follow it. The agent speaks
- * first: `{}` or an error.
+ * The protocol inside a tunnel. A message is a line of JSON, which may announce raw bytes that follow it. The agent
+ * sends the first message: `{}` or an error.
  *
- * - Serial, VNC: raw bytes follow in both directions. With `replay`, the first message announces the end of the
- *   console's log, which comes first.
+ * - Serial, VNC: raw bytes follow in both directions. With `replay`, the first message announces the tail of the
+ *   console log, which precedes them.
  * - Usage: see `usage.ts`.
- * - Log: the agent sends `{bytes}` and the log. With `follow`, it sends more of the same as the log grows.
+ * - Log: the agent sends `{bytes}` and the log. With `follow`, it sends further such messages as the log grows.
  * - Upload: the user sends `{bytes}` and the file. The agent answers `{}` when the image is stored, or an error at any
  *   time.
- * - Exec: pieces. The user sends the request as JSON, then input; an empty piece ends that. The agent sends output, and
- *   last the exit code. If the request has `followsSize`, the agent first sends an empty `Size`. Only then may the user
- *   send sizes, as `ROWS COLUMNS`.
+ * - Exec: typed frames ("pieces"). The user sends the request as JSON, then input, ended by an empty piece. The agent
+ *   sends output, and finally the exit code. If the request has `followsSize`, the agent first sends an empty `Size`.
+ *   Only then may the user send terminal sizes, as `ROWS COLUMNS`.
  */
 import type { Readable, Writable } from "node:stream";
 import { buffer } from "node:stream/consumers";
 import { type ErrorClass, QuorateError } from "../lib/errors.ts";
 
 const MAX_LINE_BYTES = 16 * 1024;
-/** So much of a log's end is looked for in a later state of it. */
+/** How many trailing bytes of a log are searched for in a newer version of it, to find where new output begins. */
 const OVERLAP_BYTES = 4096;
 
 interface Message {
@@ -34,8 +34,8 @@ export function sendError(tunnel: Writable, error: QuorateError): void {
 }
 
 /**
- * @returns how many bytes follow.
- * @throws QuorateError the error that the message tells, ConnectionLost, ProtocolError
+ * @returns the number of raw bytes that follow the message
+ * @throws QuorateError the error that the message carries, ConnectionLost, ProtocolError
  */
 export async function readMessage(tunnel: Readable): Promise<number> {
   let line = Buffer.alloc(0);
@@ -46,7 +46,7 @@ export async function readMessage(tunnel: Readable): Promise<number> {
   return bytes;
 }
 
-/** Exactly so many bytes. @throws QuorateError ConnectionLost */
+/** Reads exactly `bytes` bytes. @throws QuorateError ConnectionLost */
 export async function* readBytes(tunnel: Readable, bytes: number): AsyncGenerator<Buffer> {
   for (let left = bytes; left > 0; ) {
     const chunk = await readSome(tunnel, left);
@@ -60,7 +60,7 @@ const MAX_PIECE_BYTES = 1024 * 1024;
 
 type PieceKind = (typeof PIECES)[number];
 
-/** A piece is a message whose first byte says its kind. Resolves when the tunnel takes more, or has closed. */
+/** Sends a frame whose first byte is its kind. Resolves when it has been written, or the tunnel has closed. */
 export function sendPiece(tunnel: Writable, kind: PieceKind, data: Buffer | string): Promise<void> {
   const piece = Buffer.concat([Buffer.of(PIECES.indexOf(kind)), Buffer.from(data)]);
   sendMessage(tunnel, { bytes: piece.length });
@@ -77,9 +77,7 @@ export async function readPiece(tunnel: Readable): Promise<{ kind: PieceKind; da
   return { kind, data: piece.subarray(1) };
 }
 
-/**
- * The part of a log that is new. The log may have lost its beginning meanwhile; one of another host is new as a whole.
- */
+/** The part of `log` after `before`, even if its beginning was dropped. Without an overlap, all of it is new. */
 export function newInLog(before: Buffer, log: Buffer): Buffer {
   if (log.subarray(0, before.length).equals(before)) return log.subarray(before.length);
   const end = before.subarray(-OVERLAP_BYTES);

@@ -7,7 +7,7 @@ import { keepAlive } from "./heartbeat.ts";
 
 const MAX_CONNECTIONS = 512;
 const MAX_MESSAGE_BYTES = 256 * 1024;
-/** A sender is paused while more than this waits for the receiver. */
+/** A sender is paused while this many bytes are queued for its receiver. */
 const BUFFER_BYTES = 256 * 1024;
 const WAIT_MS = 60_000;
 

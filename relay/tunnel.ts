@@ -11,30 +11,27 @@ import { keepAlive } from "./heartbeat.ts";
 import type { SessionSecret } from "./keys.ts";
 
 const SERVICE = "quorate-relay:relay";
-/** A message counts as a heartbeat only when it is complete, and the relay refuses large ones. */
+/** Writes are split at this size: only a complete message counts as a heartbeat, and the relay refuses large ones. */
 const MESSAGE_BYTES = 64 * 1024;
 const DIAL_MS = 10_000;
 const DIAL_AGAIN_MS = 250;
-/** For the agent, this includes the wait for the user. */
+/** The TLS handshake timeout. For the agent, it includes waiting for the user to connect. */
 const HANDSHAKE_MS = 30_000;
-/** After the other end has gone, what it sent can be read for so long. */
+/** How long buffered data stays readable after the other end has closed. */
 const UNREAD_MS = 30_000;
-/** OpenSSL takes such keys only with SHA-256. Nobody is trusted by a certificate. */
+/** OpenSSL accepts these pre-shared keys only with SHA-256. The empty `ca` rules out trust by certificate. */
 const TLS = { minVersion: "TLSv1.3" as const, ciphers: "TLS_AES_128_GCM_SHA256", ca: [] };
 
 export interface TunnelOptions {
   readonly client: Pick<KubeClient, "webSocket">;
-  /** Where Quorate is installed. */
+  /** The namespace of the relay's Service, where Quorate is installed. */
   readonly relayNamespace: string;
   readonly secret: SessionSecret;
-  /** Ends the tunnel, also once it is open. */
+  /** Aborts the tunnel, both while connecting and once it is open. */
   readonly signal: AbortSignal;
 }
 
-/**
- * The agent's end. Resolves when it waits at the relay; `accepted` resolves when the user is there and has proven the
- * key.
- */
+/** Opens the agent's end, and resolves once it waits at the relay. `accepted` resolves after the user's handshake. */
 export async function listenAtRelay(options: TunnelOptions): Promise<{ accepted: Promise<Duplex> }> {
   const link = await linkOf(await dial("listen", options), options.signal);
   const server = createServer({ ...TLS, handshakeTimeout: HANDSHAKE_MS, pskCallback: () => options.secret.psk });
@@ -46,7 +43,7 @@ export async function listenAtRelay(options: TunnelOptions): Promise<{ accepted:
   return { accepted };
 }
 
-/** The user's end. The agent must wait at the relay already. */
+/** Opens the user's end of a tunnel. The agent must already be waiting at the relay. */
 export async function connectByRelay(options: TunnelOptions): Promise<Duplex> {
   const link = await linkOf(await dial("connect", options), options.signal);
   const pskCallback = () => ({ psk: options.secret.psk, identity: "quorate" });
@@ -91,8 +88,8 @@ async function linkOf(socket: WebSocket, signal: AbortSignal): Promise<Duplex> {
 }
 
 /**
- * The API server chooses a replica of the relay by chance, also one whose node has just died. So attempts overlap, and
- * the first that succeeds is taken.
+ * Connects to the relay with overlapping attempts, and takes the first success. The API server picks a replica at
+ * random, possibly one whose node has just failed.
  */
 async function dial(role: "listen" | "connect", options: TunnelOptions): Promise<WebSocket> {
   const { client, relayNamespace: namespace, secret } = options;

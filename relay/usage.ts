@@ -1,7 +1,4 @@
-/**
- * The messages of a Usage session. The user sends a `UsageRequest` as a piece, and the agent answers each with one
- * piece of JSON.
- */
+/** The messages of a Usage session: each `UsageRequest` gets one JSON answer. Both are framed by `sendPiece`. */
 
 /**
  * The `targetName` of each Usage session. No Guest can have this name, so an agent that does not know the type opens no
@@ -12,12 +9,12 @@ export const USAGE_TARGET = "node.usage";
 export type UsageRange = "Hour" | "Day";
 
 export type UsageRequest =
-  /** Answered with a `UsageHistory` of the guest with this uid, or without one of the host. */
+  /** Answered with the `UsageHistory` of the guest with this uid, or of the host if no uid is given. */
   | { readonly ask: "History"; readonly range: UsageRange; readonly guestUid?: string | undefined }
   /** Answered with a list of `PoolUsage`. */
   | { readonly ask: "Pools" };
 
-/** Means over a step. The last four are bytes per second. Null: not measured. */
+/** The averages over one sampling step. The last four are in bytes per second. Null means not measured. */
 export type UsageValues = readonly [
   cpuMillicores: number | null,
   memoryBytes: number | null,
@@ -29,17 +26,17 @@ export type UsageValues = readonly [
 
 export interface UsageHistory {
   readonly stepSeconds: number;
-  /** The oldest first. They have ages, because the clocks of the two ends may differ. */
+  /** The samples, oldest first. They carry ages instead of timestamps, because the two ends' clocks may differ. */
   readonly points: readonly (readonly [ageSeconds: number, ...UsageValues])[];
 }
 
-/** In bytes. */
+/** The space usage of a storage pool, in bytes. */
 export interface PoolSpace {
   readonly used: number;
   readonly free: number;
   /** The current data of each volume. A volume that cannot be measured cheaply is left out. */
   readonly volumes: readonly { readonly vmid: number; readonly isCopy: boolean; readonly bytes: number }[];
-  /** What only the snapshots of volumes use. Absent: the storage cannot tell. */
+  /** The bytes used only by snapshots; absent if the storage cannot report them. */
   readonly snapshots?: number;
   readonly recoveryPoints: number;
 }

@@ -1,13 +1,13 @@
-/** What a picture of a timeline shows. All times are seconds from any beginning. */
+/** The data model of a timeline. All times are seconds from an arbitrary origin. */
 
 export interface Span {
   readonly from: number;
   readonly to: number;
-  /** What it was in that time. It is written into the bar if there is room. */
+  /** The state during this span. It is printed inside the bar if it fits. */
   readonly state: string;
 }
 
-/** What a mark is about, which gives its colour. */
+/** The colour category of a mark. */
 export type Accent = "plain" | "good" | "moved" | "bad";
 
 export interface Mark {
@@ -18,14 +18,14 @@ export interface Mark {
 
 export interface Lane {
   readonly name: string;
-  /** The thick bar. */
+  /** The segments of the lane's main bar. */
   readonly spans: readonly Span[];
-  /** The thin bar below it. */
+  /** The segments of the thin bar below the main one. */
   readonly below: readonly Span[];
   readonly marks: readonly Mark[];
 }
 
-/** How a state is, which gives its colour. `place0` to `place7` are only different from each other. */
+/** The colour category of a state. `place0` to `place7` have no meaning, and only distinguish hosts. */
 export type Tone =
   | "good"
   | "begins"
@@ -42,18 +42,18 @@ export type Tone =
 
 export interface Picture {
   readonly title: string;
-  /** In pixels. */
+  /** The width of the SVG in pixels. */
   readonly width: number;
   readonly from: number;
   readonly to: number;
-  /** Each label says its time. */
+  /** Whether each mark's label is followed by its time. */
   readonly hasTimes: boolean;
-  /** Lines through all lanes, with their labels above. */
+  /** Vertical lines across all lanes, with their labels above. */
   readonly lines: readonly Mark[];
   readonly groups: readonly { readonly heading: string; readonly lanes: readonly Lane[]; readonly more?: string }[];
   readonly toneOf: (state: string) => Tone;
-  /** States that are explained by their colours below the lanes. */
+  /** The states to list in the colour legend below the lanes. */
   readonly legend: readonly string[];
-  /** Sentences below all. */
+  /** Footnotes at the bottom of the picture. */
   readonly notes: readonly string[];
 }

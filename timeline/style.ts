@@ -1,9 +1,7 @@
-/**
- * Colours for light and dark backgrounds. A viewer chooses by the preference of its reader, also for an SVG in a page.
- */
+/** The SVG's light and dark colours, selected by `prefers-color-scheme` even when it is embedded in a page. */
 import type { Accent, Tone } from "./picture.ts";
 
-/** Of a bar and of the text in it, on a light background and on a dark one. */
+/** The colours of a bar and its text, in the light and the dark scheme. */
 type Colours = readonly [bar: string, text: string, darkBar: string, darkText: string];
 
 const TONES: Readonly<Record<Exclude<Tone, `place${number}`>, Colours>> = {
@@ -20,7 +18,7 @@ const TONES: Readonly<Record<Exclude<Tone, `place${number}`>, Colours>> = {
   gap: ["#ffffff", "#b3261e", "#0d1117", "#ff8f87"],
 };
 
-/** Where a guest runs: light, so that the state above stands out. */
+/** Colours for the host that a guest runs on. They are pale, so that the state bar above stands out. */
 const PLACES: readonly Colours[] = [
   ["#b3cde3", "#222222", "#31506a", "#e6edf3"],
   ["#fddaec", "#222222", "#6b3a55", "#e6edf3"],
@@ -44,7 +42,7 @@ const SURFACES: readonly (readonly [selector: string, property: string, light: s
   [".title", "fill", "#1f2328", "#f0f6fc"],
   [".faint", "fill", "#5f6873", "#9aa4af"],
   [".grid", "stroke", "#e4e7eb", "#262d36"],
-  // An edge in the colour of the page: a line that runs through a text leaves it readable.
+  // An outline in the background colour keeps text readable where a line crosses it.
   [".over", "stroke", "#ffffff", "#0d1117"],
   [".gap", "stroke", "#c1241b", "#ff8178"],
 ];

@@ -7,14 +7,14 @@ const BAR = 20;
 const BELOW = 12;
 const LINE = 14;
 const GAP = 9;
-/** Of a character, about, at font-size 11. */
+/** The approximate width of a character in pixels, at font size 11. */
 const CHARACTER = 6.1;
 
-/** Where things are, in pixels. */
+/** The picture's horizontal layout, in pixels. */
 interface Sheet {
   readonly x: (t: number) => number;
   readonly width: number;
-  /** Of the first moment. */
+  /** The x coordinate at which the time axis begins. */
   readonly left: number;
   readonly toneOf: Picture["toneOf"];
 }
@@ -92,7 +92,7 @@ function drawGroups({ groups }: Picture, from: number, sheet: Sheet): Block {
   return { svg: parts.join("\n"), height: y - from };
 }
 
-/** The thick bar above, the thin one below it, and under them what happened. */
+/** Draws one lane: the main bar, the thin bar below it, and the labels of its marks underneath. */
 function drawLane({ name, spans, below, marks }: Lane, y: number, sheet: Sheet): Block {
   const under = BAR + (below.length === 0 ? 0 : BELOW);
   const labels = placedBelow(marks, sheet);
@@ -128,9 +128,7 @@ interface Placed {
   readonly line: number;
 }
 
-/**
- * Each label beside its time, on the first line on which it overlaps no other. No stem from above crosses one of these.
- */
+/** Lays out the labels above the lanes, each beside its time on the first row where it overlaps no other. */
 function placed(marks: readonly Mark[], sheet: Sheet): Placed[] {
   const ends: number[] = [];
   return marks.map((mark) => {
@@ -142,9 +140,7 @@ function placed(marks: readonly Mark[], sheet: Sheet): Placed[] {
   });
 }
 
-/**
- * The same for labels below what they name: the last comes first, so that its stem crosses none of the earlier ones.
- */
+/** Lays out the labels below a lane, the latest first, so that its stem crosses no earlier label. */
 function placedBelow(marks: readonly Mark[], sheet: Sheet): Placed[] {
   const starts: number[] = [];
   return marks
@@ -159,7 +155,7 @@ function placedBelow(marks: readonly Mark[], sheet: Sheet): Placed[] {
     .toReversed();
 }
 
-/** To the right of its time. Where the page ends there, to the left. */
+/** A label's x coordinate: right of its mark, or left of it if it would run off the page. */
 function labelAt(mark: Mark, { x, width }: Sheet): number {
   const at = x(mark.t);
   const needed = widthOf(mark);

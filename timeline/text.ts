@@ -10,7 +10,7 @@ export interface TextStyle {
 }
 
 const LEAST_COLUMNS = 40;
-/** Columns between two times of the scale. */
+/** The minimum number of columns between two ticks of the time axis. */
 const TICK_COLUMNS = 9;
 
 export function drawText(picture: Picture, style: TextStyle): string {
@@ -53,7 +53,7 @@ function barsOf(spans: readonly Span[], column: (t: number) => number, { toneOf 
   return text;
 }
 
-/** A text that does not fit is left out: the list below has it. */
+/** Draws one segment of a bar, omitting its label if that does not fit. */
 function segment(state: string, width: number): string {
   const label = state.length + 2 <= width ? ` ${state} ` : "";
   return `├${label}`.slice(0, width).padEnd(width, "─");
@@ -70,7 +70,7 @@ function scale({ from, to }: Picture, columns: number, column: (t: number) => nu
   return text;
 }
 
-/** What happened in a lane begins with its name. */
+/** All marks in chronological order. A lane's marks are prefixed with its name. */
 function momentsOf({ lines }: Picture, lanes: readonly Lane[]): Mark[] {
   const ofLanes = lanes.flatMap(({ name, marks }) =>
     marks.map((mark) => ({ ...mark, label: `${name} ${mark.label}` })),

@@ -12,7 +12,7 @@ import { inPath, isExecutable } from "./path.ts";
 
 export type Progress = (line: string) => void;
 
-/** A build of everything takes nine minutes on two cores; one program alone never this long. */
+/** The timeout for building one program. All of them together take about nine minutes on two cores. */
 const BUILD_TIMEOUT_MS = 30 * 60_000;
 
 /** The environment that saves a third of the CPU time of a run of kubectl or helm. */
@@ -57,7 +57,7 @@ export async function ensureBinaries<N extends ToolName>(
   return Object.fromEntries(names.map((name) => [name, findBinary(name) ?? cachedPath(name)])) as Record<N, string>;
 }
 
-/** Repositories are used in parallel, each for one bundle at a time. */
+/** Fetches the missing programs: from different repositories in parallel, but one bundle at a time from each. */
 async function fetchMissing(names: readonly ToolName[], progress: Progress): Promise<void> {
   const needed = names.filter((name) => findBinary(name) === undefined).flatMap((name) => bundleOf(name) ?? []);
   const queues = Map.groupBy(new Set(needed), (bundle) => bundle.from);
@@ -88,17 +88,14 @@ export function findBinary(name: ToolName): string | undefined {
   return candidates.find((path) => path && isExecutable(path));
 }
 
-/** Why these programs are neither there nor can be fetched or built here, or undefined when they can be had. */
+/** Why these programs cannot be found, fetched or built on this machine; undefined if they can. */
 export function whyNotAvailable(names: readonly ToolName[]): string | undefined {
   const missing = names.filter((name) => findBinary(name) === undefined && !canFetch(name));
   if (missing.length === 0 || goToolchain() !== undefined) return undefined;
   return `${missing.join(", ")} not found in $KUBEBUILDER_ASSETS or ${cacheFolder("tools")}, and there is no Go toolchain in PATH to build from`;
 }
 
-/**
- * Where a program lies in the cache. The folder's name holds the content of go.mod and go.sum and the linker settings,
- * so an upgrade of a pin never meets the programs of the version before.
- */
+/** The cache path of a built program. It has a hash of go.mod, go.sum and linker settings, so a new pin rebuilds it. */
 export function cachedPath(name: ToolName): string {
   const tool: Tool = TOOLS[name];
   const key = createHash("sha256")

@@ -13,7 +13,7 @@ export interface Bundle<Name extends string = ToolName> {
   readonly from: Repository;
   readonly version: string;
   readonly packages: readonly string[];
-  /** Where the packages put the programs, below the prefix [bin]. */
+  /** The programs' folder below the installation prefix. Default: `bin`. */
   readonly folder?: string;
   readonly programs: readonly Name[];
 }

@@ -1,6 +1,6 @@
 /**
- * Which programs tests and the lab need, and the Go package each is built from. Versions stand in the go.mod beside
- * (`go.sum` pins their content); the version of Kubernetes is repeated here because its linker flags need it.
+ * The programs that tests and the lab need, and their Go packages. Each module's go.mod and go.sum pin the version. The
+ * Kubernetes version is repeated here, because its linker flags need it.
  */
 export interface Tool {
   /** Folder under tools with go.mod and go.sum. */
@@ -47,7 +47,7 @@ export const TOOLS = {
   "kube-controller-manager": kubernetes("kube-controller-manager"),
   "kube-scheduler": kubernetes("kube-scheduler"),
   kubelet: kubernetes("kubelet"),
-  // Each in a module of its own: their additional dependencies would have the others built again.
+  // These have separate modules: adding their dependencies to the shared go.mod would rebuild the other programs.
   "kube-proxy": { ...kubernetes("kube-proxy"), module: "kube-proxy" },
   kubeadm: { ...kubernetes("kubeadm"), module: "kubeadm" },
   helm: { module: "helm", package: "helm.sh/helm/v4/cmd/helm" },

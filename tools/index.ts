@@ -1,3 +1,4 @@
+/** Fetches or builds the external programs for tests, the lab and releases. They go into a cache, never the system. */
 export {
   ensureBinaries,
   kubernetesMinor,

@@ -5,11 +5,11 @@ import { identifyProcess, type ProcessIdentity, processLives } from "./process-i
 let counter = 0;
 
 /**
- * Runs `work` while no other process on this machine runs one under the same lock file.
- * The lock of a process that died is taken over. `onWait` is told once whom we wait for.
+ * Runs `work` under a lock file shared by the processes of this machine. A dead holder's lock is taken over. `onWait`
+ * is called once, with the holder's pid.
  *
- * Two processes that take over at the same instant may both go on: work under this lock must end in an atomic rename,
- * so that doing it twice only costs time.
+ * Two processes that take over at the same instant may both proceed. So `work` must end in an atomic rename, which
+ * makes running it twice harmless.
  */
 export async function withLock<T>(file: string, onWait: (holder: number) => void, work: () => Promise<T>): Promise<T> {
   const own = `${file}.${process.pid}.${counter++}`;
@@ -36,7 +36,7 @@ export async function withLock<T>(file: string, onWait: (holder: number) => void
   }
 }
 
-/** A link appears with its content at once, so nobody ever reads a half-written holder. */
+/** Tries to take the lock with a hard link, which is atomic, so that no process reads a half-written lock file. */
 function acquired(own: string, file: string): boolean {
   try {
     linkSync(own, file);

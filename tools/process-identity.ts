@@ -1,8 +1,8 @@
 import { readFileSync } from "node:fs";
 
 /**
- * A process that can be recognised later: pids are reused, a pid together with its start time and the boot is not.
- * Written into files, so that another process can tell whether the owner of a lock or a server still lives.
+ * Identifies a process despite pid reuse, by its pid, start time and boot id. It is stored in files, so that other
+ * processes can check whether a server or a lock's holder is still alive.
  */
 export interface ProcessIdentity {
   pid: number;
@@ -15,10 +15,7 @@ export function currentBootId(): string {
   return readFileSync("/proc/sys/kernel/random/boot_id", "utf8").trim();
 }
 
-/**
- * The identity of a running process, or undefined when there is none (a zombie without threads has ended: it only waits
- * for its parent).
- */
+/** The identity of a running process; undefined if it does not exist, or is a zombie with no other threads. */
 export function identifyProcess(pid: number): ProcessIdentity | undefined {
   let stat: string;
   try {
@@ -29,7 +26,7 @@ export function identifyProcess(pid: number): ProcessIdentity | undefined {
   // The second field is the name in brackets and may hold anything, so count from its end; the third is the state.
   const [state, ...fields] = stat.slice(stat.lastIndexOf(")") + 2).split(" ");
   const startTicks = fields[18];
-  // A killed process whose other threads are still ending holds its ports and files yet: it has not ended.
+  // A zombie whose other threads are still exiting holds its ports and files, so it counts as running.
   const threads = Number(fields[16]);
   if ((state === "Z" && threads <= 1) || state === "X" || startTicks === undefined) return undefined;
   return { pid, startTicks, bootId: currentBootId() };

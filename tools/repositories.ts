@@ -23,7 +23,7 @@ export const CONDA_FORGE: Repository = {
   },
 };
 
-/** The version is a suite, because Debian's mirrors keep only the latest revision of a package. */
+/** Debian's archive. Its `version` is a suite, because the mirrors keep only the latest revision of a package. */
 export const DEBIAN: Repository = {
   name: "Debian",
   clients: ["apt-get"],
@@ -51,7 +51,7 @@ async function debianMirror(apt: string): Promise<string> {
 }
 
 async function run(program: string, args: readonly string[], cwd = "."): Promise<string> {
-  // Nearly every test loads this file, and execa has a hundred modules.
+  // Imported lazily: nearly every test loads this file, and execa has a hundred modules.
   const { execa } = await import("execa");
   return (await execa(program, args, { cwd, stdin: "ignore", timeout: TIMEOUT_MS })).stdout;
 }

@@ -3,10 +3,10 @@
 interface Panel {
   readonly title: string;
   readonly type: "stat" | "timeseries" | "state-timeline";
-  /** Of 24 columns. */
+  /** The panel's width in Grafana's grid of 24 columns. */
   readonly width: number;
   readonly description: string;
-  /** By legend. `IN` stands for the label of the chosen cluster. */
+  /** PromQL queries by legend text. `IN` is replaced by the matcher for the selected cluster's namespace. */
   readonly queries: Readonly<Record<string, string>>;
   /** Grafana's `fieldConfig.defaults`. */
   readonly field?: object;
@@ -33,7 +33,7 @@ const redFromOne = {
 const plain = (unit: string, noValue: string) => ({ unit, noValue, color: { mode: "fixed", fixedColor: "text" } });
 const COUNT = { decimals: 0, min: 0 };
 const RESTARTS = "The count restarts when another controller leads.";
-/** 0 instead of no data, as long as a controller leads. */
+/** A PromQL suffix that yields 0 instead of no data, as long as a controller is the leader. */
 const OR_ZERO = "or 0 * max(quorate_ha_quorate{IN})";
 const hostsIn = (state: string, value: number) =>
   `${value} * max by (node) (quorate_ha_node_state{IN,state=~"${state}"})`;
@@ -282,7 +282,7 @@ export function dashboard(): object {
     }
     y += 1 + h;
   }
-  // The agents have this metric too while no controller leads.
+  // The agents export quorate_link_peers, so a cluster is listed even while no controller is the leader.
   const clusters = 'label_values({__name__=~"quorate_ha_quorate|quorate_link_peers"}, namespace)';
   const list = [
     { name: "datasource", label: "Data source", type: "datasource", query: "prometheus" },
@@ -315,7 +315,7 @@ function panelOf({ title, type, description, queries, field }: Panel): object {
     refId: "AB"[index],
     expr: query.replaceAll("{IN", '{namespace="$namespace"'),
     legendFormat,
-    // The last value of a range would show a silent cluster as it was before.
+    // Stats use instant queries: a range's last value would show stale data for a cluster that stopped reporting.
     instant: type === "stat",
     range: type !== "stat",
   }));

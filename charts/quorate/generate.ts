@@ -16,7 +16,7 @@ import { dashboard } from "./dashboard.ts";
 const chart = import.meta.dirname;
 const source = join(chart, "../../crds");
 
-/** Where files are copied from, by where they go in the chart. */
+/** Maps each destination folder in the chart to its source folder. */
 const COPIED = { "files/crds": source, "files/admission": join(source, "admission") };
 
 const DASHBOARD = "files/dashboard.json";
@@ -41,7 +41,7 @@ export function generatedFiles(): Map<string, string> {
   return files;
 }
 
-/** The same files as they are in the chart now. */
+/** The generated files as they currently are on disk, by path from the chart. */
 export function presentFiles(): Map<string, string> {
   const paths = globSync(["files/*/*.yaml", DASHBOARD], { cwd: chart });
   return new Map(paths.sort().map((path) => [path, readFileSync(join(chart, path), "utf8")]));

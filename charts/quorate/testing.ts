@@ -1,7 +1,4 @@
-/**
- * For tests against a real API server: clients that may do what the chart's roles say and nothing else, so that a right
- * that is used and not given is found before there is a cluster.
- */
+/** Test clients with exactly the permissions of the chart's roles, so that tests reveal a missing RBAC rule. */
 import { execFile } from "node:child_process";
 import { promisify } from "node:util";
 import { loadAll } from "js-yaml";
@@ -10,19 +7,19 @@ import { borrowControlPlane, type ControlPlane } from "../../kube/testing/contro
 import { until } from "../../kube/testing/until.ts";
 import { ensureBinaries, SHORT_LIVED_GO } from "../../tools/index.ts";
 
-/** Where the chart is installed for them. */
+/** The namespace in which tests install the chart. */
 export const RELEASE_NAMESPACE = "quorate-system";
-/** Rendering and applying them takes a second, and one test may sign in many times. */
+/** The roles are applied once per API server: that takes a second, and a test may create many clients. */
 const applied = new WeakMap<ControlPlane, Promise<void>>();
 
-/** As the controllers sign in. The chart's roles are applied to the API server. */
+/** A client with the controllers' service account. Applies the chart's roles first. */
 export async function controllersClient(controlPlane: ControlPlane): Promise<KubeClient> {
   await applyRoles(controlPlane);
   const name = `system:serviceaccount:${RELEASE_NAMESPACE}:quorate-controllers`;
   return KubeClient.fromKubeconfig(await controlPlane.kubeconfigFor({ name }));
 }
 
-/** As the agent of a node signs in, where it is no pod. The chart's roles are applied to the API server. */
+/** A client with the identity of an agent outside Kubernetes. Applies the chart's roles first. */
 export async function agentClient(controlPlane: ControlPlane, namespace: string, node: string): Promise<KubeClient> {
   await applyRoles(controlPlane);
   const user = { name: `quorate:agent:${namespace}:${node}`, groups: ["quorate:agents"] };
@@ -44,9 +41,7 @@ export async function applyAccess(controlPlane: ControlPlane): Promise<void> {
   await untilPoliciesAreEnforced(controlPlane);
 }
 
-/**
- * The API server loads policies in order, a moment after their creation. So a later one shows when all are enforced.
- */
+/** Waits until a new probe policy is enforced. Policies load in order, so all earlier ones are then enforced too. */
 async function untilPoliciesAreEnforced(controlPlane: ControlPlane): Promise<void> {
   const name = "policy-probe";
   const common = { apiVersion: "admissionregistration.k8s.io/v1", metadata: { name } };
@@ -81,7 +76,7 @@ export async function startApiWithAccess(): Promise<ControlPlane> {
 
 const ROLES = ["ClusterRole", "ClusterRoleBinding", "Role", "RoleBinding"];
 
-/** @param withDefinitions they are most of the work */
+/** Renders the chart. @param withDefinitions include the CRDs, which take most of the time */
 async function render(withDefinitions: boolean): Promise<{ kind?: string }[]> {
   const { helm } = await ensureBinaries(["helm"]);
   const settings = ["--namespace", RELEASE_NAMESPACE, "--set=image.repository=registry.example/quorate"];
