@@ -1,12 +1,11 @@
-/** Which addresses of a node carry copies. Pure. */
+/** Selects the addresses of a node to use for data transfers. Pure. */
 import type { Cluster, ClusterNode } from "../../crds/index.ts";
 import { isInNetwork } from "../../lib/networks.ts";
 
 /**
- * The addresses at which to reach a node, the best first. Without a network these are its links, with the one that
- * carries corosync's traffic last:
- * a full link can cost corosync its token. An optional link may be slow, so it is used only when no other works.
- * @param network a CIDR. Nothing outside of it is used then
+ * A node's addresses for transfers, in order of preference. Corosync's active link comes after the other links, because
+ * saturating it can lose the token. Optional links may be slow, so they come last.
+ * @param network a CIDR; if given, only the node's addresses in it are returned
  */
 export function transferAddresses(
   node: ClusterNode | undefined,
@@ -25,7 +24,7 @@ export function transferAddresses(
     .flatMap(({ number }) => node?.status?.links?.find((link) => link.number === number)?.address ?? []);
 }
 
-/** The link that this address of a node is on, with its number. Undefined: it is in another network. */
+/** The corosync link that a node's address belongs to, or undefined if it belongs to none. */
 export function linkOf(
   address: string,
   nodes: readonly ClusterNode[],

@@ -6,9 +6,7 @@ import { linkOf } from "./addresses.ts";
 
 type Known = Pick<NodeCaches, "cluster" | "nodes">;
 
-/**
- * The limits that all streams of this host share. A stream keeps those with which it began. Undefined means no limit.
- */
+/** Rate limits shared by all streams of this host; undefined is unlimited. Changes apply only to new streams. */
 export class Bandwidth {
   readonly #known: Known;
   readonly #clock: Clock;
@@ -19,7 +17,7 @@ export class Bandwidth {
     this.#clock = clock;
   }
 
-  /** For a stream to this address of another node. */
+  /** The combined host and link limit for a stream sent to another node's address. */
   sendingTo(address: string): Limit | undefined {
     const host = this.#limit("host", this.#known.cluster()?.spec.replication.hostBandwidth);
     const link = this.#ofLink("out", address);
@@ -27,7 +25,7 @@ export class Bandwidth {
     return { take: (bytes, signal) => host.take(bytes, signal).then(() => link.take(bytes, signal)) };
   }
 
-  /** For a stream to this address of this node. Senders don't know of each other, and could fill the link together. */
+  /** The link limit for streams received at a local address. Independent senders could together saturate the link. */
   receivingAt(address: string): Limit | undefined {
     return this.#ofLink("in", address);
   }

@@ -1,6 +1,6 @@
 /**
- * Sends each pending volume to a copy that lacks it in a run of its own. That may take hours, and the job's runs
- * continue without the volume meanwhile. Nothing writes to it, so the first run that includes it is short.
+ * Sends the first copy of a volume that awaits hot-plug in a separate run. That may take hours, so the job's regular
+ * runs skip the volume meanwhile. Nothing writes to it, so the first regular run that includes it is short.
  */
 import { type Guest, pendingVolumes, type ReplicationJob } from "../../crds/index.ts";
 import { TaskRunner } from "../../kube/index.ts";
@@ -19,7 +19,7 @@ interface Options {
   readonly slots: TransferSlots;
 }
 
-/** A job of this node, with all volumes that it replicates. */
+/** A job whose source is this node, with all volumes that it replicates. */
 export interface Sender {
   readonly job: ReplicationJob;
   readonly guest: Guest;
@@ -28,14 +28,14 @@ export interface Sender {
 
 type Send = (sender: Sender, signal: AbortSignal) => Promise<ReplicationResult>;
 
-/** Only a run with all volumes can tell whether what is in the way is obsolete. */
+/** Conflicts left to the job's regular run, which needs all volumes to decide whether the copy is obsolete. */
 const FOR_THE_JOB = ["NoCommonBase", "NameTaken"];
 
 export class FirstCopies {
   readonly #options: Options;
   readonly #send: Send;
   readonly #tasks: TaskRunner;
-  /** By `keyOf`, the result of the last attempt. */
+  /** The result of the last attempt at each first copy, by `keyOf`. */
   readonly #results = new Map<string, ReplicationResult>();
   /** The uids of the jobs that have not run since one of their first copies ended. */
   readonly #due = new Set<string | undefined>();
@@ -63,7 +63,7 @@ export class FirstCopies {
     return this.#due.has(job.metadata.uid);
   }
 
-  /** A run of the job begins. @returns its volumes, and log lines on the failed copies of those that it leaves out */
+  /** Call when a regular run starts. @returns the volumes to send, and log lines about failed first copies */
   begins(sender: Sender, isLast: boolean): { volumes: GuestVolume[]; notes: string[] } {
     const { job } = sender;
     this.#due.delete(job.metadata.uid);
@@ -77,7 +77,7 @@ export class FirstCopies {
     return { volumes: sender.volumes.filter((volume) => !leftOut.includes(volume)), notes };
   }
 
-  /** Call it before another run sends these volumes to the job's target. */
+  /** Cancels running first copies of these volumes, so that another run can send them to the job's target. */
   async makeWay(job: ReplicationJob, volumes: readonly GuestVolume[]): Promise<void> {
     for (const key of volumes.map((volume) => keyOf(job, volume)))
       if (this.#tasks.isRunning(key)) await this.#tasks.cancel(key);
@@ -91,8 +91,8 @@ export class FirstCopies {
     const { locks, slots, log } = this.#options;
     const { metadata, spec } = sender.job;
     const request = { operation: "Replication", name: metadata.name } as const;
-    // Another transfer to the target may include the volume. The lock names no target, which would exclude the job's
-    // runs.
+    // Wait for other transfers to the target, which may include the volume. The lock itself is taken without a target,
+    // so that it does not block the job's regular runs.
     const isBusy = locks.whyBusy(spec.guestName, { ...request, target: targetOf(sender.job) }) !== undefined;
     const lock = isBusy || !slots.isFree("Full") ? undefined : locks.tryAcquire(spec.guestName, request, signal);
     if (lock === undefined) return;
@@ -101,7 +101,7 @@ export class FirstCopies {
       const result = await this.#send(sender, AbortSignal.any([lock.signal, stop])).finally(lock.release);
       if (stop.aborted) return;
       const isOver = result.outcome === "Succeeded" || FOR_THE_JOB.includes(result.reason);
-      // The job's log shows the first failure.
+      // The first failure also triggers a regular run, which puts the error into the job's log.
       if (isOver || !this.#results.has(key)) this.#due.add(metadata.uid);
       this.#results.set(key, result);
       if (result.outcome === "Succeeded") return;
@@ -112,7 +112,7 @@ export class FirstCopies {
   }
 }
 
-/** The pending volumes that the target's copy lacks, if it has others. */
+/** The volumes awaiting hot-plug that the target lacks. Empty if the target has no copy of the guest at all. */
 function lacking({ job, guest, volumes }: Sender): GuestVolume[] {
   const [copy, pending] = [copyOnTarget(job), pendingVolumes(guest)];
   if (copy === undefined || volumes.every(({ volume }) => pending.has(volume))) return [];

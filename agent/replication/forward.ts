@@ -21,8 +21,8 @@ import { VolumeRun } from "./volume-run.ts";
 type Forwarding = Pick<ReplicationRequest, "job" | "source" | "target" | "volumes">;
 
 /**
- * Brings another node's copy to the state of the copy here: it gets the job's versions that are here, and keeps no
- * others of that job. No snapshot is made. What it has beyond their common version becomes a branch. A copy with newer
+ * Forwards this node's standby copy to another node, without taking a snapshot. The target ends up with the same
+ * snapshots of the job as this node. Its data after the common snapshot becomes a recovery point. A target with newer
  * data is left alone.
  * @returns the bytes sent
  * @throws QuorateError the conflicts of `planVolume`, and the errors of the target
@@ -64,12 +64,12 @@ export function forward(
       if (disk === undefined || copy === undefined || storage === undefined || newest === undefined) continue;
       const had = copy.versions.find(({ id }) => id === newest.id);
       if (had === undefined) {
-        // Users' snapshots from the time as the primary could not be sent later.
+        // Include users' snapshots from when this site was the primary: they cannot be sent after newer ones.
         const isCarried = (version: Version) => version.job === job || (isUserId(version.job) && version.holds > 0);
         const earlier = disk.versions.filter((version) => isCarried(version) && version.order < newest.order);
         const ended = { ...disk, tookOverAt: Number.POSITIVE_INFINITY };
         const plan = planVolume(ended, copy, others, "Skip", earlier);
-        // The mirror began again on this node while the target was away.
+        // The mirror restarted with a full copy on this node while the target was unreachable.
         const isObsolete = copy.replicaOf === job || isAddedAfterBase(copy, here, there);
         if (plan.kind === "conflict" && plan.reason === "NoCommonBase" && isObsolete) {
           const kept = await parts.target.setAside(job, ref);
@@ -91,15 +91,15 @@ export function forward(
         if (old.length > 0) await parts.target.discard(job, ref, old);
       });
     }
-    // Only now the target has a newer complete set.
+    // Old snapshots may be removed only once the target has the new snapshot of every volume.
     for (const step of tidy) await step();
     return bytes;
   }, signal);
 }
 
 /**
- * The target has received while this node was away. A clock may step and a mirror may begin again, so both orders must
- * agree.
+ * Whether the target received newer data than this node has. Clocks can jump and a mirror's counters can restart, so
+ * both the counters and the time must be higher.
  */
 function isAhead(copy: VolumeState, disk: VolumeState | undefined): boolean {
   const [theirs, ours] = [copy, disk].map((state) => state?.versions.findLast(({ stamp }) => stamp?.epoch)?.stamp);
@@ -108,7 +108,7 @@ function isAhead(copy: VolumeState, disk: VolumeState | undefined): boolean {
   return order > 0 && Date.parse(theirs.dataTime) > Date.parse(ours.dataTime);
 }
 
-/** The version whose stream was cut may be the one that is to be sent, or a later one. */
+/** Drops the plan's intermediate snapshots unless all precede `newest`. That of an interrupted stream may not. */
 function upTo(newest: Version, plan: VolumeRun["plan"]): VolumeRun["plan"] {
   const { resumes: _, via, ...rest } = plan;
   return via.every(({ order }) => order < newest.order) ? plan : { ...rest, via: [] };

@@ -2,14 +2,14 @@
 import { timeInName, type Version } from "../storage/index.ts";
 
 const SECONDS: Readonly<Record<string, number>> = { m: 60, h: 3_600, d: 86_400, w: 604_800 };
-/** The first Monday of the epoch, so that weeks begin with one. */
+/** The first Monday after the Unix epoch, in seconds, so that weekly intervals begin on Mondays. */
 const ORIGIN = 4 * 86_400;
 
 /**
- * The versions that a grid keeps: for `7x1d` the first one of each of the last 7 days that have one. The present time
- * has no part in it. So a job that rests loses nothing, and a run under a wrong clock costs one interval.
+ * The snapshots that a retention grid keeps: for `7x1d`, the first of each of the last 7 days that have any. The
+ * current time is not used, so a suspended job loses nothing, and a run with a wrong clock costs one interval.
  * @param versions in the order of their creation
- * @param grid as the API server has checked it
+ * @param grid already validated by the API server
  */
 export function keptByGrid(versions: readonly Version[], grid = ""): ReadonlySet<Version> {
   return new Set(
@@ -21,8 +21,8 @@ export function keptByGrid(versions: readonly Version[], grid = ""): ReadonlySet
 }
 
 /**
- * As `keptByGrid`, for versions from an untrusted sender. The intervals count back from this host's time, so no
- * later version can displace one, whatever its time. The time is that in the name, which all volumes of a run share.
+ * Like `keptByGrid`, for snapshots from an untrusted sender. Intervals count back from this host's clock, so a forged
+ * time cannot displace an earlier snapshot. Times come from the names, which all volumes of a run share.
  * @param versions in the order of their arrival
  */
 export function keptUntilNow(versions: readonly Version[], grid: string, wallMs: number): ReadonlySet<Version> {
@@ -38,7 +38,7 @@ export function keptUntilNow(versions: readonly Version[], grid: string, wallMs:
   );
 }
 
-/** How long `keptUntilNow` keeps a version at most. */
+/** The longest time for which `keptUntilNow` keeps a snapshot. */
 export function gridSpanMs(grid: string): number {
   return Math.max(0, ...partsOf(grid).map(({ count, seconds }) => (count + 1) * seconds * 1000));
 }

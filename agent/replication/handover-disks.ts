@@ -5,15 +5,15 @@ import type { Host } from "../host/index.ts";
 import { count, list, PATHS, record, StateFile, text } from "../runtime/index.ts";
 import type { Storages, VolumeRef } from "../storage/index.ts";
 
-/** The branches that hold a guest's disks as they were when it migrated live from this node. */
+/** The recovery points that hold a guest's disks as they were when it migrated live from this node. */
 export interface HandoverRecord {
-  /** The run that the guest began on the target. */
+  /** The guest's run number on the migration's target. */
   readonly run: number;
   /** `version`: the id of the migration's last snapshot, to which the volume was rolled back. */
   readonly volumes: readonly { readonly ref: VolumeRef; readonly version: string; readonly branch: string }[];
-  /** When the guest left. Earlier releases wrote none. */
+  /** When the guest left this node. Absent in records of earlier releases. */
   readonly dataTime?: string;
-  /** A volume may have been replaced, so the others must follow. */
+  /** Recovery has begun and may have replaced one volume, so it must be completed for all. */
   readonly isBegun?: true;
 }
 
@@ -44,10 +44,10 @@ export function forgetHandover(host: Host, vmid: number): Promise<void> {
 }
 
 /**
- * For a guest that fails over to this node before the first run from its target has arrived. Its disks are at the
- * migration's snapshot, and get back what it wrote from then until the handover. It can be interrupted and repeated.
+ * Restores the disks to their state at the end of a live migration from this node. Needed if the guest fails over back
+ * here before reverse replication has finished, as the disks were rolled back to the migration's snapshot. Resumable.
  * @param beforeReplace awaited before the first disk is replaced
- * @returns `Lost` if the disks stay at the snapshot, although they may have been chosen for the later state
+ * @returns `Lost` if the disks stay at the snapshot, although the failover may have counted on the later state
  */
 export async function recoverHandover(
   parts: Parts,
@@ -64,7 +64,7 @@ export async function recoverHandover(
   const handover = await readHandover(host, vmid);
   if (handover === undefined) return undefined;
   if (!(await isAtSnapshot(parts, handover))) return forgetHandover(host, vmid).then(() => undefined);
-  // Checked for all before one is replaced: an administrator may have deleted a recovery point.
+  // Check all volumes before replacing any: an administrator may have deleted a recovery point.
   if (!handover.isBegun && !(await hasBranches(parts, handover))) return giveUp("a recovery point is missing");
   await beforeReplace?.();
   await rememberHandover(host, vmid, { ...handover, isBegun: true });
@@ -92,7 +92,7 @@ export async function recoverHandover(
   return undefined;
 }
 
-/** The disks keep their rank if the start is interrupted after the record is gone. */
+/** Records the recovered data's time on the disks, so that failovers rank them correctly without the handover file. */
 async function stampAsFinal({ storages }: Parts, { volumes, dataTime }: HandoverRecord): Promise<void> {
   for (const { ref, version } of volumes) {
     const storage = storages.of(ref.storage);
@@ -103,7 +103,7 @@ async function stampAsFinal({ storages }: Parts, { volumes, dataTime }: Handover
   }
 }
 
-/** No volume has anything of a later run. */
+/** Whether every volume still has the migration's snapshot, and no data written after the migration. */
 async function isAtSnapshot({ storages }: Parts, { run, volumes }: HandoverRecord): Promise<boolean> {
   for (const { ref, version } of volumes) {
     const [state] = (await storages.of(ref.storage)?.inspect([ref])) ?? [];

@@ -1,4 +1,4 @@
-/** Decides which copies a run sets aside before it sends their volumes in full. Pure. */
+/** Decides which conflicting copies become recovery points, so that their volumes can be sent in full. Pure. */
 import { isOwnerId, type VolumeState } from "../storage/index.ts";
 import { isAddedAfterBase } from "./added-volumes.ts";
 import { type ConflictReason, planVolume } from "./planner.ts";
@@ -16,13 +16,13 @@ export function hasConsent({ settings, target }: ReplicationRequest): boolean {
   return settings?.setAsideOnNodeName === target;
 }
 
-/** For each copy, its conflict if it is obsolete, or if a person has consented to setting it aside. */
+/** For each copy, the conflict to resolve by setting it aside: if it is obsolete, or the job's spec allows that. */
 export function inTheWay(
   request: ReplicationRequest,
   disks: readonly VolumeState[],
   copies: readonly VolumeState[],
 ): (ConflictReason | undefined)[] {
-  // A node that was away while its site was the standby may have nothing in common with the promoted disks.
+  // A node that was down while its site was the standby may share no snapshot with the promoted disks.
   const isOfStandby = ({ replicaOf }: VolumeState) => request.mirror === undefined && isOwnerId(replicaOf);
   return copies.map((copy, i) => {
     const plan = disks[i] && planVolume(disks[i], copy);

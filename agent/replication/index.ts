@@ -1,3 +1,8 @@
+/**
+ * Replicates guests' volumes to other nodes, and receives theirs. `job-runner.ts` schedules runs, `planner.ts` picks
+ * the base (the newest common snapshot), and `run.ts` sends the changes. Invariants: a run may be killed at any point
+ * and still leaves a base, and data that only the target has becomes a recovery point or fails the run.
+ */
 export { forward } from "./forward.ts";
 export { gridSpanMs, keptUntilNow } from "./grid.ts";
 export { type HandoverRecord, readHandover, recoverHandover } from "./handover-disks.ts";

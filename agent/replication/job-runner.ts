@@ -43,7 +43,7 @@ import type { ReplicationTarget } from "./target.ts";
 export interface JobRunnerOptions extends RemovalOptions {
   readonly client: KubeClient;
   readonly slots: TransferSlots;
-  /** Everything a run needs for this target. @throws QuorateError when the target can't be asked now. */
+  /** Builds the dependencies of a run to this target. @throws QuorateError if the target has no usable endpoint */
   readonly parts: (
     target: string,
     guest: Guest,
@@ -72,32 +72,32 @@ const queued = gauge(
 );
 
 interface How {
-  /** The guest has just ended here. */
+  /** The run is the final sync of a guest that has just stopped on this node. */
   readonly isLast: boolean;
   readonly skipsUnchanged: boolean;
   readonly onRecorded: (() => void) | undefined;
 }
 
-/** A guest is not frozen more often than this. */
+/** Jobs with a shorter interval than this do not freeze the guest's file systems. */
 export const FREEZES_FROM_SECONDS = 60;
-/** A run that ends passes its place on for so long after a tick. Without ticks, the host may have lost its quorum. */
+/** A freed slot starts a queued job only within this time after a tick. Ticks stop when the host loses quorum. */
 const TICK_HOLDS_MS = 2_000;
-/** If the outcome of a run could not be written, the job runs again after this. */
+/** The delay before a job runs again if the outcome of its last run never appears in its status. */
 const UNWRITTEN_MS = 300_000;
 
-/** Runs the replication jobs of this node's guests, when the controller's schedule or a person asks for it. */
+/** Runs the replication jobs of this node's guests, on schedule or on a user's request. */
 export class JobRunner {
   readonly #options: JobRunnerOptions;
   /** One run or removal at a time for each job. */
   readonly #tasks: TaskRunner;
-  /** Runs that the caches may not show yet, by the uid of the job. `until`: on the clock's elapsedMs. */
+  /** Finished runs that the watch cache may not show yet, by job uid. `until` is in `Clock.elapsedMs` time. */
   readonly #ended = new Map<string | undefined, { readonly startTime: string; readonly until: number }>();
-  /** The `nextSyncTime` at which each job last began here. */
+  /** The `nextSyncTime` that each job had when its last run started on this node, by job name. */
   readonly #usedTimes = new Map<string, string | undefined>();
   readonly #pace: Pace;
   readonly #removals: Removals;
   readonly #firstCopies: FirstCopies;
-  /** The last tick, if jobs had to wait. `at`: on the clock's elapsedMs. */
+  /** The last tick, if it left jobs waiting for a transfer slot. `at` is in `Clock.elapsedMs` time. */
   #waiting: { readonly signal: AbortSignal; readonly at: number } | undefined;
 
   constructor(options: JobRunnerOptions) {
@@ -127,7 +127,7 @@ export class JobRunner {
     options.slots.subscribe(() => this.#passOn());
   }
 
-  /** Starts what is due. Called about once a second, and only while this host is quorate. */
+  /** Starts due runs and removals. Called about once a second, and only while this host is quorate. */
   tick(signal: AbortSignal, at = this.#options.clock.elapsedMs()): void {
     const due: ReplicationJob[] = [];
     this.#pace.keep(this.#options.jobs());
@@ -147,7 +147,7 @@ export class JobRunner {
     }
     const { locks, slots, namespace } = this.#options;
     let waiting = 0;
-    // A person waits for a run that was asked for, so it comes first.
+    // Manually requested runs come first, because a user is waiting.
     const dueSince = (job: ReplicationJob) => (isAskedFor(job) ? 0 : this.#pace.dueSince(job));
     for (const job of due.sort((a, b) => dueSince(a) - dueSince(b))) {
       const guest = this.#sourceOf(job);
@@ -161,17 +161,16 @@ export class JobRunner {
     this.#waiting = waiting === 0 ? undefined : { signal, at };
   }
 
-  /** Otherwise a host would begin no more than `maxParallelRuns` runs a second, however short they are. */
+  /** Starts queued jobs as soon as a slot is free. Ticks alone would start only `maxParallelRuns` runs a second. */
   #passOn(): void {
     const { signal, at = Number.NEGATIVE_INFINITY } = this.#waiting ?? {};
     if (signal?.aborted === false && this.#options.clock.elapsedMs() - at < TICK_HOLDS_MS) this.tick(signal, at);
   }
 
   /**
-   * Sends the last difference of a guest that has just ended here, in place of a run that is under way, and without the
-   * job's limit of bandwidth.
-   * @param onRecorded the target has everything, and the job's status says so
-   * @returns when the run has ended and is on record
+   * Runs the final sync of a guest that has just stopped here. Cancels a run in progress, and ignores the job's
+   * bandwidth limit. Resolves when the run has ended and its outcome is in the status.
+   * @param onRecorded called once the target has all data and the job's status shows it
    */
   async runLast(job: ReplicationJob, signal: AbortSignal, onRecorded?: () => void): Promise<void> {
     const { name } = job.metadata;
@@ -186,11 +185,11 @@ export class JobRunner {
     }
   }
 
-  /** The job's guest, if this node has its newest data. A run from any other node could roll them back. */
+  /** The job's guest, if this node has its newest data. A run from any other node could overwrite newer data. */
   #sourceOf(job: ReplicationJob): Guest | undefined {
     const guest = this.#options.guest(job.spec.guestName);
     const { nodeName, lastNodeName, volumes = [] } = guest?.status ?? {};
-    // It has no disks before its first start.
+    // A guest has no disks before its first start.
     return nodeName === this.#options.node && lastNodeName === nodeName && volumes.length > 0 ? guest : undefined;
   }
 
@@ -206,7 +205,7 @@ export class JobRunner {
     return { job, guest, volumes: volumes(guest).filter(({ volume }) => nodeOfDisk(guest, volume) === node) };
   }
 
-  /** The guest does not have the volume, so it is not quiesced. */
+  /** Sends the first copy of a volume. The volume is not attached yet, so the guest is not quiesced. */
   async #sendFirst(sender: Sender, signal: AbortSignal): Promise<ReplicationResult> {
     const parts = await this.#options.parts(targetOf(sender.job), sender.guest);
     const request = { ...this.#requestOf(sender, { isLast: false, skipsUnchanged: false }), sparesGuest: true };
@@ -216,7 +215,7 @@ export class JobRunner {
   #start(job: ReplicationJob, guest: Guest, lock: GuestLock, kind: TransferKind, onRecorded?: () => void) {
     const slot = this.#options.slots.tryTake(kind);
     const isLast = kind === "Final";
-    // The schedule promises a snapshot, for the retention. Other runs only keep the copy current.
+    // Scheduled runs always take a snapshot, because retention relies on it. Others only keep the copy current.
     const skipsUnchanged =
       !isAskedFor(job) && (isLast || job.spec.intervalSeconds !== undefined || !this.#isOnTime(job));
     this.#usedTimes.set(job.metadata.name, job.status?.nextSyncTime);
@@ -226,15 +225,15 @@ export class JobRunner {
     return this.#tasks.start(job.metadata.name, "", run).done.then(() => slot?.release());
   }
 
-  /** Resolves when no run is under way; to be called after the signal aborted. */
+  /** Resolves when no run is in progress. Call it after aborting the signal passed to `tick`. */
   async idle(): Promise<void> {
     await this.#firstCopies.idle();
     await this.#tasks.idle();
   }
 
   /**
-   * One run outside of the schedule, which sends the last difference before a guest leaves this node. It follows the
-   * job's retention. Without a job, it removes nothing that jobs made.
+   * Performs one unscheduled run, such as the final sync before a move, without writing the job's status. It applies
+   * the job's retention. If no job has the requested id, it removes no snapshots of other jobs.
    */
   async runNow(
     request: Omit<ReplicationRequest, "source" | "nodes" | "mayHave" | "jobs" | "retention">,
@@ -265,7 +264,7 @@ export class JobRunner {
     if (result.outcome === "Failed") throw new QuorateError(result, result.message);
   }
 
-  /** The nodes for which a run must keep snapshots. */
+  /** The nodes and jobs for which a run must keep snapshots. */
   #surroundings(guest: Guest): Pick<ReplicationRequest, "source" | "nodes" | "mayHave" | "jobs"> {
     const jobs = this.#options.jobs().filter((job) => job.spec.guestName === guest.metadata.name);
     const ids = jobs.flatMap((job) => job.status?.jobId ?? []);
@@ -273,7 +272,7 @@ export class JobRunner {
       source: this.#options.node,
       nodes: this.#options.nodes(),
       mayHave: nodesOf(jobs),
-      // A job without an id may still get back its earlier one. Until then, nothing is forgotten.
+      // A job without an id may still get its earlier one back, so no job counts as deleted until all have ids.
       ...(ids.length === jobs.length ? { jobs: ids } : {}),
     };
   }
@@ -286,9 +285,7 @@ export class JobRunner {
     );
   }
 
-  /**
-   * The job has an id that no other job of its guest has. So everything with this id in its name belongs to the job.
-   */
+  /** Whether the job's id is unique among its guest's jobs, so that it owns everything named after that id. */
   #isAlone({ status, spec, metadata }: ReplicationJob): boolean {
     if (status?.jobId === undefined) return false;
     return !this.#options
@@ -307,15 +304,15 @@ export class JobRunner {
     return (isPaced || (!this.#isOutdated(job) && (isAskedFor(job) || this.#isOnTime(job)))) && this.#isOurs(job);
   }
 
-  /** The time that the controller has planned has come. */
+  /** Whether the job's `nextSyncTime` has been reached, and no run has started for it yet. */
   #isOnTime(job: ReplicationJob): boolean {
     const { status, spec } = job;
     if (spec.suspend || status?.nextSyncTime === undefined) return false;
-    // It keeps its own time until a run fails, and its first run does not wait for a clock that is behind.
+    // `Pace` times interval jobs unless a run has failed. Their first run starts at once, even if the clock is behind.
     if (spec.intervalSeconds !== undefined && !status.failCount) return status.lastAttemptTime === undefined;
     const next = Date.parse(status.nextSyncTime);
     if (next > this.#options.clock.wallMs()) return false;
-    // The time of a try under a wrong clock says nothing.
+    // `lastAttemptTime` is unusable if it was recorded by a clock that was ahead.
     if (findCondition(job, "Ready")?.reason === CLOCK_AHEAD)
       return this.#usedTimes.get(job.metadata.name) !== status.nextSyncTime;
     // If `nextSyncTime` is older than the last try, that try has already used it.
@@ -340,11 +337,11 @@ export class JobRunner {
     const { volumes, notes } = this.#firstCopies.begins(this.#senderOf(job, guest), how.isLast);
     const begun = running(job, startedMs);
     const base = withVolumes(job, begun, volumes);
-    // Somebody waits for this run, or it is the job's first: from now on there may be copies to remove.
+    // Report the start at once for a manual run, and for the first run, after which there may be copies to remove.
     const isAnnounced = base.observedRunNow !== job.status?.observedRunNow || job.status?.lastAttemptTime === undefined;
     const { isQuiet, survey } = this.#pace.begins(job, guest, isAnnounced || isAwaited || base !== begun);
     if (isAnnounced) await this.#write(job, base);
-    // No run waits for an API server that is down.
+    // An unreachable API server must not fail the run.
     else if (base !== begun && !how.isLast) await this.#write(job, base).catch(() => undefined);
     const display = new RunDisplay(clock, isAnnounced, (progress) =>
       this.#write(job, progress === undefined ? base : { ...base, progress }),
@@ -395,7 +392,7 @@ export class JobRunner {
       outcome = failed(job, base, { startedMs, finishedMs: clock.wallMs() }, result);
     }
     outcome = withLog(outcome, [...result.log, ...notes]);
-    // The clean-up after a good run has seldom anything to say.
+    // Cleanup after a successful run rarely adds log lines, so this write is usually skipped.
     if (!isDeepStrictEqual(outcome, written)) await this.#write(job, outcome);
   }
 
@@ -415,7 +412,7 @@ export class JobRunner {
   }
 
   async #correct(job: ReplicationJob): Promise<void> {
-    // The patch holds only for this revision. In a later one, the job may have changed its direction again.
+    // The patch is valid only for this resourceVersion: the job may have reversed its direction again since.
     const { resourceVersion } = job.metadata;
     await patchStatus(this.#options, REPLICATION_JOBS, job, correction(job), { resourceVersion });
   }

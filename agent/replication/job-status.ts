@@ -21,16 +21,16 @@ export type Owned = Pick<
   | "conditions"
 >;
 
-/** Everybody who watches jobs gets this log. The agent's own log has the whole one. */
+/** Size limit of `status.log`, which every watcher of jobs receives. The agent's own log is complete. */
 const LOG_CHARACTERS = 2_000;
-/** As in the CRD. */
+/** The CRD's limit on the length of `missingSnapshotNames`. */
 const MOST_MISSING = 64;
 const LOG_LINE = 300;
 const MESSAGE = 1000;
 /** The condition types that runs write. */
 const RUN_CONDITIONS = ["Failed", "Fresh"];
 
-/** The target of a run. A job changes its direction when its guest runs on the node in `spec.target`. */
+/** The job's current target. A job reverses its direction when its guest runs on `spec.targetNodeName`. */
 export function targetOf(job: ReplicationJob): string {
   return job.status?.targetNodeName ?? job.spec.targetNodeName;
 }
@@ -54,8 +54,8 @@ export function nodesOf(jobs: readonly ReplicationJob[]): string[] {
 }
 
 /**
- * The status of earlier runs stays until the next run ends. Fields about the target's copy (`lastSyncTime` and others)
- * are kept only if they are about the present target. The job may have copied to another node before.
+ * The agent's status fields to carry over from earlier runs. Fields about the copy, such as `lastSyncTime`, are kept
+ * only if they describe the current target: the job may have had another target before.
  */
 export function ownedBefore(job: ReplicationJob): Owned {
   const { status } = job;
@@ -79,8 +79,8 @@ export function tellsOfAnother(job: ReplicationJob): boolean {
 }
 
 /**
- * The merge patch that corrects this. An apply would not do: fields of another node's agent stay when this agent leaves
- * them out.
+ * A merge patch that makes the status describe the current target's copy. Server-side apply would not remove the fields
+ * that another node's agent owns.
  */
 export function correction(job: ReplicationJob): Record<string, unknown> {
   const { lastSyncTime = null, snapshot } = aboutTarget(job);
@@ -103,12 +103,12 @@ function aboutTarget(job: ReplicationJob): Owned {
   return defined({ lastSyncTime, ageOfDataSeconds, snapshot, baseGuid });
 }
 
-/** A run began at this time. */
+/** The job's status after a run has started. */
 export function running(job: ReplicationJob, startedMs: number): Owned {
   const { copies, sourceNodeName } = job.status ?? {};
   return {
     ...ownedBefore(job),
-    // The guest runs on the source's own disk. So the copy that was once sent there no longer exists as a copy.
+    // A copy that was once sent to the current source has become the guest's own disk.
     ...(copies !== undefined && { copies: copies.filter(({ nodeName }) => nodeName !== sourceNodeName) }),
     state: "Running",
     lastAttemptTime: rfc3339(startedMs),
@@ -117,9 +117,9 @@ export function running(job: ReplicationJob, startedMs: number): Owned {
 }
 
 /**
- * A run with these volumes began. A machine gets a removed volume back when the status lists it, so that must end
- * before the copy advances without it.
- * @returns the same object if the target's copy lists no others
+ * Removes the volumes that this run skips from the status of the target's copy. That must precede the transfer, because
+ * a detached volume is hot-plugged again as soon as the status lists it as copied.
+ * @returns the same object if there is nothing to remove
  */
 export function withVolumes(job: ReplicationJob, run: Owned, volumes: readonly { readonly volume: string }[]): Owned {
   const copy = copyOnTarget(job);
@@ -128,7 +128,7 @@ export function withVolumes(job: ReplicationJob, run: Owned, volumes: readonly {
   return { ...run, copies: (run.copies ?? []).map((each) => (each === copy ? { ...each, volumeNames } : each)) };
 }
 
-/** The run has succeeded. The target's data are from `createdAt`. */
+/** The job's status after a successful run. `success.createdAt` is the time of the target's data. */
 export function succeeded(
   job: ReplicationJob,
   run: Owned,
@@ -177,7 +177,7 @@ export function succeeded(
   };
 }
 
-/** The run has failed. */
+/** The job's status after a failed run. */
 export function failed(
   job: ReplicationJob,
   run: Owned,
@@ -201,7 +201,7 @@ export function failed(
   };
 }
 
-/** With the last lines of the run's log, as many as have room. They replace those of the run before. */
+/** Replaces the log in the status with as many of the last lines as fit. */
 export function withLog(owned: Owned, lines: readonly string[]): Owned {
   const short = lines.map((line) => line.slice(0, LOG_LINE));
   let remaining = LOG_CHARACTERS;
@@ -212,7 +212,7 @@ export function withLog(owned: Owned, lines: readonly string[]): Owned {
   return { ...owned, log: short.slice(first + 1) };
 }
 
-/** A condition of this job, with the time of its last change. */
+/** Builds a job condition, keeping `lastTransitionTime` if its status is unchanged. */
 export function condition(
   job: ReplicationJob,
   type: string,

@@ -41,29 +41,29 @@ export interface NodeReplicationOptions
   readonly slots: TransferSlots;
   /** See `ServedVolumes.report`. */
   readonly report: () => Promise<void>;
-  /** [TLS with this node's certificate] */
+  /** Defaults to TLS with this node's certificate. */
   readonly transport?: Transport;
 }
 
-/** How a Migration wants its data sent. */
+/** A Migration's choice of encryption and network. */
 type Way = Pick<Migration["spec"], "type" | "network">;
 
 interface RunningSend {
   readonly way: Way;
-  /** [all local volumes] */
+  /** Defaults to all local volumes. */
   readonly volumes?: ReplicationRequest["volumes"];
   readonly bytesPerSecond?: number;
   readonly onBytes: (bytes: number) => void;
 }
 
-/** For so long after a live migration, no run pauses the guest. */
+/** For this long after a live migration, runs avoid pausing the guest. */
 const SPARED_MS = 30_000;
 
-/** A target that is reached answers within this time, also at its second address. */
+/** A final sync skips a target that does not answer within this time, which allows for trying a second address. */
 const ANSWERS_WITHIN_MS = 3_000;
-/** Afterwards the guest starts elsewhere with an older copy. */
+/** Time limit of the final sync. After it, the guest may start elsewhere from an older copy. */
 const LAST_WITHIN_MS = 60_000;
-/** When one target has the last difference, the others get this long, or as long as that took. */
+/** Once one target has the final sync, the others get this long, or as long as the first took if that is more. */
 const OTHERS_WITHIN_MS = 2_000;
 
 /** Replication on this node. It sends for its jobs and for moves; its `Reception` receives copies. */
@@ -71,11 +71,11 @@ export class NodeReplication {
   readonly #options: NodeReplicationOptions;
   readonly #transport: Transport;
   readonly #jobs: JobRunner;
-  /** Their targets must receive in their networks. */
+  /** Watched because a migration's target must listen in the network that the Migration names. */
   readonly #migrations: WatchCache<Migration>;
   readonly #bandwidth: Bandwidth;
   readonly #runsBack: RunsBack;
-  /** By guest, on the clock's elapsedMs. */
+  /** Until when runs avoid pausing each guest, by name, in `Clock.elapsedMs` time. */
   readonly #sparedUntil = new Map<string, number>();
   readonly #reception: Reception;
 
@@ -127,7 +127,7 @@ export class NodeReplication {
 
   /** Starts the jobs that are due. */
   tick(signal: AbortSignal): void {
-    // A restored Guest object may name the wrong node for the newest data.
+    // After a restore of etcd, a Guest may name the wrong node as having the newest data.
     if (this.#options.caches.continues()) this.#jobs.tick(signal);
   }
 
@@ -144,7 +144,7 @@ export class NodeReplication {
     return await this.#transport.identity.current(this.addresses().slice(-1));
   }
 
-  /** This node's, in the network or on its links. */
+  /** This node's transfer addresses: in the given network, or else on its corosync links. */
   addresses(network?: string): string[] {
     const { caches } = this.#options;
     return transferAddresses(caches.self(), caches.cluster(), network);
@@ -157,7 +157,7 @@ export class NodeReplication {
     return { nodes: caches.nodes().map(({ metadata }) => metadata.name), mayHave };
   }
 
-  /** What a run needs of the guest that it sends. */
+  /** The callbacks through which a run checks and quiesces its guest. */
   source(guest: Guest) {
     return {
       isAtRest: () => this.#options.isAtRest(guest),
@@ -174,20 +174,20 @@ export class NodeReplication {
     return this.#running(guest) !== false;
   }
 
-  /** Call it when a branch was kept or removed. */
+  /** Call when a recovery point was created or removed. */
   readonly onKept = (): void => void this.#reception.branchesKept++;
 
-  /** One that is about to start counts as well: it may have its disks already. */
+  /** Whether the guest runs here. A guest that is about to start counts too: it may already have opened its disks. */
   #running(guest: string): boolean | "unknown" {
     const { guests, locks } = this.#options;
     return guests.listed().has(guest) || locks.isHeld(guest, "Arrival") || guests.running(guest);
   }
 
-  /** Sends the last difference to the guest's new node, in the way that its Migration asks for, if it has one. */
+  /** Runs the final sync to the guest's new node, with the encryption and network of its Migration, if any. */
   async sendVolumes(guest: Guest, target: string, signal: AbortSignal): Promise<void> {
     const { client, namespace, storages } = this.#options;
     if (storages.localVolumes(guest).length === 0) return;
-    // With quorum: a cache may not know yet that this move must be Secure.
+    // Read from the API server: the cache may not show yet that this move must be encrypted.
     const { items } = await client.list(MIGRATIONS, { namespace });
     const requests = items
       .filter(isOpen)
@@ -197,7 +197,7 @@ export class NodeReplication {
     await this.#send(guest, target, signal, await this.#parts(target, guest, way));
   }
 
-  /** The run of a live migration or a synchronous session. It does not pause the guest. */
+  /** Replicates a running guest without pausing it, for a live migration or synchronous replication. */
   async sendRunning(
     guest: Guest,
     target: string,
@@ -208,7 +208,7 @@ export class NodeReplication {
     await this.#send(guest, target, signal, { ...parts, quiesce: this.#quiesce(guest, true), onBytes }, limit);
   }
 
-  /** A run of a storage move to the job's target. The job's status does not show it. */
+  /** Replicates the disks of a storage move to the job's target. The job's status does not show this run. */
   async sendMoved(
     job: ReplicationJob,
     guest: Guest,
@@ -221,20 +221,20 @@ export class NodeReplication {
     await this.#jobs.runNow({ ...request, job: job.status?.jobId ?? "", target }, guest, parts, signal);
   }
 
-  /** The guest has just arrived live. Its jobs run at once, and must not add to its downtime. */
+  /** Call after an incoming live migration. The guest's jobs run at once, and must not add to its downtime. */
   arrivedLive(guest: string): void {
     this.#sparedUntil.set(guest, this.#options.clock.elapsedMs() + SPARED_MS);
   }
 
   /**
-   * The guest has left live.
-   * @returns false, and leaves its disks to the caller, if no job is going to send to this node
+   * Prepares for reverse replication after the guest has migrated live from this node.
+   * @returns false if no job will send to this node; the caller must then handle the old disks
    */
   beforeRunBack(guest: Guest, behind: LeftBehind): boolean {
     const { node, guests, storages } = this.#options;
-    // The job may have turned already.
+    // The job may already have reversed its direction.
     if (![behind.target, node].some((end) => this.#jobTo(end, guest)?.spec.suspend === false)) return false;
-    // The run is refused while the guest seems to have a process here.
+    // Refresh the list of running guests: incoming runs are refused while the guest seems to run here.
     const left = () => behind.left().then(() => guests.observe());
     const replicated = storages.replicatedVolumes(guest).map(({ volume }) => volume);
     this.#runsBack.expect(vmidOf(guest), { ...behind, guest: guest.metadata.name, replicated, left });
@@ -251,12 +251,12 @@ export class NodeReplication {
     return isSpared ? withoutPause(() => drivers.live.holdWrites({ namespace, name }), pause) : pause;
   }
 
-  /** For the channels of a live migration. */
+  /** Creates a client for the channels of a live migration. */
   async clientFor(guest: Guest, target: string, way: Way): Promise<TransferClient> {
     return new TransferClient(await this.#peer(target, guest, way), this.#options.clock);
   }
 
-  /** @param isAwaited a member that need not be known from the objects: a paused guest waits for its word */
+  /** @param isAwaited admits a node without checking ClusterNodes, because a paused guest waits for its answer */
   serveChannels(handler: ChannelHandler, isAwaited: (peer: string) => boolean): void {
     this.#reception.channels = { handler, isAwaited };
   }
@@ -281,7 +281,7 @@ export class NodeReplication {
     return [...new Set(networks.flatMap((network) => transferAddresses(caches.node(name), caches.cluster(), network)))];
   }
 
-  /** As `clientFor`, without the API server. */
+  /** Like `clientFor`, but works while the API server is unreachable. */
   async clientAt(node: string, addresses: readonly string[]): Promise<TransferClient> {
     return new TransferClient(
       { node, addresses, identity: await this.#transport.identity.last() },
@@ -293,12 +293,12 @@ export class NodeReplication {
     return this.#reception.serveAt(addresses);
   }
 
-  /** From the cache, which may lack a new one. */
+  /** Finds a Migration in the watch cache, which may lack a new one. */
   migration(uid: string): Migration | undefined {
     return this.#migrations.list().find(({ metadata }) => metadata.uid === uid);
   }
 
-  /** Uses the job with that target, or a temporary one. */
+  /** Performs one run to the target, under the id of the job with that target, or else under a temporary id. */
   async #send(
     guest: Guest,
     target: string,
@@ -310,14 +310,14 @@ export class NodeReplication {
     const volumes = storages.localVolumes(guest).filter(({ volume }) => isNewestOn(node, guest, volume));
     if (volumes.length === 0) return;
     const job = this.#jobTo(target, guest);
-    // Ids of nodes begin with 1, so no job has this one.
+    // Job ids end in a node id, and those start at 1, so no real job has the suffix 0.
     const jobId = job?.status?.jobId ?? `${guest.status?.vmid ?? 0}-0`;
     await this.#jobs.runNow({ job: jobId, target, volumes, ...limit }, guest, parts, signal);
   }
 
   /**
-   * Sends what the copies of a guest lack that has just ended here, to all targets side by side. Nobody waits for a
-   * target that does not answer at once, or that has no copy yet. Never throws.
+   * Runs the final sync of a guest that has just stopped here, to all targets in parallel. Skips targets that do not
+   * answer promptly or have no copy yet. Never throws.
    */
   async sendLast(guest: Guest, signal: AbortSignal): Promise<void> {
     const { node, caches, clock } = this.#options;
@@ -333,7 +333,7 @@ export class NodeReplication {
         await this.#jobs.runLast(job, limit, first.resolve);
     };
     const wait = (ms: number) => clock.sleep(ms, limit).catch(() => undefined);
-    // One node with all data is enough to go on from, so a slow target must not keep the guest down.
+    // One complete copy is enough for a restart elsewhere, so a slow target must not prolong the downtime.
     const enough = first.promise.then(() => wait(Math.max(OTHERS_WITHIN_MS, clock.elapsedMs() - beganAt)));
     await Promise.race([Promise.all(jobs.map(send)), enough, wait(LAST_WITHIN_MS)]);
     over.abort();
@@ -352,7 +352,7 @@ export class NodeReplication {
     return Promise.race([asked.catch(() => false), this.#options.clock.sleep(ANSWERS_WITHIN_MS).then(() => false)]);
   }
 
-  /** Grows when a source has had this agent keep a branch, or remove one. */
+  /** A change counter, incremented when incoming replication creates or removes a recovery point on this node. */
   get branchesKept(): number {
     return this.#reception.branchesKept;
   }
@@ -361,9 +361,7 @@ export class NodeReplication {
     return this.#reception.endpoint;
   }
 
-  /**
-   * Receives on the node's links and in the networks for copies, once it has a certificate. Follows when these change.
-   */
+  /** Keeps the transfer server listening on the node's links and transfer networks, once it has a certificate. */
   async serve(): Promise<void> {
     const { caches } = this.#options;
     this.#migrations.start().catch(() => undefined);
@@ -377,14 +375,14 @@ export class NodeReplication {
     await this.#reception.listenOn([...networks].flatMap((network) => this.addresses(network)));
   }
 
-  /** @returns when nothing runs any more. */
+  /** Resolves when all runs have ended and the transfer server is closed. */
   async close(): Promise<void> {
     await this.#migrations.stop();
     await this.#jobs.idle();
     await this.#reception.close();
   }
 
-  /** What a run to this target needs. @throws QuorateError when the target can't be asked now. */
+  /** Builds the dependencies of a run to this target. @throws QuorateError if the target has no usable endpoint */
   async #parts(targetName: string, guest: Guest, way?: Way) {
     const { host, storages } = this.#options;
     return {

@@ -1,46 +1,48 @@
-/** When a job runs apart from its schedule, and how often a job with an interval is heard of. */
+/** Decides when a job runs outside its schedule, and how often a job with an interval writes its status. */
 import { type Guest, type ReplicationJob, SHOWN_EVERY_SECONDS, unusedVolumes } from "../../crds/index.ts";
 import type { Clock } from "../../lib/clock.ts";
 import type { VolumeRef } from "../storage/index.ts";
 import { Survey } from "./survey.ts";
 
-/** Jobs are looked at once a second. Half of that keeps a late look from adding a whole one to each interval. */
+/** A job may start this much early. Jobs are polled once a second, so jitter could add a second to each interval. */
 const EARLY_MS = 500;
-/** A job that is overdue by this has been suspended, or its guest has left. Surveys leave out its volumes. */
+/** Shared storage checks omit a job that is overdue by this much: it is suspended, or its guest has moved. */
 const SURVEYED_FOR_MS = 60_000;
 
 interface Last {
-  /** On the clock's elapsedMs. */
+  /** When the job's last run started, in `Clock.elapsedMs` time. */
   readonly beganAt: number;
   readonly shownAt: number;
   readonly hasFailed: boolean;
-  /** The start or stop of the guest that came before it. */
+  /** The time of the guest's last start or stop before that run. */
   readonly after: number;
-  /** See `disksOf`. */
+  /** The guest's replicated volumes at the time of that run. */
   readonly volumes: readonly string[];
-  /** Its last complete run found that nothing was written to these volumes. */
+  /** Set if the job's last complete run found nothing written to these volumes. */
   readonly idle?: { readonly intervalSeconds: number; readonly volumes: readonly VolumeRef[] } | undefined;
 }
 
 /** The idle jobs of one interval become due together, so that they can share one observation of each storage. */
 interface Round {
-  /** On the clock's elapsedMs. */
+  /** In `Clock.elapsedMs` time. */
   readonly beganAt: number;
   readonly survey?: Survey;
 }
 
 export class Pace {
   readonly #clock: Clock;
-  /** By the job's uid. */
+  /** The last run of each job, by job uid. */
   readonly #last = new Map<string | undefined, Last>();
-  /** By `intervalSeconds`. */
+  /** The current round of idle jobs for each `intervalSeconds`. */
   readonly #rounds = new Map<number, Round>();
 
   constructor(clock: Clock) {
     this.#clock = clock;
   }
 
-  /** Its interval is over, or its guest has started, stopped, moved or got a volume since its last run. */
+  /**
+   * Whether the interval has passed, or the guest has started, stopped, moved or gained a volume since the last run.
+   */
   isDue({ metadata, spec, status }: ReplicationJob, guest: Guest | undefined): boolean {
     if (spec.suspend || status?.lastAttemptTime === undefined) return false;
     const last = this.#last.get(metadata.uid);
@@ -54,16 +56,14 @@ export class Pace {
     return this.#clock.elapsedMs() - (last?.beganAt ?? -Infinity) >= pauseMs - EARLY_MS;
   }
 
-  /**
-   * Since when a job is due, in milliseconds since the epoch. The status of one with an interval is too old to tell.
-   */
+  /** When the job became due, in Unix milliseconds. An interval job's status is written too rarely to show that. */
   dueSince({ metadata, spec, status }: ReplicationJob): number {
     const last = this.#last.get(metadata.uid);
     if (last === undefined || spec.intervalSeconds === undefined) return Date.parse(status?.nextSyncTime ?? "") || 0;
     return this.#clock.wallMs() - (this.#clock.elapsedMs() - last.beganAt) + spec.intervalSeconds * 1000;
   }
 
-  /** A run begins. @returns whether nobody needs to hear of its success, and the survey that it may use */
+  /** Records a run's start. @returns whether a success can skip the status write, and a shared storage check to use */
   begins(
     { metadata, spec }: ReplicationJob,
     guest: Guest,
@@ -92,13 +92,13 @@ export class Pace {
     return { isQuiet, survey: round?.survey };
   }
 
-  /** @param unchanged its volumes, if it had nothing to send */
+  /** @param unchanged the job's volumes, if the run had nothing to send */
   succeeded({ metadata: { uid }, spec: { intervalSeconds } }: ReplicationJob, unchanged?: readonly VolumeRef[]): void {
     const last = this.#last.get(uid);
     if (last === undefined) return;
     const idle = intervalSeconds === undefined ? undefined : unchanged && { intervalSeconds, volumes: unchanged };
     this.#last.set(uid, { ...last, idle });
-    // The first idle job keeps its own time, and later ones join it.
+    // The first idle job of an interval sets the phase, and later ones align with it.
     if (idle !== undefined && this.#roundAt(idle.intervalSeconds, last.beganAt) === undefined)
       this.#rounds.set(idle.intervalSeconds, { beganAt: last.beganAt });
   }
@@ -108,13 +108,13 @@ export class Pace {
     if (last !== undefined) this.#last.set(uid, { ...last, hasFailed: true, idle: undefined });
   }
 
-  /** The round of this interval that had not ended at that time. */
+  /** The round of idle jobs with this interval, unless it had ended by the time `at`. */
   #roundAt(intervalSeconds: number, at: number): Round | undefined {
     const round = this.#rounds.get(intervalSeconds);
     return round !== undefined && at - round.beganAt < intervalSeconds * 1000 - EARLY_MS ? round : undefined;
   }
 
-  /** Begins the next round if the last one has ended. */
+  /** Returns the current round of idle jobs with this interval, starting a new one if the last has ended. */
   #round(intervalSeconds: number): Round {
     const now = this.#clock.elapsedMs();
     const current = this.#roundAt(intervalSeconds, now);
@@ -128,7 +128,7 @@ export class Pace {
     return round;
   }
 
-  /** Forgets all other jobs. */
+  /** Drops the state of jobs that are not in the list. */
   keep(jobs: readonly ReplicationJob[]): void {
     if (this.#last.size <= jobs.length) return;
     const uids = new Set(jobs.map(({ metadata }) => metadata.uid));
@@ -142,16 +142,13 @@ function hasNewVolume(guest: Guest | undefined, last: Last | undefined): boolean
   return disksOf(guest).some((volume) => !last.volumes.includes(volume));
 }
 
-/** The volumes of the spec that have a disk where the guest runs. */
+/** The names of the replicated volumes that have a disk on the guest's node. */
 function disksOf({ spec, status }: Guest): string[] {
   const isHere = (name: string) => status?.volumes?.some((it) => it.name === name && it.lastNodeName === undefined);
   return (spec.volumes ?? []).flatMap(({ name, replicate }) => (replicate && isHere(name) ? name : []));
 }
 
-/**
- * When the guest last started or stopped, in milliseconds since the epoch. A start that is under way does not count
- * yet.
- */
+/** When the guest last started or stopped, in Unix milliseconds. A start in progress does not count. */
 function lastChange(guest: Guest | undefined): number {
   const { state, startTime, conditions } = guest?.status ?? {};
   const ready = conditions?.find(({ type }) => type === "Ready");

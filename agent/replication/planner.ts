@@ -16,34 +16,31 @@ import {
 import { keptByGrid } from "./grid.ts";
 
 /**
- * Plans how to bring a volume from a source to a target. It only uses the lists of versions of both sides: no I/O, no
- * clock.
- *
- * Two versions are the same if their ids are equal. Versions are ordered by their creation on one side. Names and times
- * decide nothing.
+ * How to bring a target's copy of a volume up to date. Planning uses only the snapshot lists of both sides: no I/O, no
+ * clock. Snapshots are identified by id and ordered by creation on each side, never by name or time.
  */
 export type VolumePlan =
   | {
       readonly kind: "full";
       /**
-       * Bases of other nodes, oldest first. They are sent before the new version, so that the target could later send
-       * differences to those nodes.
+       * Intermediate snapshots to send before the new one, oldest first. They include other nodes' bases, so that the
+       * target can send incrementally to those nodes after a failover.
        */
       readonly via: readonly Version[];
-      /** The first of `via` is there only because the target has a part of it. Nobody needs it. */
+      /** The first snapshot of `via` is included only to resume its interrupted stream, and may be skipped. */
       readonly resumes?: true;
     }
   | {
       readonly kind: "incremental";
-      /** The base: the newest version that both sides have, as listed on the source. */
+      /** The newest snapshot that both sides have, as listed on the source. */
       readonly base: Version;
       readonly via: readonly Version[];
       readonly resumes?: true;
       /**
-       * What to do with data that the target has after the base. `RollBack`: the source has them too, and they are
-       * removed. `Branch`: they belong to a history that ended when the guest was recovered from an older copy. They
-       * are kept beside the copy. `BranchIfWritten`: the same for what may hold no data at all. The stream is tried
-       * first, and the storage refuses it if there are any.
+       * What to do with the target's data after the base.
+       * - `RollBack`: discard it, because the source has it too.
+       * - `Branch`: keep it as a recovery point, because the guest lacks it, as after a failover to an older copy.
+       * - `BranchIfWritten`: there may be none. Try the stream, and create a recovery point if the storage refuses it.
        */
       readonly beyond: Beyond;
     }
@@ -56,24 +53,24 @@ export type ConflictReason =
   | "DataMissing"
   /** The source is encrypted, but the data would be sent unencrypted. */
   | "EncryptedSource"
-  /** The source has snapshots of users, and the job is to refuse that. */
+  /** The source has snapshots that Quorate did not take, and `spec.existingSnapshots` is `Refuse`. */
   | "ExistingSnapshots"
-  /** Something that is not a copy of this volume has its name on the target. */
+  /** The target has an unrelated volume of the same name. */
   | "NameTaken"
-  /** Both sides have the volume, but no common version. */
+  /** Both sides have the volume, but no common snapshot. */
   | "NoCommonBase"
-  /** Both sides have versions after the common base. */
+  /** Both sides have snapshots after the common base. */
   | "Diverged"
-  /** Only the target has versions after the common base: the source is the older one. */
+  /** Only the target has snapshots after the common base, so the source is older. */
   | "TargetNewer"
-  /** The target is no copy, and was written to after the common base. */
+  /** The target's volume is not a copy, and was written to after the common base. */
   | "TargetModified";
 
-/** How many versions of a job to keep on each side, the base included: at least 1. */
+/** How many of a job's snapshots to keep on each side, including the base: at least 1. */
 export interface Retention {
   readonly source: number;
   readonly target: number;
-  /** What each side keeps beyond that: see `keptByGrid`. */
+  /** Retention grids such as `24x1h|7x1d`, which keep snapshots in addition to the counts. */
   readonly sourceGrid?: string | undefined;
   readonly targetGrid?: string | undefined;
 }
@@ -83,8 +80,8 @@ export type ExistingSnapshots = NonNullable<ReplicationJobSpec["existingSnapshot
 const ALL: Others = { counts: () => true };
 
 /**
- * Plans the next run from the source to the target. Called before the run makes its own version.
- * @param carried the versions that the target is to get as well, oldest first
+ * Plans the transfer of one volume. Called before the run takes its own snapshot.
+ * @param carried earlier snapshots that the target should also receive, oldest first
  */
 export function planVolume(
   source: VolumeState,
@@ -109,7 +106,7 @@ export function planVolume(
       "ExistingSnapshots",
       "it has snapshots that no job made; set spec.existingSnapshots to Send or Skip",
     );
-  // A first copy may take several runs. It has ended when a version of its own job has arrived.
+  // A first copy may take several runs. It is complete when the target has a snapshot of the copy's own job.
   const isFirst =
     !target.exists || (target.replicaOf !== undefined && versionsOfJob(target, target.replicaOf).length === 0);
   const wanted = isFirst && existing === "Send" ? inOrder(source.versions) : [...carried];
@@ -146,20 +143,21 @@ export function planVolume(
   return { kind: "incremental", base, ...withResumed(via, source, target, base), beyond };
 }
 
-/** The bases of other nodes, and the complete snapshots of users, backups and mirrors. Oldest first. */
+/** Snapshots that every copy gets, oldest first: other nodes' bases, and complete user, backup and mirror snapshots. */
 function alwaysSent(source: VolumeState, others: Others): Version[] {
   const owned = source.versions.filter(({ job, holds }) => isOwnerId(job) && holds > 0);
   return inOrder([...new Set([...neededBy(source, others), ...owned])]);
 }
 
 /**
- * The newest version of the target from which the source can send a difference. A version is better than its cursor.
+ * Picks the incremental base: the target's newest snapshot that the source has too, or has a bookmark of. A snapshot is
+ * preferred to its bookmark.
  */
 function baseOf({ versions, cursors = [] }: VolumeState, target: VolumeState): Version | undefined {
   return newestCommon([...cursors, ...versions], target.versions);
 }
 
-/** Puts the version first that the target has a part of, unless an older one must arrive before it. */
+/** Prepends the snapshot of the target's interrupted stream to `via`, unless an older one must arrive first. */
 function withResumed(
   via: Version[],
   source: VolumeState,
@@ -177,8 +175,8 @@ export function bothCan(ability: Ability, ...sides: readonly VolumeState[]): boo
 }
 
 /**
- * The streams that bring the target from its present version to `newest`, which the run has made after the plan. Each
- * stream continues from the previous one. So the target has a complete version after each.
+ * The streams that bring the target from the base to `newest`, the run's own snapshot. Each stream builds on the
+ * previous one, so the target has a complete snapshot after each.
  */
 export function stepsOf(
   plan: Exclude<VolumePlan, { kind: "conflict" }>,
@@ -189,7 +187,7 @@ export function stepsOf(
   const form = source.encrypted
     ? "Raw"
     : (["Compressed", "LargeBlocks"] as const).find((ability) => bothCan(ability, source, target));
-  // A copy that is taken back loses its part of a stream.
+  // Rolling a copy back discards its partially received stream.
   const stays = plan.kind === "full" || plan.beyond === "Nothing" || plan.beyond === "BranchIfWritten";
   const partial = stays && bothCan("Resume", source, target) ? target.partial : undefined;
   const base = plan.kind === "incremental" ? plan.base : undefined;
@@ -206,60 +204,55 @@ export function stepsOf(
   });
 }
 
-/** Classifies what only the target has after the base. `Unknown`: it may be somebody's data. */
+/** Decides what to do with the target's data after the base. `Unknown` is unexplained data, which fails the run. */
 function beyondBase(source: VolumeState, target: VolumeState, base: Version): Beyond | "Unknown" {
   const newer = after(target.versions, base);
   const isOwn = target.replicaOf === undefined;
-  // The source continued from a copy that was taken over at or after the base. So what the target has beyond belongs to
-  // the ended history.
+  // The guest took over the source's copy at or after the base, so the target's later data is an abandoned history.
   const hasEnded = source.tookOverAt !== undefined && source.tookOverAt >= base.order;
   if (isOwn) {
-    // Other software made it, and no guest of Quorate ever ran with it.
+    // Other software created the target's volume, and no Quorate guest ever used it.
     const isForeign =
       source.guest !== undefined && target.guest === undefined && target.versions.every(({ job }) => job === undefined);
     if (!hasEnded || isForeign) return newer.length === 0 ? "Nothing" : "Unknown";
-    // The guest ran with this disk until its node was lost, or until it was moved in order.
+    // The guest used the target's disk until a failover or a planned move.
     return newer.length > 0 || isWritten(target) ? "Branch" : "BranchIfWritten";
   }
   const sent = newer.filter(({ job }) => job !== undefined);
-  // Only a person or a snapshot tool can have touched the copy.
+  // No run sent anything after the base, so any change to the copy is from a user or a snapshot tool.
   if (sent.length === 0) {
     if (isWritten(target)) return newer.length === 0 && mayBeRolledBack(target) ? "BranchIfWritten" : "Branch";
     return newer.length === 0 ? "Nothing" : "BranchIfWritten";
   }
   if (hasEnded) return areSuperseded(newer, base, source, target) ? "RollBack" : "Branch";
-  // Only this primary sends in its epoch. It has forgotten these while another host of the peer received.
+  // An epoch has one primary, so this site sent these snapshots, and pruned them while another peer host received.
   const { epoch } = base.stamp ?? {};
   if (epoch !== undefined && isOwnerId(target.replicaOf) && sent.every(({ stamp }) => stamp?.epoch === epoch))
     return "Branch";
-  // A complete run ends with a version of its own job. If there are only versions of other jobs, the run was
-  // interrupted.
+  // A complete run ends with a snapshot of its own job. Snapshots of other jobs alone mean an interrupted run.
   if (sent.some(({ job }) => job === target.replicaOf)) return "Unknown";
   return sent.length < newer.length || isWritten(target) ? "Branch" : "RollBack";
 }
 
 /**
- * The versions were taken during a live migration, which has brought all their data to the source. A peer site never
- * discards any.
+ * Whether the copy's newer snapshots were taken during a live migration that brought all their data to the source.
+ * Always false for a mirror's standby copy.
  */
 function areSuperseded(newer: readonly Version[], base: Version, { stamp }: VolumeState, copy: VolumeState): boolean {
   if (stamp?.continues === undefined || isOwnerId(copy.replicaOf) || isWritten(copy)) return false;
-  // After a restore of etcd, a run on another node may have had the same number.
+  // After a restore of etcd, a start on another node may have had the same run number.
   if (base.stamp?.run !== stamp.continues) return false;
   return newer.every((one) => one.job !== undefined && !isUserId(one.job) && one.stamp?.run === stamp.continues);
 }
 
-/**
- * Whether data that the plan did not foresee are kept as a branch, when the target refuses a stream for them. Otherwise
- * the run fails.
- */
+/** Whether to create a recovery point and retry, rather than fail, if the target refuses a stream as modified. */
 export function mayBranch({ beyond }: { readonly beyond: Beyond }, target: VolumeState): boolean {
   return beyond === "BranchIfWritten" || (beyond === "Nothing" && target.replicaOf !== undefined);
 }
 
 /**
- * A rollback to a snapshot of a running guest leaves ZFS with one written block. Only the stream tells that from data:
- * a modified target refuses it.
+ * Whether the written bytes could be a mere artifact of a rollback: ZFS reports one written block after rolling back to
+ * a snapshot of a running guest. Only a receive can distinguish the two, as a modified target refuses it.
  */
 export function mayBeRolledBack({ writtenBytes = 0 }: VolumeState): boolean {
   return writtenBytes <= 32 * 1024;
@@ -270,11 +263,9 @@ function isWritten({ writtenBytes = 0 }: VolumeState): boolean {
 }
 
 /**
- * Versions that failed runs of this job left on the source. They are this job's versions that the target lacks, that
- * were made here after the guest was taken over, and that exceed the retention. Remove them before the next version is
- * made, so that repeated failures do not fill the pool. Do that only if the plan has no conflict. If the target has no
- * copy (it is new, or its copy was set aside), all versions may have arrived once. So the retention always keeps its
- * number of versions.
+ * The snapshots that failed runs of this job left on the source: taken on this node, missing on the target, and beyond
+ * the retention. Remove them before the next snapshot, so that repeated failures do not fill the pool, but only if the
+ * plan has no conflict. Retention applies because, if the target's copy is gone, they may be from successful runs.
  */
 export function leftovers(
   job: JobId,
@@ -287,7 +278,7 @@ export function leftovers(
   if (base === undefined && target.exists) return [];
   const newer = inOrder(source.versions).filter(({ order }) => base === undefined || order > base.order);
   const own = newer.filter((version) => version.job === job && !isTakenOver(version, source));
-  // The base counts as one of the kept versions.
+  // The base counts as one of the retained snapshots.
   const spared = Math.max(1, retention.source) - (base === undefined ? 0 : 1);
   const inGrid = keptByGrid(versionsOfJob(source, job), retention.sourceGrid);
   return own
@@ -296,22 +287,18 @@ export function leftovers(
     .map(ref);
 }
 
-/**
- * The version was here before the guest was taken over. So it is a recovery point, not the remains of a run of this
- * node.
- */
+/** Whether the snapshot was already here when the guest took over this copy, and so is not from a failed run. */
 function isTakenOver({ order }: Version, { tookOverAt }: VolumeState): boolean {
   return tookOverAt !== undefined && order <= tookOverAt;
 }
 
 /**
- * Lists what to remove after a successful and recorded run. These versions always stay: the newest common version,
- * everything newer, versions of users, bases of other nodes, and on the source all versions of other existing jobs. On
- * the target, another job's version is removed when the source no longer has it. After a take-over, the source still
- * has the versions that it got as a target. They stay until the new target has as many recovery points as the retention
- * asks for.
- * @param jobs the guest's jobs; absent: not known, so no version of another job is removed
- * @param deleted the names of deleted GuestSnapshots. The target may have been away when they were destroyed
+ * Lists the snapshots to remove after a successful, recorded run. Always kept: the newest common snapshot, everything
+ * newer, users' snapshots, other nodes' bases, and on the source the snapshots of other existing jobs. The target loses
+ * another job's snapshot once the source lacks it. Snapshots that the source received while it was the target stay
+ * until the new target has as many as its retention requires.
+ * @param jobs the guest's jobs; if unknown, no snapshot of another job is removed
+ * @param deleted the snapshot names of deleted GuestSnapshots, which a target that was unreachable may still have
  */
 export function planCleanup(
   job: JobId,
@@ -336,7 +323,7 @@ export function planCleanup(
   const olderOnSource = before(source.versions, base);
   const olderOnTarget = before(target.versions, base);
   const inGrid = keptByGrids(job, source, target, retention);
-  // The target has the marks from the start of this run. Another run may have begun to send the old base since.
+  // The target's record of other nodes' bases dates from the start of this run, so apply the source's too.
   const bases = new Set(neededBy(source, others).map(({ id }) => id));
   const removed = (volume: VolumeState, ...old: readonly Version[][]) =>
     old
@@ -363,9 +350,9 @@ export function planCleanup(
 }
 
 /**
- * As `planCleanup`, for a mirror. The sites share only the mirror's versions. So one also stays, at both sites, while
- * it is the newest that some other node of either site has: after a failover to that node, the mirror goes on from it.
- * @param target its agent marks the versions with which other nodes end
+ * Like `planCleanup`, for a mirror. The sites share only the mirror's snapshots. Both sites therefore also keep each
+ * one that is the newest on some other node of either site: it becomes the base after a failover to that node.
+ * @param target its `newestOn` fields name the other nodes of the standby site
  */
 export function planMirrorCleanup(
   job: JobId,
@@ -385,8 +372,8 @@ export function planMirrorCleanup(
 }
 
 /**
- * When a job changes its direction, the history that its grids have kept is on the other side, and cannot be sent any
- * more. So it stays where it is, for as long as its grid would have kept it.
+ * The snapshots that the retention grids keep on both sides. After a job reverses its direction, the older history is
+ * on the wrong side and cannot be sent, so it stays there for as long as its grid would have kept it.
  */
 function keptByGrids(
   job: JobId,
@@ -410,9 +397,9 @@ function versionsOfJob({ versions }: VolumeState, job: JobId): Version[] {
 }
 
 /**
- * The newest version that all volumes of the guest have. A guest is recovered to this state. A run that was interrupted
- * between two volumes leaves one of them newer, and a guest must never start from such a mixture. All versions with the
- * same name come from one run, which made them at the same moment. It does not matter which job sent them here.
+ * The newest snapshot that all of a guest's volumes have, which is the state that a failover starts from. An
+ * interrupted run can leave some volumes newer (`ahead`), and a guest must never start from such a mixture. Snapshots
+ * of the same name were taken at the same moment, whichever job sent them.
  */
 export function newestCompleteSet(
   volumes: readonly VolumeState[],
@@ -432,7 +419,7 @@ export function epochOn(volumes: readonly VolumeState[]): number {
   return volumes.flatMap(({ versions }) => versions).reduce((most, { stamp }) => Math.max(most, stamp?.epoch ?? 0), 0);
 }
 
-/** As it is on the source. */
+/** The newest snapshot that both lists contain. Returns the source's entry. */
 export function newestCommon(source: readonly Version[], target: readonly Version[]): Version | undefined {
   const onTarget = new Set(target.map((version) => version.id));
   return inOrder(source).findLast((version) => onTarget.has(version.id));
@@ -452,7 +439,7 @@ function inOrder(versions: readonly Version[]): Version[] {
   return versions.toSorted((a, b) => a.order - b.order);
 }
 
-/** All of these but the newest `keep - 1`. They are older than the base. */
+/** The snapshots that exceed a retention of `keep`: all but the newest `keep - 1`, because the base counts as one. */
 function beyond(older: readonly Version[], keep: number): Version[] {
   return older.slice(0, Math.max(0, older.length - Math.max(0, keep - 1)));
 }

@@ -3,7 +3,7 @@ import type { Clock } from "../../lib/clock.ts";
 export interface Progress {
   readonly volume: string;
   readonly bytes: number;
-  /** Roughly what there is to send, where it is known. */
+  /** The estimated size of the transfer, if known. */
   readonly totalBytes?: number;
   readonly bytesPerSecond: number;
 }

@@ -11,15 +11,15 @@ import type { Transport } from "./transport.ts";
 
 /** What replication must know of mirrors. */
 export interface MirroredGuests {
-  /** Sends the last difference of a guest that was stopped or restored to its peer. Never throws. */
+  /** Runs the final sync of a stopped or restored guest to the peer site. Never throws. */
   sendLast(guest: string, signal: AbortSignal): Promise<void>;
   /** As `Admission.vmidOf`, for standby copies. */
   vmidOf(uid: string): number | undefined;
-  /** Whether this node may forward a standby copy here. Undefined: the vmid is of none. */
+  /** Whether node `from` may forward a standby copy to this node. Undefined if the vmid is not a standby copy's. */
   mayForward(vmid: number, from: string): Verdict | undefined;
   /** As `Admission.hasFileSystems`, for standby copies. */
   hasFileSystems(vmid: number): boolean;
-  /** A node has sent something for this vmid. */
+  /** Called after a request of another node that may have changed this vmid's volumes. */
   onReceived(vmid: number): void;
   abortReceives(vmid: number): Promise<void>;
 }
@@ -35,30 +35,28 @@ interface ReceptionOptions extends Pick<NodeAgentOptions, "node" | "host" | "clo
   readonly report: () => Promise<void>;
 }
 
-/**
- * While the server runs, it is checked this often whether the certificate must be renewed or the authority has changed.
- */
+/** How often the server checks whether its certificate needs renewal or the CA has changed. */
 const IDENTITY_EVERY_MS = 30_000;
 
 /** Protects the clones of synchronous replication, which depend on their copies. */
 export interface CloneGuard {
-  /** Awaited before a guest's owner learns what this node has. */
+  /** Awaited before this node lists a guest's snapshots for the source of a run. */
   beforeRun(vmid: number): Promise<void>;
   beforeRemoval(volume: VolumeRef, job: string): Promise<void>;
   /**
-   * Ends the guest's session on this node, and keeps its clones as recovery points. Awaited before a copy is set aside,
-   * and before a mirror uses the copies.
-   * @param volume limits it to a session that covers this volume
+   * Ends the guest's synchronous replication to this node, and keeps its clones as recovery points. Awaited before a
+   * copy is set aside, and before a mirror uses the copies.
+   * @param volume if given, only a session that covers this volume is ended
    */
   save(vmid: number, volume?: VolumeRef): Promise<void>;
 }
 
-/** The node's transfer server, and whom it admits. */
+/** The receiving side of replication: runs the node's transfer server and connects it to the admission checks. */
 export class Reception {
   mirrored: MirroredGuests | undefined;
-  /** Of live migrations. */
+  /** Serves the channels of live migrations. */
   channels: { readonly handler: ChannelHandler; readonly isAwaited: (peer: string) => boolean } | undefined;
-  /** Other channels, by the name that they have in place of a migration's uid. */
+  /** Handlers of other channels, by the name that their requests carry in place of a Migration's uid. */
   readonly named = new Map<string, ChannelHandler>();
   clones: CloneGuard | undefined;
   branchesKept = 0;
@@ -72,7 +70,7 @@ export class Reception {
     this.#options = options;
   }
 
-  /** The address on which this node receives. Undefined until it does. */
+  /** The transfer server's address and port. Undefined until it listens. */
   get endpoint(): { address: string; port: number } | undefined {
     return this.#server === undefined ? undefined : { address: this.#address() ?? "", port: this.#server.port };
   }
@@ -90,7 +88,7 @@ export class Reception {
     await this.#server?.close();
   }
 
-  /** Listens before the API server has been heard. Until then only awaited peers are admitted, and to no volume. */
+  /** Listens without the API server. Until that is reachable, only `isAwaited` nodes connect, without volume access. */
   async serveAt(addresses: readonly string[]): Promise<void> {
     await this.#starts.run("server", async () => {
       if (this.#server !== undefined || addresses[0] === undefined) return;
@@ -99,7 +97,7 @@ export class Reception {
     });
   }
 
-  /** Starts the server once the node has a certificate, and renews that. */
+  /** Starts the server once the node has a certificate, and keeps the certificate renewed. */
   async keep(): Promise<void> {
     const address = this.#address();
     const now = this.#options.clock.elapsedMs();
@@ -108,7 +106,7 @@ export class Reception {
     this.#identityAt = now;
     await this.#starts.run("server", async () => {
       if (this.#server === undefined) await this.#startServer(identity, address);
-      // A sender may have renewed the certificate since the last check.
+      // An outgoing run may have renewed the certificate since the last check.
       else if (identity !== this.#served) this.#server.setIdentity(identity);
       this.#served = identity;
     });

@@ -26,13 +26,13 @@ import type { ReplicationTarget } from "./target.ts";
 export const COPIES_REMOVED = "CopiesRemoved";
 
 /**
- * The controllers' permission to remove the copies. They give it only if the job was deleted without its namespace,
- * Cluster or Guest.
+ * The condition by which the controllers permit removing a deleted job's copies. They do not set it if the job's
+ * namespace, Cluster or Guest is being deleted too.
  */
 export const COPIES_UNWANTED = "CopiesUnwanted";
 
 const REMOVE_AGAIN_MS = 30_000;
-/** No run of the guest begins while a removal waits, so it does not wait for a long one. */
+/** A removal that waits for the guest's lock blocks new runs, so it waits only briefly. */
 const LOCK_WITHIN_MS = 5_000;
 
 export interface RemovalOptions {
@@ -54,19 +54,18 @@ export interface RemovalOptions {
 }
 
 type WriteStatus = (job: ReplicationJob, status: Owned) => Promise<void>;
-/** One run of the job. */
+/** Performs one run of the job to this target. */
 type Send = (job: ReplicationJob, guest: Guest, target: string, signal: AbortSignal) => Promise<void>;
 
 /**
- * Removes the copies of deleted jobs, when the controllers allow it and the job does not keep them. Only the node on
- * which the guest lives and last ran does this, because only it can compare them with the guest's disks. Other nodes do
- * not answer, and the copies stay.
+ * Removes the copies of deleted jobs, if the controllers permit it and `removalPolicy` is not `Keep`. Only the node to
+ * which the guest is bound and on which it last ran does this, because only it can compare them with the guest's disks.
  */
 export class Removals {
   readonly #options: RemovalOptions;
   readonly #write: WriteStatus;
   readonly #send: Send;
-  /** When to try again, by the job's name, on the clock's elapsedMs. */
+  /** When to retry each failed removal, by job name, in `Clock.elapsedMs` time. */
   readonly #removeAt = new Map<string, number>();
 
   constructor(options: RemovalOptions, write: WriteStatus, send: Send) {
@@ -76,8 +75,8 @@ export class Removals {
   }
 
   /**
-   * @param job is deleted, has no run under way, and has an id of its own
-   * @returns its removal, if that is to begin now
+   * @param job a deleted job with a unique id and no run in progress
+   * @returns a function that removes its copies, if that is due
    */
   due(job: ReplicationJob): (() => Promise<void>) | undefined {
     const { clock, node, jobs, cluster } = this.#options;
@@ -124,13 +123,13 @@ export class Removals {
     };
     try {
       const targets = [...new Set([targetOf(job), ...(job.status?.copies ?? []).map((copy) => copy.nodeName)])];
-      // The guest's other jobs must not wait for a node that does not answer.
+      // Probe the targets before taking the lock, so that an unreachable node does not block the guest's other jobs.
       for (const target of targets.filter((each) => each !== node && nodes().includes(each)))
         await (await parts(target, guest)).target.describe(volumes(guest));
       lock = await acquire("Removal");
       const now = this.#options.guest(job.spec.guestName);
       if (now?.status?.nodeName !== node || now.status.lastNodeName !== node) return;
-      // A move that began before the deletion may still send its new disks.
+      // A storage move that began before the deletion may still send its new disks.
       const isMoving =
         locks.isHeld(job.spec.guestName, "VolumeMove", "VolumeMoveRestart", "UnfinishedSwitch") ||
         !isDeepStrictEqual(volumes(now), volumes(guest));
@@ -167,11 +166,10 @@ type Client = Pick<ReplicationTarget, "describe" | "remove" | "setAside">;
 
 export interface RemovalParts {
   readonly job: JobId;
-  /** This node. The caller has checked that the guest lives here and last ran here. */
+  /** This node. The caller has checked that the guest is bound to it and last ran on it. */
   readonly source: string;
   /** The nodes that may have a copy of this job. */
   readonly targets: readonly string[];
-  /** The nodes of the cluster. */
   readonly nodes: readonly string[];
   /** The nodes that may have a copy of another job of the guest. */
   readonly mayHave: readonly string[];
@@ -180,16 +178,16 @@ export interface RemovalParts {
   readonly strayStorages?: readonly string[];
   readonly storage: (name: string) => StorageDriver | undefined;
   readonly client: (target: string) => Promise<Client>;
-  /** One run of the job to this node. */
+  /** Performs one run of the job to this target. */
   readonly send: (target: string) => Promise<void>;
 }
 
 /**
- * Removes the copies of a deleted job. Nothing is removed unless this node has all data of all copies. First come the
- * copies on other nodes. Each node refuses if the volume is no copy of this job, or if the guest runs or last ran
- * there. Then this node removes the job's versions. This can be interrupted and repeated.
+ * Removes the copies of a deleted job from other nodes, and then its snapshots from this node. Nothing is removed
+ * unless this node has all data of all copies. A target refuses if the volume is not this job's copy, or if the guest
+ * runs or last ran there. Safe to interrupt and repeat.
  * @returns what was kept, and why
- * @throws QuorateError when a node that may have a copy could not be asked, or a copy has data that this node lacks
+ * @throws QuorateError if a node that may have a copy is unreachable, or a copy has data that this node lacks
  */
 export async function removeCopies(parts: RemovalParts): Promise<string[]> {
   const { job, source, targets, nodes, volumes } = parts;
@@ -206,7 +204,7 @@ export async function removeCopies(parts: RemovalParts): Promise<string[]> {
     }
     return written;
   };
-  // A cancelled live migration leaves a zvol with one written block. Only a stream tells that from data.
+  // A cancelled live migration leaves a zvol with one written block. Only a run can show whether that is real data.
   const doubtful = await check();
   for (const { node } of doubtful) await parts.send(node);
   const [written] = doubtful.length === 0 ? [] : await check();
@@ -230,10 +228,10 @@ export async function removeCopies(parts: RemovalParts): Promise<string[]> {
 }
 
 /**
- * The objects say only where the guest ran last. Its disk there may be lost, recreated or restored from a backup since,
- * so the snapshots decide.
- * @returns false if the copy may only seem to be written to
- * @throws QuorateError when the job's copy on `node` has data that `disk` lacks
+ * Whether the guest's disk has all data of the copy. This compares snapshots, because the disk may have been lost,
+ * recreated or restored since the guest last ran.
+ * @returns false if the copy reports a few written bytes, which may be an artifact of a rollback
+ * @throws QuorateError if the job's copy on `node` has data that `disk` lacks
  */
 function isRedundant(
   { job, source }: RemovalParts,
@@ -246,7 +244,7 @@ function isRedundant(
     new QuorateError(reason, `no copy is removed: ${volumeName(disk.id)} on ${node} ${why}`);
   if (!disk.exists || disk.replicaOf !== undefined)
     throw refusal("DataMissing", `may be all that is left, because ${source} does not have the guest's own disk`);
-  // Whether the disk may be sent says nothing about its data.
+  // Ignore encryption: it can forbid sending, but does not affect the comparison.
   const { encrypted: _, ...data } = disk;
   const plan = planVolume(data, copy);
   const why = `has data that the guest's disk on ${source} lacks`;
@@ -257,9 +255,9 @@ function isRedundant(
 }
 
 /**
- * A target sweeps such copies only while it has one on the volume's storage. They need not share a snapshot with the
- * guest's disk, so they become RecoveryPoints.
- * @throws QuorateError when one may have the newest data
+ * Turns copies that a storage move left on other storages into recovery points, as they may share no snapshot with the
+ * guest's disk. The target cleans them up itself only while it has a copy on the volume's current storage.
+ * @throws QuorateError if such a copy may have the newest data
  */
 async function setStraysAside(parts: RemovalParts, client: Client, volume: GuestVolume, node: string): Promise<void> {
   const { job, source, strayStorages = [] } = parts;
@@ -288,7 +286,7 @@ function driverOf({ storage }: RemovalParts, volume: GuestVolume): StorageDriver
   throw new QuorateError("StorageMissing", message);
 }
 
-/** Bases of other nodes stay. A later job to such a node removes them. */
+/** Removes the job's snapshots, holds and bookmarks from this node. Other nodes' bases are left to later runs. */
 async function forgetHere(parts: RemovalParts, volume: GuestVolume): Promise<void> {
   const { job, source, targets, nodes, mayHave } = parts;
   const driver = driverOf(parts, volume);

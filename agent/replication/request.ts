@@ -9,16 +9,16 @@ import type { Progress } from "./progress.ts";
 import type { Survey } from "./survey.ts";
 import type { ReplicationTarget } from "./target.ts";
 
-/** The task of a run. */
+/** What one replication run should send, and where. */
 export interface ReplicationRequest {
-  /** What the job says about snapshots and volumes that are in its way. */
+  /** The job's settings for conflicting snapshots and volumes. */
   readonly settings?: Partial<
     Pick<ReplicationJobSpec, "existingSnapshots" | "emptySnapshotsOfOthers" | "setAsideOnNodeName">
   >;
   readonly job: JobId;
   /**
-   * The target is a peer's standby copy. It gets only the job's own versions, and no marks: these name nodes of this
-   * cluster.
+   * Set if the target is a standby copy at a peer site. It receives only the job's own snapshots, and no record of this
+   * cluster's nodes and their bases.
    */
   readonly mirror?: { readonly epoch: number };
   /** This node. */
@@ -28,21 +28,19 @@ export interface ReplicationRequest {
   /** Limit in bytes per second for the whole run. Absent: no limit. */
   readonly bytesPerSecond?: number;
   readonly retention?: Retention;
-  /** If nothing was written since the copy's snapshot, the copy is confirmed, and no snapshot is taken. */
+  /** If nothing was written since the copy's snapshot, only update the copy's data time, and take no snapshot. */
   readonly skipsUnchanged?: boolean;
-  /** See `SetOrder`. */
+  /** Do not freeze the guest if all its volumes can be snapshotted atomically. */
   readonly sparesGuest?: boolean;
   /** The nodes of the cluster. Nothing is kept for a node that has left. Absent: not known, so everything is kept. */
   readonly nodes?: readonly string[];
   /** The nodes that may have a copy of this guest. Absent: not known, so any node may have one. */
   readonly mayHave?: readonly string[];
-  /**
-   * The jobs of the guest. Versions of other, deleted jobs are removed. Absent: not known, or not the task of this run.
-   */
+  /** The guest's jobs. Snapshots of jobs that are not listed are removed. If absent, none are. */
   readonly jobs?: readonly JobId[];
 }
 
-/** `Freeze`: file systems of the guest where its agent can; `Pause`: the guest must not write at all. */
+/** `Freeze`: freeze the file systems if the guest agent can. `Pause`: the guest must not write at all. */
 export type QuiesceLevel = "Freeze" | "Pause";
 
 export interface ReplicationParts {
@@ -56,29 +54,29 @@ export interface ReplicationParts {
   readonly quiesce: (level: QuiesceLevel) => Promise<ReleaseHold>;
   /** Whether the guest has no process here, and is not being started. Absent: it may run. */
   readonly isAtRest?: () => Promise<boolean>;
-  /** Whether a live migration copies its memory. Its target gets no snapshot that is taken meanwhile. */
+  /** Whether a live migration is copying the guest's memory. Its target gets no snapshot taken meanwhile. */
   readonly isMigrating?: () => boolean;
-  /** With `skipsUnchanged`: it is asked before the run observes the disks itself. */
+  /** A storage check shared by idle jobs. With `skipsUnchanged`, the run tries it before reading the disks itself. */
   readonly survey?: Survey | undefined;
   /** Records the success in the status, with the log so far. Nothing old is removed before this has resolved. */
   readonly record: (success: ReplicationSuccess, log: readonly string[]) => Promise<void>;
   /** Called every two seconds at most. */
   readonly onProgress?: (progress: Progress) => void;
-  /** Called for each piece that is sent. */
+  /** Called for each chunk that is sent. */
   readonly onBytes?: (bytes: number) => void;
   readonly clock?: Clock;
 }
 
 export interface ReplicationSuccess {
-  /** Its name is the same on every volume of the run. */
+  /** The snapshot's name, which is the same on every volume of the run. */
   readonly snapshot: string;
-  /** Seconds since the epoch, for people. */
+  /** The time of the copy's data, in Unix seconds. */
   readonly createdAt: number;
   readonly consistency?: SnapshotConsistency | undefined;
   readonly volumes: readonly {
     readonly volume: string;
     readonly kind: "full" | "incremental";
-    /** Of the version that arrived. */
+    /** The id of the snapshot that the target received. */
     readonly id: string;
     readonly bytes: number;
   }[];

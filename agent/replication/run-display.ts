@@ -2,24 +2,21 @@ import type { Clock } from "../../lib/clock.ts";
 import type { Owned } from "./job-status.ts";
 import type { Progress } from "./progress.ts";
 
-/** Most runs are over before this. They are not shown while they run. */
+/** Runs shorter than this, which is most of them, report no progress in the status. */
 const SHOWN_AFTER_MS = 10_000;
 const SHOWN_EVERY_MS = 30_000;
 
-/**
- * Shows a run in the status of its job, if it takes long: that it runs, and how far it is. It writes seldom, because
- * each write goes to everybody who watches jobs, and that is every agent.
- */
+/** Reports the state and progress of a long run in its job's status. Writes are rare, as every agent watches jobs. */
 export class RunDisplay {
-  /** The status says that the run is under way. */
+  /** Whether this object has reported the run as in progress. */
   wasShown = false;
   readonly #over = new AbortController();
   readonly #done: Promise<void>;
   #progress: Owned["progress"];
 
   /**
-   * @param isShown the status already says that the job runs
-   * @param write what it throws ends nothing: the next write says more
+   * @param isShown whether the status already reports the job as running
+   * @param write writes the status; its errors are ignored
    */
   constructor(clock: Clock, isShown: boolean, write: (progress: Owned["progress"]) => Promise<void>) {
     this.#done = this.#show(clock, isShown, write);

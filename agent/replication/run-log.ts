@@ -3,10 +3,7 @@ import type { Clock } from "../../lib/clock.ts";
 const KEPT = 100;
 const LONGEST = 2_000;
 
-/**
- * What a run did, for people. The whole of it goes to the log of the agent, and the end of it into the status of the
- * job.
- */
+/** The log lines of one run. All go to the agent's log, and the last ones into the job's status. */
 export class RunLog {
   readonly #clock: Clock;
   readonly #lines: string[] = [];

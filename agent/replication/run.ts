@@ -32,11 +32,10 @@ import { observedUnchanged, type Source, surveyedUnchanged, type Unchanged } fro
 import { VolumeRun } from "./volume-run.ts";
 
 /**
- * One run of a job, on the node that owns the guest. The caller makes sure of that, and that the job has no other run.
- * Steps: quiesce the guest, snapshot all volumes, resume the guest, send each volume, check, record, and only then
- * remove the old base.
+ * Performs one run: quiesce the guest, snapshot all volumes, resume the guest, send each volume, verify, record, and
+ * only then remove the old base. The caller ensures that this node owns the guest and that the job has no other run.
  *
- * A run may be killed at any point. Between runs, only the storages remember anything. The next run looks at both sides
+ * A run may be killed at any point, because all state between runs is on the storages. The next run inspects both sides
  * and continues from their newest common snapshot.
  */
 export async function replicate(
@@ -73,7 +72,7 @@ function missingOn(copies: readonly VolumeState[], disks: readonly VolumeState[]
   return missing.length === 0 ? {} : { missing: [...new Set(missing.map(({ name }) => name))] };
 }
 
-/** The run has made its snapshots. */
+/** The state of a run that has taken its snapshots and is ready to send. */
 interface Made {
   readonly kind: "Made";
   readonly disks: readonly VolumeState[];
@@ -89,7 +88,7 @@ interface InTheWay {
 class Run {
   readonly #turns: SourceTurns;
   readonly #startedMs: number;
-  /** Lets other runs remove the versions that this one was going to send. */
+  /** Lets other runs remove the snapshots that this run had reserved for sending. */
   #endUse = () => {};
   #consistency: ReplicationSuccess["consistency"];
   readonly #request: ReplicationRequest;
@@ -99,7 +98,7 @@ class Run {
   readonly #clock: Clock;
   readonly #others: Others;
   readonly #retention: Retention;
-  /** The same object for a storage throughout the run: volumes of one storage are snapshot together. */
+  /** One driver per storage for the whole run: volumes with the same driver object are snapshotted together. */
   readonly #drivers = new Map<string, StorageDriver>();
 
   constructor(request: ReplicationRequest, parts: ReplicationParts, log: RunLog, signal: AbortSignal | undefined) {
@@ -142,7 +141,7 @@ class Run {
     const disks = await this.#inspect();
     const reasons = maySetAside ? inTheWay(this.#request, disks, copies) : [];
     if (reasons.some((reason) => reason !== undefined)) {
-      // The target must not lose its copy to a run that is refused for another reason.
+      // Plan first, which throws on other conflicts: a copy must not be set aside for a run that fails anyway.
       this.#plan(
         disks,
         copies.map((copy, i) => (reasons[i] === undefined ? copy : { ...copy, exists: false, versions: [] })),
@@ -177,7 +176,7 @@ class Run {
     };
     this.#log.add(`${name} is on ${this.#request.target}: ${bytes} bytes in ${success.durationSeconds} s`);
     await this.#parts.record(success, this.#log.lines);
-    // The data are safe now. If the clean-up fails, the next run does it.
+    // The data is safe at this point. If the cleanup fails, the next run repeats it.
     await this.#tidy(volumes, after);
     return success;
   }
@@ -222,7 +221,7 @@ class Run {
     }
   }
 
-  /** Checks both sides first. Problems are found before anything is changed and before the guest is quiesced. */
+  /** Plans all volumes, and throws on conflicts before anything is changed or the guest is quiesced. */
   #plan(here: readonly VolumeState[], there: readonly VolumeState[]): VolumeRun[] {
     const { volumes, target, settings, mirror } = this.#request;
     const planned: VolumeRun[] = [];
@@ -231,7 +230,7 @@ class Run {
       const [source, copy] = [here[i], there[i]];
       if (source === undefined || copy === undefined)
         throw new QuorateError("InternalError", `no state of ${volumeName(ref)}`);
-      // The objects name a guest's old node for a moment after it has left.
+      // The Guest and its jobs still name the old node for a moment after a move.
       if (source.replicaOf !== undefined && mirror === undefined)
         throw new QuorateError("TargetNotReady", `${volumeName(ref)} is a copy here, and is not sent`);
       const plan = planVolume(source, copy, this.#others, settings?.existingSnapshots, mirror && []);
@@ -283,7 +282,7 @@ class Run {
       inspect,
       quiesce,
       stamp,
-      // Other jobs send what is marked, so a set of several is marked only when it is complete.
+      // Other jobs also send a snapshot marked as a node's base, so mark several volumes only once all have it.
       newestOn: mirror === undefined && volumes.length === 1 ? target : undefined,
       sparesGuest,
       signal: this.#signal,
@@ -294,7 +293,7 @@ class Run {
     return name;
   }
 
-  /** Checks the target's own list of versions. An acknowledgement alone is not enough. */
+  /** Checks that the target lists the new snapshots. An acknowledgement alone is not enough. */
   async #verify(volumes: readonly VolumeRun[]): Promise<VolumeState[]> {
     const there = await this.#parts.target.describe(this.#request.volumes, "Recent");
     for (const [i, volume] of volumes.entries()) volume.verify(there[i]);

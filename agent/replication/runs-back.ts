@@ -9,9 +9,9 @@ import { KeyedMutex } from "../runtime/index.ts";
 import { isUserId, type Storages, type Version, type VolumeRef, type VolumeState } from "../storage/index.ts";
 import { forgetHandover, type HandoverRecord, rememberHandover } from "./handover-disks.ts";
 
-/** What a guest has left on this node when it migrated live. */
+/** The disks that a guest left on this node when it migrated live. */
 export interface LeftBehind {
-  /** The guest's new node, and the run that it began there. */
+  /** The guest's new node, and its run number there. */
   readonly target: string;
   readonly run: number;
   readonly volumes: readonly VolumeRef[];
@@ -31,7 +31,7 @@ interface Pending extends Expected {
   readonly branches: HandoverRecord["volumes"][number][];
   readonly dataTime: string;
   areCopies?: true;
-  /** The last run that is known to have gone on from `run`, by further live migrations. */
+  /** The highest run number that the guest is known to have reached from `run` by live migrations alone. */
   lastRun: number;
 }
 
@@ -41,20 +41,20 @@ interface RunsBackOptions {
   readonly log: Logger;
   readonly storages: Pick<Storages, "of">;
   readonly guest: (name: string) => Guest | undefined;
-  /** The branches of this node that a person wants to keep. */
+  /** Lists the on-disk names of the recovery points with `expiry: Never`. */
   readonly pinned: () => Promise<readonly string[]>;
   readonly onRemoved: () => void;
   readonly report: () => Promise<void>;
 }
 
 /**
- * The disks that a live migration has left must go back to its snapshot before the first run comes back. Their last
- * state stays as branches until that run has arrived, and a failover gets it back from there. After a restart of the
- * agent, they remain as recovery points.
+ * Prepares the source of a live migration for reverse replication, by rolling its disks back to the migration's
+ * snapshot. Their last state is kept as recovery points for a failover, until the first reverse run has arrived. If the
+ * agent restarts meanwhile, they remain as ordinary recovery points.
  */
 export class RunsBack {
   readonly #options: RunsBackOptions;
-  /** By vmid. */
+  /** The guests that await their first reverse run, by vmid. */
   readonly #pending = new Map<number, Pending>();
   readonly #turns = new KeyedMutex();
 
@@ -67,7 +67,7 @@ export class RunsBack {
     this.#pending.set(vmid, { ...expected, dataTime, branches: [], lastRun: expected.run });
   }
 
-  /** Call it whenever a Guest has changed. Only a live migration begins a run with the number that was reserved. */
+  /** Tracks further live migrations, which alone use the reserved run number. Call whenever a Guest changes. */
   follow(): void {
     for (const pending of this.#pending.values()) {
       const { run, reservedRun } = this.#options.guest(pending.guest)?.status ?? {};
@@ -75,15 +75,15 @@ export class RunsBack {
     }
   }
 
-  /** The disks are about to be used here. Resolves when nothing changes them any more. */
+  /** Call before the guest's disks are used on this node. Resolves once this class has stopped changing them. */
   forget(vmid: number): Promise<void> {
     return this.#inTurn(vmid, async () => void this.#pending.delete(vmid));
   }
 
   /**
-   * The guest's owner asks what this node has. After a new start, it may have gone on from an older copy, so nothing is
-   * done then.
-   * @param mayChange whether the owner may change the disks here
+   * Rolls the disks back when a reverse run begins. Does nothing if the guest has restarted since the migration,
+   * because it may have started from an older copy.
+   * @param mayChange whether node `from` may change the disks here
    */
   begins(vmid: number, from: string, mayChange: () => boolean): Promise<void> {
     return this.#inTurn(vmid, async (pending) => {
@@ -95,8 +95,8 @@ export class RunsBack {
   }
 
   /**
-   * A node has sent something. Removes the branches when all copies have data of the migration's run or its successors,
-   * which include theirs. Never throws.
+   * Call after each receive. Removes the migration's recovery points once every copy has a snapshot from after the
+   * migration, which includes their data. Never throws.
    */
   received(vmid: number): Promise<void> {
     return this.#inTurn(vmid, async ({ areCopies, volumes, replicated, run, lastRun, branches }) => {
@@ -119,8 +119,8 @@ export class RunsBack {
   }
 
   /**
-   * All before the first stream: no guest starts from disks beside copies. After a failure, the next request goes on
-   * with the rest.
+   * Turns all disks into copies before the first stream, because a guest cannot start from a mix of disks and copies.
+   * After a failure, the next request continues with the remaining disks.
    */
   async #branchOff(vmid: number, pending: Pending): Promise<void> {
     const { host, storages, clock } = this.#options;
@@ -131,7 +131,7 @@ export class RunsBack {
       // Jobs and the mirror take snapshots while the memory is copied.
       const isOfMigration = ({ order, job, stamp }: Version) =>
         order <= (base?.order ?? 0) || (job !== undefined && !isUserId(job) && stamp?.run === base?.stamp?.run);
-      // Something has happened to the disks since. The run decides on them as on any others.
+      // The disks have changed since the migration, so leave them to the run's ordinary planning.
       if (base?.job === undefined || !state?.versions.every(isOfMigration) || (state.stamp?.run ?? 0) >= pending.run)
         return void this.#pending.delete(vmid);
       if (state.replicaOf === undefined) disks.push({ ref, job: base.job, base });

@@ -3,9 +3,8 @@ import { KeyedMutex } from "../runtime/index.ts";
 import type { VersionRef } from "../storage/index.ts";
 
 /**
- * What the runs of one guest share on their source. They send at the same time, but take turns to make, mark and remove
- * versions. So each sees the versions of the others in one order, and any two copies keep a common one. A turn never
- * waits for a target.
+ * A per-guest mutex for creating, marking and removing snapshots on the source. Runs still send in parallel, but all
+ * see the snapshots in one order, so any two copies keep a common one. The holder never waits for a target.
  */
 export class SourceTurns {
   static readonly #all = new WeakMap<Host, Map<number, SourceTurns>>();
@@ -23,13 +22,13 @@ export class SourceTurns {
     return this.#turns.run("source", work);
   }
 
-  /** A run is going to send these versions. @returns what to call when it is over */
+  /** Protects snapshots that a run will send from removal. @returns a function that ends the protection */
   use(versions: readonly VersionRef[]): () => void {
     this.#inUse.add(versions);
     return () => this.#inUse.delete(versions);
   }
 
-  /** Those that no run is going to send. */
+  /** Filters out the snapshots that a run is going to send. */
   unused(versions: readonly VersionRef[]): VersionRef[] {
     const used = new Set([...this.#inUse].flat().map(({ id }) => id));
     return versions.filter(({ id }) => !used.has(id));

@@ -2,14 +2,14 @@ import type { Clock } from "../../lib/clock.ts";
 import { type Observed, type ReplicationStorage, type VolumeRef, volumeName } from "../storage/index.ts";
 
 export interface Surveyed {
-  /** Every storage was observed after this time. A run may claim no later one for its copy. */
+  /** A time before every storage was read. A run must not report its copy as current beyond it. */
   readonly wallMs: number;
   readonly disks: readonly Observed[];
 }
 
 /**
- * One observation of each storage, shared by the runs of many idle guests. The first run that needs a storage observes
- * it for all.
+ * One check of each storage for changed volumes, shared by the runs of many idle guests. The first run that needs a
+ * storage reads it for all.
  */
 export class Survey {
   readonly #clock: Clock;
@@ -22,7 +22,7 @@ export class Survey {
     this.#volumes = volumes;
   }
 
-  /** @returns undefined if the survey lacks one of a guest's volumes, or does not show them at one version */
+  /** The state of one guest's volumes. Undefined if one was not checked, or their newest snapshots differ. */
   async of(
     volumes: readonly VolumeRef[],
     storageOf: (volume: VolumeRef) => ReplicationStorage | undefined,
@@ -36,7 +36,7 @@ export class Survey {
       if (disk === undefined) return undefined;
       disks.push(disk);
     }
-    // Otherwise another job took a snapshot between two reads, and the copy would rank above that newer snapshot.
+    // Names differ if another job took a snapshot between two reads. The copy must not rank above that newer snapshot.
     const newest = new Set(disks.map(({ state }) => state.versions.at(-1)?.name));
     return newest.size === 1 ? { wallMs: this.#wallMs, disks } : undefined;
   }

@@ -3,50 +3,47 @@ import type { Socket } from "node:net";
 import type { QuorateError } from "../../lib/errors.ts";
 import type { CopyMark, GuestVolume, JobId, Stamp, Step, VersionRef, VolumeState } from "../storage/index.ts";
 
-/** One step of a run on its way to the target. */
+/** One send stream of a volume, with the metadata for its receiver. */
 export interface VolumeStream {
   readonly job: JobId;
   readonly volume: GuestVolume;
   readonly step: Step;
-  /** The newest versions of the other nodes. The receiver remembers them, in case it becomes the source. */
+  /** The newest snapshot of each other node. The receiver stores these, in case it becomes the source. */
   readonly marks?: readonly CopyMark[];
-  /** Of the version that is sent. */
+  /** The run number, sequence and data time of the snapshot that is sent. */
   readonly stamp?: Stamp | undefined;
   /** Starts the command that writes the stream to this standard output. Its standard error is a pipe. */
   readonly produce: (output: "pipe" | Socket) => ChildProcess;
   /** Translates a failure of the command. */
   readonly failure: (error: QuorateError) => QuorateError;
   readonly bytesPerSecond?: number;
-  /** Called for every piece that was sent. */
+  /** Called for each chunk that is sent. */
   readonly onBytes?: (bytes: number) => void;
   readonly signal?: AbortSignal;
 }
 
-/**
- * A place that keeps copies of a guest's volumes. At present this is the agent of another node (`TransferClient`). The
- * target decides itself what it accepts. Runs know nothing else of it.
- */
+/** The receiving side as a run sees it, implemented by `TransferClient`. The target decides what it accepts. */
 export interface ReplicationTarget {
-  /** Does work that makes several calls. They may share a connection. @param signal aborts each of them */
+  /** Lets the calls that `work` makes share a connection. @param signal aborts each of them */
   session<T>(work: () => Promise<T>, signal?: AbortSignal): Promise<T>;
   /**
-   * The target's states of these volumes, in their order.
-   * @param how `Recent`: it has just received them. See `Inspection`
+   * The states of these volumes on the target, in the same order.
+   * @param how `Recent` if the target has just received them; see `Inspection`
    */
   describe(volumes: readonly GuestVolume[], how?: "Recent"): Promise<VolumeState[]>;
-  /** Receives one stream. Resolves with the number of bytes when the version is completely and durably stored. */
+  /** Receives one stream. Resolves with the number of bytes once the snapshot is durably stored. */
   receive(stream: VolumeStream): Promise<number>;
-  /** Gives the newest version of a copy a later stamp, because nothing was written since. */
+  /** Advances the data time of a copy's newest snapshot, because the guest has written nothing since. */
   confirm(job: JobId, volume: GuestVolume, version: VersionRef, stamp: Stamp): Promise<void>;
   /** As `ReplicationStorage.discard`. */
   discard(job: JobId, volume: GuestVolume, versions: readonly VersionRef[]): Promise<{ kept: readonly string[] }>;
-  /** Rolls the copy back to this version. Newer versions are destroyed. */
+  /** Rolls the copy back to this snapshot, and destroys newer ones. */
   rollBack(job: JobId, volume: GuestVolume, to: VersionRef): Promise<void>;
   /**
-   * Rolls the copy back to this version, but keeps the newer versions beside it.
-   * @param unlessDuplicates newer versions with the content of `to` are only destroyed. What was written after them
-   * stays, and refuses a stream
-   * @returns the name under which they are kept; empty if they were duplicates
+   * Rolls the copy back to this snapshot, and keeps the newer data as a recovery point.
+   * @param unlessDuplicates if the newer snapshots have the same content as `to`, just destroy them. Any writes after
+   * them remain, and make the next receive fail
+   * @returns the recovery point's name, or "" if the snapshots were duplicates
    */
   branchOff(job: JobId, volume: GuestVolume, to: VersionRef, unlessDuplicates?: boolean): Promise<string>;
   /** As `ReplicationStorage.setAside`. */

@@ -1,4 +1,4 @@
-/** Finds out that a run has nothing to send. */
+/** Detects that a run has nothing to send. */
 import type { Host } from "../host/index.ts";
 import {
   byStorage,
@@ -16,13 +16,13 @@ import {
 import { hasConsent } from "./in-the-way.ts";
 import type { ReplicationParts, ReplicationRequest } from "./request.ts";
 
-/** A copy, and the version that it ends with. */
+/** A volume, and the newest snapshot of its copy. */
 interface Current {
   readonly ref: GuestVolume;
   readonly last: Version;
 }
 
-/** The copies still have all data until the time of the stamp. */
+/** The finding that the copies have everything that the guest wrote until `stamp.dataTime`. */
 export interface Unchanged {
   readonly kind: "Unchanged";
   readonly disks: readonly VolumeState[];
@@ -35,13 +35,13 @@ export interface Source {
   readonly request: ReplicationRequest;
   readonly parts: Pick<ReplicationParts, "host" | "survey">;
   readonly storage: (volume: VolumeRef) => ReplicationStorage | undefined;
-  /** For a snapshot that would be taken now, or at that time of day. */
+  /** Computes the stamp (run number, sequence, data time) of a snapshot taken now, or at the time `observedMs`. */
   readonly stamp: (disks: readonly VolumeState[], observedMs?: number) => Promise<Stamp | undefined>;
 }
 
 /**
- * Observes the disks after the stamp is made. That is done even for a final copy: somebody may have started the guest
- * by hand, which no run counts.
+ * Checks whether the disks still match the copies, reading them after the data time is fixed. This is needed even after
+ * a final sync, because the guest may have been started outside Quorate.
  */
 export async function observedUnchanged(
   source: Source,
@@ -56,7 +56,7 @@ export async function observedUnchanged(
   return (await areCurrent(source, current, observed)) ? { kind: "Unchanged", disks, current, stamp } : undefined;
 }
 
-/** Uses the observation that idle guests share. It may be older than this run, so the stamp gets its time. */
+/** Like `observedUnchanged`, but uses the storage check that idle guests share, and its earlier time. */
 export async function surveyedUnchanged(
   source: Source,
   copies: readonly VolumeState[],
@@ -69,7 +69,7 @@ export async function surveyedUnchanged(
   const stamp = await source.stamp(disks, surveyed.wallMs);
   const current = stamp && confirmable(request, disks, copies, stamp);
   if (stamp === undefined || current === undefined) return undefined;
-  // The guest may have written and stopped since the survey, so only a later observation makes a copy final.
+  // The guest may have written and stopped since the shared check, so a final sync needs a fresh one.
   if (stamp.final && current.some(({ last }) => last.stamp?.final !== true)) return undefined;
   if (current.some(({ last }) => Date.parse(last.stamp?.dataTime ?? "") > surveyed.wallMs)) return undefined;
   return (await areCurrent(source, current, surveyed.disks)) ? { kind: "Unchanged", disks, current, stamp } : undefined;
@@ -88,9 +88,9 @@ async function areCurrent(
 }
 
 /**
- * The ends of the copies, if they are of one snapshot that may still be current. Only the storages can tell whether it
- * is.
- * @param stamp for a snapshot that would be taken now
+ * The newest snapshot of each copy, if it is the same for all and the metadata allows that it is still current. The
+ * caller must still check the disks for writes.
+ * @param stamp the stamp of a snapshot taken now
  */
 function confirmable(
   { job, mirror, volumes }: ReplicationRequest,
@@ -103,12 +103,12 @@ function confirmable(
   for (const [i, ref] of volumes.entries()) {
     const [disk, copy] = [disks[i], copies[i]];
     const last = copy?.versions.at(-1);
-    // An agent that tells no stamps takes no confirmation.
+    // An older agent that reports no stamps does not support the `confirm` request.
     if (last?.stamp === undefined || last.name !== name || copy?.replicaOf !== job) return undefined;
     const at = disk?.versions.findIndex(({ id }) => id === last.id) ?? -1;
-    // A snapshot of a user or a backup has to travel, even if nothing was written.
+    // A snapshot of a user or a backup must be sent even if nothing was written.
     if (at < 0 || disk?.versions.slice(at + 1).some((newer) => isOwnerId(newer.job))) return undefined;
-    // Each site counts the runs itself.
+    // Each site has its own run numbers, so a mirror uses the stamp of the local snapshot.
     const { run, epoch = 0 } = (mirror === undefined ? last : disk?.versions[at])?.stamp ?? {};
     if (run !== stamp.run || disk?.writtenBytes || (mirror !== undefined && epoch !== mirror.epoch)) return undefined;
     current.push({ ref, last });
@@ -116,18 +116,12 @@ function confirmable(
   return current;
 }
 
-/**
- * Versions never change, so a comparison stays true. By host, then by job and volume: the last two ids that had the
- * same content.
- */
+/** Caches the last pair of snapshot ids with equal content, by host, job and volume. Snapshots are immutable. */
 const compared = new WeakMap<Host, Map<string, string>>();
 /** Beyond this, the least recently used comparison is dropped, so those of deleted jobs do not accumulate. */
 export const MOST_COMPARED = 4096;
 
-/**
- * Whether the disk had the content of this version when it was observed. Other jobs may have taken snapshots since that
- * version.
- */
+/** Whether the observed disk had the content of this snapshot, even if other jobs have taken later ones. */
 export async function hasContentOf(
   { host, job, storage }: { host: Host; job: string; storage: ReplicationStorage | undefined },
   { state, isUnchanged }: Observed,

@@ -50,9 +50,9 @@ interface PlannedVolume {
   readonly plan: Exclude<VolumePlan, { kind: "conflict" }>;
 }
 
-/** With these reasons, a storage refuses a difference onto data that came after its base. */
+/** The errors with which a storage refuses an incremental stream because the copy has data after the base. */
 const HAS_MORE: readonly string[] = ["TargetModified", "Diverged"];
-/** With these, a resumed stream may have failed because it was resumed. */
+/** The errors of a resumed stream that sending from the beginning might avoid. */
 const NOT_RESUMED: readonly string[] = ["StreamRefused", "StreamBroken", "CommandFailed", "StorageFailed"];
 
 /** One volume in a run. The methods are the steps of the run, in this order. */
@@ -84,7 +84,7 @@ export class VolumeRun {
     });
   }
 
-  /** The names of its versions on either side. */
+  /** The names of the volume's snapshots and bookmarks on both sides. */
   get names(): string[] {
     const { source, target } = this.#planned;
     return [...source.versions, ...(source.cursors ?? []), ...target.versions].map(({ name }) => name);
@@ -107,9 +107,9 @@ export class VolumeRun {
   }
 
   /**
-   * Call this when the run has made a version with this name.
-   * @param now the source as it is
-   * @param whole see `Guarantee.begins`
+   * Call after the run has taken snapshot `name`. Holds the snapshot and computes the streams to send.
+   * @param now the volume's current state on the source
+   * @param whole the name of the newest snapshot that the target has of all volumes
    */
   async made(now: VolumeState | undefined, name: string, whole: string | undefined): Promise<void> {
     const newest = now?.versions.find((version) => version.name === name);
@@ -121,7 +121,7 @@ export class VolumeRun {
     if (this.#isMarked) await this.#guarantee.begins(now, this.#base, steps, whole);
   }
 
-  /** Brings the target to that version. */
+  /** Sends the streams that bring the target up to the run's snapshot. */
   async send(steps = this.#begun().steps): Promise<Sent> {
     const { request, parts, clock } = this.#context;
     const { newest, now } = this.#begun();
@@ -130,7 +130,7 @@ export class VolumeRun {
     for (const [i, step] of steps.entries()) {
       const marks = step.to === newest && this.#isMarked ? this.#guarantee.marksFor(now, newest) : undefined;
       const stream = (how: Step) => this.#stream(how, marks, meter);
-      // The tool that made it must not remove it while it is the only common one.
+      // Hold another tool's snapshot, so that the tool cannot remove it while it is the only common one.
       if (step.isForeign) await this.#guarantee.restsOn(step.to.name);
       const sent = await (i === 0 ? this.#sendFirst(step, stream) : stream(step));
       if (sent === "Skipped") return this.send(withoutFirst(steps));
@@ -144,7 +144,7 @@ export class VolumeRun {
     return { volume: this.ref.volume, kind, id: newest.id, bytes, createdAt: newest.createdAt };
   }
 
-  /** The first stream meets whatever the target has after the base. */
+  /** Sends the first stream, which must also deal with a partial receive and with the target's data after the base. */
   async #sendFirst(step: Step, stream: (step: Step) => Promise<number>): Promise<number | "Skipped"> {
     const { request } = this.#context;
     const { target, plan } = this.#planned;
@@ -168,10 +168,10 @@ export class VolumeRun {
       if (plan.kind === "incremental" && (isUnbranched || mayBranch(plan, target)) && HAS_MORE.includes(reason))
         await this.#branchOff(plan.base);
       else if (resumeToken === undefined || !NOT_RESUMED.includes(reason)) throw error;
-      // A stream that came further is resumed again.
+      // If the stream made progress, fail, so that the next run resumes it again.
       else if (!(await this.#isStuckAt(resumeToken))) throw error;
       else if (plan.resumes) {
-        // The snapshot may be unreadable for good, and later ones sound.
+        // This snapshot may be permanently unreadable while later ones are intact.
         this.#say(`${step.to.name} cannot be resumed, and is left out: ${message}`);
         return "Skipped";
       } else this.#say(`it cannot be resumed, and starts from the beginning: ${message}`);
@@ -179,7 +179,7 @@ export class VolumeRun {
     }
   }
 
-  /** Only the stream has shown that no difference fits the copy. */
+  /** Turns a copy that refused the incremental stream into a recovery point, and fails the run. */
   async #setAside(): Promise<never> {
     const { request, parts } = this.#context;
     const kept = await parts.target.setAside(request.job, this.ref);
@@ -194,8 +194,8 @@ export class VolumeRun {
   }
 
   /**
-   * @returns whether the target only had to discard duplicates. Then the stream shows whether anything was written
-   * after them
+   * Rolls the target back to the base as planned, with or without a recovery point.
+   * @returns true if it only discarded duplicate snapshots; the stream then reveals any later writes
    */
   async #takeBack(): Promise<boolean> {
     const { request, parts } = this.#context;
@@ -205,7 +205,7 @@ export class VolumeRun {
     if (plan.beyond !== "RollBack") return false;
     this.#say(`taking the target back to ${plan.base.name}`);
     await parts.target.rollBack(request.job, this.ref, plan.base).catch((error: unknown) => {
-      // Somebody holds what is to go, or looks at it.
+      // A newer snapshot is held or in use, so keep it as a recovery point.
       if (classify(error).reason !== "Locked") throw error;
       return this.#branchOff(plan.base);
     });
@@ -261,7 +261,7 @@ export class VolumeRun {
     throw new QuorateError("NotVerified", message);
   }
 
-  /** What is to be removed from each side, after the run has been recorded. */
+  /** The snapshots to remove from each side after the run has been recorded. */
   async old(source: VolumeState, copy: VolumeState): Promise<ReturnType<typeof planCleanup>> {
     const { parts, request, retention, others } = this.#context;
     if (!this.#isMarked) return planMirrorCleanup(request.job, source, copy, retention, others);
@@ -282,9 +282,9 @@ export class VolumeRun {
     if (old.length > 0) this.#stays((await parts.target.discard(request.job, this.ref, old)).kept);
   }
 
-  /** Also removes old marks, holds and cursors. */
+  /** Removes old snapshots from the source, along with outdated base marks, holds and bookmarks. */
   async tidySource(source: VolumeState, old: readonly VersionRef[]): Promise<void> {
-    // Both must have ended before the next run takes its turn.
+    // Both must finish before the snapshot mutex is released, even if one fails.
     const outcomes = await Promise.allSettled([
       this.#removeOld(source, old),
       this.#guarantee.moveCursor(source, this.#begun().newest, this.#context.request.jobs),
@@ -308,8 +308,8 @@ export class VolumeRun {
   }
 
   /**
-   * Our hold stays beside that of another job, which finds its own by their number.
-   * @returns the names of those that stay
+   * Destroys old snapshots. One that another job also holds keeps both holds, as that job detects its own by the count.
+   * @returns the names of the snapshots that remain
    */
   async #discard({ versions }: VolumeState, old: readonly VersionRef[]): Promise<string[]> {
     const { job } = this.#context.request;
@@ -319,7 +319,7 @@ export class VolumeRun {
     return [...old.filter(isShared).map(({ name }) => name), ...kept];
   }
 
-  /** Whether the target is a node, whose newest version is marked. */
+  /** Whether the target's base is marked on the snapshots: true for a node of this cluster, false for a mirror. */
   get #isMarked(): boolean {
     return this.#context.request.mirror === undefined;
   }
@@ -339,7 +339,7 @@ export class VolumeRun {
   }
 }
 
-/** The second stream begins where the first would have. */
+/** Drops the first stream, and makes the second start from the first one's base. */
 function withoutFirst([first, second, ...rest]: readonly Step[]): Step[] {
   if (second === undefined) return [];
   const { from: _, ...step } = second;
@@ -350,7 +350,7 @@ function namesOf(versions: readonly Pick<Version, "name">[]): string {
   return versions.map(({ name }) => name).join(", ");
 }
 
-/** Roughly what there is to send, where the storage can say. */
+/** Estimates the bytes to send, if the storage reports sizes. */
 function bytesAfter(base: Version | undefined, { versions, referencedBytes }: VolumeState): number | undefined {
   if (base === undefined) return referencedBytes;
   const written = versions.reduce(

@@ -1,12 +1,12 @@
 import type { ReleaseHold } from "../guests/index.ts";
 import type { ReplicationParts } from "./request.ts";
 
-/** A run tries three times. */
+/** A run makes three attempts at its snapshots, and the last one pauses the guest. */
 const TRIES_WITHOUT_PAUSE = 2;
 
 /**
- * For one run of a guest that must go on answering. One snapshot needs no hold. Several show one moment if the guest's
- * writes wait.
+ * A `quiesce` function for one run of a guest that must stay responsive. An atomic snapshot needs nothing. For several
+ * snapshots it holds back the guest's writes, and pauses the guest only as a fallback.
  */
 export function withoutPause(
   holdWrites: () => Promise<ReleaseHold>,

@@ -25,11 +25,11 @@ export interface TestNode {
   storage: StorageDriver;
   readonly identity: TlsIdentity;
   readonly server: TransferServer;
-  /** What it answers to peers; may be replaced. */
+  /** The node's answer when another asks to change a copy. Tests may replace it. */
   verdict: () => Verdict;
 }
 
-/** Nodes that talk over real TLS on loopback: n1 and n2, and n3 where it is asked for. */
+/** Test nodes that communicate over real TLS on the loopback interface. */
 export class TestNodes implements AsyncDisposable {
   readonly all: readonly TestNode[];
 
@@ -77,7 +77,7 @@ export class TestNodes implements AsyncDisposable {
     });
   }
 
-  /** What a run from one node to the other needs; nothing is recorded. */
+  /** The dependencies of a run between two nodes. The run writes no status. */
   parts(from: TestNode, to: TestNode): ReplicationParts {
     return {
       host: from.machine.host,
@@ -99,7 +99,7 @@ export class TestNodes implements AsyncDisposable {
 
 const POOL_BYTES = 1024 * 1024 * 1024;
 
-/** Two of them. */
+/** A pair of test nodes, n1 and n2. */
 export class TwoNodes implements AsyncDisposable {
   readonly n1: TestNode;
   readonly n2: TestNode;
@@ -128,7 +128,7 @@ export class TwoNodes implements AsyncDisposable {
   }
 }
 
-/** Of the guest whose uid is `u` and its vmid. */
+/** A volume on storage `tank`, owned by the guest with the uid `u<vmid>`. */
 export function volumeRef(volume: string, vmid = 100): GuestVolume & { guest: string } {
   return { storage: "tank", vmid, volume, guest: `u${vmid}` };
 }
@@ -147,7 +147,7 @@ export async function shell(node: TestNode, line: string): Promise<string> {
   return (await node.machine.host.run("sh", ["-c", line], { timeoutMs: TIMEOUT_MS })).stdout.trim();
 }
 
-/** Writes so many random MiB somewhere into the disk. */
+/** Writes `mib` MiB of random data to the disk, at an offset of `at` MiB. */
 export async function scribble(
   node: TestNode,
   id: VolumeId,
@@ -181,7 +181,7 @@ async function sumOf(node: TestNode, path: string): Promise<string> {
   return shell(node, `md5sum <${path}`);
 }
 
-/** The kept branches of a guest, the oldest first, with the checksums of their disks. */
+/** A guest's recovery points, oldest first, with the checksums of their disks. */
 export async function keptOn(node: TestNode, vmid: number): Promise<(KeptBranch & { checksum: string })[]> {
   const branches = node.storage.branches ?? assert.fail("it keeps none");
   const found = [];
@@ -192,13 +192,13 @@ export async function keptOn(node: TestNode, vmid: number): Promise<(KeptBranch 
   return found.sort((a, b) => a.keptAt - b.keptAt);
 }
 
-/** The names of a volume's snapshots, in order, without the time. */
+/** The names of a volume's snapshots, oldest first. */
 export async function snapshots(node: TestNode, id: VolumeId): Promise<string[]> {
   const [state] = await node.storage.inspect([id]);
   return state?.versions.map(({ name }) => name) ?? [];
 }
 
-/** Whether a run would find that the disk has the content of this version. */
+/** Whether a run would find the disk unchanged since this snapshot. */
 export async function isUnchanged({ machine, storage }: TestNode, id: VolumeId, since: VersionRef): Promise<boolean> {
   const [observed] = (await storage.replication?.observe?.([id])) ?? [];
   const source = { host: machine.host, job: "", storage: storage.replication };
@@ -206,8 +206,8 @@ export async function isUnchanged({ machine, storage }: TestNode, id: VolumeId, 
 }
 
 /**
- * The commands that the agents of these nodes start during the work, each as `NODE COMMAND ARGUMENTS`.
- * @returns also `chain`, the most commands of which each started after the one before it had ended
+ * Records the commands that these nodes start during `work`, each as `NODE COMMAND ARGUMENTS`.
+ * @returns also `chain`, the length of the longest sequence of commands that ran one after another
  */
 export async function commandsOf(
   nodes: readonly TestNode[],

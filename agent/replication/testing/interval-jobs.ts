@@ -54,7 +54,7 @@ export class IntervalJobs {
     } as ReplicationJob);
   }
 
-  /** The runs of each second end before the next one begins. */
+  /** Advances the clock second by second, and lets each second's runs finish. */
   async pass(seconds: number): Promise<void> {
     for (let second = 0; second < seconds; second++) {
       await this.#clock.advance(1_000);

@@ -5,22 +5,22 @@ import type { ReplicationTarget, VolumeStream } from "../target.ts";
 
 export const root: GuestVolume = { vmid: 100, volume: "root", storage: "tank", guest: "u1" };
 
-/** A volume on a node and its copies on others, as far as their snapshots go. What is done to them is in `calls`. */
+/** Fakes the snapshot lists of a volume and its copies. Operations on them are logged in `calls`. */
 export class FakeCopies {
   readonly calls: string[] = [];
   #made = 0;
   readonly here: Version[] = [];
   readonly there = new Map<string, Version[]>();
-  /** The answer to every wish to destroy a copy. */
+  /** If set, every request to remove a copy throws this error. */
   refuses: QuorateError | undefined;
-  /** The uid of the Guest object that the last stream said it was of. */
+  /** The Guest uid that the last stream carried. */
   sentAs: string | undefined;
   send: ((signal: AbortSignal | undefined) => Promise<number>) | undefined;
-  /** Before a piece is sent. */
+  /** Awaited before a stream's data is sent. */
   beforePiece: (() => Promise<void>) | undefined;
-  /** After it, and before the target has it. */
+  /** Awaited after the data is sent, and before the target lists the snapshot. */
   afterPiece: (() => Promise<void>) | undefined;
-  /** When the source's file system says that a snapshot was made, in seconds since the epoch. */
+  /** The creation time that new snapshots get, in Unix seconds. */
   madeAt = Date.UTC(2026, 10, 21, 0, 0, 30) / 1000;
 
   driver(): StorageDriver {

@@ -18,7 +18,7 @@ export interface PlayedJobsOptions {
   readonly clock?: Clock;
 }
 
-/** Runs the jobs of a node as its agent does, and writes what it writes. Only the copies are played. */
+/** A real `JobRunner`, with real status writes, on fake storages and targets. */
 export function playedJobs(options: PlayedJobsOptions): JobRunner {
   const { clock = systemClock, sendMs } = options;
   const copies = new Map<string, FakeCopies>();

@@ -5,7 +5,7 @@ import { hostAt, underTest } from "../../storage/testing/under-test.ts";
 import { type ReplicationRequest, replicate } from "../index.ts";
 import { TransferClient } from "../transfer/index.ts";
 
-/** One run in a process of its own, which a test can kill. What to do comes as JSON on standard input. */
+/** The JSON on standard input of this program, which performs one run in a process that a test can kill. */
 interface Order {
   readonly reach: Parameters<typeof hostAt>[0];
   readonly identity: TlsIdentity;

@@ -15,7 +15,7 @@ import { testAuthority } from "../transfer/testing/index.ts";
 export const root: GuestVolume & { guest: string } = { vmid: 100, volume: "root", storage: "toys", guest: "u100" };
 const DISK_BYTES = 1024 * 1024;
 
-/** A node whose storage is the toy: plain files, no root, no daemon. */
+/** A node with the toy storage driver, which uses plain files and needs neither root nor a daemon. */
 export interface ToyNode {
   readonly name: string;
   readonly identity: TlsIdentity;
@@ -56,7 +56,7 @@ export class ToyNodes implements AsyncDisposable {
     return nodes;
   }
 
-  /** @param port 0: any */
+  /** @param port 0 picks a free port */
   async serve(node: ToyNode, port = 0): Promise<TransferServer> {
     const server = await startTransferServer({
       host: localHost(),
@@ -83,13 +83,13 @@ export class ToyNodes implements AsyncDisposable {
     };
   }
 
-  /** What the guest writes where it is. */
+  /** Writes to the disk on this node, as the guest would. */
   async write(node: ToyNode, text: string): Promise<void> {
     const { path } = await node.storage.activate(root, root.guest);
     writeFileSync(path, text.padEnd(DISK_BYTES, "."));
   }
 
-  /** What the guest would find on the node. */
+  /** Activates the volume on this node, and returns the content that the guest would read. */
   async takeOver(node: ToyNode): Promise<string> {
     const { path } = await node.storage.activate(root, root.guest);
     return readFileSync(path, "utf8").replace(/\.*$/, "");

@@ -2,7 +2,7 @@ import type { ClusterNode, Guest } from "../../../crds/index.ts";
 import { QuorateError } from "../../../lib/errors.ts";
 import type { Ledger } from "../../ledger/index.ts";
 
-/** Whether a peer may change this node's copy of a guest. */
+/** Whether another node may list or change this node's copy of a guest. */
 export type Verdict =
   | { readonly allowed: true }
   | { readonly allowed: false; readonly reason: string; readonly message: string };
@@ -11,7 +11,7 @@ export type Verdict =
 export interface Known<T> {
   readonly synced: boolean;
   list(): readonly T[];
-  /** Since the API server's last sign of life on the stream of this cache. */
+  /** The time since this cache's watch last received anything from the API server. */
   lastSeenAgeMs(): number;
 }
 
@@ -26,15 +26,15 @@ export interface AdmissionOptions {
 }
 
 /**
- * Older knowledge does not count. A quiet stream is opened anew within 30 s. So after 35 s of silence, the API server
- * is away.
+ * A watch cache that has been silent for longer than this is not trusted. An idle watch is reopened within 30 s, so 35
+ * s of silence mean that the API server is unreachable.
  */
 export const OUT_OF_TOUCH_MS = 40_000;
 
 /**
- * Decides which nodes may connect to this node and change its copies, from the objects of the cluster. A certificate
- * only proves an identity, and it is valid for months. A node whose ClusterNode is gone is refused as soon as this node
- * knows. Without news from the API server for `OUT_OF_TOUCH_MS`, everybody is refused.
+ * Decides from the cluster's objects which nodes may connect and change this node's copies. A certificate is not
+ * enough, as it stays valid for months after its ClusterNode is deleted. After `OUT_OF_TOUCH_MS` without contact with
+ * the API server, all nodes are refused.
  */
 export class Admission {
   readonly #options: AdmissionOptions;
@@ -43,17 +43,14 @@ export class Admission {
     this.#options = options;
   }
 
-  /** @throws QuorateError `OutOfTouch` when it cannot be known */
+  /** Whether a ClusterNode has this name. @throws QuorateError `OutOfTouch` if the watch cache is stale */
   isMember(peer: string): boolean {
     const { nodes } = this.#options;
     this.#requireTouch(nodes, "ClusterNodes");
     return nodes.list().some(({ metadata }) => metadata.name === peer);
   }
 
-  /**
-   * The vmid of the Guest object with this uid; undefined when this node knows of none.
-   * @throws QuorateError `OutOfTouch` when it cannot be known
-   */
+  /** The vmid of the Guest with this uid, if any. @throws QuorateError `OutOfTouch` if the watch cache is stale */
   vmidOf(uid: string): number | undefined {
     const { guests } = this.#options;
     this.#requireTouch(guests, "Guests");
@@ -61,8 +58,8 @@ export class Admission {
   }
 
   /**
-   * Only the guest's owner may ask which versions this node has.
-   * @throws QuorateError `OutOfTouch` when it cannot be known
+   * Only the node to which the guest is bound may list its snapshots on this node.
+   * @throws QuorateError `OutOfTouch` if the watch cache is stale
    */
   mayList(vmid: number, from: string): Verdict {
     const { node, guests } = this.#options;
@@ -77,9 +74,9 @@ export class Admission {
   }
 
   /**
-   * Only the guest's owner may send. It is refused on a node where the guest may run, and on the node where it last
-   * ran, which has the newest disk.
-   * @throws QuorateError `OutOfTouch` when it cannot be known
+   * Only the node to which the guest is bound may send. Even that is refused if the guest may be running here, or last
+   * ran here, in which case this node has the newest disk.
+   * @throws QuorateError `OutOfTouch` if the watch cache is stale
    */
   mayReceive(vmid: number, from: string): Verdict {
     const { node, guests, running } = this.#options;

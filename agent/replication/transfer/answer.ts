@@ -19,7 +19,7 @@ import type { Request, Result, WireVolume } from "./protocol.ts";
 import { receiveStream } from "./receive.ts";
 import { releaseStaleHolds } from "./stale-holds.ts";
 
-/** The parts of this node that peers can use, with the checks for that. */
+/** The storages that this node serves to other agents, with the access checks and hooks for their requests. */
 export interface ServedVolumes {
   readonly host: Host;
   /** The cluster's storages on this node, by name. Peers can reach nothing else. */
@@ -46,21 +46,21 @@ export interface ServedVolumes {
   readonly mayReceive: (vmid: number, from: string) => Promise<Verdict>;
   /** Throws if the copy must stay for now. */
   readonly beforeRemoval?: (volume: VolumeRef, job: string) => Promise<void> | undefined;
-  /** Saves what depends on the copy. It may take long. */
+  /** Saves the clones that depend on a copy, before it becomes a recovery point. May take a long time. */
   readonly beforeSetAside?: (volume: VolumeRef) => Promise<void> | undefined;
-  /** Whether the volumes of this guest are file systems. A source has no say in that. */
+  /** Whether the guest's volumes are file systems. The sender is not trusted on this. */
   readonly hasFileSystems?: (vmid: number) => boolean;
-  /** What a stream to this address of the node shares with other streams. */
+  /** The rate limit shared by all streams received at this local address. */
   readonly sharedLimit?: (address: string) => Limit | undefined;
-  /** Resolves when the node has reported its disks. A guest's last data are acknowledged only then. */
+  /** Resolves when the node has reported its disks. A final sync is acknowledged only after that. */
   readonly report?: () => Promise<void>;
-  /** A request has ended that may have changed volumes of this vmid. */
+  /** Called after a request that may have changed volumes of this vmid. */
   readonly onChanged?: (vmid: number) => void;
-  /** A branch was kept. */
+  /** Called after a recovery point was created. */
   readonly onKept?: () => void;
   readonly log: Logger;
   readonly clock?: Clock;
-  /** For a transport without processes and sockets. */
+  /** Replaces the receive step, for a simulated transport without processes and sockets. */
   readonly receiveStream?: typeof receiveStream;
 }
 
@@ -74,7 +74,7 @@ export interface Receive {
 /** What all connections of a server share. */
 export interface Streams {
   readonly receives: Map<string, Receive>;
-  /** Absent: no stream comes in the clear. */
+  /** Accepts unencrypted streams. If absent, all streams use TLS. */
   readonly plain?: PlainStreams;
 }
 
@@ -97,7 +97,7 @@ export async function answer(
     await requireAllowed(options.mayReceive, "change", volume.vmid, peer);
   };
   const limit = options.sharedLimit?.(connection.addresses.local);
-  // Only a stream in frames can be paced.
+  // Only framed streams can be rate-limited, so a limit rules out an unencrypted socket.
   const isBare = request.op === "receive" && request.bare && limit === undefined;
   using socket = isBare && plain ? await admit().then(() => plain.invite(connection)) : undefined;
   if (request.op === "set-aside") await admit().then(() => options.beforeSetAside?.(volume));
@@ -151,7 +151,7 @@ async function discard(
   return kept.length > 0 && (await releaseStaleHolds(storageOf(volume, options), volume, kept)) ? attempt() : { kept };
 }
 
-/** @returns the name of the branch; empty if none was needed */
+/** Keeps the copy's conflicting data as a recovery point. @returns its name, or "" if none was needed */
 async function keep(
   request: Extract<Request, { op: "set-aside" | "branch-off" }>,
   volume: VolumeRef,
@@ -164,7 +164,7 @@ async function keep(
     if (state !== undefined && (await discardDuplicates(storage, state, job, request.to))) return "";
   }
   const wallMs = (options.clock ?? systemClock).wallMs();
-  // `mayReceive` has made sure of the last argument.
+  // `ranElsewhere` is true: `mayReceive` has checked that the guest neither runs nor last ran on this node.
   const kept = await (request.op === "set-aside"
     ? storage.setAside(volume, wallMs)
     : storage.branchOff(volume, job, request.to, wallMs, true));
@@ -188,7 +188,7 @@ async function describe(
   return states.map(({ id: _, stamp: _own, ...state }) => state);
 }
 
-/** The volume with its local name. @throws QuorateError GuestNotFound, InvalidName */
+/** Resolves a volume in a request to its local vmid. @throws QuorateError GuestNotFound, InvalidName */
 function located({ guest, vmid, volume, storage }: WireVolume, options: ServedVolumes): VolumeRef {
   const known = vmid ?? (guest === undefined ? undefined : options.vmidOf(guest));
   if (known === undefined)
@@ -198,10 +198,7 @@ function located({ guest, vmid, volume, storage }: WireVolume, options: ServedVo
   return ref;
 }
 
-/**
- * A receive whose sender has gone needs a moment to clean up. The sender's next request may come sooner, and waits for
- * that.
- */
+/** Waits briefly for the volume's previous change: an interrupted receive may still be cleaning up at the retry. */
 async function earlierChange(volume: VolumeRef, receives: Map<string, Receive>, clock: Clock): Promise<void> {
   const earlier = receives.get(keyOf(volume));
   if (earlier === undefined) return;
@@ -214,10 +211,7 @@ function keyOf(volume: VolumeRef): string {
   return `${volume.storage}/${volumeName(volume)}`;
 }
 
-/**
- * One change of a volume at a time. A second one gets an error and must try again later. It does not wait for a long
- * stream.
- */
+/** Allows one change of a volume at a time. A second fails with `Locked` instead of waiting for a long stream. */
 async function exclusively<T>(
   volume: VolumeRef,
   receives: Map<string, Receive>,
@@ -246,7 +240,7 @@ export async function abortReceives(receives: ReadonlyMap<string, Receive>, vmid
   await Promise.all(chosen.map((receive) => receive.done));
 }
 
-/** A certificate stays valid long after its node has left the cluster. */
+/** Refuses a node that has left the cluster, whose certificate stays valid for a long time. */
 export async function requireMember({ isMember }: ServedVolumes, peer: string): Promise<void> {
   if (await isMember(peer)) return;
   throw new QuorateError("NotAMember", `node "${peer}" is not a member of this cluster`);

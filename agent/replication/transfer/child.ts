@@ -3,10 +3,10 @@ import { setTimeout as delay } from "node:timers/promises";
 import { QuorateError } from "../../../lib/errors.ts";
 
 export interface ChildEnd {
-  /** Null when a signal ended it. */
+  /** The exit code. Null if the process was killed by a signal or did not start. */
   readonly code: number | null;
   readonly signal: NodeJS.Signals | null;
-  /** The last of what it printed on standard error. */
+  /** The tail of the process's standard error. */
   readonly stderr: string;
 }
 
@@ -15,7 +15,7 @@ const STDERR_LIMIT = 4096;
 export const STALL_MS = 600_000;
 const KILL_WITHIN_MS = 5_000;
 
-/** A child that was started with standard error as a pipe, and the promise of its end, which never rejects. */
+/** Tracks a child process whose standard error is a pipe. `ended` never rejects. */
 export function watchChild(child: ChildProcess): { ended: Promise<ChildEnd>; kill: () => Promise<ChildEnd> } {
   let stderr = "";
   child.stderr?.setEncoding("utf8").on("data", (text: string) => {
@@ -33,7 +33,7 @@ export function watchChild(child: ChildProcess): { ended: Promise<ChildEnd>; kil
     child.stdin?.destroy();
     child.stdout?.destroy();
     child.stderr?.destroy();
-    // A process that waits for a hung disk survives even a kill. So nobody waits for it.
+    // A process blocked on a hung disk survives SIGKILL, so the wait is bounded.
     return Promise.race([ended, unkillable()]);
   };
   return { ended, kill };

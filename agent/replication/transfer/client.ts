@@ -38,15 +38,15 @@ const FINISH_WITHIN_MS = 1_000;
 export interface TransferPeer {
   /** The expected node. The peer's certificate must name it. */
   readonly node: string;
-  /** The best first. The next one is tried when one does not answer. */
+  /** In order of preference. The next address is tried if one does not answer. */
   readonly addresses: readonly string[];
   readonly port?: number;
   readonly identity: TlsIdentity;
-  /** Streams go in the clear, unless they have a limit or are always compressed. */
+  /** Send streams unencrypted, unless they are rate-limited or `compression` is `Zstd`. */
   readonly isInsecure?: boolean;
   /** `Auto` by default. */
   readonly compression?: Compression | undefined;
-  /** What a stream to this address shares with other streams, beside its own limit. */
+  /** The rate limit that a stream to this address shares with others, in addition to its own. */
   readonly sharedLimit?: (address: string) => Limit | undefined;
 }
 
@@ -68,14 +68,14 @@ interface Line {
 export class TransferClient implements ReplicationTarget {
   readonly #peer: TransferPeer | (RemotePeer & Partial<TransferPeer>);
   readonly #clock: Clock;
-  /** The peer does not know the hello. If it is updated meanwhile, it still understands the old version. */
+  /** The server predates version negotiation. If it is upgraded meanwhile, it still accepts version 1. */
   #isOld = false;
-  /** Making one costs as much as a handshake. */
+  /** Cached, because creating a TLS context costs as much as a handshake. */
   #secureContext: SecureContext | undefined;
   #sessions = 0;
-  /** Of the present session. */
+  /** Aborts the calls of the current session. */
   #signal: AbortSignal | undefined;
-  /** Waits for the next call of a session. */
+  /** The connection that is kept open for the session's next call. */
   #idle: (Line & { readonly sinceMs: number }) | undefined;
 
   constructor(peer: TransferPeer | RemotePeer, clock: Clock = systemClock) {
@@ -165,7 +165,7 @@ export class TransferClient implements ReplicationTarget {
     await this.#ask({ op: "remove", job, volume });
   }
 
-  /** A connection of a live migration. The caller closes it. */
+  /** Opens a channel, such as one of a live migration. The caller closes it. */
   async channel(request: ChannelRequest, signal?: AbortSignal): Promise<Channel> {
     const connection = await this.#connect(signal);
     const limit = this.#peer.sharedLimit?.(connection.addresses.remote);
@@ -230,7 +230,7 @@ export class TransferClient implements ReplicationTarget {
     }
   }
 
-  /** The waiting connection, unless the other side may be about to close it. */
+  /** Takes the idle connection for reuse, unless the server may be about to close it. */
   #takeIdle(): Line | undefined {
     const idle = this.#idle;
     this.#idle = undefined;
@@ -252,7 +252,7 @@ export class TransferClient implements ReplicationTarget {
         secureContext: this.#secureContext,
         ...firstThatAnswers(addresses),
         port,
-        // The name in the certificate is the node's; addresses come and go.
+        // Verify the node name in the certificate, because addresses can change.
         checkServerIdentity: (_, certificate) =>
           commonName(certificate) === node
             ? undefined
@@ -288,12 +288,12 @@ export class TransferClient implements ReplicationTarget {
   }
 }
 
-/** Callers pass complete versions. Only these fields are sent. */
+/** Strips a snapshot down to the fields that the protocol sends. */
 function refOf({ name, id }: VersionRef): VersionRef {
   return { name, id };
 }
 
-/** Node tries the addresses of a name one after the other. So it is given a name that has these. */
+/** Socket options that try each address in turn. Node.js does that only for a host name, so the lookup is faked. */
 function firstThatAnswers(addresses: readonly string[]): Omit<TcpSocketConnectOpts, "port"> {
   const found = addresses.map((address) => ({ address, family: isIP(address) }));
   return {

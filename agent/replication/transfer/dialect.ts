@@ -1,6 +1,6 @@
 import type { Request, Result } from "./protocol.ts";
 
-/** Translates the messages of `protocol.ts` into one version of the protocol. What it reads is not checked yet. */
+/** Translates the messages of `protocol.ts` to and from one protocol version. The caller validates what is read. */
 export interface Dialect {
   readonly version: number;
   readRequest(message: unknown): unknown;

@@ -1,4 +1,4 @@
-/** The two ways in which a stream comes to its receiver. Each piece is overwritten when the next one is asked for. */
+/** Reads an incoming stream, from TLS frames or an unencrypted socket. Each read overwrites the previous chunk. */
 import { setImmediate } from "node:timers/promises";
 import type { Connection, Limit, SocketReader } from "../../peer/index.ts";
 import {
@@ -13,15 +13,15 @@ import {
 import { withinStall } from "./child.ts";
 import { type Report, SENDER_GAVE_UP } from "./protocol.ts";
 
-/** It ends only when the sender has announced the end. Otherwise it throws a QuorateError. */
+/** The chunks of a stream. Iteration throws a QuorateError if they stop before the sender has announced the end. */
 export type Incoming = (stopped: AbortSignal) => AsyncIterable<Buffer>;
 
-/** So far a sender may be ahead of a receiver with a limit. With a round trip of 1 ms, that allows 500 MB/s. */
+/** How far a sender may be ahead of a rate-limited receiver. With a round trip of 1 ms, this allows 500 MB/s. */
 export const WINDOW_BYTES = 512 * 1024;
 const FRAMES_AT_ONCE = 256;
 const PROGRESS_EVERY_MS = 250;
 
-/** In frames, over the connection. @param sender what it has offered in its request */
+/** Reads a stream from frames on the TLS connection. @param sender the features that the request offered */
 export function framed(
   connection: Connection,
   sender: { zstd?: true; paced?: true },
@@ -30,7 +30,7 @@ export function framed(
   return async function* (stopped) {
     const timed = reportWaiting(stopwatch, (waits) => sender.zstd && report(connection, { waits }));
     for (let taken = 0, dueAt = 0, frames = 1; ; frames++) {
-      // Tiny frames must not keep the rest of the agent from its work.
+      // Yield regularly, so that many tiny frames do not starve the event loop.
       if (frames % FRAMES_AT_ONCE === 0) await setImmediate();
       if (limit && sender.paced && taken >= dueAt) {
         await withinStall("pacing the sender", connection.send({ upTo: taken + WINDOW_BYTES } satisfies Report));
@@ -46,7 +46,7 @@ export function framed(
   };
 }
 
-/** Over a socket of its own. The end of that socket proves nothing: the sending command may have failed. */
+/** Reads a stream from an unencrypted socket. Its end must be confirmed over TLS, as the sender may have failed. */
 export function bare(connection: Connection, socket: SocketReader): Incoming {
   return async function* (stopped) {
     let failure: unknown;
@@ -58,7 +58,7 @@ export function bare(connection: Connection, socket: SocketReader): Incoming {
     let [isAnnounced, waitsSinceMs] = [false, Number.POSITIVE_INFINITY];
     const end = connection.reader.next(SILENCE_MS).then(requireEnd);
     end.then(() => (isAnnounced = true), fail);
-    // The announcement may overtake the last data. Then only their silence shows a cut.
+    // The end message may overtake the last data. After it, only a timeout can detect a broken data socket.
     using _watch = setInterval(() => {
       if (isAnnounced && stopwatch.elapsedMs() - waitsSinceMs > SILENCE_MS)
         fail(connectionLost("the last data did not come"));

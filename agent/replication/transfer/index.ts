@@ -1,4 +1,4 @@
-/** Transfers of volumes between agents: client, server and admission. */
+/** Transfers of volumes between agents: client, server and protocol. The receiver authorizes every request itself. */
 export { Admission, OUT_OF_TOUCH_MS, type Verdict } from "./admission.ts";
 export { abortReceives, answer, type Receive, requireMember, type ServedVolumes, type Streams } from "./answer.ts";
 export { childFailure, watchChild, withinStall } from "./child.ts";

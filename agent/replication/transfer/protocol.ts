@@ -16,7 +16,7 @@ import { ANY_NODE, checkedLabel, checkedUid, isVersionId } from "../../storage/i
 const versionId = textThat(isVersionId);
 const uid = textThat((value) => checkedUid(value) === value);
 const label = (what: string) => textThat((value) => checkedLabel(what, value) === value);
-/** They become the value of a property, joined by commas. */
+/** Node names are checked strictly, because they are stored in a comma-separated storage property. */
 const node = textThat((value) => value === ANY_NODE || /^[a-z0-9]([-a-z0-9.]{0,61}[a-z0-9])?$/.test(value));
 
 /**
@@ -50,27 +50,25 @@ const REQUESTS = {
   receive: record({
     job: text,
     volume,
-    /** Announces a stream: its last version and its base. Without a base, the whole volume is sent. */
+    /** The ids of the stream's snapshot and of its base. Without a base, the whole volume is sent. */
     stream: record({
       to: versionId,
       from: optional(versionId),
-      /** Of its last version. Told only to a peer, which stores it under its own vmid. */
+      /** The snapshot's name. Sent only to a peer site, which stores it under its own vmid. */
       name: optional(text),
       resumes: optional(only(true)),
       removesEmpty: optional(only(true)),
     }),
     marks: optional(list(mark)),
     stamp: optional(stamp),
-    /**
-     * Asks to send it in the clear: see `plain-streams.ts`. An older agent does not know this, and takes it over TLS.
-     */
+    /** Requests an unencrypted stream: see `plain-streams.ts`. Older agents ignore this, and receive over TLS. */
     bare: optional(only(true)),
-    /** Offers to compress it: see `compression.ts`. */
+    /** The sender can compress the stream: see `compression.ts`. */
     zstd: optional(only(true)),
-    /** The sender heeds `upTo` of a `Report`. */
+    /** The sender supports flow control by `Report.upTo`. */
     paced: optional(only(true)),
   }),
-  /** The copy's newest version still has all data. Sent only to agents that describe versions with their stamps. */
+  /** Declares the copy's newest snapshot still current. Sent only to agents whose `describe` returns stamps. */
   confirm: record({ job: text, volume, snapshot: versionRef, stamp }),
   discard: record({ job: text, volume, versions: list(versionRef) }),
   "roll-back": record({ job: text, volume, to: versionRef }),
@@ -104,7 +102,6 @@ const state = record({
   partial: optional(record({ from: optional(versionId), to: versionId, token: text })),
 });
 
-/** The results of the requests. */
 const RESULTS = {
   describe: list(state),
   receive: number,
@@ -116,26 +113,26 @@ const RESULTS = {
   remove: record({}),
 };
 
-/** What a receiver says while a stream runs. */
+/** Feedback from the receiver during a stream. */
 const report = record({
-  /** See `compression.ts`. */
+  /** Whether the receiver is waiting for the network, so that compression would help: see `compression.ts`. */
   waits: optional(boolean),
-  /** So many bytes of a stream in the clear have come. */
+  /** The bytes of an unencrypted stream received so far. */
   bytes: optional(number),
   /**
-   * The sender is to wait when it has sent so many bytes. Reading slowly is not enough: TCP's buffers take megabytes of
-   * each stream.
+   * Flow control: the sender must pause at this byte count. Reading slowly is not enough, because TCP buffers megabytes
+   * of each stream.
    */
   upTo: optional(number),
 });
 export type Report = Of<typeof report>;
 
-/** Undefined: the message is the answer to the request. */
+/** Parses the receiver's feedback. Undefined if the message is the final answer to the request. */
 export function reportIn(value: unknown): Report | undefined {
   return Object.hasOwn(value ?? {}, "ok") ? undefined : report(value, "report");
 }
 
-/** So begins the error of a receiver that has no reason of its own. */
+/** The prefix of a receiver's error message when the failure was the sender's. */
 export const SENDER_GAVE_UP = "the sender gave up";
 
 export type Operation = keyof typeof REQUESTS;
@@ -152,7 +149,7 @@ export function parseRequest(value: unknown): Request {
   return { op, ...REQUESTS[op as Operation](value, "request") } as Request;
 }
 
-/** Parses the peer's answer to this request. @throws the peer's error, as if it had happened here */
+/** Validates the result of a request against the schema of its operation. */
 export function parseResult<Op extends Operation>(op: Op, value: unknown): Result<Op> {
   return (RESULTS[op] as Schema<Result<Op>>)(value, "result");
 }

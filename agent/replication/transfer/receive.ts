@@ -102,7 +102,7 @@ async function copy(
       receiving.check(head);
       [piece, head] = [head, undefined];
     } else receiving.checkMore?.(piece);
-    // Fails if the command is gone. No read may come before its end: that would replace checked bytes by others.
+    // Finish the write before the next read, which would overwrite the validated buffer. Fails if the command exited.
     await withinStall("taking the stream", written(sink, piece));
   }
   if (head !== undefined) {

@@ -21,7 +21,7 @@ import type { VolumeStream } from "../target.ts";
 import { type ChildEnd, childFailure, watchChild, withinStall } from "./child.ts";
 import { parseResult, type Report, reportIn, SENDER_GAVE_UP } from "./protocol.ts";
 
-/** Under a limit, a larger burst would delay what shares the link, such as the token of corosync. */
+/** The block size of rate-limited streams. Larger bursts would delay other traffic, such as corosync's token. */
 const LIMITED_BLOCK_BYTES = 64 * 1024;
 
 /**
@@ -87,10 +87,7 @@ export async function sendStream(
   }
 }
 
-/**
- * As `sendStream`, but the command writes to this socket itself. So it is the receiver that counts the bytes, and
- * notices a stall.
- */
+/** Like `sendStream`, but the command writes directly to the socket. The receiver counts bytes and detects stalls. */
 export async function sendBare(connection: Connection, stream: VolumeStream, socket: Socket): Promise<number> {
   if (socket.destroyed)
     throw await receiverSaid(
@@ -98,7 +95,7 @@ export async function sendBare(connection: Connection, stream: VolumeStream, soc
       connectionLost("the connection for the data was closed"),
     );
   const { ended, kill } = watchChild(stream.produce(socket));
-  // The socket ends with the command.
+  // Close this process's descriptor, so that the socket closes when the command exits.
   socket.destroy();
   const stopAlive = connection.keepAlive();
   const announced = ended.then((end) => announceEnd(connection, stream, end));
@@ -113,7 +110,7 @@ export async function sendBare(connection: Connection, stream: VolumeStream, soc
     count({ bytes: parseResult("receive", await finalAnswer(connection, count)) });
     return counted;
   } catch (error) {
-    // The command also fails when the receiver does.
+    // A receiver's failure also breaks the command, so report the command's error only if it was the cause.
     throw classify(error).message.startsWith(SENDER_GAVE_UP) ? (failure ?? error) : error;
   } finally {
     stopAlive();
@@ -121,7 +118,7 @@ export async function sendBare(connection: Connection, stream: VolumeStream, soc
   }
 }
 
-/** @throws the failure of the command, which the receiver is told too */
+/** Sends the end of the stream to the receiver. If the command failed, sends its error instead, and throws it. */
 async function announceEnd(connection: Connection, stream: VolumeStream, end: ChildEnd): Promise<void> {
   if (end.code === 0) return connection.sendFrame(endFrame);
   const failure = stream.failure(childFailure(`sending ${stream.volume.volume}`, end));
@@ -129,7 +126,7 @@ async function announceEnd(connection: Connection, stream: VolumeStream, end: Ch
   throw failure;
 }
 
-/** Keeps a sender to the `upTo` of its receiver's last report. */
+/** Flow control: blocks the sender at the byte count that the receiver last allowed. */
 class Window {
   #sent = 0;
   #upTo = Number.POSITIVE_INFINITY;
@@ -151,8 +148,8 @@ class Window {
 }
 
 /**
- * A child that is silent for too long counts as failed: if it waits for a hung disk, no kill can end it.
- * @param output none: it was not started
+ * Splits the send command's output into blocks. Throws after a long silence, as the disk may be hung.
+ * @param output undefined if the command did not start
  */
 async function* blocksOf(output: SocketReader | undefined, mostBytes: () => number): AsyncGenerator<Buffer> {
   while (output !== undefined) {
@@ -173,7 +170,7 @@ async function finalAnswer(connection: Connection, onReport: (report: Report) =>
   }
 }
 
-/** The receiver's error, if it arrives within a moment. Else our own. */
+/** After a lost connection, prefers the receiver's error to `own` if it arrives within two seconds. */
 async function receiverSaid(verdict: Promise<unknown>, own: unknown): Promise<unknown> {
   if (!(own instanceof QuorateError && own.reason === "ConnectionLost")) return own;
   let timer: NodeJS.Timeout | undefined;

@@ -72,7 +72,7 @@ export async function startTransferServer(options: TransferServerOptions): Promi
   const unproven = limitUnproven(server, options.log);
   server.on("tlsClientError", (error, socket) => {
     options.log.warn({ peer: socket.remoteAddress, reason: error.message }, "refused a connection");
-    // Node leaves it open.
+    // Node.js does not close the socket after a failed handshake.
     socket.destroy();
   });
   server.on("secureConnection", (socket) => {
@@ -148,7 +148,7 @@ async function serve(
   await connection.finish(FINISH_WITHIN_MS);
 }
 
-/** Answers the first request and all that follow. @throws what ends the connection; the caller tells the other side */
+/** Answers all requests of a connection. Throws on the first failure, which the caller reports to the client. */
 export async function serveRequests(
   connection: Connection,
   first: unknown,

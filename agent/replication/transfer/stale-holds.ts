@@ -1,9 +1,9 @@
 import { isOwnerId, type StorageDriver, type VolumeId } from "../../storage/index.ts";
 
 /**
- * A run holds its base, which may be another job's snapshot, and its next run releases it. If the guest leaves the node
- * in between, there is no next run. Call this only for a copy.
- * @param names limits it to these snapshots
+ * Releases the holds that jobs left on other jobs' snapshots. A job holds its base until its next run, which never
+ * comes if the guest leaves the node. Call this only for a copy.
+ * @param names if given, only these snapshots are released
  * @returns whether a hold may have been released
  */
 export async function releaseStaleHolds(

@@ -5,9 +5,9 @@ import type { Dialect } from "./dialect.ts";
 import type { Request, Result, WireVolume } from "./protocol.ts";
 
 /**
- * Version 1 names volumes by vmid, and uses the terms of ZFS for versions. Old releases speak only this. It lets jobs
- * and moves continue while the agents of a cluster are updated. Delete it, with its line in `dialects.ts`, when updates
- * from such releases are no longer supported.
+ * Protocol version 1 names volumes by vmid, and uses ZFS's field names. It keeps jobs and moves working during an
+ * upgrade from releases that have no other version. Delete it, with its entry in `dialects.ts`, when such upgrades
+ * become unsupported.
  */
 export const VERSION_1: Dialect = { version: 1, readRequest, writeRequest, readResult, writeResult };
 
@@ -84,7 +84,7 @@ function readRequest(message: unknown): unknown {
 function writeRequest(request: Request): object {
   const named = ({ vmid, volume, storage }: WireVolume) => ({ vmid, volume, storage });
   const refOf = ({ name, id }: { name: string; id: string }) => ({ name, guid: id });
-  // Any job of the guest is good enough here.
+  // Version 1 requires a job id for a listing, but any id with the guest's vmid will do.
   if (request.op === "describe")
     return { op: "list-snapshots", job: `${request.volumes[0]?.vmid ?? 1}-0`, volumes: request.volumes.map(named) };
   const common = { job: request.job, volume: named(request.volume) };

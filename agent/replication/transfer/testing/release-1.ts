@@ -10,8 +10,8 @@ import { receiveStream } from "../receive.ts";
 import { sendStream } from "../send.ts";
 
 /**
- * Agents of the last release that spoke version 1 of the protocol alone: their messages, written down from its code.
- * They are what a new agent meets while a cluster is updated, so nothing here changes with the protocol.
+ * A frozen copy of the messages of the last release that had only protocol version 1. New agents meet such agents
+ * during an upgrade, so this file must not follow changes of the protocol.
  */
 
 interface OldVolume {
@@ -33,7 +33,7 @@ interface OldRequest {
   readonly snapshot: { readonly name: string; readonly guid: string };
 }
 
-/** Its sending side: one connection for each request, which begins with the request. */
+/** The client of protocol version 1: one connection per request, without version negotiation. */
 export class Release1Client {
   readonly #port: number;
   readonly #identity: TlsIdentity;
@@ -43,7 +43,7 @@ export class Release1Client {
     this.#identity = identity;
   }
 
-  /** @returns the result; what went wrong there is thrown */
+  /** Sends a request and returns its result, or throws the server's error. */
   async ask(request: Partial<OldRequest>): Promise<unknown> {
     return this.#with(request, async (result) => result);
   }
@@ -75,7 +75,7 @@ export class Release1Client {
   }
 }
 
-/** Its receiving side, for one storage. @param port 0: any */
+/** A server of protocol version 1, for one storage. @param port 0 picks a free port */
 export async function startRelease1Server(storage: StorageDriver, identity: TlsIdentity, port = 0) {
   const open = new Set<TLSSocket>();
   const server = createServer({ ...identity, ...TLS_SETTINGS, requestCert: true, rejectUnauthorized: true });
@@ -169,7 +169,7 @@ function oldState({ versions, incarnation, tookOverAt, ...state }: VolumeState):
   };
 }
 
-/** As that release named a volume. */
+/** A volume as protocol version 1 identifies it. */
 export function oldVolume({ vmid, volume, storage }: VolumeRef): OldVolume {
   return { vmid, volume, storage };
 }
