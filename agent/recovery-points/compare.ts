@@ -2,10 +2,10 @@ import type { DiskDifference } from "../../crds/index.ts";
 import { BLOCK_BYTES, differingBlocks, type Host } from "../host/index.ts";
 import { differingBytes } from "../storage/index.ts";
 
-/** As many as the status holds. */
+/** The maximum number of differing ranges in a RecoveryPoint's status. */
 const RANGES = 100;
 
-/** What differs between two disks or file systems of the host. Takes as long as reading both. */
+/** Compares two disks or file systems on the host. Takes as long as reading both. */
 export async function compare(
   host: Host,
   paths: readonly [string, string],

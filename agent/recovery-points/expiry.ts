@@ -1,27 +1,24 @@
-/** Which kept branches of a storage are beyond the limits. Pure. */
+/** Decides which recovery points of a storage exceed the limits on age and size. Pure. */
 import type { RecoveryPointLimits } from "../../crds/index.ts";
 import type { KeptBranch } from "../storage/index.ts";
 
 const DAY_MS = 86_400_000;
-/** From the warning to the end of a branch. */
+/** The time between the expiry warning and the destruction of a recovery point. */
 export const NOTICE_MS = DAY_MS;
 
 export interface Weighed extends Pick<KeptBranch, "name" | "keptAt" | "bytes"> {
-  /**
-   * Only a person discards it. It does not count for the share of the pool either: others would have to go in its
-   * place.
-   */
+  /** The point never expires. It does not count towards the size limit either, or it would displace others. */
   readonly isExempt: boolean;
 }
 
 export type Excess = "TooOld" | "TooLarge";
 
-/** In milliseconds since the epoch. */
+/** When the recovery point reaches its maximum age, in Unix milliseconds. */
 export function endByAge({ keptAt }: Pick<KeptBranch, "keptAt">, { maxAgeDays }: RecoveryPointLimits): number {
   return keptAt + maxAgeDays * DAY_MS;
 }
 
-/** The branches that people must be warned of now, by name. The oldest go first, until the rest fits. */
+/** The recovery points that are due an expiry warning, by name. The oldest expire first, until the rest fit. */
 export function inExcess(
   branches: readonly Weighed[],
   limits: RecoveryPointLimits,
@@ -32,7 +29,7 @@ export function inExcess(
   const share = (poolBytes * limits.maxPoolPercent) / 100;
   let used = 0;
   for (const branch of branches.filter(({ isExempt }) => !isExempt).sort((a, b) => b.keptAt - a.keptAt)) {
-    // One that is too large by itself takes no older ones with it.
+    // A point that exceeds the limit on its own does not make older ones expire.
     if (branch.bytes <= share) used += branch.bytes;
     if (wallMs >= endByAge(branch, limits) - NOTICE_MS) excess.set(branch.name, "TooOld");
     else if (Math.max(used, branch.bytes) > share) excess.set(branch.name, "TooLarge");

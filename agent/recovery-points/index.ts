@@ -1,2 +1,5 @@
-/** What failovers left behind on this host, as objects that people can look at and decide about. */
+/**
+ * Publishes this host's recovery points as RecoveryPoint objects, and inspects, promotes or discards them. This folder
+ * destroys one only on a user's request, or a day after an expiry warning.
+ */
 export { RecoveryPoints } from "./recovery-points.ts";

@@ -1,11 +1,11 @@
-/** A person looks at a copy through a branch of it, so that nobody has to touch the copy. */
+/** Lets users inspect a copy through a recovery point created from it, so that the copy stays untouched. */
 
 import { INSPECT_ANNOTATION, type ReplicationJob } from "../../crds/index.ts";
 import { newestCompleteSet } from "../replication/index.ts";
 import { jobVmid } from "../storage/index.ts";
 import type { KeepingStorage } from "./point.ts";
 
-/** An annotation that was left behind must not bring back a point that was discarded. */
+/** How long an inspection request is valid. A leftover annotation must not recreate a discarded recovery point. */
 const VALID_MS = 300_000;
 
 interface Inspection {
@@ -14,7 +14,7 @@ interface Inspection {
   readonly keptAt: number;
 }
 
-/** What people ask of this node now. */
+/** The valid inspection requests in the annotations of the jobs that target this node. */
 export function inspections(jobs: readonly ReplicationJob[], node: string, wallMs: number): Inspection[] {
   return jobs.flatMap(({ metadata, status }) => {
     const keptAt = Math.floor(Date.parse(metadata.annotations?.[INSPECT_ANNOTATION] ?? "") / 1000) * 1000;
@@ -23,7 +23,7 @@ export function inspections(jobs: readonly ReplicationJob[], node: string, wallM
   });
 }
 
-/** Makes the branches that are still missing for it. All in this storage are of one run. */
+/** Creates the missing recovery points of an inspection, from the newest snapshot that the storage's copies share. */
 export async function showCopies(storage: KeepingStorage, { vmid, keptAt }: Inspection): Promise<void> {
   const shown = (await storage.branches.list()).filter(
     (branch) => branch.volume.vmid === vmid && branch.keptAt === keptAt,

@@ -1,4 +1,4 @@
-/** A kept branch as a RecoveryPoint. Pure. */
+/** Builds the RecoveryPoint object and status for a recovery point on a storage. Pure. */
 import {
   API_VERSION,
   type ClusterNode,
@@ -16,33 +16,33 @@ import type { Excess } from "./expiry.ts";
 
 export type KeepingStorage = StorageDriver & { readonly branches: KeptBranches };
 
-/** A branch on this host. */
+/** A recovery point found on a storage of this host. */
 export interface Found {
   readonly storage: KeepingStorage;
   readonly branch: KeptBranch;
-  /** Undefined: it is gone. */
+  /** Undefined if the Guest does not exist. */
   readonly guest: Guest | undefined;
 }
 
 export interface Point extends Found {
   readonly object: RecoveryPoint;
   readonly isPinned: boolean;
-  /** This host still has the volume that it parted from, possibly on another storage. */
+  /** This host still has the volume that the recovery point came from, possibly on another storage. */
   readonly hasVolume: boolean;
-  /** Its guest runs at a peer, which needs no Guest here. */
+  /** The point belongs to a standby copy, which needs no Guest at this site. */
   readonly isOfStandby: boolean;
-  /** The minimum retention of its guest's ClusterPeer has not passed. */
+  /** The point is younger than the minimum retention of its guest's ClusterPeer. */
   readonly isRetained?: boolean;
-  /** The Guest with a volume that waits to be filled from it. */
+  /** The Guest with a volume that is waiting to be filled from this point. */
   readonly readerName?: string | undefined;
 }
 
-/** What came of `spec.state`. */
+/** The result of acting on a RecoveryPoint's `spec.state`. */
 export interface Outcome extends Pick<RecoveryPointStatus, "path" | "basePath" | "difference"> {
   readonly ready: Omit<Finding, "type">;
 }
 
-/** When the point goes, in milliseconds since the epoch. With `excess`, people are warned. */
+/** When a recovery point expires, in Unix milliseconds. If `excess` is set, users are warned. */
 export interface End {
   readonly wallMs: number;
   readonly excess?: Excess;
@@ -52,12 +52,12 @@ export function guestOf({ guest: uid = "" }: KeptBranch, guests: readonly Guest[
   return guests.find(({ metadata, status }) => metadata.uid === uid || status?.adoptedFrom?.includes(uid));
 }
 
-/** The storage on which the guest has the volume. After a move, it is not that of the branch. */
+/** The volume's current storage, which differs from the recovery point's after a storage move. */
 export function storageOfVolume({ branch, guest }: Pick<Found, "branch" | "guest">): string | undefined {
   return guest && volumesOf(guest).find(({ name }) => name === branch.volume.volume)?.storageName;
 }
 
-/** It is owned by the ClusterNode, so that it goes when no agent speaks for it any more. */
+/** Builds a RecoveryPoint. The ClusterNode owns it, so that it is garbage-collected when the node is removed. */
 export function newObject(
   { storage, branch, guest }: Found,
   { metadata }: ClusterNode,
@@ -69,7 +69,7 @@ export function newObject(
   const usual = [guest?.metadata.name ?? `vm-${vmid}`, volume, node, compactTime(branch.keptAt).toLowerCase()].join(
     ".",
   );
-  // Two storages may each keep a branch of the volume in one second.
+  // Two storages may each create a recovery point of the volume in the same second.
   const isTaken = others.some(
     ({ metadata, spec }) => metadata.name === usual && spec.location.storage !== storage.name,
   );
@@ -85,14 +85,14 @@ export function newObject(
 }
 
 /**
- * Nobody has changed the spec of this object. So what it wishes comes from its agent, or from a backup, and is no
- * reason to lose data.
+ * Whether the spec is unchanged since the object's creation. Such a spec comes from the agent or from a backup, not
+ * from a user's decision, so it must not cause data loss.
  */
 export function isAsMade({ metadata }: RecoveryPoint): boolean {
   return metadata.generation === 1;
 }
 
-/** Why only a person discards the point. */
+/** Why the recovery point is exempt from automatic expiry, if it is. */
 export function exemption({
   object: { spec },
   branch,

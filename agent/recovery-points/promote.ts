@@ -8,14 +8,14 @@ import { type Point, storageOfVolume } from "./point.ts";
 export interface PromoteParts extends Pick<NodeAgentOptions, "node" | "namespace" | "client" | "clock"> {
   readonly storages: Pick<Storages, "of">;
   readonly stopped: Pick<StoppedGuests, "whileStopped">;
-  /** Sends the last difference to the copies and the peer. Never throws. */
+  /** Runs the final sync to the copies and the peer site. Never throws. */
   readonly sendLast: (guest: Guest, signal: AbortSignal) => Promise<void>;
 }
 
 /**
- * Gives the guest's disk, on whichever storage it is, the content of the point. The present content is kept as a branch
- * first. For replication this is one more write, so no copy diverges.
- * @throws QuorateError NotPromoted, with what to do first
+ * Replaces the content of the guest's disk with that of the recovery point. The current content first becomes a new
+ * recovery point. Replication sees an ordinary write, so no copy diverges.
+ * @throws QuorateError NotPromoted, with the remedy
  */
 export async function promote(
   { storage: keeper, branch, object, guest: known }: Point,

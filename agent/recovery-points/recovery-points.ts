@@ -38,19 +38,19 @@ export interface RecoveryPointsOptions extends PromoteParts {
   readonly log: Logger;
   readonly events: Pick<EventRecorder, "event">;
   readonly caches: Pick<NodeCaches, "cluster" | "continues" | "guests" | "jobs" | "readable" | "self">;
-  /** Anything that is different when a branch may have been made. */
+  /** Returns a value that changes whenever a recovery point may have been created. */
   readonly news: () => unknown;
-  /** Whether the periodic check can skip a storage [false]. */
+  /** Whether a storage is known to have no recovery points, so that the periodic check can skip it. */
   readonly hasNoBranches?: (storage: string) => boolean;
-  /** The uids on the volumes of standby copies whose peer is the primary [none]. */
+  /** The guest uids on the volumes of this site's standby copies. Default: none. */
   readonly standbys?: () => readonly string[];
-  /** How long the points of a mirrored guest stay at least [0]. */
+  /** The minimum retention of a mirrored guest's recovery points. Default: 0. */
   readonly retainedMs?: (vmid: number) => number;
 }
 
 const EVERY_MS = 600_000;
 const AFTER_FAILURE_MS = 30_000;
-/** Has a file for each point with `expiry: Never`. That wish must outlast the loss of its object. */
+/** A folder with one file for each point with `expiry: Never`, so that the setting survives the loss of the object. */
 const PINS = PATHS.pinned;
 
 const keptBytes = gauge("quorate_recovery_point_bytes", "Bytes that only the RecoveryPoints on this node use.", [
@@ -64,18 +64,15 @@ const expiringPoints = gauge(
 );
 
 /**
- * Keeps one RecoveryPoint for each kept branch of this host, and does what these ask for. The disks say which there
- * are, never the objects.
+ * Maintains one RecoveryPoint object for each recovery point on this host, and acts on its spec. The storages, not the
+ * objects, are the source of truth for which ones exist.
  */
 export class RecoveryPoints {
   readonly #options: RecoveryPointsOptions;
-  /** Only tells when to look. What is decided on is read with quorum. */
+  /** Only triggers reconciliation. Decisions use consistent reads from the API server. */
   readonly #watched: WatchCache<RecoveryPoint>;
   readonly #again: Recheck;
-  /**
-   * When this agent warned of the end of a point, by its uid. The time of day may jump, so it never shortens the
-   * notice.
-   */
+  /** When this agent warned of each point's expiry, by uid. The notice runs on monotonic time, as clocks can jump. */
   readonly #warned = new Map<string | undefined, { readonly elapsedMs: number; readonly wallMs: number }>();
   #checked: string | undefined;
   #retryAt = Number.POSITIVE_INFINITY;
@@ -149,7 +146,7 @@ export class RecoveryPoints {
     for (const point of points) await this.#reconcile(point, limits, excess.get(point.branch.name), signal);
   }
 
-  /** Makes the objects that are missing, and deletes those without a branch. */
+  /** Lists a storage's recovery points. Creates missing objects, and deletes objects whose data is gone. */
   async #pointsIn(storage: KeepingStorage, self: ClusterNode): Promise<Point[]> {
     const { client, host, caches, storages, node, namespace } = this.#options;
     const branches = await storage.branches.list();
@@ -187,7 +184,7 @@ export class RecoveryPoints {
   async #hasMoved(found: Found): Promise<boolean> {
     const name = storageOfVolume(found);
     const other = name === undefined || name === found.storage.name ? undefined : this.#options.storages.of(name);
-    // A fault of that storage must not hide the points of this one.
+    // A failure of the other storage must not hide the recovery points of this one.
     const [state] = (await other?.inspect([found.branch.volume]).catch(() => undefined)) ?? [];
     return state?.exists === true;
   }
@@ -241,8 +238,8 @@ export class RecoveryPoints {
   }
 
   /**
-   * A wish that lay there until the guest happens to be stopped would replace its disk by surprise. So the try is
-   * written down before it begins.
+   * Attempts a promotion once per request, and records the attempt first. A request that was retried until the guest
+   * happens to stop would replace its disk unexpectedly.
    */
   async #promoteOnce(point: Point, end: End, signal: AbortSignal): Promise<Outcome> {
     const { metadata, status } = point.object;
@@ -290,7 +287,7 @@ export class RecoveryPoints {
     await execute(client, remove(RECOVERY_POINTS, object));
   }
 
-  /** Work on other points may have taken long. */
+  /** Throws if the object has changed since it was listed. Work on other points may have taken a long time. */
   async #requireUnchanged({ object: { metadata } }: Point): Promise<void> {
     const now = (await this.#options.client.get(RECOVERY_POINTS, metadata))?.metadata;
     if (now?.uid !== metadata.uid || now?.generation !== metadata.generation)
@@ -307,7 +304,7 @@ export class RecoveryPoints {
     this.#options.events.event({ regarding: object, type, reason, action: "Keep", note });
   }
 
-  /** By the name of a point, a guest of this node with a volume that waits to be filled from it. */
+  /** Maps a RecoveryPoint's name to a guest of this node with a volume that is waiting to be filled from it. */
   #readers(): Map<string, string> {
     const { caches, node } = this.#options;
     const readers = new Map<string, string>();

@@ -1,4 +1,4 @@
-/** The one way to snapshot all volumes of a guest at one moment. A set is the versions that have the same name. */
+/** Snapshots all volumes of a guest at one moment. The resulting snapshots share a name, and are called a set. */
 import type { SnapshotConsistency } from "../../crds/index.ts";
 import { QuorateError } from "../../lib/errors.ts";
 import type { ReleaseHold } from "../guests/index.ts";
@@ -8,33 +8,33 @@ import { requireNoRestore } from "./restore-journal.ts";
 
 export interface SetOrder {
   readonly host: Host;
-  /** A replication job, or `ownerId`. */
+  /** The id of a replication job, or the `ownerId` of a user, backup or mirror. */
   readonly owner: JobId;
-  /** See `snapshotName`. */
+  /** The name for the snapshots, from `snapshotName`. */
   readonly name: string;
-  /** Volumes with the same `storage` object are snapshot together. */
+  /** Volumes with the same `storage` object are snapshotted together. */
   readonly volumes: readonly { readonly ref: VolumeRef; readonly storage: ReplicationStorage }[];
-  /** The present states of these volumes, in their order. */
+  /** Reads the current states of `volumes`, in the same order. */
   readonly inspect: () => Promise<VolumeState[]>;
   readonly quiesce: (level: "Freeze" | "Pause") => Promise<ReleaseHold>;
   readonly stamp?: Stamp | undefined;
-  /** See `ReplicationStorage.snapshot`. */
+  /** The node whose replication base the snapshot is marked as. See `ReplicationStorage.snapshot`. */
   readonly newestOn?: string | undefined;
-  /** Where one snapshot shows one moment, the guest is not even frozen. */
+  /** Do not freeze the guest if all its volumes can be snapshotted atomically. */
   readonly sparesGuest?: boolean | undefined;
   readonly signal?: AbortSignal | undefined;
 }
 
 export interface Taken {
   readonly consistency?: SnapshotConsistency | undefined;
-  /** For a log. */
+  /** A log message about how the guest was quiesced. */
   readonly note?: string | undefined;
 }
 
 /**
- * Quiesces the guest, snapshots its volumes and resumes it. The caller has the guest's turn for making versions.
- * Errors: `Locked` during a restore, `SnapshotsTooSlow` (the next try gets more time), `CannotPause`, and those of the
- * storages.
+ * Quiesces the guest, snapshots its volumes and resumes it. The caller holds the guest's snapshot mutex.
+ * @throws QuorateError `Locked` during a restore, `SnapshotsTooSlow` (a retry gets more time), `CannotPause`, and
+ * storage errors
  */
 export async function takeSet(order: SetOrder): Promise<Taken> {
   const { host, owner, name, volumes, signal } = order;
@@ -65,7 +65,7 @@ export async function takeSet(order: SetOrder): Promise<Taken> {
   return taken;
 }
 
-/** Snapshots of different moments must not stay, where they look like a set to go back to. */
+/** Destroys snapshots that may be of different moments, so that they cannot be mistaken for a consistent set. */
 async function discard({ owner, name, volumes, inspect }: SetOrder): Promise<void> {
   const now = await inspect();
   for (const [i, { storage, ref }] of volumes.entries())

@@ -24,24 +24,24 @@ import { placedAs, reachOf, replicated, say } from "./snapshot-status.ts";
 
 const LOCK_WITHIN_MS = 2_000;
 
-/** One look at the snapshots of a guest. */
+/** The state of one reconciliation of a guest's snapshots. */
 interface Pass {
   readonly guest: Guest;
-  /** Those on storages of this node that have snapshots. */
+  /** The guest's volumes on local storages that support snapshots. */
   readonly volumes: readonly GuestVolume[];
   readonly objects: GuestSnapshot[];
   sets: ConsistentSet[];
 }
 
 /**
- * Takes, restores and destroys the GuestSnapshots of this node's guests, and destroys the deleted ones on its copies.
- * The disks say which there are.
+ * Takes, restores and destroys the GuestSnapshots of this node's guests, and destroys deleted ones on its copies. The
+ * storages are the source of truth for which snapshots exist.
  */
 export class GuestSnapshots {
   readonly #parts: SnapshotParts;
   readonly #watched: WatchCache<GuestSnapshot>;
   readonly #records: SnapshotRecords;
-  /** By set. Such an object may be gone before its guest has its turn. */
+  /** Deleted GuestSnapshots, by snapshot name. The object may be gone before its guest is reconciled. */
   readonly #unwanted = new Map<string, SnapshotRecord>();
 
   constructor(parts: SnapshotParts) {
@@ -72,7 +72,7 @@ export class GuestSnapshots {
     await this.#watched.stop();
   }
 
-  /** The agent of one guest must not get the snapshots of another destroyed. */
+  /** Whether the snapshot name has the guest's vmid. A forged status must not destroy another guest's snapshots. */
   #isOfItsGuest({ spec, status }: GuestSnapshot): boolean {
     return vmidOfSet(status?.snapshotName) === this.#parts.caches.guest(spec.guestName)?.status?.vmid;
   }
@@ -84,14 +84,14 @@ export class GuestSnapshots {
     const fingerprintOf = ({ metadata: { name, uid }, status }: Guest) => {
       const { nodeName, lastNodeName, startTime, adoptedFrom } = status ?? {};
       const own = objects.get(name) ?? [];
-      // A run of a job is news only while a snapshot waits for it.
+      // A replication run triggers reconciliation only while a snapshot is waiting to be replicated.
       const waits = own.some((object) => findCondition(object, "Replicated")?.reason === "Pending");
       const copies = (own.length === 0 ? [] : (jobs.get(name) ?? [])).map(({ status: of }) => [
         of?.targetNodeName,
         of?.copies?.map(({ missingSnapshotNames }) => missingSnapshotNames),
         waits && of?.copies?.map(({ snapshotName }) => snapshotName),
       ]);
-      // Not the message of a failure: it may differ with each try, which would then follow at once.
+      // Omit failure messages: they may differ with each attempt, which would defeat the backoff.
       const versions = own.map((object) => {
         const { metadata, status: of } = object;
         return [
@@ -119,9 +119,9 @@ export class GuestSnapshots {
     const volumes = storages.localVolumes(guest).filter(({ storage }) => storages.of(storage)?.snapshots !== undefined);
     const isOwner = guest.status.nodeName === node;
     const pass: Pass = { guest, volumes, objects: ofGuest(this.#watched.list()), sets: [] };
-    // A guest that was adopted gets its disks a moment later.
+    // An adopted guest's disks still record the previous uid for a moment.
     if (isOwner) pass.sets = await sets.list(guest.status.adoptedFrom?.length ? volumes.map(ofAnyGuest) : volumes);
-    // What is taken, restored or recreated is decided on the present objects.
+    // Decide what to take, restore or recreate from a fresh list, not from the cache.
     if (isOwner && (pass.objects.length > 0 || pass.sets.some((set) => vmidOfSet(set.name) !== undefined)))
       pass.objects.splice(0, Infinity, ...ofGuest((await client.list(GUEST_SNAPSHOTS, { namespace })).items));
     const failures: unknown[] = [];
@@ -147,7 +147,7 @@ export class GuestSnapshots {
     }
   }
 
-  /** Destroys a set that is unwanted or was interrupted, and forgets one that has neither an object nor data here. */
+  /** Destroys a deleted or incomplete snapshot. Drops the record of one that has neither an object nor data here. */
   async #tidy(pass: Pass, { set, facts, isUnwanted }: SnapshotRecord): Promise<void> {
     const { host, sets } = this.#parts;
     if (isUnwanted) await rememberDeleted(host, vmidOf(pass.guest), set);
@@ -156,14 +156,14 @@ export class GuestSnapshots {
       pass.sets = pass.sets.filter(({ name }) => name !== set);
     } else {
       if (pass.objects.some(({ status }) => status?.snapshotName === set)) return;
-      // Of any Guest uid: one that was applied again gets its disks a moment later.
+      // Match any uid: the disks of a recreated Guest still record the previous one for a moment.
       const here = await sets.list(pass.volumes.map(ofAnyGuest));
       if (pass.volumes.length === 0 || here.some(({ name }) => name === set)) return;
     }
     await this.#records.forget(set);
   }
 
-  /** Also on the volumes of the snapshot that have left the spec since. */
+  /** Destroys a snapshot, including on volumes that have since been removed from the guest's spec. */
   #release({ guest, volumes }: Pass, set: string, facts: Facts | undefined): Promise<void> {
     const { sets, storages } = this.#parts;
     const removed = (facts?.volumes ?? [])
@@ -198,7 +198,7 @@ export class GuestSnapshots {
 
   async #destroy(pass: Pass, object: GuestSnapshot): Promise<void> {
     const set = object.status?.snapshotName ?? this.#earlier(pass, object)?.set;
-    // Without the name in the status, no host would remove it from the copies.
+    // Other hosts need the snapshot's name in the status to remove it from their copies.
     if (set !== undefined && set !== object.status?.snapshotName)
       object = await say(this.#parts, object, { snapshotName: set });
     if (set !== undefined && vmidOfSet(set) === vmidOf(pass.guest)) await this.#release(pass, set, object.status);
@@ -207,7 +207,7 @@ export class GuestSnapshots {
     await say(this.#parts, object, {}, { type: DATA_REMOVED, status: "True", reason: "Destroyed", message });
   }
 
-  /** The set of an object that was recreated or restored, or whose status a crash kept from being written. */
+  /** Finds the existing snapshot of an object that was recreated, or whose status write was lost in a crash. */
   #earlier({ guest, sets, objects }: Pass, { metadata }: GuestSnapshot): { set: string; facts: Facts } | undefined {
     const found = metadata.annotations?.[FOUND_ANNOTATION];
     const isFree = (name: string) => !objects.some(({ status }) => status?.snapshotName === name);
@@ -233,7 +233,7 @@ export class GuestSnapshots {
       throw new QuorateError("NotSupported", `a snapshot needs volumes, all on ZFS or Btrfs; see Guest "${name}"`);
     if (!volumes.every(({ volume }) => isNewestOn(node, guest, volume)))
       throw new QuorateError("DataMissing", `Guest "${name}" has not run on ${node} yet; start it once`);
-    // The timeout puts the holder into the object's condition. The queue tries again.
+    // On timeout, the object's condition names the lock's holder, and the work queue retries.
     const request = { operation: "Snapshot", name: object.metadata.name, timeoutMs: LOCK_WITHIN_MS } as const;
     const { release } = await locks.acquire(name, request, signal);
     const quiesce = (level: "Freeze" | "Pause") => drivers.quiesce(guestDefinition(guest, namespace), level);
@@ -267,7 +267,7 @@ export class GuestSnapshots {
     await say(this.#parts, object, { nodeNames: reach.nodeNames, ...placed }, ready, replicated(reach));
   }
 
-  /** Creates the objects of snapshots that have none. */
+  /** Creates GuestSnapshot objects for users' snapshots on disk that have none. */
   async #recreate({ guest, sets, objects }: Pass): Promise<void> {
     const { client, namespace, node } = this.#parts;
     const guestName = guest.metadata.name;
@@ -291,7 +291,7 @@ export class GuestSnapshots {
   }
 }
 
-/** Its set is neither interrupted nor to be destroyed, as far as this host knows. */
+/** Whether the snapshot is neither incomplete nor deleted, as far as this host knows. */
 function isKept(record: SnapshotRecord | undefined): boolean {
   return record === undefined || (record.facts !== undefined && record.isUnwanted !== true);
 }

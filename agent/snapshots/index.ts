@@ -1,4 +1,7 @@
-/** Consistent sets of a guest's volumes, and what is built on them: GuestSnapshots, restores and clones. */
+/**
+ * Takes consistent snapshots of all of a guest's volumes, and builds GuestSnapshots, restores and clones on them. A
+ * guest never starts from partly restored or partly filled disks: records on the host track both across crashes.
+ */
 export { takeSet } from "./consistent-set.ts";
 export { nodeSnapshots } from "./node-snapshots.ts";
 export type { SnapshotParts } from "./parts.ts";

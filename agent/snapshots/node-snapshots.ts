@@ -3,7 +3,7 @@ import type { SnapshotParts } from "./parts.ts";
 import { GuestSources, type GuestSourcesOptions } from "./sources.ts";
 import { VolumeSources, type VolumeSourcesOptions } from "./volume-sources.ts";
 
-/** The snapshots of one node, and the disks that it makes from them. */
+/** Creates a node's reconcilers for GuestSnapshots, and for guests and volumes that have a `source`. */
 export function nodeSnapshots(options: SnapshotParts & GuestSourcesOptions & VolumeSourcesOptions) {
   const sources = new GuestSources(options);
   const volumes = new VolumeSources(options);

@@ -5,7 +5,7 @@ import type { GuestLocks, Holder } from "../runtime/index.ts";
 import type { Storages } from "../storage/index.ts";
 import type { ConsistentSets } from "./sets.ts";
 
-/** What snapshots, restores and sources need of their agent. */
+/** The dependencies of the snapshot, restore and source reconcilers. */
 export interface SnapshotParts
   extends Pick<NodeAgentOptions, "node" | "namespace" | "host" | "client" | "clock" | "log" | "random"> {
   readonly caches: {
@@ -13,17 +13,14 @@ export interface SnapshotParts
     guests(): readonly Guest[];
     jobs(): readonly ReplicationJob[];
     continues(): boolean;
-    /** Is called when a Guest, a job or the Cluster has changed. @returns what ends that */
+    /** Calls `onChange` when a Guest, a job or the Cluster changes. @returns a function that unsubscribes */
     subscribe(onChange: () => void): () => void;
   };
   readonly storages: Pick<Storages, "of" | "localVolumes">;
   readonly sets: ConsistentSets;
   readonly drivers: Pick<Guests, "quiesce">;
   readonly locks: GuestLocks;
-  /**
-   * Sends a stopped guest's disks to its copies. Nothing else would before the next scheduled run, not even a shutdown.
-   * Never throws.
-   */
+  /** Replicates a stopped guest's disks, which would otherwise wait for the next scheduled run. Never throws. */
   readonly sendLast: (guest: Guest, signal: AbortSignal) => Promise<void>;
   /** See `StoppedGuests`. */
   readonly stopped: {

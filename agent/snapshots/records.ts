@@ -1,4 +1,4 @@
-/** Every host keeps what the GuestSnapshots say, so that their names and definitions outlast the objects. */
+/** Every host stores the GuestSnapshots' metadata, so that names and definitions survive the loss of the objects. */
 import { isDeepStrictEqual } from "node:util";
 import { type GuestSnapshot, type GuestSnapshotStatus, POLICY_LABEL, type SnapshotRestore } from "../../crds/index.ts";
 import type { Host } from "../host/index.ts";
@@ -9,21 +9,21 @@ const SET_NAME = /^quorate-([1-9]\d{0,8})-user-\d{8}T\d{6}Z$/;
 export type Facts = Pick<GuestSnapshotStatus, "creationTime" | "consistency" | "volumes" | "definition">;
 
 export interface SnapshotRecord {
-  /** Of the object. */
+  /** The name of the GuestSnapshot object. */
   readonly name: string;
-  /** On the storages. */
+  /** The snapshot's name on the storages. */
   readonly set: string;
   readonly description?: string;
   readonly policy?: string;
-  /** Absent: it is being taken, or that was interrupted. */
+  /** Absent while the snapshot is being taken, or if that was interrupted. */
   readonly facts?: Facts;
-  /** The answer to the highest request so far. A manifest that is applied again must not restore again. */
+  /** The result of the highest `restoreRequest` so far, so that reapplying a manifest does not restore again. */
   readonly restore?: SnapshotRestore;
-  /** It is to be destroyed on this host. */
+  /** The GuestSnapshot was deleted, and this host must destroy its data. */
   readonly isUnwanted?: true;
 }
 
-/** A damaged record is skipped: its set is still found on the disks. */
+/** A damaged record is skipped, because its snapshot can still be found on the storages. */
 export const RECORD = new StateFile<SnapshotRecord>(
   record({ name: text, set: textThat((set) => SET_NAME.test(set)) }),
   {
@@ -31,7 +31,7 @@ export const RECORD = new StateFile<SnapshotRecord>(
   },
 );
 
-/** The vmid in the name of a GuestSnapshot's set. Undefined for any other name. */
+/** The vmid in a GuestSnapshot's on-disk name. Undefined for any other name. */
 export function vmidOfSet(set: string | undefined): number | undefined {
   const [, vmid] = SET_NAME.exec(set ?? "") ?? [];
   return vmid === undefined ? undefined : Number(vmid);
@@ -41,7 +41,7 @@ export function recordOf({ metadata, spec, status }: GuestSnapshot, set: string,
   const policy = metadata.labels?.[POLICY_LABEL];
   const { creationTime, consistency, volumes, definition } = from ?? {};
   const facts = from && { creationTime, consistency, volumes, definition };
-  // Through JSON, which leaves out what is not known.
+  // The JSON round trip drops undefined fields.
   return JSON.parse(
     JSON.stringify({
       name: metadata.name,
@@ -95,12 +95,12 @@ export class SnapshotRecords {
   }
 }
 
-/** Half a year of hourly snapshots. */
+/** How many deleted snapshots are remembered per guest: half a year of hourly ones. */
 const MAX_DELETED = 4096;
-/** Without the list, replication destroys no snapshot on a copy. */
+/** The names of deleted snapshots. A damaged list counts as empty, so replication leaves them on the copies. */
 const DELETED = new StateFile<readonly string[]>(list(text), { use: undefined });
 
-/** The sets of a guest whose GuestSnapshots were deleted. Replication destroys them on copies that were away then. */
+/** The on-disk names of a guest's deleted GuestSnapshots. Replication destroys them on copies that still have them. */
 export async function deletedSets(host: Host, vmid: number): Promise<readonly string[]> {
   return (await DELETED.read(host, `${PATHS.snapshots}/deleted-${vmid}`)) ?? [];
 }

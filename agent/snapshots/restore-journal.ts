@@ -1,6 +1,6 @@
 /**
- * A restore changes one volume after the other. While its journal is on the host, the disks may be a mixture, which
- * nothing may start or copy.
+ * A restore changes one volume after another. While its journal exists on the host, the disks may be partly restored,
+ * and must be neither started nor copied.
  */
 import { QuorateError } from "../../lib/errors.ts";
 import type { Host } from "../host/index.ts";
@@ -9,21 +9,21 @@ import type { GuestVolume } from "../storage/index.ts";
 
 export interface RestoreJournal {
   readonly vmid: number;
-  /** The name of the set. */
+  /** The on-disk name of the snapshot being restored. */
   readonly set: string;
   readonly volumes: readonly GuestVolume[];
-  /** Names the branches that keep the earlier content. Milliseconds since the epoch. */
+  /** The time in the names of the recovery points that keep the previous content, in Unix milliseconds. */
   readonly keptAt: number;
-  /** The `spec.restoreRequest` that asked for it. */
+  /** The `spec.restoreRequest` that started the restore. */
   readonly request?: number;
   /**
-   * The guest has gone on elsewhere, so the restore is never completed. Disks with the stamp of this run are still the
-   * mixture.
+   * Set if the guest has since run on another node, so the restore will never complete. Disks that record this run
+   * number are still partly restored.
    */
   readonly abandonedInRun?: number;
 }
 
-/** Of a Restore in place. Only a restore that succeeds ends it. */
+/** The journal of an in-place Restore from a backup. It stays until a restore succeeds. */
 interface BackupJournal extends Pick<RestoreJournal, "vmid" | "abandonedInRun"> {
   /** The uid of the Restore. */
   readonly restore: string;

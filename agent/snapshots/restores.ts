@@ -1,7 +1,4 @@
-/**
- * Restores of GuestSnapshots. A request is answered once. A restore that has begun is completed, also by the next
- * agent.
- */
+/** Restores GuestSnapshots. Each request is handled once. A restore that has begun is resumed after a restart. */
 import { GUESTS, type Guest, type GuestSnapshot, isNewestOn, type SnapshotRestore } from "../../crds/index.ts";
 import { classify, QuorateError } from "../../lib/errors.ts";
 import { vmidOf } from "../guests/index.ts";
@@ -12,8 +9,8 @@ import { type AnyJournal, journalFile, type RestoreJournal, readJournal, writeJo
 import { say } from "./snapshot-status.ts";
 
 /**
- * @param objects the guest's, as the API server has them now
- * @throws QuorateError a restore has begun, and is not complete yet
+ * @param objects the guest's GuestSnapshots, freshly read from the API server
+ * @throws QuorateError if a restore has begun and could not be completed yet
  */
 export async function restoreAsAsked(
   parts: SnapshotParts,
@@ -48,7 +45,7 @@ export async function restoreAsAsked(
   const left = await readJournal(host, vmidOf(guest));
   const isAbandoned = left !== undefined && (await abandon(parts, guest, left));
   if (left?.set !== undefined && !isAbandoned) {
-    // A promotion may end the journal while this waits for the lock.
+    // A promotion may remove the journal while this waits for the lock.
     const resume = async () => (await readJournal(host, left.vmid)) && complete(left);
     await whileStopped(left.set, true, resume);
   }
@@ -64,7 +61,7 @@ export async function restoreAsAsked(
       if (restore?.request === request) throw refused("it was interrupted, and abandoned; request it again");
       const isRepair = (await readJournal(host, vmidOf(guest))) !== undefined;
       parts.locks.check(guest.metadata.name, { operation: "Restore", isRepair });
-      // Checked before too, because `whileStopped` makes the copies count as older.
+      // Validate before `whileStopped` too, because that call marks the copies as outdated.
       await journalFor(parts, guest, object);
       const work = async () => complete(await journalFor(parts, guest, object));
       await whileStopped(object.metadata.name, isRepair, work);
@@ -78,7 +75,7 @@ export async function restoreAsAsked(
       await answer(i, await confirm(parts, guest, restore, volumes, signal));
 }
 
-/** The message comes last, when a failover would not undo the restore. */
+/** Replicates the restored disks before reporting the final message, so that a failover cannot undo the restore. */
 async function confirm(
   { client, node, locks, sendLast }: SnapshotParts,
   guest: Guest,
@@ -98,8 +95,8 @@ async function confirm(
 }
 
 /**
- * A guest that has run elsewhere since went on from a copy. The journal stays until replication has replaced the
- * mixture here.
+ * Abandons an unfinished restore if the guest has since run on another node, and returns whether it has. The journal
+ * stays until replication has replaced the partly restored disks.
  */
 async function abandon(parts: SnapshotParts, guest: Guest, left: AnyJournal): Promise<boolean> {
   const { host, node, storages } = parts;
@@ -132,12 +129,12 @@ async function journalFor(parts: SnapshotParts, known: Guest, object: GuestSnaps
     if (state?.replicaOf !== undefined || !isNewestOn(node, guest, ref.volume))
       throw refused(`the guest has not run on ${node} with volume "${ref.volume}" yet; start and stop it once`);
   }
-  // A branch is named after its second, and one of an earlier restore must not be taken for this one's.
+  // Recovery points are named by the second, so wait to avoid the name of an earlier restore's.
   await clock.sleep(1_000);
   return { vmid: vmidOf(guest), set: set.name, volumes, keptAt: clock.wallMs(), request: spec.restoreRequest ?? 0 };
 }
 
-/** Those of the guest's volumes that the snapshot was taken of. */
+/** The guest's volumes that the snapshot includes. */
 export function volumesIn({ status }: GuestSnapshot, volumes: readonly GuestVolume[]): GuestVolume[] {
   return volumes.filter(({ volume }) => status?.volumes?.some(({ name }) => name === volume));
 }

@@ -1,6 +1,6 @@
 /**
- * The sets of users, backups and mirrors. Replication takes them to every copy. It removes them there once the guest's
- * own disks lack them, those of users only if they were deleted.
+ * The snapshots of users, backups and mirrors. Replication sends them to every copy, and removes them there once the
+ * guest's own disks lack them. It removes a user's snapshot only if the GuestSnapshot was deleted.
  */
 import type { Clock } from "../../lib/clock.ts";
 import { classify, QuorateError } from "../../lib/errors.ts";
@@ -27,7 +27,7 @@ export interface ConsistentSetsOptions {
   readonly host: Host;
   readonly clock: Clock;
   readonly storage: (name: string) => StorageDriver | undefined;
-  /** Those of the guest's replication runs. */
+  /** Returns the guest's snapshot mutex, which its replication runs also use. */
   readonly turns: (vmid: number) => {
     take<T>(work: () => Promise<T>): Promise<T>;
     unused(versions: readonly VersionRef[]): VersionRef[];
@@ -38,20 +38,20 @@ export interface ConsistentSet {
   readonly name: string;
   /** Seconds since the epoch. */
   readonly createdAt: number;
-  /** The volumes that have it, with the id of their version. */
+  /** The volumes that have the snapshot, each with its snapshot id. */
   readonly volumes: readonly (GuestVolume & { readonly id: string })[];
 }
 
 export interface TakeOrder extends Pick<SetOrder, "quiesce"> {
   readonly isAtRest?: () => Promise<boolean>;
-  /** Is told the name before anything is made, so that what a crash leaves can be found. */
+  /** Receives the snapshot's name before it is taken, so that leftovers can be found after a crash. */
   readonly named?: (name: string) => Promise<void>;
 }
 
 const TRIES = 3;
 
 export class ConsistentSets {
-  /** How many restores have ended. Each keeps branches. */
+  /** Counts completed restores, each of which creates recovery points. */
   restores = 0;
   readonly #options: ConsistentSetsOptions;
 
@@ -59,7 +59,7 @@ export class ConsistentSets {
     this.#options = options;
   }
 
-  /** Takes a set and holds it. The caller has the guest's own disks, and has claimed them against a move. */
+  /** Takes and holds a snapshot of the guest's own disks. The caller has locked the guest against moves. */
   async take(owner: SetOwner, volumes: readonly GuestVolume[], order: TakeOrder): Promise<ConsistentSet & Taken> {
     const vmid = volumes[0]?.vmid ?? 0;
     for (let attempt = 1; ; attempt++) {
@@ -88,10 +88,10 @@ export class ConsistentSets {
     const name = snapshotName(owner, clock.wallMs(), taken);
     await named?.(name);
     try {
-      // A copy ends with this set if a run is cut after it, and is then ranked by its stamp.
+      // After an interrupted run this may be a copy's newest snapshot, and a failover then ranks it by this stamp.
       const stamp = nextStamp(before, { atRest: (await isAtRest?.()) === true, wallMs: clock.wallMs() });
       const how = await takeSet({ host, owner, name, volumes, inspect, quiesce, stamp });
-      // Replication sends only what is held, so a set that was interrupted stays here.
+      // Replication sends only held snapshots, so an incomplete set never reaches the copies.
       for (const { ref, storage } of volumes) await storage.hold(ref, owner, [name]);
       const set = setsOf(refs, await inspect()).find((each) => each.name === name);
       if (set?.volumes.length !== refs.length) throw new QuorateError("SnapshotGone", `${name} was removed at once`);
@@ -102,16 +102,14 @@ export class ConsistentSets {
     }
   }
 
-  /**
-   * The sets of all owners and jobs that any of these volumes has on this node, be it a copy. The oldest comes first.
-   */
+  /** Lists Quorate's snapshots on any of these volumes or their copies on this node, oldest first. */
   async list(volumes: readonly GuestVolume[]): Promise<ConsistentSet[]> {
     return setsOf(volumes, await this.#inspect(volumes));
   }
 
   /**
-   * Destroys a set on this node. It is no error if it is gone.
-   * @throws QuorateError Locked: it is still needed; ask again later
+   * Destroys a snapshot of these volumes on this node, if it exists.
+   * @throws QuorateError `Locked` if it is still needed; retry later
    */
   release(volumes: readonly GuestVolume[], name: string): Promise<void> {
     return this.#options.turns(volumes[0]?.vmid ?? 0).take(() => this.#release(volumes, name));
@@ -132,7 +130,7 @@ export class ConsistentSets {
     }
     for (const { ref, version } of found) {
       const { replication } = this.#driver(ref);
-      // A run that was interrupted after it has left its hold.
+      // An interrupted replication run may have left a hold on the snapshot.
       for (const { job } of (await replication.holdsOn?.(ref, [name])) ?? [])
         await replication.release(ref, job, [name]);
       const { kept } = await replication.discard(ref, makerOf(ref, name) ?? "", [version]);
@@ -141,10 +139,10 @@ export class ConsistentSets {
   }
 
   /**
-   * Shows the disks of a set, also on a copy. They stay readable until `close`, whatever replication removes, and also
-   * after a restart of the agent.
-   * @param user a DNS label, unique to the caller. Each user has one set of a volume open at most
-   * @returns by the name of each volume, the path of its disk on the host: a file or a block device, to be read only
+   * Opens a snapshot's disks for reading, also on a copy. They stay readable until `close`, whatever replication
+   * removes, and across restarts of the agent.
+   * @param user a DNS label unique to the caller, which can have one snapshot of each volume open
+   * @returns the path of each disk (a file or block device), by volume name
    */
   async open({ name, volumes }: Pick<ConsistentSet, "name"> & { volumes: readonly VolumeRef[] }, user: string) {
     const paths = new Map<string, string>();
@@ -152,15 +150,15 @@ export class ConsistentSets {
     return paths;
   }
 
-  /** It is no error if nothing is open. */
+  /** Closes the snapshots that `user` has open on these volumes, if any. */
   async close(volumes: readonly VolumeRef[], user: string): Promise<void> {
     for (const ref of volumes) await this.#driver(ref).snapshots.close(ref, user);
   }
 
   /**
-   * Gives the guest's own disks the content of a set, and keeps their present content as branches. The guest is
-   * stopped. After a failure or a crash, the journal stays, and this must be called again with it.
-   * @param tell both are called while the journal is there
+   * Restores a stopped guest's disks from a snapshot, and keeps their current content as recovery points. After a
+   * failure or a crash, the journal remains, and this must be called again with it.
+   * @param tell progress callbacks, both called while the journal exists
    */
   async restore(
     journal: RestoreJournal,
@@ -197,7 +195,7 @@ export class ConsistentSets {
   }
 }
 
-/** A vmid may be used again, so the volumes of another Guest object count for nothing. */
+/** Groups the volumes' snapshots by name. Ignores volumes of another Guest uid, because vmids can be reused. */
 function setsOf(volumes: readonly GuestVolume[], states: readonly VolumeState[]): ConsistentSet[] {
   const all = volumes.flatMap((ref, i) => {
     const { guest = ref.guest, versions = [] } = states[i] ?? {};
@@ -212,7 +210,7 @@ function setsOf(volumes: readonly GuestVolume[], states: readonly VolumeState[])
   }));
 }
 
-/** A copy goes on from its newest version. And a first copy that was interrupted may have nothing older. */
+/** Whether replication has no other base: the snapshot is a copy's newest, or the oldest that a target may have. */
 function isOnlyBase(version: Version, { versions, replicaOf }: VolumeState): boolean {
   if (replicaOf !== undefined) return versions.at(-1) === version;
   const older = versions.filter(({ order }) => order < version.order);

@@ -13,7 +13,7 @@ import { writeStatus } from "../runtime/index.ts";
 import type { SnapshotParts } from "./parts.ts";
 import type { ConsistentSet } from "./sets.ts";
 
-/** Changes these fields and conditions, and keeps the others. @returns the object as it is afterwards */
+/** Updates these status fields and conditions, and keeps the others. @returns the updated object */
 export async function say(
   { client, clock, node }: SnapshotParts,
   object: GuestSnapshot,
@@ -26,7 +26,7 @@ export async function say(
   const found = findings.map((finding) => conditionOf(finding, before, generation, rfc3339(clock.wallMs())));
   const conditions = [...new Map([...before, ...found].map((one) => [one.type, one])).values()];
   const status = { ...own, ...fields, observedGeneration: generation, conditions };
-  // A failover may have given the object to a node that lacks the snapshot. It also makes a restore here fail.
+  // Guard against a concurrent failover: the new node may lack the snapshot, and a restore here fails because of it.
   const isReady = found.some((each) => each.type === "Ready" && each.status === "True");
   const mayBeStale = isReady || fields.restore?.state === "Failed";
   const resourceVersion = mayBeStale ? object.metadata.resourceVersion : undefined;
@@ -34,7 +34,7 @@ export async function say(
   return writeStatus({ client, node }, GUEST_SNAPSHOTS, object, status, { current, resourceVersion });
 }
 
-/** A snapshot moves with its volumes. One that has left the guest keeps its last storage. */
+/** Updates the storage of each snapshot volume after a storage move. A removed volume keeps its last storage. */
 export function placedAs(set: ConsistentSet, volumes: readonly SnapshotVolume[]): SnapshotVolume[] {
   return volumes.map(({ name, storageName }) => ({
     name,
@@ -43,8 +43,8 @@ export function placedAs(set: ConsistentSet, volumes: readonly SnapshotVolume[])
 }
 
 /**
- * The targets of the jobs that have the set, and those that lack it. A run sends all sets that are older than its own.
- * @param sets those of this node, the oldest first
+ * Which replication targets have the snapshot, and which lack it. A run sends all snapshots older than its own.
+ * @param sets the snapshots on this node, oldest first
  */
 export function reachOf(
   set: ConsistentSet,
@@ -56,7 +56,7 @@ export function reachOf(
   const known = new Set(sets.map(({ name }) => name));
   const copies = jobs.flatMap(({ status }) => status?.copies ?? []);
   const skipped = copies.flatMap((copy) => (copy.missingSnapshotNames?.includes(set.name) ? copy.nodeName : []));
-  // The newest snapshot of a copy may be gone here. Then only the clock is left.
+  // If a copy's newest snapshot is gone from this node, fall back to comparing times.
   const has = copies
     .filter(({ nodeName }) => !skipped.includes(nodeName))
     .filter(({ snapshotName = "", creationTime }) =>

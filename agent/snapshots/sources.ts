@@ -1,7 +1,4 @@
-/**
- * The first disks of a Guest with `spec.source`. They are made as soon as it has a node, and it starts only when all
- * are there.
- */
+/** Creates the initial disks of a Guest with `spec.source` once it has a node. It cannot start until all exist. */
 import {
   DRILL_LABEL,
   GUEST_MIRRORS,
@@ -26,18 +23,18 @@ import { journalFile, requireNoRestore } from "./restore-journal.ts";
 /** The block size of a zvol, to which its size is rounded up. */
 export const ZVOL_BLOCK_BYTES = 16_384;
 
-/** Keeps all disks of a guest to one backup. */
+/** Ensures that all disks of a guest come from the same backup, even across retries. */
 export interface BackupChoice {
-  /** Used where `spec.source.backup` names no id. */
+  /** The backup that an earlier attempt chose. Used if `spec.source.backup` names no id. */
   readonly id: string | undefined;
-  /** Called before the first disk is made. */
+  /** Stores the chosen backup's id. Called before the first disk is created. */
   readonly record: (id: string) => Promise<unknown>;
 }
 
 export interface GuestSourcesOptions extends Omit<SnapshotParts, "drivers" | "locks" | "sendLast" | "stopped"> {
   readonly guests: Pick<GuestWatch, "holds" | "listed">;
   readonly drivers: Pick<Guests, "kill" | "provision">;
-  /** Makes the volumes that `spec.source.backup` has. */
+  /** Creates the guest's volumes from `spec.source.backup`. */
   readonly fromBackup: (
     guest: Guest,
     signal: AbortSignal,
@@ -46,21 +43,21 @@ export interface GuestSourcesOptions extends Omit<SnapshotParts, "drivers" | "lo
 }
 
 /**
- * On the host, for as long as the Guest object exists. It tells what a crash has left, and that finished disks must
- * never be made again.
+ * The host's record of filling a guest's disks from `spec.source`, kept while the Guest exists. It identifies what a
+ * crash left behind, and prevents finished disks from being created again.
  */
 interface Fill {
-  /** When the data were taken, RFC 3339. */
+  /** The time of the source's data, in RFC 3339. */
   readonly dataTime?: string;
   readonly name: string;
   readonly uid: string;
   readonly volumes: readonly VolumeRef[];
-  /** The names of those that the source has. */
+  /** The names of the volumes that get their data from the source. */
   readonly filled: readonly string[];
-  /** The volumes of the source, which may be open. */
+  /** The source's volumes, whose snapshots may still need closing. */
   readonly from: readonly VolumeRef[];
   readonly isDone: boolean;
-  /** Of a drill: the disks go with the object. */
+  /** The guest is a drill's clone, whose disks are destroyed with the Guest. */
   readonly isTemporary: boolean;
 }
 
@@ -127,7 +124,7 @@ export class GuestSources {
     if (guest === undefined) return fill && this.#forget(fill);
     const isWanted = guest.status?.nodeName === node && lacksDisks(guest);
     if (fill?.isDone === false) await this.#undoUnfinished(fill);
-    // Somebody keeps the clone of a drill.
+    // A user has removed the drill label to keep the clone.
     else if (fill?.isTemporary && guest.metadata.labels?.[DRILL_LABEL] === undefined)
       await this.#keep({ ...fill, isTemporary: false });
     if (!isWanted || guest.status?.vmid === undefined) return;
@@ -144,12 +141,12 @@ export class GuestSources {
   }
 
   /**
-   * With its volumes in its status, it is a stopped guest like any other: its disks count as its newest data, and are
-   * replicated and moved.
+   * Records the filled volumes in the Guest's status. That makes it an ordinary stopped guest, whose disks count as its
+   * newest data and are replicated and moved.
    */
   async #finish(known: Guest, { dataTime, filled }: Fill): Promise<void> {
     const guest = await this.#say(known, { state: "Filled", ...(dataTime !== undefined && { dataTime }) });
-    // It may have been bound to another node meanwhile, which fills its own disks.
+    // The guest may have been bound to another node meanwhile, which fills its own disks.
     if (guest.status?.nodeName !== this.#options.node) return;
     const volumes = volumesOf(guest)
       .filter(({ name }) => filled.includes(name))
@@ -161,7 +158,7 @@ export class GuestSources {
     const { host, namespace, sets, fromBackup } = this.#options;
     const { name, uid = "", labels } = guest.metadata;
     const { volumes } = guestDefinition(guest, namespace);
-    // No record names these disks, so nothing ever undoes them.
+    // Imported disks are left out of the record, so that no cleanup ever destroys them.
     if (guest.spec.source?.importedFrom !== undefined) {
       const filled = await importDisks(guest, this.#options);
       return this.#keep({ name, uid, volumes: [], filled, from: [], isDone: true, isTemporary: false });
@@ -169,7 +166,7 @@ export class GuestSources {
     const missing = await this.#missing(guest, volumes);
     const isTemporary = labels?.[DRILL_LABEL] !== undefined;
     const begun = { name, uid, volumes: isTemporary ? volumes : missing, isDone: false, isTemporary };
-    // A Restore may give it the vmid of a guest that was removed with half a restore.
+    // A Restore may reuse the vmid of a guest that was removed in the middle of a restore.
     await host.removeFile(journalFile(vmidOf(guest)));
     if (guest.spec.source?.backup !== undefined) {
       const fill = await this.#keep({ ...begun, filled: [], from: [] });
@@ -211,9 +208,9 @@ export class GuestSources {
   }
 
   /**
-   * Disks that no record explains may have been used, though a status from a backup does not know it. So they are never
-   * replaced. A lost node may have left complete ones on a shared storage, which fit the rest if the source is fixed.
-   * @returns the volumes that have no disk @throws QuorateError NameTaken
+   * Lists the volumes without a disk. An existing disk is never replaced: it may have been used, even if a restored
+   * status does not show that. One that a lost node completed on shared storage is reused if the source cannot differ.
+   * @throws QuorateError `NameTaken` for any other existing disk
    */
   async #missing({ metadata, spec: { source }, status }: Guest, volumes: readonly VolumeRef[]): Promise<VolumeRef[]> {
     const isFixed =
@@ -268,7 +265,7 @@ export class GuestSources {
     return newest(storages.localVolumes(of), `the copy of Guest "${copyOf}"`);
   }
 
-  /** Its Guest is not in the cache. */
+  /** Cleans up after a Guest that has left the watch cache, once the API server confirms its deletion. */
   async #forget(fill: Fill): Promise<void> {
     const { client, drivers, namespace, guests } = this.#options;
     const guest = await client.get(GUESTS, { namespace, name: fill.name });
@@ -282,7 +279,7 @@ export class GuestSources {
     await (fill.isTemporary || !fill.isDone ? this.#undo(fill, { keepShared: !fill.isTemporary }) : this.#drop(fill));
   }
 
-  /** Volumes on a shared storage are this node's to destroy only while the guest is bound here and has had no disks. */
+  /** Undoes an interrupted fill. Shared volumes are destroyed only if the guest is bound here and never had disks. */
   async #undoUnfinished(fill: Fill): Promise<void> {
     const { client, namespace, node } = this.#options;
     const guest = await client.get(GUESTS, { namespace, name: fill.name });
@@ -290,7 +287,7 @@ export class GuestSources {
     await this.#undo(fill, { keepShared: !isOurs });
   }
 
-  /** Only for disks that no guest has run with, or a drill's. */
+  /** Destroys the disks of a fill. Call it only for disks that no guest has used, or for a drill's. */
   async #undo(fill: Fill, { keepShared }: { keepShared: boolean }): Promise<void> {
     for (const ref of fill.volumes) {
       const storage = this.#storage(ref);
@@ -326,13 +323,13 @@ export class GuestSources {
   }
 }
 
-/** An imported machine may have no volume, and boot from a CD. */
+/** Whether the guest still awaits disks from `spec.source`. An imported machine may have none, and boot from a CD. */
 export function lacksDisks(guest: Guest): boolean {
   const { source, volumes = [] } = guest.spec;
   return source !== undefined && !hadDisks(guest) && (source.importedFrom === undefined || volumes.length > 0);
 }
 
-/** A Directory storage reports the owner of a volume only in its list. */
+/** The uid of the Guest that owns the volume. A Directory storage reports it only in `list`. */
 export async function ownerOf(storage: StorageDriver, ref: VolumeRef): Promise<string | undefined> {
   if (storage.replication !== undefined) return (await storage.inspect([ref]))[0]?.guest;
   return (await storage.list()).find(({ id }) => id.vmid === ref.vmid && id.volume === ref.volume)?.guest;

@@ -40,7 +40,7 @@ export class VolumeTooSmall extends QuorateError {
   }
 }
 
-/** The volume as the guest will have it. */
+/** The volume's definition as it will be once the volume is filled. */
 export function definitionOfVolume(guest: Guest, name: string, namespace: string): VolumeOrder["ref"] {
   const spec = { ...guest.spec, volumes: withoutSources(guest.spec.volumes ?? []) };
   const ref = guestDefinition({ ...guest, spec }, namespace).volumes.find(({ volume }) => volume === name);
@@ -120,7 +120,7 @@ async function findSnapshot(
   );
 }
 
-/** `RecoveryPoints` keeps it while a volume waits for it, and closes it afterwards. */
+/** Opens a recovery point and returns its path. `RecoveryPoints` keeps it until the fill ends, and then closes it. */
 async function openPoint(parts: FillParts, name: string): Promise<string> {
   const { client, namespace, node } = parts;
   const { location } = (await client.get(RECOVERY_POINTS, { namespace, name }))?.spec ?? {};
@@ -135,7 +135,7 @@ async function openPoint(parts: FillParts, name: string): Promise<string> {
 async function copy(parts: FillParts, order: VolumeOrder, image: string): Promise<void> {
   const { guest, ref, source, signal } = order;
   const { isFolder, bytes } = await measure(parts.host, image, signal);
-  // A folder has no quota to go by, and its files may take more space on another storage.
+  // A folder has no nominal size, and may need more space on another storage, so suggest twice its usage.
   const needed = isFolder && bytes > ref.sizeBytes ? 2 * bytes : bytes;
   order.check([{ name: source.volumeName ?? "", sizeBytes: needed }], isFolder);
   signal.throwIfAborted();

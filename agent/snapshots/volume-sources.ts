@@ -1,6 +1,6 @@
 /**
- * Fills the volumes that have a `source`, beside their guest. Until a volume is reported as Filled on the guest's node,
- * `volumesOf` leaves it out. From then on it is a new volume whose disk exists already.
+ * Fills volumes from their `source` in the background. `volumesOf` omits a volume until it is reported as Filled on the
+ * guest's node. After that, it is a new volume whose disk already exists.
  */
 import { isDeepStrictEqual } from "node:util";
 import {
@@ -33,13 +33,13 @@ import { SourcesStatus, type State, statusOf } from "./volume-status.ts";
 
 export type VolumeSourcesOptions = FillParts & Pick<SnapshotParts, "caches" | "clock" | "locks" | "log">;
 
-/** On the host, from before the disk is created until the guest has the volume. No disk is destroyed without one. */
+/** The host's record of a fill, kept until the guest has the volume. Cleanup destroys only disks with a record. */
 interface VolumeFill {
   readonly guest: string;
   readonly uid: string;
   readonly ref: VolumeRef;
   readonly source: VolumeSource;
-  /** The volume of a snapshot, which may be open. */
+  /** The source volume, whose snapshot may still need closing. */
   readonly from?: VolumeRef;
   readonly isDone: boolean;
 }
@@ -54,7 +54,7 @@ const PROGRESS_MS = 3_000;
 
 export class VolumeSources {
   readonly #options: VolumeSourcesOptions;
-  /** By their file. */
+  /** The records of fills, by file path. */
   readonly #fills = new Map<string, VolumeFill>();
 
   constructor(options: VolumeSourcesOptions) {
@@ -92,7 +92,7 @@ export class VolumeSources {
     const cached = caches.guests().find(({ metadata }) => metadata.uid === uid);
     const isHere = (guest?: Guest): guest is Guest =>
       guest?.metadata.uid === uid && guest.status?.nodeName === node && guest.status.vmid !== undefined;
-    // The cache may lack the last report, or a start.
+    // The cache may not show the last status write, or a start of the guest.
     const guest = isHere(cached) ? await client.get(GUESTS, { namespace, name: cached.metadata.name }) : undefined;
     const failures: unknown[] = [];
     const attempt = (work: Promise<void>) => work.catch((error: unknown) => void failures.push(error));
@@ -126,8 +126,8 @@ export class VolumeSources {
   }
 
   /**
-   * A disk that nothing explains may have been used, though a restored status does not know it.
-   * @throws QuorateError NameTaken
+   * Whether the volume already has a completely filled disk.
+   * @throws QuorateError `NameTaken` for a disk of unknown origin, which may hold data that a restored status omits
    */
   async #isFilled(guest: Guest, fill: VolumeFill): Promise<boolean> {
     const storage = storageHere(this.#options, fill.ref.storage);
@@ -150,11 +150,11 @@ export class VolumeSources {
   }
 
   /**
-   * The guest has moved while a job copied the volume for a hot-plug. Nothing has written to it, so any copy is as good
-   * as the source.
+   * Uses this node's copy as the volume's disk, after the guest moved while the volume awaited hot-plug. Nothing has
+   * written to it, so any copy equals the source.
    */
   async #takeOver(guest: Guest, fill: VolumeFill, { versions }: VolumeState): Promise<void> {
-    // A start from copies would replace it if it is of another run than those.
+    // A start from copies would replace this disk if its run number differs from theirs.
     if (!isNewestOn(this.#options.node, guest, fill.ref.volume))
       throw new QuorateError("Locked", "its copy is used once the guest has started on this node");
     using _lock = await this.#lock(fill);
@@ -167,7 +167,7 @@ export class VolumeSources {
     const { caches, clock, locks } = this.#options;
     const { shared } = storageHere(this.#options, fill.ref.storage);
     using lock = await this.#lock(fill, order.signal);
-    // A copy cannot be interrupted. Only a move must wait for it, if the next node would write the same file.
+    // Copying cannot be interrupted, so release the lock early. Only a move on shared storage must wait for the copy.
     lock.signal.addEventListener("abort", () => {
       if (!shared || locks.waiting(fill.guest).some(({ operation }) => operation === "Start")) lock.release();
     });
@@ -208,7 +208,7 @@ export class VolumeSources {
     const { ref, uid } = fill;
     const cached = caches.guest(fill.guest);
     if (fill.isDone && this.#isWanted(fill, cached)) return;
-    // A start may have read the spec while it had the volume.
+    // Lock out a start that read the spec while the volume was still in it.
     using _lock = cached?.status?.nodeName === node ? await this.#lock(fill) : undefined;
     const found = await client.get(GUESTS, { namespace, name: fill.guest });
     const guest = found?.metadata.uid === uid ? found : undefined;
@@ -217,14 +217,14 @@ export class VolumeSources {
     const wasAttached = guest !== undefined && !isNewVolume(guest, ref.volume);
     const isHere = guest?.status?.nodeName === node;
     const isPlainVolume = guest?.spec.volumes?.some(({ name, source }) => name === ref.volume && !source) === true;
-    // A guest that returns before another node has reported would start with this disk.
+    // Keep the disk: a guest that returns before another node reports its own fill would start with it.
     if (fill.isDone && !wasAttached && (isFilledOn === node || this.#isWanted(fill, guest))) return;
     const storage = storageHere(this.#options, ref.storage);
     const [{ versions = [], stamp = undefined, replicaOf = undefined } = {}] = await storage.inspect([ref]);
     const isUntouched = versions.length === 0 && stamp === undefined && replicaOf === undefined;
-    // Another node's fill was attached instead, and its copy needs the name.
+    // Another node's disk was attached instead, and replication needs this name for its copy.
     const isSuperseded = !storage.shared && (isFilledOn ?? node) !== node;
-    // The status names an unused volume before this node has filled it again.
+    // The status may list an unused volume before this node has finished filling it again.
     const isHalfMade = !fill.isDone && guest !== undefined && wasNeverUsed(guest, ref.volume);
     const isKept = fill.isDone && (guest === undefined || (isHere && isPlainVolume));
     const isUnused = wasAttached && !isHalfMade ? isSuperseded : !isKept && (isHere || !storage.shared);
@@ -241,7 +241,7 @@ export class VolumeSources {
     return isSame && wasNeverUsed(guest, ref.volume);
   }
 
-  /** A restore in place downloads into the same folder. */
+  /** Takes the guest's download lock, because an in-place restore downloads into the same folder. */
   #lock({ guest, ref }: VolumeFill, signal?: AbortSignal) {
     return this.#options.locks.acquire(
       guest,

@@ -22,9 +22,9 @@ const NOT_FILLED = {
     "the guest got it without a recorded fill; an agent of an earlier release creates it empty. Upgrade all agents and add a volume with another name, or remove its source to keep it as it is",
 } as const;
 
-/** `status.volumeSources` and the condition VolumesFilled of one guest. Its writes keep their order. */
+/** Writes `status.volumeSources` and the VolumesFilled condition of one guest. Writes are serialized. */
 export class SourcesStatus {
-  /** Those with a source. */
+  /** The guest's volumes that have a `source`. */
   readonly volumes: readonly GuestVolume[];
   readonly #options: Parts;
   #guest: Guest;
