@@ -36,7 +36,7 @@ import {
 import type { Disk } from "./save.ts";
 
 const USER = "backup";
-/** A guest that moves or fails over has its new node before it has run there. */
+/** How long a backup waits for a guest that was moved or failed over to this node to start here. */
 const ARRIVAL_MS = 120_000;
 
 function volumeRefs(guest: Guest): GuestVolume[] {
@@ -44,7 +44,7 @@ function volumeRefs(guest: Guest): GuestVolume[] {
   return backedUpVolumes(guest).map(({ name, storageName }) => ({ ...owner, volume: name, storage: storageName }));
 }
 
-/** @returns the next status */
+/** Takes the snapshot that a Backup will upload. @returns the Backup's next status */
 export async function takeSnapshot(parts: BackupParts, backup: Backup, signal: AbortSignal): Promise<object> {
   const { release } = await lockSettled(parts, backup, signal);
   try {
@@ -66,7 +66,7 @@ export async function takeSnapshot(parts: BackupParts, backup: Backup, signal: A
   }
 }
 
-/** Waits out a move. If the guest leaves, the controller gives the Backup to its new node, which aborts this. */
+/** Locks the guest once any move has ended. If the guest leaves, the Backup is reassigned, which aborts the wait. */
 async function lockSettled(parts: BackupParts, backup: Backup, signal: AbortSignal) {
   const { caches, clock, locks, node } = parts;
   const { guestName } = backup.spec;
@@ -80,7 +80,7 @@ async function lockSettled(parts: BackupParts, backup: Backup, signal: AbortSign
   return locks.acquire(guestName, { operation: "Backup", name: backup.metadata.name, onWait }, signal);
 }
 
-/** @returns the next status */
+/** Uploads a Backup's disks to its store. @returns the Backup's next status */
 export async function upload(parts: BackupParts, backup: Backup, signal: AbortSignal): Promise<object> {
   const { metadata, spec } = backup;
   using lock = await parts.locks.acquire(spec.guestName, { operation: "BackupUpload", name: metadata.name }, signal);
@@ -149,14 +149,14 @@ async function send(parts: BackupParts, backup: Backup, signal: AbortSignal): Pr
   }
 }
 
-/** Until the index is repaired, any backup may reuse a piece that is lost. */
+/** In a damaged store, the time after which backups are safe parents. None is until restic's index is repaired. */
 function trustedSinceMs(store: BackupStore): number | undefined {
   if (!isDamaged(store)) return undefined;
   const { repair, lastVerificationAttemptTime = "" } = store.status ?? {};
   return repair === "Completed" ? Date.parse(lastVerificationAttemptTime) : Number.POSITIVE_INFINITY;
 }
 
-/** For an agent that starts. A volume or a guest may have been removed since its upload was interrupted. */
+/** Closes the snapshots of interrupted uploads at agent startup, including those of removed volumes and guests. */
 export async function closeLeftSnapshots({ caches, storages, log }: BackupParts): Promise<void> {
   for (const { name } of caches.cluster()?.spec.storages ?? [])
     await storages
@@ -165,7 +165,7 @@ export async function closeLeftSnapshots({ caches, storages, log }: BackupParts)
       .catch((err: unknown) => log.warn({ storage: name, err }, "snapshots of interrupted backups may still be open"));
 }
 
-/** Destroys the snapshots of backups that no Backup needs. @throws QuorateError Locked: ask again later */
+/** Destroys the guest's backup snapshots that no Backup needs. @throws QuorateError `Locked`: retry later */
 export async function releaseSnapshots(parts: BackupParts, guest: Guest): Promise<void> {
   const volumes = volumeRefs(guest).filter((volume) => hasSnapshots(parts, [volume]));
   if (volumes.length === 0) return;
@@ -202,8 +202,8 @@ async function disksOfSet(parts: BackupParts, volumes: readonly GuestVolume[], n
 }
 
 /**
- * Without snapshots, only a guest that stays stopped has disks of one moment. A start is never held up: it fails the
- * backup.
+ * The disks of a guest on a storage without snapshots, which are consistent only while it stays stopped. A start is
+ * never delayed; it makes `confirm` fail the backup.
  */
 async function stoppedDisks(parts: BackupParts, backup: Backup, guest: Guest) {
   const volumes = volumeRefs(guest);
@@ -228,7 +228,7 @@ async function stoppedDisks(parts: BackupParts, backup: Backup, guest: Guest) {
   return { disks, confirm };
 }
 
-/** A start and a replacement of disks each begin a new run. */
+/** Whether the guest has neither started nor had its disks replaced in between. Both raise its run number. */
 export function isSameRun(now: Guest, before: Guest): boolean {
   const fingerprintOf = ({ metadata, status }: Guest) => [metadata.uid, status?.startTime, status?.run?.number].join();
   return fingerprintOf(now) === fingerprintOf(before);
@@ -255,7 +255,7 @@ async function guestOf({ client, namespace }: BackupParts, { spec: { guestName: 
   return guest;
 }
 
-/** The Guest comes first. Of its status, only what the machine must find again is kept. */
+/** The manifests to store with a backup, the Guest first. Its status is reduced to the vmid and virtual hardware. */
 function manifestsOf({ caches }: BackupParts, guest: Guest): object {
   const { name } = guest.metadata;
   const plain = (kind: string, { metadata, spec }: KubeObject & { spec: object }, annotations = {}) => ({

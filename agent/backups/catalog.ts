@@ -1,4 +1,4 @@
-/** The Backup objects of a store. The repository decides which backups exist, never the objects. */
+/** Maintains the Backup objects of a store. The repository is the source of truth for which backups exist. */
 import {
   agentManager,
   BACKUPS,
@@ -21,7 +21,7 @@ export async function objectsOf({ client, namespace }: BackupParts, store: Backu
   return (await client.list(BACKUPS, { namespace })).items.filter(({ spec }) => spec.storeName === store.metadata.name);
 }
 
-/** Whether another cluster made it. The backups of older releases name only their namespace. */
+/** Whether another cluster made this backup. Backups of older releases record only their namespace. */
 export function isForeign(parts: BackupParts, { namespace, cluster, guest, uid }: StoredBackup): boolean {
   if (namespace !== parts.namespace) return true;
   const present = parts.caches.guest(guest);
@@ -29,7 +29,7 @@ export function isForeign(parts: BackupParts, { namespace, cluster, guest, uid }
   return cluster !== undefined && cluster !== clusterUidOf(parts);
 }
 
-/** Whether an upload for this object has made it. */
+/** Whether the stored backup was uploaded for this Backup object. */
 export function isResultOf(parts: BackupParts, { metadata, spec, status }: Backup, found: StoredBackup): boolean {
   const isOfItsTime =
     status?.dataTime === undefined
@@ -39,11 +39,11 @@ export function isResultOf(parts: BackupParts, { metadata, spec, status }: Backu
   return found.isComplete && isNamed && isOfItsTime && !isForeign(parts, found);
 }
 
-/** Creates and deletes Backups, so that each complete backup has one. @returns what the repository has */
+/** Creates and deletes Backup objects to match the repository's complete backups. @returns all stored backups */
 export async function syncBackups(parts: BackupParts, store: BackupStore, repository: Repository) {
   const { client, namespace, node } = parts;
   const storeName = store.metadata.name;
-  // Before the listing, so that a backup that ends meanwhile does not count as gone.
+  // List the objects before the repository, so that a backup that completes in between does not seem deleted.
   const before = await objectsOf(parts, store);
   const { stored, hasGaps } = await repository.listing();
   const complete = new Map(stored.filter(({ isComplete }) => isComplete).map((each) => [each.id, each]));
@@ -56,7 +56,7 @@ export async function syncBackups(parts: BackupParts, store: BackupStore, reposi
   for (const found of complete.values()) {
     const { id, guest: guestName, name, policy } = found;
     const namesake = byName.get(name);
-    // Its node was lost between the upload and the report.
+    // The Backup was marked as failed because its node was lost between the upload and the status write.
     const isUnreported =
       namesake?.status?.phase === "Failed" &&
       namesake.spec.storeName === storeName &&
@@ -69,7 +69,7 @@ export async function syncBackups(parts: BackupParts, store: BackupStore, reposi
     const isUnderWay = namesake !== undefined && namesake.spec.id === undefined && !hasEnded(namesake);
     if (isUnderWay) continue;
     const metadata = { namespace, name: namesake === undefined ? name : `${name}-${id.slice(0, 8)}` };
-    // No policy of this namespace applies to the backups of another.
+    // This namespace's policies must not expire another namespace's backups.
     const policyName = policy === undefined || found.namespace !== namespace ? {} : { policyName: policy };
     const spec = { guestName, storeName, id, state: "Kept" as const, ...policyName };
     const object = known ?? (await client.create(BACKUPS, { metadata, spec }, { fieldManager: agentManager(node) }));
@@ -99,7 +99,7 @@ function ownerOf(parts: BackupParts, found: StoredBackup) {
   return { guestUid: found.uid, clusterUid: found.cluster, origin: isForeign(parts, found) ? found.namespace : null };
 }
 
-/** An older release may have written the object, and a Cluster may take over the identity of another. */
+/** Corrects the owner in a Backup's status: older releases omit it, and a Cluster can assume another's identity. */
 async function updateOwner(parts: BackupParts, object: Backup, found: StoredBackup): Promise<void> {
   const owner = ownerOf(parts, found);
   const { guestUid, clusterUid, origin = null } = object.status ?? {};
@@ -109,7 +109,7 @@ async function updateOwner(parts: BackupParts, object: Backup, found: StoredBack
   await patchStatus(parts, BACKUPS, object, owner);
 }
 
-/** Restores take no lock, and a backup has none between its batches. */
+/** Whether a backup or restore uses the store. Restores hold no restic lock, nor do backups between batches. */
 export async function isInUse({ client, namespace }: BackupParts, store: BackupStore, objects: readonly Backup[]) {
   const [restores, guests] = await Promise.all([
     client.list(RESTORES, { namespace }),

@@ -23,7 +23,7 @@ import { reportDamage } from "./verification.ts";
 
 const PRUNE_MS = 86_400_000;
 
-/** Needs the repository for itself. While it is in use, this is left for the next request. */
+/** Applies retention and prunes. That needs exclusive access, so it is postponed while the store is in use. */
 export async function cleanUp(
   parts: BackupParts,
   store: BackupStore,
@@ -43,7 +43,7 @@ export async function cleanUp(
   const isPruneDue = !isPaused && (isDayOver || hasDiscards);
   if (!isDayOver && findCondition(store, "Pruned")?.reason === "RemovalRefused") return;
   if ((ids.length === 0 && !isPruneDue) || (await isInUse(parts, store, objects))) return;
-  // The newer backups may share a piece that was lost since the last verification.
+  // Check before removing old backups: all newer ones may share data that was lost since the last verification.
   const damage = isPaused ? undefined : await repository.check("none");
   if (damage !== undefined) return reportDamage(parts, store, damage);
   try {
@@ -86,8 +86,8 @@ async function unwantedIds(
 }
 
 /**
- * Restic reports success when the server refuses, so only a new listing shows what is gone.
- * @returns how many remain
+ * Removes backups, and verifies that by listing them, because restic reports success even if the server refuses.
+ * @returns how many of them remain
  */
 async function forget(parts: BackupParts, store: BackupStore, repository: Repository, ids: readonly string[]) {
   await repository.forget(ids);

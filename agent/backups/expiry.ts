@@ -3,21 +3,18 @@ import { type Backup, type BackupPolicy, hasEnded, retained } from "../../crds/i
 import type { ObjectMeta } from "../../kube/index.ts";
 import { FILES_FORMAT, FORMAT, type StoredBackup } from "./format.ts";
 
-/** A cluster of an older release with this namespace may be in the middle of a backup. */
+/** When an incomplete backup counts as abandoned. Until then, a cluster of an older release may still be writing it. */
 const ABANDONED_MS = 7 * 86_400_000;
 const CLOCK_SLACK_MS = 300_000;
 
 export interface StoreContent {
-  /** All of these are of one cluster and one store. */
+  /** The backups of one cluster in one store. */
   readonly stored: readonly StoredBackup[];
   readonly objects: readonly Backup[];
   readonly policies: readonly BackupPolicy[];
-  /**
-   * The uids of the present Guests. The backups of an earlier guest, or of another cluster's, may be the last of its
-   * data.
-   */
+  /** The uids of existing Guests. Other guests' backups never expire, as they may be all that is left of them. */
   readonly guests: ReadonlySet<string | undefined>;
-  /** In a store that may be damaged, nobody knows which backup is the last good one. Only discards apply. */
+  /** Suspends retention, because the last good backup of a damaged store is unknown. Discards still apply. */
   readonly isPaused: boolean;
   readonly wallMs: number;
 }
@@ -27,7 +24,7 @@ export function expired({ stored, objects, policies, guests, isPaused, wallMs }:
   const ended = new Set(objects.filter(hasEnded).map(({ metadata }) => metadata.name));
   const known = stored.filter(({ format }) => format === FORMAT || format === FILES_FORMAT);
   const untouched = known.filter(({ isRewritten }) => !isRewritten);
-  // One from a clock that was ahead would push out all that follow it.
+  // Ignore backups dated in the future, which would displace all later ones from the retention.
   const good = untouched.filter(
     ({ id, isComplete, timeMs }) => isComplete && !discarded.has(id) && timeMs < wallMs + CLOCK_SLACK_MS,
   );
@@ -41,13 +38,13 @@ export function expired({ stored, objects, policies, guests, isPaused, wallMs }:
   const isLeftOver = ({ isComplete, name, timeMs }: StoredBackup) =>
     !isComplete && (ended.has(name) || wallMs - timeMs > ABANDONED_MS);
   const unwanted = known.filter(({ id }) => discarded.has(id));
-  // The batches of a damaged backup would keep the store damaged after it is discarded.
+  // Remove intermediate snapshots along with a discarded backup, or they would keep the store damaged.
   return [...old, ...unwanted, ...(isPaused && unwanted.length === 0 ? [] : untouched.filter(isLeftOver))];
 }
 
 /**
- * Of the snapshots with this cluster's identity, those that it may expire. It inherits what was there before it, unless
- * another Cluster with that identity has written since. Then each expires only its own.
+ * Selects the snapshots with this cluster's identity that it may expire. That includes its predecessor's, unless
+ * another Cluster with the same identity has written since this one was created. Then each expires only its own.
  */
 export function expirable<T extends Pick<StoredBackup, "instance" | "timeMs">>(
   stored: readonly T[],

@@ -16,18 +16,18 @@ import { expiredExports } from "./exports.ts";
 import { type BackupParts, clusterUidOf, STATE, setCondition } from "./parts.ts";
 import type { Repository } from "./restic-repository.ts";
 
-/** A failure is reported in the condition Exported, and must not hold up the cleanup of a full store. */
+/** Saves an export after a policy's run. A failure only sets the Exported condition, so that cleanup still runs. */
 export async function exportIfDue(parts: BackupParts, store: BackupStore, repository: Repository): Promise<void> {
   const { client, namespace, caches, clock } = parts;
   const cluster = clusterUidOf(parts);
   const runs = (await policiesOf(parts, store)).flatMap(({ status }) => status?.lastScheduleTime ?? []);
   const lastRun = runs.toSorted().at(-1);
-  // Before the adoption, the objects may be only a part of the cluster.
+  // Until the host is adopted, the objects may describe only part of the cluster.
   if (cluster === undefined || !caches.continues()) return;
   if (lastRun === undefined || lastRun === store.status?.exportedScheduleTime) return;
   try {
     const objects = await exportObjects(async (type) => (await client.list(type, { namespace })).items);
-    // Asked after the lists: Kubernetes marks a namespace before it deletes anything in it.
+    // Check after listing: Kubernetes marks a namespace as terminating before it deletes anything in it.
     if (!objects.some(({ kind }) => kind === "Cluster") || (await isTerminating(parts, store))) return;
     const label = { namespace, cluster, instance: caches.cluster()?.metadata.uid, timeMs: clock.wallMs() };
     const folder = `${STATE}/staging/export.${store.metadata.name}`;
@@ -42,7 +42,7 @@ export async function exportIfDue(parts: BackupParts, store: BackupStore, reposi
   }
 }
 
-/** Call it only where backups may be removed too. */
+/** Applies retention to exports. Call it only when removing backups is allowed too. */
 export async function forgetOldExports(parts: BackupParts, store: BackupStore, repository: Repository): Promise<void> {
   if (store.status?.exportedScheduleTime === undefined) return;
   const ours = (await repository.exports(parts.namespace)).filter(({ cluster }) => cluster === clusterUidOf(parts));
@@ -51,7 +51,7 @@ export async function forgetOldExports(parts: BackupParts, store: BackupStore, r
   await repository.forget(expired.map(({ id }) => id));
 }
 
-/** Agents may not read their namespace. One that is being deleted refuses new objects, before any policy is asked. */
+/** Whether the namespace is being deleted. Agents cannot read it, but a dry-run create fails with a specific error. */
 async function isTerminating({ client, namespace }: BackupParts, store: BackupStore): Promise<boolean> {
   const spec = { guestName: "probe", storeName: store.metadata.name, state: "Kept" as const };
   try {

@@ -6,7 +6,7 @@ import { type BackupPolicy, retained } from "../../crds/index.ts";
 import type { ResticSnapshot } from "./format.ts";
 import type { Restic } from "./restic.ts";
 
-/** Not `quorate`, by which all releases list the backups of guests. */
+/** The restic tag of exports. It differs from `quorate`, by which all releases list guests' backups. */
 const TAG = "quorate-export";
 const FORMAT = "format=1";
 export const EXPORT_FILE = "export.yaml";
@@ -15,16 +15,16 @@ const CLOCK_SLACK_MS = 300_000;
 export interface StoredExport {
   readonly id: string;
   readonly timeMs: number;
-  /** The `stableUid` of its Cluster. */
+  /** The `stableUid` of the exported Cluster. */
   readonly cluster: string;
-  /** See `Label`. */
+  /** The Cluster's `metadata.uid`, which distinguishes clusters that were applied from the same export. */
   readonly instance?: string | undefined;
 }
 
 export interface ExportOrder extends Omit<StoredExport, "id"> {
   readonly namespace: string;
   readonly text: string;
-  /** A folder of the host for this run alone. */
+  /** A staging folder on the host, used by this export only. */
   readonly folder: string;
 }
 
@@ -56,7 +56,7 @@ export async function listExports(restic: Restic, namespace: string): Promise<St
     .sort((a, b) => a.timeMs - b.timeMs);
 }
 
-/** The exports of one cluster that the retention of none of the store's policies keeps. Pure. */
+/** The exports of one cluster that no policy's retention keeps. The newest always stays. Pure. */
 export function expiredExports(
   stored: readonly StoredExport[],
   cluster: string | undefined,
@@ -64,7 +64,7 @@ export function expiredExports(
   wallMs: number,
 ): StoredExport[] {
   if (policies.length === 0) return [];
-  // One from a clock that was ahead would push out all that follow it.
+  // Ignore exports dated in the future, which would displace all later ones from the retention.
   const own = stored.filter((each) => each.cluster === cluster && each.timeMs < wallMs + CLOCK_SLACK_MS);
   const kept = policies.map(({ spec: { retention, timeZone } }) =>
     retention === undefined ? new Set(own) : retained(own, ({ timeMs }) => timeMs, retention, timeZone),

@@ -1,7 +1,4 @@
-/**
- * Backs up the file systems of a container, and gets them back. Restic sees their files, so one can be fetched without
- * the rest.
- */
+/** Backs up and restores a container's file systems file by file, so that restic can fetch single files. */
 import { QuorateError } from "../../lib/errors.ts";
 import type { Host } from "../host/index.ts";
 import {
@@ -17,19 +14,16 @@ import type { Restic } from "./restic.ts";
 import { findParent, type Saved, type SaveOrder, snapshot, writeFiles } from "./save.ts";
 
 export interface FilesOrder extends Omit<SaveOrder, "disks" | "memory"> {
-  /** `path` is the top folder of a snapshot. */
+  /** `path` is the root folder of the file system's snapshot. */
   readonly fileSystems: readonly { readonly name: string; readonly path: string; readonly sizeBytes: number }[];
   readonly isPrivileged: boolean;
 }
 
 const TIMEOUT_MS = 3_600_000;
-/** What it takes to give files their owners, modes, capabilities and `security.*` attributes, and to make devices. */
+/** The capabilities needed to restore owners, modes, file capabilities, `security.*` attributes and device nodes. */
 const TO_RESTORE = ["chown", "dac_override", "fowner", "fsetid", "setfcap", "sys_admin", "mknod"];
 
-/**
- * A privileged container has `trusted.*` attributes, such as those of overlayfs. Without this capability, the kernel
- * hides them.
- */
+/** The capabilities needed to read a privileged container's `trusted.*` attributes, such as overlayfs's. */
 function forTrusted(isPrivileged: boolean): string[] {
   return isPrivileged ? ["sys_admin"] : [];
 }
@@ -71,7 +65,7 @@ export async function saveFiles(restic: Restic, order: FilesOrder): Promise<Save
   }
 }
 
-/** A file with several names counts once for each, and its room once in all. */
+/** Counts regular files and their disk usage. Each hard link counts as a file, but its space counts only once. */
 async function measure(host: Host, folder: string, signal: AbortSignal) {
   const options = { timeoutMs: TIMEOUT_MS, maxOutput: 2 ** 28, signal };
   const { stdout } = await host.run("find", [folder, "-type", "f", "-printf", "%b %n\\n"], options);
@@ -83,12 +77,12 @@ async function measure(host: Host, folder: string, signal: AbortSignal) {
   return { files, usedBytes: Math.round(bytes) };
 }
 
-/** Where `loadFiles` puts the top of a file system. */
+/** The folder into which `loadFiles` restores a file system. */
 export function loadedFolder(scratch: string, name: string): string {
   return `${scratch}/${FILES_FOLDER}/${name}`;
 }
 
-/** @param scratch only root may enter it: the files may be devices or setuid programs */
+/** Downloads one file system. `scratch` must be accessible only to root, as it may get devices and setuid files. */
 export async function loadFiles(
   restic: Restic,
   id: string,
@@ -100,7 +94,7 @@ export async function loadFiles(
   }: FileSystemIndex & { readonly scratch: string; readonly isPrivileged: boolean },
   onDone: (bytes: number) => void,
 ): Promise<void> {
-  // From the folder above, so that the top gets its owner and ACLs too.
+  // Restore from the parent folder, so that the file system's root gets its owner and ACLs too.
   const what = [`${id}:/${FILES_FOLDER}`, `--include=/${name}`, `--target=${scratch}/${FILES_FOLDER}`];
   const attributes = isPrivileged ? [] : ["--exclude-xattr=trusted.*"];
   await restic.run(["restore", "--json", "--no-lock", "--sparse", ...attributes, ...what], {
@@ -108,7 +102,7 @@ export async function loadFiles(
     onMessage: ({ bytes_restored = 0 }) => onDone(bytes_restored),
   });
   const [{ host }, folder] = [restic, loadedFolder(scratch, name)];
-  // A link would lead whoever copies the folder to files of the host.
+  // Reject a symlink: copying the folder would follow it to the host's files.
   const isFolder = (await host.folders.linkTarget(folder)) === undefined && (await host.folders.isThere(`${folder}/.`));
   if (isFolder && (await measure(host, folder, restic.signal)).files === files) return;
   throw new QuorateError(

@@ -1,25 +1,25 @@
 /**
- * How a backup lies in a restic repository. Every later release must read this; docs/reference/backup-format.md
- * describes it. Pure.
+ * The layout of a backup in a restic repository. Every later release must be able to read it; see
+ * docs/reference/backup-format.md. Pure.
  */
 import { QuorateError } from "../../lib/errors.ts";
 
-/** Of a guest with disks. */
+/** The format number of a machine's backup, which stores each disk as fixed-size files called pieces. */
 export const FORMAT = 1;
-/** Of a guest with file systems. A release that knows only disks must leave it alone. */
+/** The format number of a container's backup. It differs so that releases that know only disks leave it alone. */
 export const FILES_FORMAT = 2;
 export const FILES_FOLDER = "files";
 export const INDEX_FILE = "backup.json";
 export const MANIFESTS_FILE = "manifests.json";
 const NAME = /^[a-z0-9][-a-z0-9]{0,62}$/;
 const MIB = 1024 * 1024;
-/** Each piece of a disk costs an inode and some 50 µs in every run. */
+/** The limit on pieces per disk. Each costs an inode and about 50 µs in every backup. */
 const MOST_PIECES = 262_144;
 
 /** The content of `backup.json`. */
 export interface BackupIndex {
   readonly format: number;
-  /** The time of the files that this run wrote, in seconds. It is higher than that of every file of its parent. */
+  /** The mtime, in seconds, of the pieces that this backup wrote. It exceeds that of every piece in its parent. */
   readonly generation: number;
   readonly volumes: readonly VolumeIndex[];
   /** Only in `FILES_FORMAT`, which has no `volumes`. */
@@ -28,10 +28,10 @@ export interface BackupIndex {
 
 export interface FileSystemIndex {
   readonly name: string;
-  /** Its quota. */
+  /** The file system's quota. */
   readonly sizeBytes: number;
   readonly usedBytes: number;
-  /** How many names of regular files it has. */
+  /** The number of regular files, counting each hard link. */
   readonly files: number;
 }
 
@@ -39,15 +39,15 @@ export interface VolumeIndex {
   readonly name: string;
   readonly sizeBytes: number;
   readonly pieceBytes: number;
-  /** The id of the storage's snapshot that it was read from. */
+  /** The id of the storage snapshot from which the volume was read. */
   readonly version?: string | undefined;
-  /** All pieces in their order, as runs. Generation 0: only zeros, and no file. */
+  /** The generation of each piece, run-length encoded. Generation 0 means that the piece is zeros and has no file. */
   readonly pieces: readonly (readonly [count: number, generation: number])[];
 }
 
 export type Shape = Pick<VolumeIndex, "name" | "sizeBytes" | "pieceBytes">;
 
-/** What a backup says of itself in the listing of a repository. */
+/** The metadata that identifies a backup in restic's snapshot list. */
 export interface Label {
   readonly namespace: string;
   /** The `stableUid` of the Cluster. Older releases did not record it. */
@@ -55,9 +55,9 @@ export interface Label {
   /** The uid of the Cluster object. Clusters that were applied from one export differ only in this. */
   readonly instance?: string | undefined;
   readonly guest: string;
-  /** The `stableUid` of the Guest. A guest that is made again under its name is another one. */
+  /** The `stableUid` of the Guest, which distinguishes it from a later guest of the same name. */
   readonly uid: string;
-  /** Of the Backup object. */
+  /** The name of the Backup object. */
   readonly name: string;
   readonly policy?: string | undefined;
   readonly timeMs: number;
@@ -67,7 +67,7 @@ export interface StoredBackup extends Label {
   readonly id: string;
   readonly format: number;
   readonly isComplete: boolean;
-  /** By `restic repair`, `copy` or `tag`. A repair drops what is damaged, and keeps the tags and the summary. */
+  /** Rewritten by `restic repair`, `copy` or `tag`. A repair drops damaged data, but keeps the tags and summary. */
   readonly isRewritten: boolean;
   readonly diskBytes: number;
   readonly addedBytes: number;
@@ -103,7 +103,7 @@ export function shapeOf(name: string, sizeBytes: number): Shape {
   return { name, sizeBytes, pieceBytes };
 }
 
-/** A piece is named after its offset in MiB. */
+/** The file name and byte range of one piece of a disk. The file is named after its offset in MiB. */
 export function pieceAt({ name, sizeBytes, pieceBytes }: Shape, index: number) {
   const offset = index * pieceBytes;
   const folder = String(Math.floor(index / 1024)).padStart(3, "0");
@@ -164,7 +164,7 @@ function isSoundFileSystem({ name, sizeBytes, usedBytes, files }: FileSystemInde
   return typeof name === "string" && NAME.test(name) && [sizeBytes, usedBytes, files].every(Number.isSafeInteger);
 }
 
-/** Restic groups snapshots by host, so it has the namespace too. Neither name has a dot. */
+/** The restic host name of a guest's backups, by which restic groups snapshots. Neither part contains a dot. */
 export function hostOf({ guest, namespace }: Pick<Label, "guest" | "namespace">): string {
   return `${guest}.${namespace}`;
 }
@@ -185,17 +185,17 @@ export function tagsOf(label: Label, counts: Counts | { files: number }, diskByt
   return ["quorate", isLast ? "complete" : "partial", ...Object.entries(values).map((pair) => pair.join("="))];
 }
 
-/** A placeholder that restic has read, or has left out, shows in the counts. */
+/** Whether restic read and reused the planned numbers of files. This detects a placeholder that it read or skipped. */
 export function isAsPlanned({ read, reused }: Counts, summary: Summary = {}): boolean {
   return (summary.files_new ?? 0) + (summary.files_changed ?? 0) === read && (summary.files_unmodified ?? 0) === reused;
 }
 
-/** Restic goes on after a file that it cannot read, and stores a snapshot without it. */
+/** Whether restic stored every file. It skips unreadable files and still creates the snapshot. */
 export function hasAllFiles(files: number, summary: Summary = {}): boolean {
   return (summary.files_new ?? 0) + (summary.files_changed ?? 0) + (summary.files_unmodified ?? 0) === files;
 }
 
-/** Undefined for a snapshot that Quorate did not make. */
+/** Parses a restic snapshot's tags. Undefined for a snapshot that Quorate did not create. */
 export function backupOf(snapshot: ResticSnapshot): StoredBackup | undefined {
   const { id, time, hostname = "", tags = [], summary, original } = snapshot;
   const value = (key: string) => tags.find((tag) => tag.startsWith(`${key}=`))?.slice(key.length + 1);

@@ -12,22 +12,22 @@ export interface OpenBackup extends StoredBackup {
 export interface Target {
   readonly name: string;
   /**
-   * A file or device that is large enough, and has only zeros or pieces of this same backup. Of a file system: its
-   * `loadedFolder`.
+   * For a disk, a large enough file or device that contains only zeros or data of this same backup. For a file system,
+   * its `loadedFolder`.
    */
   readonly path: string;
-  /** A folder with room for the volume's data. */
+  /** A temporary folder with enough free space for the volume's data. */
   readonly scratch: string;
-  /** It is the file system of a privileged container. */
+  /** Whether the volume is a file system of a privileged container. */
   readonly isPrivileged?: boolean;
 }
 
 export interface WantedBackup {
-  /** Without it, the newest backup of that guest and namespace. */
+  /** The backup's id, or a prefix of it. Defaults to the guest's newest backup. */
   readonly id?: string | undefined;
   readonly guest: string;
   readonly namespace: string;
-  /** Narrows those of the guest. */
+  /** Filters the guest's backups when no id is given. */
   readonly accepts?: (backup: StoredBackup) => boolean;
 }
 
@@ -45,7 +45,7 @@ export async function openBackup(restic: Restic, wanted: WantedBackup): Promise<
   );
 }
 
-/** Writes volumes of a backup. It takes no lock, so that it works on a store that is full or read-only. */
+/** Downloads volumes of a backup. It takes no restic lock, so that it works on a full or read-only store. */
 export async function load(
   restic: Restic,
   { id, index }: OpenBackup,

@@ -1,7 +1,4 @@
-/**
- * Whose a lock of restic is. Restic knows a lock's host by name, and two clusters on one repository may both have an
- * n1.
- */
+/** Identifies the owners of restic locks. Restic records only a host name, which two clusters may have in common. */
 import { createHash } from "node:crypto";
 import type { Restic } from "./restic.ts";
 
@@ -12,7 +9,7 @@ export interface Boot {
   readonly bootId: string;
 }
 
-/** The host name that restic gets. With the boot in it, restic never takes a later process for the holder of a lock. */
+/** The host name for restic's locks. It includes the boot id, so that a reused pid never passes for the holder. */
 export function holderOf(boot: Boot): string {
   return prefixOf(boot.cluster, boot.node) + short(boot.bootId);
 }
@@ -26,14 +23,14 @@ function short(text: string): string {
 }
 
 /**
- * Removes the exclusive lock of an earlier boot of this node, or of a node that was fenced. Restic would respect it for
- * 30 minutes. Only the store's node calls this. It alone takes exclusive locks, and beside one there is no other lock.
- * @param fences when nodes were last fenced, in milliseconds since the epoch
+ * Removes an exclusive lock left by an earlier boot of this node or by a fenced node, which restic would honour for 30
+ * minutes. Only the node that maintains the store calls this and takes exclusive locks, and no other lock can coexist.
+ * @param fences when each node was last fenced, in Unix milliseconds
  */
 export async function removeDeadLock(restic: Restic, self: Boot, fences: ReadonlyMap<string, number>): Promise<void> {
   const [id, ...others] = (await restic.run(["list", "locks", "--no-lock"])).match(/[0-9a-f]{64}/g) ?? [];
   if (id === undefined || others.length > 0) return;
-  // It may have ended meanwhile.
+  // The lock may have been released meanwhile.
   const text = await restic.run(["cat", "lock", id, "--no-lock"]).catch(() => "{}");
   const lock: { exclusive?: boolean; hostname?: string; time?: string } = JSON.parse(text);
   const isOf = (node: string) => lock.hostname?.startsWith(prefixOf(self.cluster, node));

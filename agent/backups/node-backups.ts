@@ -1,4 +1,6 @@
-/** Does what BackupStores, Backups and Restores ask of this node. Without a store, it costs one watch. */
+/**
+ * Reconciles the BackupStores, Backups and Restores assigned to this node. Until a store exists, only one watch runs.
+ */
 import {
   BACKUP_IN_USE_LABEL,
   BACKUP_STORES,
@@ -35,12 +37,12 @@ import { serveStore } from "./store-work.ts";
 interface Task {
   /** The work is repeated when this changes, after the current attempt. */
   readonly fingerprint: string;
-  /** Is repeated after a failure. */
+  /** Retried with backoff after a failure. */
   readonly work: (signal: AbortSignal) => Promise<void>;
 }
 
 const BACKOFF = { baseMs: 2_000, maxMs: 300_000 };
-/** Failures that need no person. Half an hour of tries outlasts the lock of a dead restic. */
+/** Transient failures, which are retried. The half hour of retries outlasts the lock of a killed restic. */
 const PASSING = new Set([
   "CommandAborted",
   "Locked",
@@ -52,7 +54,7 @@ const PASSING = new Set([
 const TRIES = 13;
 
 export class NodeBackups {
-  /** How many restores in place have ended. Each may have kept branches. */
+  /** Counts finished in-place restores, each of which may have created recovery points. */
   restores = 0;
   readonly #parts: BackupParts;
   readonly #stores: WatchCache<BackupStore>;
@@ -100,7 +102,7 @@ export class NodeBackups {
     return fillVolumeFromBackup(this.#parts, order);
   }
 
-  /** Removes what a killed agent has left, and begins to watch. */
+  /** Cleans up after a killed agent, and starts watching Backups and Restores. Runs once. */
   #prepare(): Promise<void> {
     const { host, log } = this.#parts;
     const clean = async () => {
@@ -137,14 +139,14 @@ export class NodeBackups {
       const phase = backup.status?.phase;
       if (phase === "Snapshotting") return [this.#step(BACKUPS, backup, (signal) => this.#snapshot(backup, signal))];
       if (phase !== "Running") return [];
-      // One upload at a time bounds the staging room and the load of the host.
+      // One upload at a time limits the staging space and the load on the host.
       return [
         this.#step(BACKUPS, backup, (signal) => this.#turns.run("upload", () => upload(this.#parts, backup, signal))),
       ];
     });
   }
 
-  /** The Backup may have ended meanwhile, and the release of its snapshot may have come before the snapshot. */
+  /** Takes the snapshot, then queues a cleanup: if the Backup ended meanwhile, its own cleanup ran too early. */
   #snapshot(backup: Backup, signal: AbortSignal): Promise<object> {
     return takeSnapshot(this.#parts, backup, signal).finally(() => {
       const guest = this.#parts.caches.guest(backup.spec.guestName);
@@ -175,8 +177,8 @@ export class NodeBackups {
   }
 
   /**
-   * Each report of progress is an event, and the cluster may have thousands of guests. Their list is the same object
-   * until one changes.
+   * The guests bound to this node. Cached until a Guest changes, because every progress report triggers a call, and the
+   * cluster may have thousands of guests.
    */
   #guestsHere(): readonly Guest[] {
     const { caches, node } = this.#parts;
@@ -186,11 +188,11 @@ export class NodeBackups {
     return this.#here.guests;
   }
 
-  /** A step ends with one write of the status. If only that write fails, the work is not done again. */
+  /** The task for one phase, which ends with a status write. If only that write fails, the work is not repeated. */
   #step(type: ResourceType, object: Backup | Restore, work: (signal: AbortSignal) => Promise<object>): [string, Task] {
     const parts = this.#parts;
     const write = async (status: object) => {
-      // The controllers may have failed it while this node was cut off, and the guest may have failed over.
+      // The controllers may have failed the object while this node was cut off, and the guest may have failed over.
       const now = (await parts.client.get(type, object.metadata)) as Backup | Restore | undefined;
       const isOurs = now?.metadata.uid === object.metadata.uid && now?.status?.nodeName === parts.node;
       if (isOurs && now.status?.phase !== "Failed") await patchStatus(parts, type, object, status, now.metadata);

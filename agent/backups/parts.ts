@@ -64,7 +64,7 @@ export async function withStore<T>(
   return withRepository(access, (repository) => work(repository, store));
 }
 
-/** Restic is in the host's copy of the release, which a new agent installs together with the keeper. */
+/** Waits until the release, which includes restic, is on the host. A new agent installs it with the keeper. */
 async function awaitRelease({ clock, host, node, restic }: BackupParts, signal: AbortSignal): Promise<void> {
   const untilMs = clock.elapsedMs() + INSTALL_MS;
   while (!(await host.folders.isThere(dirname(dirname(restic))))) {
@@ -77,7 +77,7 @@ async function awaitRelease({ clock, host, node, restic }: BackupParts, signal: 
   }
 }
 
-/** Another repository may appear at the same location, such as one below a mount point. */
+/** Throws if the store's location has another repository, such as one under an unmounted mount point. */
 export async function requireSameRepository(store: BackupStore, repository: Repository): Promise<void> {
   if ((await repository.id()) === repositoryIdOf(store)) return;
   const remedy = `bring the first one back. To use this one, recreate the BackupStore without the annotation ${REPOSITORY_ID_ANNOTATION}`;
@@ -96,7 +96,7 @@ export async function bootOf({ caches, node, host }: BackupParts): Promise<Boot>
   return { cluster: caches.cluster()?.metadata.uid ?? "", node, bootId: await host.bootId() };
 }
 
-/** Each condition has its own manager, so that one write leaves the others. */
+/** Sets a BackupStore condition. Each type has its own field manager, so that a write keeps the others. */
 export async function setCondition(parts: BackupParts, store: BackupStore, finding: Finding): Promise<void> {
   const conditions = [
     conditionOf(finding, store.status?.conditions, store.metadata.generation, rfc3339(parts.clock.wallMs())),
@@ -113,7 +113,7 @@ export function phaseOf(
   return inPhase(object, phase, why, rfc3339(parts.clock.wallMs()));
 }
 
-/** Writes the progress with rate and remaining time, at a low rate. A write that fails is left out. */
+/** Returns a throttled callback that writes progress, rate and ETA to the status. Failed writes are ignored. */
 export function progressOf(parts: BackupParts, type: ResourceType, object: KubeObject) {
   const begunMs = parts.clock.elapsedMs();
   let toldMs = begunMs;

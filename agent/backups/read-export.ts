@@ -13,14 +13,14 @@ const USAGE = `usage: quorate read-export
 
 Prints an export from a BackupStore. "kubectl quorate export --from-store" runs this in the pod of an agent, and passes the store on standard input.
 `;
-/** Less than the plugin waits. */
+/** Shorter than the kubectl plugin's timeout for this command. */
 const TIMEOUT_MS = 100_000;
 
 export interface ExportRequest {
   readonly store: Pick<BackupStore, "metadata" | "spec">;
-  /** The data of its Secret, in base64. */
+  /** The data of the store's Secret, in base64. */
   readonly secret: Readonly<Record<string, string>>;
-  /** Only an export from before this time counts. */
+  /** Selects the newest export from before this time. */
   readonly beforeMs?: number | undefined;
 }
 
@@ -32,7 +32,7 @@ export async function main(args: string[]): Promise<void> {
     return;
   }
   const host = podHost();
-  // A host has its own copy of this release only once it has joined a cluster.
+  // Use a temporary copy of restic: the release is installed on a host only after it has joined a cluster.
   const folder = `${STATE}/restic-${randomUUID()}`;
   try {
     const request = JSON.parse(await text(process.stdin)) as ExportRequest;

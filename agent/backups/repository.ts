@@ -1,7 +1,4 @@
-/**
- * Opens the repository of a BackupStore for one piece of work. Credentials go to restic in its environment, or in files
- * in memory.
- */
+/** Opens a BackupStore's repository for one operation. Credentials reach restic by environment or in-memory files. */
 import { randomUUID } from "node:crypto";
 import type { BackupStore, BackupStoreSpec } from "../../crds/index.ts";
 import { QuorateError } from "../../lib/errors.ts";
@@ -13,7 +10,7 @@ import { mountPointOf, mountShare, type Share, shareOf, unmountLeftShares, unmou
 
 export interface Access extends Pick<ResticOptions, "host" | "program" | "signal" | "holder"> {
   readonly store: Pick<BackupStore, "metadata" | "spec">;
-  /** The content of its Secret. */
+  /** The decoded data of the store's Secret. */
   readonly secret: Readonly<Record<string, Buffer>>;
 }
 
@@ -25,7 +22,7 @@ export async function withRepository<T>(access: Access, work: (restic: ResticRep
   const keys: Keys = {
     has: (key) => key in secret,
     text: (key) => {
-      // As editors and `echo` leave it.
+      // Tolerate the CRLFs and trailing newlines that editors and `echo` add.
       const text = new TextDecoder().decode(secret[key]).replaceAll("\r\n", "\n").trim();
       if (text !== "" && !text.includes("\0")) return secrets[secrets.push(text) - 1] ?? text;
       const problem = `Secret "${store.spec.secretName}" has no text under the key "${key}"; add it`;
@@ -70,7 +67,7 @@ export async function removeLeftAccess(host: Host): Promise<void> {
   await unmountLeftShares(host);
 }
 
-/** Go ignores `all_proxy`. */
+/** The host's proxy variables for restic. Go ignores `all_proxy`, so it is expanded into the other two. */
 async function proxiesOf(host: Host): Promise<Record<string, string>> {
   const { all_proxy: all, ...others } = await proxyVariables(host);
   return all === undefined ? others : { http_proxy: all, https_proxy: all, ...others };
@@ -87,7 +84,7 @@ function cifsCredentials(keys: Keys): Promise<string> {
   return keys.file("cifs", names.map((name) => `${name}=${keys.text(name)}`).join("\n"));
 }
 
-/** @param root where the path of a folder begins */
+/** The environment and arguments that point restic at the store. @param root the mount point of its share, or "" */
 async function locate(
   { s3, sftp, rest, folder }: BackupStoreSpec,
   keys: Keys,
@@ -103,7 +100,7 @@ async function locate(
     const login = keys.has("RESTIC_REST_USERNAME") ? variables("RESTIC_REST_USERNAME", "RESTIC_REST_PASSWORD") : {};
     return { env: { ...login, RESTIC_REPOSITORY: `rest:${rest.url}` } };
   }
-  // The signals of Go's scheduler interrupt calls on a CIFS share.
+  // Go's preemption signals interrupt system calls on a CIFS share.
   const signals = folder?.cifs === undefined ? {} : { GODEBUG: "asyncpreemptoff=1" };
   if (sftp === undefined) return { env: { ...signals, RESTIC_REPOSITORY: `local:${root}${folder?.path}` } };
   const settings = [

@@ -15,11 +15,11 @@ export interface Repository {
   readonly signal: AbortSignal;
   /** @throws QuorateError StoreMissing */
   id(): Promise<string>;
-  /** @returns its id */
+  /** Initializes the repository, and returns its id. */
   create(): Promise<string>;
-  /** Oldest first. `hasGaps`: some snapshots could not be read. */
+  /** Lists backups, oldest first. `hasGaps` means that some snapshots could not be read. */
   listing(of?: Pick<Label, "guest" | "namespace">): Promise<{ stored: StoredBackup[]; hasGaps: boolean }>;
-  /** A small file of a backup. */
+  /** Reads a small file of a backup. */
   read(id: string, file: string): Promise<string>;
   save(order: SaveOrder): Promise<Saved>;
   saveFiles(order: FilesOrder): Promise<Saved>;
@@ -31,16 +31,15 @@ export interface Repository {
     onProgress?: (bytes: number, total: number) => void,
   ): Promise<void>;
   saveExport(order: ExportOrder): Promise<void>;
-  /** Oldest first. */
+  /** Lists a namespace's exports, oldest first. */
   exports(namespace: string): Promise<StoredExport[]>;
-  /** May succeed although the server has refused. */
+  /** Removes snapshots. May resolve even though the server refused the deletion. */
   forget(ids: readonly string[]): Promise<void>;
   prune(): Promise<void>;
-  /** @returns the damage, if there is any @throws QuorateError StoreLocked, while somebody else prunes */
+  /** @returns the damage found, if any @throws QuorateError `StoreLocked` while another process prunes */
   check(subset: DataSubset): Promise<QuorateError | undefined>;
   /**
-   * Removes what is lost from the index, so that new backups upload it again. Keeps every snapshot, and all readable
-   * data.
+   * Removes lost data from restic's index, so that new backups upload it again. Keeps all snapshots and readable data.
    * @param folder receives a copy of each damaged file
    * @returns the short ids of the snapshots that lack data
    */
@@ -49,7 +48,7 @@ export interface Repository {
 }
 
 const IDS_PER_FORGET = 1000;
-/** With more, the hardware is failing, and writing to it could make matters worse. */
+/** More damaged pack files than this suggest failing hardware, which a repair's writes could make worse. */
 const MAX_REPAIRED_PACKS = 32;
 
 export class ResticRepository extends Restic implements Repository {
@@ -95,8 +94,8 @@ export class ResticRepository extends Restic implements Repository {
   }
 
   /**
-   * It holds no lock, so that backups continue. A prune from elsewhere therefore looks like damage, and a second check
-   * confirms it.
+   * Checks without a lock, so that backups continue. A concurrent prune can therefore resemble damage, so damage is
+   * reported only if a second check confirms it.
    */
   async check(subset: DataSubset): Promise<QuorateError | undefined> {
     if ((await this.#check(subset)).damage === undefined) return undefined;

@@ -1,4 +1,4 @@
-/** Runs restic on the host against one repository, and gives its failures a reason. */
+/** Runs restic on the host against one repository, and classifies its failures. */
 import { availableParallelism } from "node:os";
 import { createInterface } from "node:readline";
 import { QuorateError, type Reason } from "../../lib/errors.ts";
@@ -12,12 +12,12 @@ export interface ResticOptions {
   /** The name of the BackupStore. */
   readonly store: string;
   readonly isAppendOnly: boolean;
-  /** With the repository and the credentials. */
+  /** Restic's environment, including the repository's location and the credentials. */
   readonly env: Readonly<Record<string, string>>;
   readonly args: readonly string[];
-  /** Never shown, whatever a server answers. */
+  /** Strings to redact from error messages, in case a server echoes them. */
   readonly secrets: readonly string[];
-  /** The host name in its locks. */
+  /** The host name that restic records in its locks. */
   readonly holder: string;
   readonly signal: AbortSignal;
 }
@@ -31,23 +31,23 @@ export interface Message extends Summary {
 }
 
 export interface Call {
-  /** What it keeps of root's, by the names of `setpriv`. */
+  /** The capabilities that restic keeps, as `setpriv` names them. */
   readonly capabilities?: readonly string[];
-  /** Folders that it alone sees at another place, read-only. */
+  /** Read-only bind mounts in restic's private mount namespace. */
   readonly mounts?: readonly (readonly [folder: string, at: string])[];
   readonly folder?: string;
-  /** Is told each line of JSON, which is not collected then. */
+  /** Receives each JSON line of the output, which is then not returned. */
   readonly onMessage?: (message: Message) => void;
 }
 
-/** Without capabilities, root obeys file modes: restic cannot read a placeholder. And it ends with the agent. */
+/** Arguments of `setpriv`. Without capabilities, even root cannot read a placeholder. Restic exits with the agent. */
 const CONFINED = ["--inh-caps=-all", "--no-new-privs", "--pdeathsig=TERM", "nice", "-n", "10"];
 /**
- * Gives a command a host name of its own, which no program does in one step. The script is constant, and reads only its
- * arguments.
+ * Arguments of `unshare` that run a command under its own host name. No program does that in one step, so this uses a
+ * shell, with a constant script that gets its input only as arguments.
  */
 const NAMED = ["--uts", "sh", "-c", 'hostname "$0" && exec "$@"'];
-/** Constant as well. */
+/** Bind-mounts a folder read-only, then runs the command. The script is constant, so nothing can be injected. */
 const MOUNTING = ["sh", "-c", 'mount --bind -o ro,nosuid,nodev -- "$0" "$1" && shift && exec "$@"'];
 /** restic takes about 15 MiB for each CPU that it uses, and shares the memory limit of the agent's pod. */
 const MAX_CPUS = 4;
@@ -57,7 +57,7 @@ const DENIED =
 const UNWRITABLE = /: (permission denied|read-only file system)/;
 const AWAY =
   /host is down|connection (refused|reset|timed out|closed)|no such host|no route to host|i\/o timeout|unreachable|could not resolve|unable to start the sftp session|x509:|\(50[234]\)/i;
-/** Restic would try for a quarter of an hour. That is right for an outage during a run, but not for these. */
+/** Restic is retrying its first access to the repository. Its 15 minutes of retries suit only an outage mid-run. */
 const HOPELESS = /^Stat\(<config.*retrying after/;
 const REMEDIES = {
   WrongPassword: "RESTIC_PASSWORD in its Secret does not open the repository; put the right one there",
@@ -92,11 +92,11 @@ export class Restic {
     return (await this.listing(of)).stored;
   }
 
-  /** `hasGaps`: restic has passed over snapshots that it could not read. */
+  /** Lists backups, oldest first. `hasGaps` means that restic skipped snapshots that it could not read. */
   async listing(of?: Pick<Label, "guest" | "namespace">): Promise<{ stored: StoredBackup[]; hasGaps: boolean }> {
     const host = of === undefined ? [] : [`--host=${hostOf(of)}`];
     const result = await this.#once(["snapshots", "--no-lock", "--json", "--tag=quorate", ...host], {});
-    // It prints an empty list then, and reports success.
+    // If restic cannot load the snapshots, it prints an empty list and exits with 0.
     if (result.code !== 0 || /could not load snapshots/.test(result.said)) throw this.#failure("snapshots", result);
     const all = (JSON.parse(result.output) as ResticSnapshot[]).flatMap((each) => backupOf(each) ?? []);
     return { stored: all.sort((a, b) => a.timeMs - b.timeMs), hasGaps: /^Ignoring /m.test(result.said) };
@@ -106,12 +106,12 @@ export class Restic {
     return this.run(["dump", "--no-lock", id, `/${file}`]);
   }
 
-  /** Downloads a whole snapshot, and discards it. @throws QuorateError StoreDamaged */
+  /** Verifies a snapshot by downloading all of it to /dev/null. @throws QuorateError StoreDamaged */
   async readBack(id: string): Promise<void> {
     await this.run(["dump", "--no-lock", "--no-cache", "--target=/dev/null", id, "/"]);
   }
 
-  /** Removes the locks of dead processes if one is in the way. @returns the output */
+  /** Runs restic and returns its output. If the repository is locked, removes stale locks and retries once. */
   async run(args: readonly string[], call: Call = {}): Promise<string> {
     let result = await this.#once(args, call);
     if (result.code === 11) {
@@ -141,7 +141,7 @@ export class Restic {
       [...apart, ...NAMED, holder, ...mounting, ...confined, ...args, ...this.#options.args],
       {
         stdio: ["ignore", "pipe", "pipe"],
-        // Each snapshot is another device. Without that feature, restic would store all folders anew.
+        // Each snapshot has a new device id. Without `device-id-for-hardlinks`, restic would store all folders again.
         env: {
           ...env,
           GOMAXPROCS: String(Math.min(MAX_CPUS, availableParallelism())),
@@ -151,7 +151,7 @@ export class Restic {
         },
       },
     );
-    // On this signal restic removes its lock.
+    // SIGTERM lets restic remove its lock.
     const stop = () => {
       child.kill("SIGTERM");
       setTimeout(() => child.kill("SIGKILL"), 10_000).unref();

@@ -1,6 +1,4 @@
-/**
- * Disks are downloaded beside the volumes first. So a restore that fails or is killed on the way has changed nothing.
- */
+/** Restores from backups. Disks are downloaded to scratch space first, so a failed download changes nothing. */
 import {
   BACKUPS,
   type ClusterStorage,
@@ -45,24 +43,24 @@ interface Downloaded {
 
 const TIMEOUT_MS = 3_600_000;
 /**
- * Has the vmid of each Restore in place that was done, by its uid. One that returns with a backup of etcd must not roll
- * the guest back again.
+ * A folder with one file per completed in-place Restore, named by uid and containing the vmid. A Restore that reappears
+ * from an etcd backup must not roll the guest back again.
  */
 const RESTORED = `${STATE}/restored`;
-/** Has a file for each download under way, named after the vmid. */
+/** A folder with one file per download in progress, named after the vmid. */
 const DOWNLOADS = `${STATE}/downloads`;
 const DOWNLOAD = new StateFile<readonly ClusterStorage[]>(list(record({ name: text })), {
   remedy: "Remove it. The download of that vmid may then remain on a storage",
 });
 
-/** @returns the next status */
+/** Reads the Guest's manifest from the backup. @returns the Restore's next status */
 export async function readDefinition(parts: BackupParts, restore: Restore, signal: AbortSignal): Promise<object> {
   const { storeName, id } = await sourceOf(parts, restore);
   const text = await withStore(parts, storeName, signal, (repository) => repository.read(id, MANIFESTS_FILE));
   return { definition: JSON.stringify((JSON.parse(text) as { items: unknown[] }).items[0]) };
 }
 
-/** The first disks of a guest with `spec.source.backup`. */
+/** Creates the initial disks of a guest from `spec.source.backup`. */
 export async function fillFromBackup(parts: BackupParts, guest: Guest, signal: AbortSignal, choice: BackupChoice) {
   const { uid = "", annotations = {}, name } = guest.metadata;
   const source = guest.spec.source?.backup;
@@ -78,7 +76,7 @@ export async function fillFromBackup(parts: BackupParts, guest: Guest, signal: A
   });
 }
 
-/** The disk of one volume with `source.backup`. */
+/** Creates the disk of one volume from its `source.backup`. */
 export async function fillVolumeFromBackup(parts: BackupParts, fill: VolumeOrder): Promise<void> {
   const { guest, ref, source, signal } = fill;
   if (source.backup === undefined) throw new TypeError("the source is no backup");
@@ -93,7 +91,7 @@ export async function fillVolumeFromBackup(parts: BackupParts, fill: VolumeOrder
   });
 }
 
-/** @returns the next status */
+/** Replaces a stopped guest's disks with those in a backup. @returns the Restore's next status */
 export async function restoreInPlace(parts: BackupParts, restore: Restore, signal: AbortSignal): Promise<object> {
   const { client, host, namespace, locks } = parts;
   const key = { namespace, name: restore.status?.guestName ?? "" };
@@ -113,13 +111,13 @@ export async function restoreInPlace(parts: BackupParts, restore: Restore, signa
   const { uid = "", name } = restore.metadata;
   const done = await host.readFile(`${RESTORED}/${uid}`);
   const bound = await client.get(GUESTS, key);
-  // On a node that the guest has left, the lock is refused for as long as it stays away.
+  // Fail early if the guest has left this node, where its lock would be refused indefinitely.
   if (done === undefined && bound !== undefined && bound.status?.nodeName !== parts.node) requireOwnDisks(parts, bound);
   if (done !== undefined) {
     await finishEarlier(parts, { uid, vmid: Number(done), name: key.name, bound }, signal);
     return completed(`${key.name} was restored before`);
   }
-  // Also before the lock: a refusal by a migration would be retried until that ends.
+  // Check before locking too: a lock refused because of a migration would be retried until the migration ends.
   if (bound?.status?.state === "Running" && !(await parts.stopped.isAtRest(bound))) throw runs();
   const isRepair = (await readJournal(host, parts.caches.guest(key.name)?.status?.vmid ?? 0)) !== undefined;
   using download = await locks.acquire(key.name, { operation: "RestoreDownload", name, isRepair }, signal);
@@ -140,7 +138,7 @@ export async function restoreInPlace(parts: BackupParts, restore: Restore, signa
       key.name,
       { name, isRepair },
       async () => {
-        // It may have waited for a move, after which the disks here are a copy.
+        // The lock may have waited for a move, which turns the disks here into a copy.
         const now = await client.get(GUESTS, key);
         if (now === undefined || now.metadata.uid !== guest.metadata.uid) throw notStopped("was deleted meanwhile");
         requireOwnDisks(parts, now);
@@ -168,7 +166,7 @@ async function finishEarlier(
   const { host } = parts;
   const left = await readJournal(host, vmid);
   if (left?.set === undefined && left?.restore === uid) await host.removeFile(journalFile(vmid));
-  // The agent may have ended before the copies had the restored data.
+  // The agent may have exited before the restored data was replicated.
   const isHere = bound?.status?.nodeName === parts.node && bound.status.lastNodeName === parts.node;
   if (bound !== undefined && !hasOwnDisks(parts, bound)) {
     const message = `Guest "${name}" has left ${parts.node}, perhaps with its data from before the restore; restore again`;
@@ -178,15 +176,15 @@ async function finishEarlier(
   requirePrimary(parts.locks, name);
 }
 
-/** A site may learn only now that its peer was promoted, whose next run replaces the restored data. */
+/** Throws if the peer site was promoted meanwhile, because its next mirror run will replace the restored data. */
 function requirePrimary(locks: BackupParts["locks"], guest: string): void {
   if (!locks.isHeld(guest, "Standby")) return;
   throw new QuorateError("NotPrimary", `the peer has become the primary of Guest "${guest}"; restore it there`);
 }
 
 /**
- * Each disk is replaced at once or not at all. While several may be a mixture, the journal keeps the guest from being
- * started or copied.
+ * Replaces the disks one by one, each atomically. Until all are done, the journal prevents the guest from being started
+ * or copied.
  */
 async function replaceAll({ host, clock }: BackupParts, guest: Guest, disks: readonly Downloaded[], restore: string) {
   const vmid = vmidOf(guest);
@@ -206,7 +204,7 @@ async function replaceAll({ host, clock }: BackupParts, guest: Guest, disks: rea
 
 async function replace(host: Host, { ref, storage, image, sizeBytes }: Downloaded, guest: string, wallMs: number) {
   await storage.replication?.finishBranch(ref);
-  // A disk that is lost has nothing to keep.
+  // If the disk is missing, there is no content to keep as a recovery point.
   if ((await storage.inspect([ref]))[0]?.exists !== true)
     return void (await storage.ensureVolume(ref, { sizeBytes, image, guest, fileSystem: ref.fileSystem }));
   const { path } = await storage.activate(ref, guest, ref.fileSystem);
@@ -219,7 +217,7 @@ async function replace(host: Host, { ref, storage, image, sizeBytes }: Downloade
   await run("sync", "--file-system", "--", path);
 }
 
-/** Downloads the guest's volumes that the backup has, or the one of `fill`. */
+/** Downloads the guest's volumes (or only that of `fill`) from a backup, runs `work`, and removes the download. */
 async function withDisks(
   parts: BackupParts,
   order: { guest: Guest; source: Source; restore: Restore | undefined; signal: AbortSignal; fill?: VolumeOrder },
@@ -284,8 +282,8 @@ async function withDisks(
 }
 
 /**
- * While the named guest exists, another cluster's backups do not stand in for its own. A drill tests only the guest's
- * own.
+ * Selects the backup to restore. If the source guest exists, other clusters' backups of that name are excluded. A drill
+ * accepts only backups with that guest's uid.
  */
 function wantedBackup(
   parts: BackupParts,
@@ -308,7 +306,7 @@ async function removeDownload({ host, log }: BackupParts, vmid: number, configs:
   }
 }
 
-/** Those that a killed agent or a reset has left. */
+/** Removes the downloads left by a killed agent or a host reset. */
 export async function removeLeftDownloads(parts: BackupParts): Promise<void> {
   const { host, caches, node } = parts;
   for (const vmid of (await host.folders.list(DOWNLOADS)).map(Number).filter(Number.isInteger)) {

@@ -1,8 +1,8 @@
 /**
- * Makes a backup. Restic is shown each disk as a folder of pieces. Only changed pieces have content. The others are
- * placeholders with the length and time that they have in the parent, from which restic takes them unread. Two guards
- * keep a placeholder from being stored as zeros: restic cannot read one, and a snapshot counts only if restic's own
- * counts are the planned ones.
+ * Backs up disks incrementally. Restic sees each disk as a folder of fixed-size files (pieces). Only changed pieces
+ * have content. The others are placeholders with the same size and mtime as in the parent snapshot, which restic reuses
+ * without reading. Two guards keep a placeholder from being stored as zeros: restic has no permission to read it, and a
+ * snapshot counts only if restic's file counts match the plan.
  */
 import { classify, QuorateError } from "../../lib/errors.ts";
 import { type Host, PieceReader, type Placeholder, writePlaceholders } from "../host/index.ts";
@@ -40,22 +40,19 @@ export interface SaveOrder {
   readonly label: Label;
   readonly disks: readonly Disk[];
   readonly manifests: object;
-  /** A folder of the host for this run alone. */
+  /** A staging folder on the host, used by this backup only. */
   readonly folder: string;
-  /** A file of the host that remembers the last backup of this guest in this store. It spares two runs of restic. */
+  /** A host file that caches the id and index of the guest's last backup in this store. It saves two restic calls. */
   readonly memory: string;
   readonly bytesPerSecond?: number | undefined;
-  /** How much is staged at a time [a quarter of the free room, at most 16 GiB]. */
+  /** How much to stage per batch. Default: a quarter of the free space, at most 16 GiB. */
   readonly batchBytes?: number;
   /**
-   * In a damaged store: earlier backups are no parents, and a backup without a parent is read back before it is
-   * complete.
+   * Set if the store is damaged. Backups from before this time are not used as parents, and a backup without a parent
+   * is read back before it is tagged complete.
    */
   readonly trustedSinceMs?: number | undefined;
-  /**
-   * Called before each upload. Throws if the disks may have changed while they were read, or the repository is another
-   * one.
-   */
+  /** Called before each upload. Throws if the disks may have changed during the read, or the store was replaced. */
   readonly confirm?: () => Promise<void>;
   readonly onProgress?: (bytes: number, totalBytes: number) => void;
 }
@@ -74,9 +71,9 @@ interface Parent {
 
 interface Volume extends Shape {
   readonly disk: Disk;
-  /** 0: a hole, or not read yet. */
+  /** The generation (mtime) of each piece. 0 means all zeros, or not read yet. */
   readonly generations: Uint32Array;
-  /** The pieces that are still to be read, the last first. */
+  /** The indexes of the pieces still to read, in descending order. */
   readonly pending: number[];
   readonly hasBase: boolean;
 }
@@ -110,7 +107,7 @@ async function remembered({ host }: Restic, { memory, trustedSinceMs }: SaveOrde
   return id === undefined || text === undefined ? undefined : { id, index: parseIndex(text, id) };
 }
 
-/** The guest's newest backup, or else that of a namesake: it may have had the same disks. */
+/** The guest's newest backup, or else the newest of another guest with its name, which may have had the same disks. */
 export async function findParent(
   restic: Restic,
   { label, trustedSinceMs = 0 }: Pick<SaveOrder, "label" | "trustedSinceMs">,
@@ -158,7 +155,7 @@ function piecesToRead({ sizeBytes, pieceBytes }: Shape, base: VolumeIndex | unde
   return { generations, pending };
 }
 
-/** Each batch is a snapshot with the one before as its parent. Only the last is tagged complete. */
+/** Uploads in batches, each a restic snapshot with the previous one as its parent. Only the last is tagged complete. */
 async function saveOn(restic: Restic, order: SaveOrder, volumes: Volume[], first: Parent | undefined): Promise<Saved> {
   const { host } = restic;
   const { folder, onProgress } = order;
@@ -248,7 +245,7 @@ export async function writeFiles(
 }
 
 interface Content {
-  /** Further options, and the folder beside the index. */
+  /** Further options for `restic backup`, followed by the data folder. */
   readonly args: readonly string[];
   readonly tags: readonly string[];
   readonly isWhole: (summary: Summary) => boolean;
@@ -278,7 +275,7 @@ export async function snapshot(
     if (snapshot_id !== undefined && isWhole(summary)) return { ...summary, snapshot_id };
     throw new QuorateError("BackupIncomplete", `BackupStore "${restic.store}": restic stored other files than planned`);
   } catch (error) {
-    // Quorate would not list it, but a person with restic alone could trust its tag.
+    // Forget the faulty snapshot. Quorate would ignore it, but a user of plain restic might trust its `complete` tag.
     if (summary.snapshot_id !== undefined && !restic.isAppendOnly)
       await restic.run(["forget", summary.snapshot_id]).catch(() => {});
     throw error;

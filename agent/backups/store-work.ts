@@ -1,6 +1,5 @@
 /**
- * What one agent does for a BackupStore: create it, keep a Backup object for each backup, verify it, and apply
- * retention.
+ * Maintains a BackupStore on one node: creates the repository, syncs Backup objects, verifies, and applies retention.
  */
 import { BACKUP_STORES, type BackupStore, type ClusterNode, repositoryIdOf } from "../../crds/index.ts";
 import { classify, QuorateError } from "../../lib/errors.ts";
@@ -12,10 +11,10 @@ import { type BackupParts, bootOf, requireSameRepository, setCondition, withStor
 import type { Repository } from "./restic-repository.ts";
 import { inheritPause, repairIfDue, verifyIfDue } from "./verification.ts";
 
-/** Verification precedes retention, and follows it too: the cleanup may find damage. An export records the result. */
+/** The maintenance steps, in order. Cleanup may find damage, so verification, repair and export repeat after it. */
 const MAINTENANCE = [exportIfDue, verifyIfDue, repairIfDue, cleanUp, verifyIfDue, repairIfDue, exportIfDue];
 
-/** @throws what is worth another try */
+/** Opens the store and runs its maintenance. Throws on failures that should be retried. */
 export async function serveStore(parts: BackupParts, store: BackupStore, signal: AbortSignal): Promise<void> {
   const answered = { servedRequest: store.status?.request };
   try {
@@ -29,7 +28,7 @@ export async function serveStore(parts: BackupParts, store: BackupStore, signal:
       await patchStatus(parts, BACKUP_STORES, store, { ...answered, backups });
       try {
         for (const step of MAINTENANCE) {
-          // Each step decides by what the one before it has found.
+          // Reread the store, because each step depends on the status that the previous one wrote.
           const current = await parts.client.get(BACKUP_STORES, store.metadata);
           if (current === undefined || current.metadata.uid !== store.metadata.uid) return;
           await step(parts, current, repository, stored);
@@ -49,9 +48,9 @@ export async function serveStore(parts: BackupParts, store: BackupStore, signal:
   }
 }
 
-/** A repository that is gone is not replaced by an empty one: its share may only be unmounted. */
+/** Opens the repository, or creates it on first use. A missing one is never recreated: it may only be unmounted. */
 async function open(parts: BackupParts, store: BackupStore, repository: Repository): Promise<void> {
-  // Backups begin once the id is recorded, and must not reuse lost data.
+  // Mark inherited damage first: backups begin once the id is recorded, and must not reuse lost data.
   await inheritPause(parts, store);
   if (repositoryIdOf(store) !== undefined) await requireSameRepository(store, repository);
   if (store.status?.repositoryId !== undefined) return;
@@ -65,7 +64,7 @@ async function open(parts: BackupParts, store: BackupStore, repository: Reposito
   await patchStatus(parts, BACKUP_STORES, store, { repositoryId });
 }
 
-/** Restic would create it, on the root disk if a file system is not mounted. */
+/** Throws if a local store's folder is missing. Restic would create it, on the root disk if a mount is missing. */
 async function requireFolder({ host, node }: BackupParts, { metadata, spec: { folder } }: BackupStore): Promise<void> {
   if (folder === undefined || (folder.nfs ?? folder.cifs) !== undefined) return;
   if (await host.folders.isThere(`${folder.path}/.`)) return;

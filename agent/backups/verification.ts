@@ -15,14 +15,14 @@ import { isInUse, objectsOf } from "./catalog.ts";
 import { type BackupParts, STATE, setCondition } from "./parts.ts";
 import type { DataSubset, Repository } from "./restic-repository.ts";
 
-/** A recovery reads the newest export, so that one must record whether the store is damaged. */
+/** A status patch that forces a new export. Disaster recovery learns from the newest one that the store is damaged. */
 const EXPORT_AGAIN = { exportedScheduleTime: null };
 
 export async function verifyIfDue(parts: BackupParts, store: BackupStore, repository: Repository): Promise<void> {
   const { nextVerificationTime: next = "", lastVerificationAttemptTime: last = "" } = store.status ?? {};
   if (!isUnverified(store) && !(Date.parse(next) <= parts.clock.wallMs() && last < next)) return;
   const subset = subsetOf(store);
-  // Known damage usually shows in the structure, which spares reading all data.
+  // Try the quick structural check first: it usually finds known damage without reading all data.
   const damage = (subset === "all" ? await repository.check("none") : undefined) ?? (await repository.check(subset));
   if (damage !== undefined) return reportDamage(parts, store, damage);
   const data = typeof subset === "string" ? subset : `part ${subset.part} of ${subset.of}`;
@@ -41,7 +41,7 @@ export async function verifyIfDue(parts: BackupParts, store: BackupStore, reposi
 
 function subsetOf(store: BackupStore): DataSubset {
   const isUnexplained = isUnverified(store) && findCondition(store, "Pruned")?.reason === "StoreFailed";
-  // A part would most likely miss the damage.
+  // A partial check would most likely miss the damage.
   if (isDamaged(store) || isUnexplained) return "all";
   const { dataPercent } = store.spec.verification;
   if (dataPercent === 0) return "none";
@@ -55,7 +55,7 @@ export async function reportDamage(parts: BackupParts, store: BackupStore, { rea
   await patchStatus(parts, BACKUP_STORES, store, { lastVerificationAttemptTime, repair: null, ...EXPORT_AGAIN });
 }
 
-/** A store that was applied from an export continues where the exported one was. */
+/** Keeps retention paused for a store applied from an export that recorded damage or a failed prune. */
 export async function inheritPause(parts: BackupParts, store: BackupStore): Promise<void> {
   const reason = inheritedPauseOf(store);
   if (reason === undefined) return;
@@ -72,7 +72,8 @@ export async function inheritPause(parts: BackupParts, store: BackupStore): Prom
 }
 
 /**
- * Restic uploads nothing that its index lists, even if it is lost. The store stays damaged until a verification passes.
+ * Repairs a damaged store's index, because restic never uploads data that the index lists, even if it is lost. The
+ * store counts as damaged until a verification passes.
  */
 export async function repairIfDue(parts: BackupParts, store: BackupStore, repository: Repository): Promise<void> {
   const { metadata, spec, status } = store;

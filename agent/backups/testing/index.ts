@@ -23,7 +23,7 @@ export const VOLUME = { vmid: 100, volume: "root" };
 /** A repository with two backups of format 1. Never change it. Its key has the lowest cost of scrypt. */
 export const RELEASED = join(import.meta.dirname, "../testdata/format-1");
 
-/** An empty repository with that key, which spares each run of restic half a second. */
+/** Creates an empty repository with the cheap key of `RELEASED`, which saves half a second per restic call. */
 export function quickRepository(folder: string): void {
   for (const name of ["config", "keys"]) cpSync(join(RELEASED, name), join(folder, name), { recursive: true });
 }
@@ -57,7 +57,7 @@ export async function testDisk(host: Host, config: ClusterStorage, sizeBytes: nu
       if (version === undefined) throw new Error("no snapshot");
       return version;
     },
-    /** The command that sends the difference. */
+    /** The command that sends the incremental stream between two snapshots. */
     send: (from: Version, to: Version) => replication.send(VOLUME, { from, to }),
     async save(restic: Restic, { id: to, name }: { id: string; name: string }, more: Partial<SaveOrder> = {}) {
       const changesSince = (from: string) => changesBetween(host, storage, { volume: VOLUME, from, to }, restic.signal);
@@ -93,7 +93,7 @@ export function digestOf(host: Host, path: string): string {
 
 export const S3_KEYS = { AWS_ACCESS_KEY_ID: "quorate", AWS_SECRET_ACCESS_KEY: "not-a-real-key" };
 
-/** The words that start SeaweedFS with S3 on port 8333 of this address. Its other ports are on loopback. */
+/** The command line that starts SeaweedFS with S3 on port 8333 of this address. Its other ports are on loopback. */
 export async function seaweedFs(folder: string, address = "127.0.0.1"): Promise<string[]> {
   const keys = Object.entries(S3_KEYS).map((pair) => pair.join("="));
   const server = ["server", `-dir=${folder}`, "-ip=127.0.0.1", "-master.telemetry=false", "-volume.max=0"];

@@ -1,7 +1,4 @@
-/**
- * Runs in the machine of shares.lab.test.ts, whose servers export /srv/share on loopback. Prints a line for each case
- * that holds.
- */
+/** Runs in the VM of shares.lab.test.ts, whose servers export /srv/share on loopback. Prints each case's result. */
 import assert from "node:assert/strict";
 import { execSync } from "node:child_process";
 import { randomBytes } from "node:crypto";

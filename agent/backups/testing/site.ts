@@ -1,6 +1,6 @@
 /**
- * A cluster of one node, through days that take seconds. The controller's planners, the agent's work, btrfs and restic
- * are real. The API server is the simulator's, and the guest "web" is a disk that the test writes.
+ * A one-node cluster with a settable clock, so that days pass in seconds. The controller's planners, the agent's work,
+ * btrfs and restic are real. The API server is simulated, and the guest "web" is a disk that the test writes.
  */
 import assert from "node:assert/strict";
 import { randomUUID } from "node:crypto";
@@ -35,7 +35,7 @@ import { serveStore } from "../store-work.ts";
 import { digestOf, STORAGES, VOLUME } from "./index.ts";
 
 export const [HOUR_MS, DAY_MS, DISK_BYTES] = [3_600_000, 86_400_000, 4 * 2 ** 20];
-/** A Thursday. */
+/** The initial time of the test clock, a Thursday. */
 export const START_MS = Date.parse("2026-01-01T00:00:00Z");
 
 const namespace = "lab";
@@ -50,13 +50,13 @@ export class Site {
   readonly clock = { ...systemClock, wallMs: () => this.nowMs };
   readonly api = new MemoryApi(this.clock, { uidPrefix: randomUUID().slice(0, 8) });
   readonly client = this.api.client();
-  /** What the disk held, by the id of the backup. */
+  /** The digest of the disk at the time of each backup, by backup id. */
   readonly digests = new Map<string, string>();
   machine!: StorageHost;
   parts!: BackupParts;
   disk = "";
 
-  /** @param store the spec of BackupStore "vault" @param policy more for the spec of BackupPolicy "nightly" */
+  /** @param store the spec of BackupStore "vault" @param policy extra spec fields of BackupPolicy "nightly" */
   static async start(store: object, policy: object = {}): Promise<Site> {
     const site = new Site();
     site.machine = await startBtrfsNode(400 * 2 ** 20);
@@ -70,7 +70,7 @@ export class Site {
     return site;
   }
 
-  /** Creates the objects of the cluster. @param metadata more for the Cluster and the Guest */
+  /** Creates the objects of the cluster. @param metadata extra metadata for the Cluster and the Guest */
   async apply(store: object, policy: object, metadata: { cluster?: object; guest?: object } = {}): Promise<void> {
     await this.create(CLUSTERS, "lab", { metadata: metadata.cluster, spec: { storages: storageConfigs } });
     const spec = { resources: { cpu: 1, memory: "96Mi" }, machine: { driver: "QEMU" }, volumes };
@@ -104,7 +104,7 @@ export class Site {
     return this.api.peek(type, { namespace, name }) ?? assert.fail(`there is no ${type.kind} "${name}"`);
   }
 
-  /** As `True/Available`. */
+  /** A condition's status and reason, such as `True/Available`. */
   condition(
     type: string,
     kind: ResourceType<KubeObject & { status?: { conditions?: Condition[] } }> = BACKUP_STORES,
@@ -114,7 +114,7 @@ export class Site {
     return `${found?.status}/${found?.reason}`;
   }
 
-  /** Oldest first. */
+  /** The Backups in this phase, oldest first. */
   backups(phase = "Completed") {
     const those = this.api.all(BACKUPS).filter(({ status }) => status?.phase === phase);
     return those.toSorted((a, b) => timeOf(a) - timeOf(b));
@@ -124,7 +124,7 @@ export class Site {
     return (await this.machine.host.run("sh", ["-ec", line], { timeoutMs: 300_000 })).stdout;
   }
 
-  /** The guest overwrites that MiB of its disk. */
+  /** Writes one MiB of random data to the guest's disk, at this offset in MiB. */
   write(mib: number): Promise<string> {
     return this.sh(`dd if=/dev/urandom of=${this.disk} bs=1M seek=${mib} count=1 conv=notrunc,fsync status=none`);
   }
@@ -165,7 +165,7 @@ export class Site {
       const store = this.get(BACKUP_STORES, "vault");
       if (store.status?.request === store.status?.servedRequest)
         return releaseSnapshots(this.parts, this.get(GUESTS, "web"));
-      // Its conditions show the failure.
+      // Store errors are ignored here, because the BackupStore's conditions show them.
       await serveStore(this.parts, store, signal).catch((error) => {
         if (!classify(error).reason.startsWith("Store")) throw error;
       });
@@ -173,7 +173,7 @@ export class Site {
     throw new Error("the cluster does not settle");
   }
 
-  /** Whether the backup gives back exactly what the disk held. */
+  /** Whether restoring the backup yields exactly what the disk held. */
   restores({ status: { id = "" } = {} }: Backup): Promise<boolean> {
     return withStore(this.parts, "vault", signal, async (repository) => {
       await this.sh("rm -rf /run/download*; mkdir /run/download; touch /run/download.raw");
