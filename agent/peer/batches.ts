@@ -1,12 +1,12 @@
 import { Socket } from "node:net";
 import type { Readable, Writable } from "node:stream";
 
-/** With so much unread, the stream has to wait. */
+/** The stream is paused when this many bytes are unread. */
 const FULL_BYTES = 512 * 1024;
 
 /**
- * Reads a stream through two buffers that take turns. Node makes a new buffer for every 64 KiB or less. Left to the
- * garbage collector, these cause a full collection every 50 MB, which costs more than the transfer itself.
+ * Reads a stream into two alternating buffers. Node.js allocates a buffer for every 64 KiB or less. Left to the garbage
+ * collector, these cause a full collection every 50 MB, which costs more than the transfer itself.
  */
 export class Batches {
   readonly #stream: Readable;
@@ -15,7 +15,7 @@ export class Batches {
   #length = 0;
   #wake: (() => void) | undefined;
 
-  /** @param stream nobody else may read it */
+  /** @param stream must have no other reader */
   constructor(stream: Readable) {
     this.#stream = stream;
     stream.on("data", (chunk: Buffer<ArrayBuffer>) => this.#add(chunk));
@@ -23,9 +23,9 @@ export class Batches {
   }
 
   /**
-   * All that came since the last call, or undefined at the end. **The next call overwrites these bytes.** One call at a
-   * time.
-   * @throws the error of the stream, or one of its own if nothing comes for `silenceMs`
+   * The bytes received since the last call, or undefined at the end. **The next call overwrites them.** Calls must not
+   * overlap.
+   * @throws the stream's error, or a timeout if nothing arrives for `silenceMs`
    */
   async next(silenceMs: number): Promise<Buffer | undefined> {
     const stream = this.#stream;
@@ -49,20 +49,20 @@ export class Batches {
     if (needed > this.#filling.length) this.#filling = Buffer.concat([this.#filling], 2 * needed);
     this.#filling.set(chunk, this.#length);
     this.#length = needed;
-    // Frees it at once. Only a socket is known to keep no reference to what it has read.
+    // Free the chunk immediately. Only a socket is known to keep no reference to it.
     if (this.#stream instanceof Socket && chunk.length === chunk.buffer.byteLength) chunk.buffer.transfer(0);
     if (needed >= FULL_BYTES) this.#stream.pause();
     this.#wakeSoon();
   }
 
-  /** After the other reads of this turn of the event loop. */
+  /** Wakes the reader after the remaining I/O of this event loop iteration, so that batches are larger. */
   #wakeSoon(): void {
     if (this.#wake !== undefined) setImmediate(this.#wake);
     this.#wake = undefined;
   }
 }
 
-/** Writes, and resolves when the stream needs the bytes no more. Rejects if it fails or closes first. */
+/** Writes the bytes, and resolves when their buffer may be reused. Rejects if the stream fails or closes first. */
 export function written(stream: Writable, bytes: Buffer): Promise<void> {
   return new Promise((resolve, reject) => {
     const onClose = () => reject(new Error("closed before all was written"));

@@ -1,6 +1,6 @@
 /**
- * Channels of a live migration. Each is a connection of its own, which begins with one request. Then it carries either
- * questions and answers, or the bytes of a socket in both directions. Only the bytes of an `Insecure` migration leave
+ * Channels of a live migration. Each is a separate connection that begins with one request, and then carries either
+ * control messages or a socket's bytes in both directions. Only the socket data of an `Insecure` migration bypasses
  * TLS.
  */
 import type { Socket } from "node:net";
@@ -13,19 +13,19 @@ import { refusal, resultIn, SILENCE_MS } from "./messages.ts";
 import { followInvitation, type PlainStreams } from "./plain-streams.ts";
 import type { Limit } from "./rate-limit.ts";
 
-/** A stream may be idle. It is closed with the channel of the questions, which has a heartbeat. */
+/** Data channels may be idle indefinitely. They are closed with the control channel, which has a heartbeat. */
 const NO_TIMEOUT_MS = 2 ** 30;
 
 const request = record({ migration: text, stream: optional(text), bare: optional(only(true)) });
 
 export interface ChannelRequest {
-  /** The uid of the migration. */
+  /** The Migration's uid, or the fixed name of a channel for another purpose. */
   readonly migration: string;
-  /** The socket to carry. Absent: the channel is for questions. */
+  /** The name of the socket to tunnel. Absent for a control channel. */
   readonly stream?: string;
 }
 
-/** Throws to refuse. The channel is closed when the returned function has ended. */
+/** Accepts a channel by returning the function that serves it, or throws to refuse. The channel closes afterwards. */
 export type ChannelHandler = (peer: string, request: ChannelRequest) => Promise<(channel: Channel) => Promise<void>>;
 
 export class Channel {
@@ -34,7 +34,7 @@ export class Channel {
   readonly #stopHeartbeat: () => void;
   readonly #limit: Limit | undefined;
 
-  /** @param limit of the host and the link. It protects corosync, so it is never lifted */
+  /** @param limit the rate limit of the host and link. It protects corosync, so it is never lifted */
   constructor(connection: Connection, plain?: Socket, limit?: Limit) {
     this.#limit = limit;
     this.#connection = connection;
@@ -42,13 +42,13 @@ export class Channel {
     this.#stopHeartbeat = connection.keepAlive();
   }
 
-  /** One at a time. @throws the peer's error; ConnectionLost */
+  /** Sends a request and returns the reply. Calls must not overlap. @throws the remote error, or ConnectionLost */
   async ask(question: object): Promise<unknown> {
     await this.#connection.send(question);
     return nextAnswer(this.#connection);
   }
 
-  /** Answers until the channel closes or falls silent. */
+  /** Answers requests until the channel closes or times out. */
   async answer(handle: (question: unknown) => Promise<unknown>): Promise<void> {
     for (;;) {
       const frame = await this.#connection.reader.next(SILENCE_MS).catch(() => undefined);
@@ -58,10 +58,7 @@ export class Channel {
     }
   }
 
-  /**
-   * Carries the socket's bytes until both sides have ended, or one fails. Never throws: the socket's user sees it
-   * close.
-   */
+  /** Tunnels the socket until both sides end or one fails. Never throws: a failure just closes the socket. */
   async carry(socket: Socket, beforeSending: (bytes: number) => Promise<void> | void = () => {}): Promise<void> {
     const [connection, plain] = [this.#connection, this.#plain];
     const own = new Batches(socket.on("error", () => {}));
@@ -96,7 +93,7 @@ export class Channel {
   }
 }
 
-/** The connecting side. An agent that does not know channels refuses with `ProtocolError`. */
+/** Opens a channel as the client. An older agent without channels refuses with `ProtocolError`. */
 export async function openChannel(
   connection: Connection,
   requested: ChannelRequest,
@@ -108,7 +105,7 @@ export async function openChannel(
     const answer = await nextAnswer(connection);
     if (!bare) return new Channel(connection, undefined, limit);
     const plain = await followInvitation(connection, answer);
-    // Bytes that came right behind the ticket would be read with it.
+    // Wait until the server is ready: data sent right after the ticket would be read together with it.
     await nextAnswer(connection).catch((error: unknown) => {
       plain.destroy();
       throw error;

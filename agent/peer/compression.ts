@@ -1,9 +1,8 @@
 /**
- * Compresses a stream block by block, in Node's thread pool. Each block stands alone, so the sender may decide again
- * for each.
+ * Compresses a stream in independent blocks, in Node's thread pool, so that the sender can decide per block.
  *
- * The sender offers it in its request. A receiver that can decompress then reports whether it waits for data. An older
- * one says nothing, and gets the stream as it is.
+ * The sender offers compression in its request. A receiver that supports it then reports whether it is waiting for
+ * data. An older receiver sends no reports, and gets the stream uncompressed.
  */
 import { promisify } from "node:util";
 import { constants, zstdCompress, zstdDecompress } from "node:zlib";
@@ -12,27 +11,27 @@ import { QuorateError } from "../../lib/errors.ts";
 
 export type Compression = "Auto" | "None" | "Zstd";
 
-/** No block is larger, compressed or not. */
+/** The maximum size of a block, compressed or not. */
 export const BLOCK_BYTES = 1024 * 1024;
-/** A compressed block begins with its plain length. */
+/** A compressed block begins with its uncompressed length. */
 const LENGTH_BYTES = 4;
-/** About the speed of the compressor. A faster link gains nothing. */
+/** The approximate throughput of the compressor. On a faster link, compression gains nothing. */
 const FAST_BYTES_PER_MS = 300_000;
-/** A millisecond of waiting for the link allows so many of compressing. */
+/** Each millisecond spent waiting for the network earns this many milliseconds of compression time. */
 const CREDIT_PER_MS = 4;
 const MOST_CREDIT_MS = 1_000;
-/** A block that keeps more of its size was not worth the work. */
+/** Compression backs off if a block keeps this fraction of its size or more. */
 const WORTH_IT = 0.9;
 const MOST_SKIPPED = 64;
 const REPORT_EVERY_MS = 250;
 
 type Stopwatch = Pick<Clock, "elapsedMs">;
-/** For what is timed block by block. The host's clock takes a system call, and ticks in 10 ms. */
+/** A cheap, precise timer for single blocks. The host's `Clock` needs a system call and has a 10 ms resolution. */
 export const stopwatch: Stopwatch = { elapsedMs: () => performance.now() };
 
-/** The sender's side. `Auto` compresses only while both sides wait for the link, and the data shrink. */
+/** Compresses a sender's blocks. `Auto` does so only while both sides wait for the network and the data shrinks. */
 export class Compressor {
-  /** The last report of the receiver. To the sender alone, a slow disk there would look like a slow link. */
+  /** Whether the receiver last reported waiting for data. This distinguishes a slow link from a slow disk there. */
   receiverWaits: boolean | undefined;
   readonly #mode: Compression;
   readonly #clock: Stopwatch;
@@ -45,7 +44,7 @@ export class Compressor {
     this.#clock = clock;
   }
 
-  /** Gives the block to `send`, compressed where that pays. The time that `send` takes is the measure of the link. */
+  /** Passes the block to `send`, compressed if worthwhile. The duration of `send` measures the link's speed. */
   async pass(block: Buffer, send: (bytes: Buffer, isCompressed: boolean) => Promise<void>): Promise<void> {
     const small = this.#isWanted() ? await this.#compress(block) : undefined;
     const startedMs = this.#clock.elapsedMs();
@@ -71,8 +70,8 @@ export class Compressor {
 }
 
 /**
- * The receiver's side. Reports at once, and then whenever the answer changes.
- * @returns a function through which all reads must go
+ * Reports whether the receiver spends most of its time waiting for data: initially, and on every change.
+ * @returns a wrapper that times a read; all reads must use it
  */
 export function reportWaiting(clock: Stopwatch, report: (waits: boolean) => void): <T>(read: Promise<T>) => Promise<T> {
   let [sinceMs, waitedMs, reported] = [clock.elapsedMs(), 0, false];
@@ -90,7 +89,7 @@ export function reportWaiting(clock: Stopwatch, report: (waits: boolean) => void
   };
 }
 
-/** One block, at the fastest level. */
+/** Compresses one block at zstd level 1. */
 export async function compress(block: Buffer): Promise<Buffer> {
   const length = Buffer.alloc(LENGTH_BYTES);
   length.writeUInt32BE(block.length);
@@ -98,7 +97,7 @@ export async function compress(block: Buffer): Promise<Buffer> {
   return Buffer.concat([length, await promisify(zstdCompress)(block, options)]);
 }
 
-/** Never makes more than a block, whatever a peer sends. @throws QuorateError StreamBroken */
+/** Decompresses one block, to at most `BLOCK_BYTES` whatever the input. @throws QuorateError StreamBroken */
 export async function decompress(small: Buffer): Promise<Buffer> {
   try {
     const length = small.readUInt32BE();
@@ -113,7 +112,7 @@ export async function decompress(small: Buffer): Promise<Buffer> {
   }
 }
 
-/** Otherwise the work returns to the event loop after every 16 KiB. */
+/** zlib options that process a block in one step. By default, it returns to the event loop every 16 KiB. */
 function inOneStep(bytes: number): { chunkSize: number } {
   return { chunkSize: bytes + 1024 };
 }

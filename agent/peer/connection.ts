@@ -8,9 +8,9 @@ export class Connection {
   readonly reader: FrameReader;
   readonly #socket: Socket;
 
-  /** @param maxMessageBytes of a message from the other side */
+  /** @param maxMessageBytes the size limit for incoming messages */
   constructor(socket: Socket, maxMessageBytes: number) {
-    // Errors come out of reading and writing.
+    // Socket errors surface through reads and writes instead.
     this.#socket = socket.on("error", () => {}).setNoDelay(true);
     this.reader = new FrameReader(socket, maxMessageBytes);
   }
@@ -29,9 +29,9 @@ export class Connection {
     await this.#write(messageFrame(value));
   }
 
-  /** Resolves when the bytes may be overwritten. */
+  /** Sends a data frame. Resolves when the buffer may be reused. */
   async sendData(bytes: Buffer, isCompressed: boolean): Promise<void> {
-    // Both go out in one system call.
+    // Send the header and the data in one system call.
     this.#socket.cork();
     this.#socket.write(header(isCompressed ? FrameType.Compressed : FrameType.Data, bytes.length));
     const sent = this.#write(bytes);
@@ -43,7 +43,7 @@ export class Connection {
     await this.#write(frame);
   }
 
-  /** Sends regular signs of life until the returned function is called. */
+  /** Sends heartbeat frames until the returned function is called. */
   keepAlive(): () => void {
     const timer = setInterval(() => {
       if (this.#socket.writable) this.#socket.write(aliveFrame);

@@ -4,14 +4,14 @@ import { Batches } from "./batches.ts";
 import { BLOCK_BYTES, decompress } from "./compression.ts";
 
 /**
- * The bytes on a connection: frames of one type byte, a length (32 bits, big endian) and that many bytes. A stream of
- * data ends with an `End` frame and nothing else: a connection that merely closes has been cut.
+ * A frame is a type byte, a length (32 bits, big endian) and that many bytes. Only an `End` frame completes a data
+ * stream; a connection that closes without one was interrupted.
  */
 export const FrameType = { Message: 1, Data: 2, End: 3, Alive: 4, Compressed: 5 } as const;
 
 export type Frame =
   | { readonly type: "message"; readonly value: unknown }
-  /** A piece of the stream, decompressed. The next read overwrites it. */
+  /** A decompressed chunk of the stream. The next read overwrites it. */
   | { readonly type: "data"; readonly bytes: Buffer; readonly compressedBytes?: number }
   | { readonly type: "end" };
 
@@ -39,7 +39,7 @@ export function header(type: number, length: number): Buffer {
 export const endFrame: Buffer = header(FrameType.End, 0);
 export const aliveFrame: Buffer = header(FrameType.Alive, 0);
 
-/** Reads one frame after the other. It reads only a little ahead of what is requested. This is the backpressure. */
+/** Parses frames from a stream. It reads only slightly ahead of its caller, which provides backpressure. */
 export class FrameReader {
   readonly #batches: Batches;
   #pending: Buffer = Buffer.alloc(0);
@@ -54,8 +54,8 @@ export class FrameReader {
   }
 
   /**
-   * The next frame. `Alive` frames are swallowed, but count as a sign of life. Throws `ConnectionLost` when the
-   * connection ended or nothing at all came for `silenceMs`. Concurrent calls get consecutive frames.
+   * The next frame. `Alive` frames are skipped, but reset the timeout. Throws `ConnectionLost` if the connection ends
+   * or nothing arrives for `silenceMs`. Concurrent calls get consecutive frames.
    */
   next(silenceMs: number): Promise<Frame> {
     const next = this.#last.then(() => this.#next(silenceMs));
@@ -105,7 +105,7 @@ export class FrameReader {
   }
 
   async #more(silenceMs: number): Promise<void> {
-    // The beginning of a header must outlast its batch.
+    // Copy a partial header, because the next read overwrites its buffer.
     if (this.#pending.length > 0) this.#pending = Buffer.from(this.#pending);
     const batch = await this.#batches
       .next(silenceMs)

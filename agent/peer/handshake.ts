@@ -14,7 +14,7 @@ export function helloOf(known: Dialects<unknown>) {
   return { version: 1, op: "ping", speaks: known.map(({ version }) => version) } as const;
 }
 
-/** The answer to the hello: the versions that this agent speaks. Undefined for any other message. */
+/** The reply to a version negotiation: this agent's protocol versions. Undefined for any other message. */
 export function answerToHello(message: unknown, known: Dialects<unknown>): unknown {
   const hello = helloOf(known);
   const { version, op, speaks } = (message ?? {}) as Partial<Record<keyof typeof hello, unknown>>;
@@ -22,19 +22,19 @@ export function answerToHello(message: unknown, known: Dialects<unknown>): unkno
   return speaks === undefined ? "pong" : { speaks: hello.speaks, stays: true };
 }
 
-/** Whether the peer takes further requests over a connection. An older one closes it after the first. */
+/** Whether the server accepts several requests per connection. Older releases close it after the first. */
 export function stays(answer: unknown): boolean {
   return Object.hasOwn(answer ?? {}, "stays");
 }
 
-/** Whether the peer does not know the hello. Then it has closed the connection after its answer. */
+/** Whether the server predates version negotiation, in which case it has closed the connection after replying. */
 export function isOldAnswer(answer: unknown): boolean {
   return answer === "pong";
 }
 
 /**
- * The dialect for a node with this answer to the hello.
- * @throws QuorateError NoCommonProtocol, the message says which side has the older release
+ * Picks the highest protocol version that both this agent and the server's reply list.
+ * @throws QuorateError NoCommonProtocol, naming the side with the older release
  */
 export function commonDialect<D>(node: string, answer: unknown, known: Dialects<D>): D {
   const theirs = isOldAnswer(answer) ? [1] : helloAnswer(answer, "hello").speaks;
@@ -48,7 +48,7 @@ export function commonDialect<D>(node: string, answer: unknown, known: Dialects<
   );
 }
 
-/** The dialect of a request. @throws QuorateError ProtocolError when it is not spoken here */
+/** The codec for a request's protocol version. @throws QuorateError ProtocolError if the version is unsupported */
 export function dialectOf<D>(message: unknown, known: Dialects<D>): D {
   const version = typeof message === "object" && message !== null && "version" in message ? message.version : undefined;
   const dialect = known.find((each) => each.version === version);

@@ -1,4 +1,7 @@
-/** Connections between agents: identity, TLS, framing, listeners and channels. */
+/**
+ * Connections between agents: identity, TLS, framing, listeners and channels. Requests always use mutual TLS; only the
+ * bulk data of an `Insecure` transfer is unencrypted.
+ */
 export { written } from "./batches.ts";
 export {
   asksForChannel,

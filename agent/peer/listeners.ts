@@ -1,13 +1,13 @@
 import { once } from "node:events";
 import { type AddressInfo, createServer, type Server, type Socket } from "node:net";
 
-/** One port on several addresses of the host. It is not open on any other, such as a public one. */
+/** Listens on one port at selected addresses of the host, so that the port stays closed on public ones. */
 export class Listeners {
   readonly #servers = new Map<string, Server>();
   readonly #accept: (socket: Socket) => void;
   #port: number;
 
-  /** @param port 0: any that is free */
+  /** @param port 0 picks a free port */
   constructor(port: number, accept: (socket: Socket) => void) {
     this.#port = port;
     this.#accept = accept;
@@ -18,9 +18,8 @@ export class Listeners {
   }
 
   /**
-   * Listens on these addresses and no others. Open connections go on. One that the host lacks is left out until the
-   * next call.
-   * @throws other errors
+   * Listens on exactly these addresses, without closing open connections. An address that the host lacks is skipped
+   * until the next call; other errors are thrown.
    */
   async listenOn(addresses: readonly string[]): Promise<void> {
     for (const [address, server] of this.#servers) {
@@ -34,7 +33,7 @@ export class Listeners {
       const server = createServer(this.#accept);
       try {
         await once(server.listen({ host, port: this.#port }), "listening");
-        // A connection that cannot be accepted is the sender's failure.
+        // Ignore accept errors: the client sees and reports the failure.
         this.#servers.set(
           host,
           server.on("error", () => {}),

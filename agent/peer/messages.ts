@@ -2,22 +2,19 @@ import { classify, type ErrorClass, QuorateError } from "../../lib/errors.ts";
 import { optional, record, text } from "../runtime/index.ts";
 import type { Frame } from "./frames.ts";
 
-/**
- * While a stream runs, both sides send a sign of life with the first interval. After a silence of the second length,
- * the connection counts as cut.
- */
+/** The heartbeat interval of both sides during a stream. A connection is lost after `SILENCE_MS` without a frame. */
 export const ALIVE_EVERY_MS = 5_000;
 export const SILENCE_MS = 30_000;
 
-/** A connection waits so long for a further request. */
+/** How long the server keeps a connection open for a further request. */
 export const IDLE_MS = 60_000;
 
-/** Where connections go when nothing else is said. */
+/** The TCP port of an agent's transfer server. */
 export const DEFAULT_PORT = 8472;
 
 const failure = record({ reason: text, message: text, class: optional(text) });
 
-/** The unchecked result in an answer. @throws the peer's error, as if it had happened here */
+/** Extracts the unvalidated result from a reply. If the reply is an error, throws it as a QuorateError. */
 export function resultIn(value: unknown): unknown {
   const answer = value as { readonly ok?: unknown; readonly result?: unknown } | null;
   if (typeof answer === "object" && answer?.ok === true) return answer.result;
@@ -26,7 +23,7 @@ export function resultIn(value: unknown): unknown {
   throw new QuorateError({ class: classes.find((known) => known === said) ?? "environment", reason }, message);
 }
 
-/** The answer that something went wrong. */
+/** Encodes an error as a reply. */
 export function refusal(error: unknown): { ok: false; class: ErrorClass; reason: string; message: string } {
   const known = classify(error);
   return { ok: false, class: known.class, reason: known.reason, message: known.message };

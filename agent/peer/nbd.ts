@@ -1,5 +1,5 @@
 /**
- * The agents' part of the NBD connections between two QEMUs. These use TLS with a key of their session, which the
+ * Sets up and probes NBD connections between two QEMUs. They use TLS with a per-session pre-shared key, which the
  * agents exchange over their own connection.
  */
 import { once } from "node:events";
@@ -36,7 +36,7 @@ export async function listenForNbd(address: string, give: (descriptor: number) =
     try {
       await once(server.listen({ host: address, port }), "listening");
       const handle = (server as unknown as { _handle: { fd: number; setNoDelay(on: boolean): void } })._handle;
-      // Connections inherit it. QEMU 7.2 does not set it, and would delay answers by 40 ms.
+      // Accepted connections inherit TCP_NODELAY. QEMU 7.2 does not set it, and would delay replies by 40 ms.
       handle.setNoDelay(true);
       await give(handle.fd);
       return port;
@@ -54,8 +54,8 @@ export function scratchExportOf(volume: string): string {
 }
 
 /**
- * Requests that wait for the network, the server and the storage, as the guest's do. A flush of the disk returns at once
- * while writes hang, so a scratch disk beside it also gets a write.
+ * Checks an NBD export end to end: network, server and storage. A flush can return at once while writes hang, so the
+ * probe also writes to a scratch disk next to the real one.
  */
 export class NbdProbe {
   readonly #flush: NbdRequest;
@@ -77,7 +77,7 @@ export class NbdProbe {
   }
 }
 
-/** A connection that repeats one request. */
+/** An NBD connection that sends the same request on each call. */
 class NbdRequest {
   readonly #request: Buffer;
   readonly #endpoint: NbdEndpoint;
@@ -124,7 +124,7 @@ class NbdRequest {
     await exchange(plain, Buffer.alloc(0), 18);
     await exchange(plain, Buffer.concat([FIXED_NEWSTYLE_NO_ZEROES, option(OPTION_STARTTLS)]), 20);
     const pskCallback = () => ({ identity: PSK_USER, psk: Buffer.from(key, "hex") });
-    // No certificate is trusted, so only the key authenticates the server.
+    // No certificate is trusted, so only the pre-shared key authenticates the server.
     const trust = { ca: [], pskCallback, checkServerIdentity: () => undefined };
     const socket = this.#use(connectTls({ socket: plain.setTimeout(0), ...TLS_SETTINGS, ...trust }));
     this.#size = Number((await exchange(socket, option(OPTION_EXPORT_NAME, this.#name), 10)).readBigUInt64BE());

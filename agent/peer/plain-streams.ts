@@ -1,7 +1,7 @@
 /**
- * Streams in the clear (`Insecure`). The request and its admission go over TLS as always. Then the receiver names a
- * port and a ticket. The sending command writes to that port itself. Progress, the end of the stream and the result
- * still go over TLS. The port is open only while a ticket is out.
+ * Unencrypted (`Insecure`) streams. The receiver authorizes the request over TLS, and replies with a port and a
+ * one-time ticket. The send command writes directly to that port. Progress, the end of the stream and the result still
+ * use TLS. The port is open only while a ticket is outstanding.
  */
 
 import { randomBytes } from "node:crypto";
@@ -17,23 +17,23 @@ const INVITATION = record({ port: number, ticket: text });
 const TICKET_CHARACTERS = 64;
 const WITHIN_MS = 10_000;
 
-/** The receiver's side. */
+/** The receiving side of unencrypted streams: issues tickets and accepts the connections that present them. */
 export class PlainStreams {
   readonly #listeners: Listeners;
   readonly #awaited = new Map<string, { readonly address: string; readonly take: (socket: Socket) => void }>();
   #listening: Promise<void> = Promise.resolve();
 
-  /** @param port 0: any that is free */
+  /** @param port 0 picks a free port */
   constructor(port: number) {
     this.#listeners = new Listeners(port, (socket) => this.#accept(socket));
   }
 
-  /** Waits until the sender has come to the port. @throws QuorateError NetworkUnreachable */
+  /** Sends a port and a ticket, and waits for the sender to connect. @throws QuorateError NetworkUnreachable */
   async invite(connection: Connection): Promise<SocketReader> {
     return new SocketReader(await this.inviteSocket(connection));
   }
 
-  /** The same, for bytes in both directions. */
+  /** Like `invite`, but returns the socket for use in both directions. */
   async inviteSocket(connection: Connection): Promise<Socket> {
     const ticket = randomBytes(TICKET_CHARACTERS / 2).toString("hex");
     const { promise: came, resolve: take } = Promise.withResolvers<Socket | undefined>();
@@ -75,7 +75,7 @@ export class PlainStreams {
   }
 }
 
-/** The sender's side. @throws QuorateError NetworkUnreachable, ProtocolError */
+/** Connects to the receiver's port and presents the ticket. @throws QuorateError NetworkUnreachable, ProtocolError */
 export async function followInvitation(
   connection: Connection,
   invitation: unknown,

@@ -1,9 +1,9 @@
 import type { Clock } from "../../lib/clock.ts";
 
-/** How much may pass at once: a quarter of a second's worth. */
+/** The capacity of the token bucket, in seconds at the full rate. */
 const BURST_SECONDS = 0.25;
 
-/** What a stream asks before each piece. */
+/** A rate limit. A stream awaits `take` before each chunk. */
 export type Limit = Pick<RateLimit, "take">;
 
 /**
@@ -28,9 +28,9 @@ export class RateLimit {
   async take(bytes: number, signal?: AbortSignal): Promise<void> {
     this.#fill();
     const owedMs = -this.#tokens / this.#bytesPerMs;
-    // Before the wait, so that several streams get their turns in order.
+    // Deduct before waiting, so that concurrent streams are served in order.
     this.#tokens -= bytes;
-    // The clock ticks in 10 ms.
+    // The clock has a resolution of 10 ms.
     if (owedMs > 0) await this.#clock.sleep(Math.max(10, Math.ceil(owedMs)), signal);
   }
 

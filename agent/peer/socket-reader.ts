@@ -4,9 +4,8 @@ import type { Readable } from "node:stream";
 const BUFFER_BYTES = 1024 * 1024;
 
 /**
- * Lets the kernel write what comes over a socket straight into one buffer. That costs less than half of `Batches`, but
- * does not work with TLS. Node offers it (`onread`) only for a socket that is being made. So a new one takes the handle
- * over.
+ * Reads a socket directly into one reused buffer. This costs less than half as much as `Batches`, but does not work
+ * with TLS. Node.js accepts `onread` only when a socket is constructed, so a new socket takes over the handle.
  */
 export class SocketReader implements Disposable {
   readonly #socket: Socket;
@@ -14,13 +13,13 @@ export class SocketReader implements Disposable {
   #hasEnded = false;
   #wake = () => {};
 
-  /** @param from a TCP socket, or the output of a child. It must hold no unread bytes, and is of no use afterwards */
+  /** @param from a TCP socket or a child's output. It must have no buffered data, and is destroyed */
   constructor(from: Readable) {
     const buffer = Buffer.allocUnsafe(BUFFER_BYTES);
     const callback = (length: number) => {
       this.#piece = buffer.subarray(0, length);
       this.#wake();
-      // No read until the next call.
+      // Pause the socket until `next` is called again.
       return false;
     };
     const handle: unknown = Reflect.get(from, "_handle");

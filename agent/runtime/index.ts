@@ -1,4 +1,7 @@
-/** The mechanisms that all parts of the agent share. */
+/**
+ * Mechanisms that all parts of the agent share: guest locks, loops, state files and status writes. State files are
+ * replaced atomically, and a status write never reaches a recreated object.
+ */
 export { KeyedMutex } from "./keyed-mutex.ts";
 export * from "./locks/index.ts";
 export { loop } from "./loop.ts";

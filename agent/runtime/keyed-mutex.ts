@@ -16,7 +16,7 @@ export class KeyedMutex {
     }
   }
 
-  /** Acquires the mutex. @returns releases it */
+  /** Acquires the mutex, and returns the function that releases it. */
   async take(id: string): Promise<() => void> {
     const before = this.#last.get(id);
     const { promise, resolve } = Promise.withResolvers<void>();

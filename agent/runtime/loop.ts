@@ -2,13 +2,12 @@ import type { Clock } from "../../lib/clock.ts";
 import { classify } from "../../lib/errors.ts";
 import type { Logger } from "../../lib/log.ts";
 
-/** If less than this is left of the pause, the next iteration is skipped. */
+/** If the next tick is closer than this, the loop waits for the one after it. */
 const LEAST_PAUSE_MS = 20;
 
 /**
- * Repeats the work until the signal aborts, with this pause at most and LEAST_PAUSE_MS at least. Loops with the same
- * period run at the same moments, so that an idle process wakes up once for all of them. A failure is logged and does
- * not end the loop.
+ * Repeats the work at multiples of `pauseMs` until the signal aborts. Loops with the same period are thus aligned, so
+ * that an idle process wakes once for all of them. A failure is logged and does not end the loop.
  */
 export async function loop(
   what: string,
@@ -35,7 +34,7 @@ export async function loop(
   }
 }
 
-/** The timers that the loops of one signal share, by their end. */
+/** The timers shared by all loops with the same signal, by expiry time. */
 const timers = new WeakMap<AbortSignal, Map<number, Promise<unknown>>>();
 
 function nextTick(clock: Clock, pauseMs: number, signal: AbortSignal): Promise<unknown> {

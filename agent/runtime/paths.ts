@@ -10,7 +10,7 @@ export const PATHS = {
   releases: "/opt/quorate",
   resticCache: "/var/cache/quorate/restic",
 
-  // Persistent.
+  // These paths survive a reboot.
   apiServers: `${STATE}/api-servers.json`,
   arrivingDisks: `${STATE}/arriving`,
   backups: `${STATE}/backups`,
@@ -35,7 +35,7 @@ export const PATHS = {
   volumeMoves: `${STATE}/volume-moves`,
   volumeSources: `${STATE}/volume-sources`,
 
-  // In memory: they survive a restart of the agent, but not of the host.
+  // These paths are in memory: they survive a restart of the agent, but not a reboot.
   run: RUN,
   agentLock: `${RUN}/agent.lock`,
   backupAccess: `${RUN}/backups`,

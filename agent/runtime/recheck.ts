@@ -1,9 +1,6 @@
 import type { Clock } from "../../lib/clock.ts";
 
-/**
- * Decides when to check the host again: at once when the wanted state has changed, and only seldom when the host was
- * found to be right.
- */
+/** Schedules checks of the host: immediately when the desired state changes, and otherwise at a fixed interval. */
 export class Recheck {
   readonly #clock: Clock;
   readonly #everyMs: number;
@@ -14,17 +11,17 @@ export class Recheck {
     this.#everyMs = everyMs;
   }
 
-  /** @param what the wanted state, with everything that it depends on */
+  /** @param what a fingerprint of the desired state and everything that it depends on */
   isDue(what: string): boolean {
     return this.#found?.what !== what || this.#clock.elapsedMs() - this.#found.at >= this.#everyMs;
   }
 
-  /** The host was found to be right. @param what the same value as in the call of `isDue` before the check */
+  /** Records that the host matched the desired state. @param what the value passed to `isDue` before the check */
   confirm(what: string): void {
     this.#found = { what, at: this.#clock.elapsedMs() };
   }
 
-  /** The state of the host is unknown, so the next check is due at once. */
+  /** Makes the next check due immediately. */
   forget(): void {
     this.#found = undefined;
   }

@@ -12,7 +12,7 @@ interface ReconcilerParts {
 }
 
 interface ReconcilerOptions extends Pick<WorkQueueOptions, "name" | "reconcile" | "transfersData"> {
-  /** By key, all that its reconcile depends on. A key is requeued when its fingerprint changes or disappears. */
+  /** A fingerprint of each key's inputs. A key is requeued when its fingerprint changes or disappears. */
   readonly fingerprints: () => ReadonlyMap<string, string>;
   /** Whether a change aborts the key's running reconcile. */
   readonly cancels?: (key: string) => boolean;
@@ -22,7 +22,7 @@ interface ReconcilerOptions extends Pick<WorkQueueOptions, "name" | "reconcile" 
   readonly subscribe?: (onChange: () => void) => void;
 }
 
-/** Feeds a work queue from the agent's caches until the signal aborts. Idle until the objects have adopted the host. */
+/** Feeds a work queue from the agent's caches until the signal aborts. Idle while the host awaits adoption. */
 export async function runReconciler(
   { caches, clock, log }: ReconcilerParts,
   { name, transfersData = false, reconcile, fingerprints, cancels, prepare, subscribe }: ReconcilerOptions,
@@ -48,7 +48,7 @@ export async function runReconciler(
     reconcile: async (key, stopping) => (caches.continues() ? reconcile(key, stopping) : undefined),
   });
   let isDue = false;
-  // A list reports each of its objects, and the fingerprints are compared once for all.
+  // A relist notifies once per object, so coalesce the notifications into one comparison.
   const onChange = () => {
     if (isDue) return;
     isDue = true;

@@ -2,8 +2,8 @@ import { Ajv, type ErrorObject, type ValidateFunction } from "ajv";
 import { QuorateError } from "../../lib/errors.ts";
 
 /**
- * Checks a value in a message or a state file. Calling a schema returns only the parts of the value that it names, or
- * throws a ProtocolError. `at` is the place of the value in the message.
+ * Validates a value in a message or a state file. Calling a schema returns the value without undeclared fields, or
+ * throws a ProtocolError. `at` is the value's path, for the error message.
  */
 export type Schema<T> = ((value: unknown, at: string) => T) & {
   readonly json: JsonSchema;
@@ -26,7 +26,7 @@ type Shape<F> = { readonly [K in Exclude<keyof F, OptionalKeys<F>>]: Of<F[K]> } 
 };
 
 const LONGEST_TEXT = 100_000;
-/** A dataset may have 65,000 snapshots; how long a whole message may be is checked before it is parsed. */
+/** The length limit of a list. A dataset may have 65,000 snapshots. Message size is limited before parsing. */
 const LONGEST_LIST = 200_000;
 
 let ajv: Ajv | undefined;
@@ -40,12 +40,12 @@ export function longText(maxLength: number): Schema<string> {
   return schemaOf({ type: "string", maxLength });
 }
 
-/** Exactly this value. For flags that are either present or absent. */
+/** Accepts only this value. For flags that are either present or absent. */
 export function only<T extends boolean>(expected: T): Schema<T> {
   return schemaOf({ const: expected });
 }
 
-/** A text for which this holds. @param check may throw an error of its own, which says more */
+/** Accepts a string that passes `check`, which may also throw a more specific error. */
 export function textThat(check: (value: string) => boolean): Schema<string> {
   return schemaOf({ ...text.json, satisfies: check });
 }
@@ -59,7 +59,7 @@ export function optional<T>(schema: Schema<T>): Optional<T> {
   return Object.assign(schemaOf<T>(schema.json), { isOptional: true as const });
 }
 
-/** Make it once, not for each message: ajv keeps every schema that it has compiled. */
+/** An object with these fields. Create it once, not per message: ajv retains every schema that it compiles. */
 export function record<F extends Fields>(fields: F): Schema<Shape<F>> {
   const entries = Object.entries(fields);
   return schemaOf({
@@ -69,7 +69,7 @@ export function record<F extends Fields>(fields: F): Schema<Shape<F>> {
   });
 }
 
-/** Compiled at its first use, so that the agent's start does not pay for it. */
+/** Wraps a JSON schema. It is compiled on first use, to keep the agent's startup fast. */
 function schemaOf<T>(json: JsonSchema): Schema<T> {
   let validate: ValidateFunction | undefined;
   const invalidField = (value: unknown) => {
@@ -85,8 +85,7 @@ function schemaOf<T>(json: JsonSchema): Schema<T> {
 }
 
 function compile(json: JsonSchema): ValidateFunction {
-  // Without the meta-schema, which is larger than all of ours. Lengths count UTF-16 units, which needs no pass over the
-  // text.
+  // Skip the meta-schema, which is larger than all of ours. Count lengths in UTF-16 units, which needs no scan.
   ajv ??= new Ajv({ meta: false, validateSchema: false, unicode: false, logger: false }).addKeyword({
     keyword: "satisfies",
     type: "string",
@@ -96,7 +95,7 @@ function compile(json: JsonSchema): ValidateFunction {
   return ajv.compile(json);
 }
 
-/** A copy: ajv's `removeAdditional` would change the message, which several schemas read. */
+/** Copies the declared fields. Ajv's `removeAdditional` would mutate the message, which several schemas read. */
 function namedParts({ properties, items }: JsonSchema, value: unknown): unknown {
   if (items !== undefined) return (value as readonly unknown[]).map((each) => namedParts(items, each));
   if (properties === undefined) return value;

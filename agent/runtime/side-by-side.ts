@@ -1,7 +1,4 @@
-/**
- * Like `Promise.all`, but it rejects only when all work has ended. So a clean-up never meets work that is still under
- * way.
- */
+/** Like `Promise.all`, but rejects only after all work has settled, so that cleanup never races with it. */
 export async function sideBySide<T, R>(items: readonly T[], work: (item: T) => Promise<R>): Promise<R[]> {
   const begun = items.map(work);
   await Promise.allSettled(begun);

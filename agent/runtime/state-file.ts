@@ -13,13 +13,13 @@ export class StateFile<T> {
   readonly #schema: Schema<unknown>;
   readonly #onDamage: DamagePolicy<T>;
 
-  /** @param schema may require only what every release has written */
+  /** @param schema must require only fields that every release has written */
   constructor(schema: Schema<unknown>, onDamage: DamagePolicy<T>) {
     this.#schema = schema;
     this.#onDamage = onDamage;
   }
 
-  /** Undefined if there is no such file. An I/O error is thrown, whatever the policy. */
+  /** Undefined if the file does not exist. I/O errors are always thrown, regardless of the `DamagePolicy`. */
   async read(host: Pick<Host, "readFile">, path: string): Promise<T | undefined> {
     const text = await host.readFile(path);
     if (text === undefined) return undefined;

@@ -6,7 +6,7 @@ import { applyStatus, executeApply, identityOf } from "../../kube/index.ts";
 interface WriteOptions {
   /** The owned fields as last observed. If they equal the new ones, nothing is written. */
   readonly current?: unknown;
-  /** Each manager owns its own fields. By default the node's; `/name` is a second manager of the node. */
+  /** The field manager, by default the node's. A value that starts with `/` is appended to the node's. */
   readonly manager?: string;
   /** Fail with a conflict unless the object still has this revision. */
   readonly resourceVersion?: string | undefined;

@@ -1,6 +1,6 @@
 import { type KubeObject, type ResourceType, WatchCache, type WatchCacheOptions } from "../../kube/index.ts";
 
-/** The simulator supplies the clock and the random numbers. One cache without them would make its histories differ. */
+/** The dependencies of a watch cache. The simulator is deterministic only if every cache uses its clock and RNG. */
 export interface WatchParts
   extends Required<Pick<WatchCacheOptions<KubeObject>, "client" | "namespace" | "clock" | "log">>,
     Pick<WatchCacheOptions<KubeObject>, "random"> {}

@@ -25,7 +25,7 @@ export const OPERATIONS = {
   Synchronous: "synchronous replication",
 } as const;
 
-/** States that hold a guest like an operation. They follow from objects and journals, so they survive a restart. */
+/** Guest states that block operations as a lock does. They derive from objects and journals, so survive a restart. */
 export const STATES = {
   Arrival: "live migration",
   Departure: "migration",
@@ -38,34 +38,34 @@ export const STATES = {
 export type Operation = keyof typeof OPERATIONS;
 export type State = keyof typeof STATES;
 
-/** What a request does about a holder. After `Aborts`, it waits until the holder has released its lock. */
+/** What a lock request does when it meets a holder. `Aborts` cancels the holder and waits for its release. */
 export type Conflict = "Runs" | "Waits" | "Refused" | "Aborts";
 
 type Row = Partial<Record<Exclude<Conflict, "Runs">, readonly Operation[]>>;
 
-/** These take snapshots of the guest's disks. */
+/** Operations that take snapshots of the guest's disks. */
 const READERS = ["Replication", "Mirror", "Snapshot", "Backup"] as const;
 const RESTORES = ["RestoreDownload", "Restore"] as const;
-/** Slow parts of a cutover, during which the guest still writes. */
+/** The slow phases of a migration's cutover, during which the guest still writes. */
 const SHARED_CUTOVER = ["MigrationMemory", "MigrationShutdown"] as const;
 export const MIGRATION = ["MigrationTransfer", ...SHARED_CUTOVER, "MigrationCutover"] as const;
-/** These need the disks for themselves. */
+/** Operations that need exclusive access to the disks. */
 const EXCLUSIVE = ["Restore", "MigrationCutover", "Promotion"] as const;
-/** A storage move is dropped for these, and begins again afterwards. */
+/** Operations that abort a storage move, which restarts afterwards. */
 const BEFORE_MOVE = ["Lineage", ...RESTORES, ...MIGRATION, "Promotion"] as const;
-/** A storage move begins only beside these. */
+/** The only operations during which a storage move may begin. */
 const BESIDE_MOVE: readonly string[] = ["Replication", "Mirror", "Backup", "BackupUpload", "VolumeChange"];
 const SWITCH: Row = {
   Waits: [...READERS, "Restore", ...MIGRATION, "Promotion", "Removal", "VolumeChange", "VolumeMove"],
   Refused: ["Start", "Lineage", "RestoreDownload"],
 };
-/** Admits only jobs and mirrors, which the cutover can abort. */
+/** The conflicts of a migration phase that lets replication and mirror runs continue, as the cutover can abort them. */
 const ONLY_RUNS: Row = {
   Waits: ["Snapshot", "Backup", "Promotion", "VolumeChange"],
   Refused: ["Start", ...RESTORES, ...MIGRATION, "Removal"],
 };
 
-/** A machine leaves its synchronous target for these, and joins again afterwards. */
+/** Operations that interrupt synchronous replication, which resumes afterwards. */
 const OUT_OF_SYNC: readonly Operation[] = [
   "Restore",
   ...MIGRATION,
@@ -78,7 +78,7 @@ const OUT_OF_SYNC: readonly Operation[] = [
 
 /** By holder, what happens to each request. A request that is not listed runs. */
 const CONFLICTS: Readonly<Record<Exclude<Operation, "Synchronous"> | State, Row>> = {
-  // Snapshots wait, because those that exist are copied first.
+  // New snapshots wait, because a storage move copies the existing ones at its start.
   VolumeMove: { Waits: ["Snapshot", "VolumeMove"], Aborts: ["Start", ...BEFORE_MOVE] },
   VolumeMoveRestart: { Waits: ["Snapshot", "VolumeMove"], Refused: ["Start"], Aborts: BEFORE_MOVE },
   VolumeSwitch: SWITCH,
@@ -96,7 +96,7 @@ const CONFLICTS: Readonly<Record<Exclude<Operation, "Synchronous"> | State, Row>
     Refused: ["Start", "Lineage"],
   },
   MigrationTransfer: { Refused: [...RESTORES, "MigrationTransfer", "Removal", "VolumeChange"], Aborts: ["Promotion"] },
-  // The target gets no further snapshot, so only those may be taken that the next run replaces.
+  // The migration's target gets no further snapshots, so allow only the ones that the next replication run replaces.
   MigrationMemory: ONLY_RUNS,
   MigrationShutdown: ONLY_RUNS,
   MigrationCutover: {
@@ -109,7 +109,7 @@ const CONFLICTS: Readonly<Record<Exclude<Operation, "Synchronous"> | State, Row>
   },
   Removal: { Waits: [...READERS, "Restore", ...MIGRATION, "Promotion", "Removal"] },
   Rewind: { Waits: ["BackupUpload"] },
-  // Jobs and mirrors continue: the guest gets a volume only after a run that had it.
+  // Jobs and mirrors continue, because a volume is hot-plugged only after a run has copied it.
   VolumeChange: {
     Waits: ["Snapshot", "Backup", "Restore", ...MIGRATION, "Promotion", "VolumeChange"],
     Refused: ["Start"],
@@ -123,11 +123,11 @@ const CONFLICTS: Readonly<Record<Exclude<Operation, "Synchronous"> | State, Row>
 
 export interface Holder {
   readonly operation: Operation | State;
-  /** Completes the operation's words in messages: the name of its object, or a phrase such as `to n2`. */
+  /** Follows the operation's description in messages: an object's name, or a phrase such as `to n2`. */
   readonly name?: string | undefined;
-  /** The node that it sends to. Two transfers to one node never overlap. */
+  /** The node to which the operation sends. Two transfers of a guest to one node never overlap. */
   readonly target?: string | undefined;
-  /** A restore of disks that an interrupted restore has left mixed. A handover cannot end without it. */
+  /** Marks a restore that repairs partly restored disks. It may run during a handover, which cannot end without it. */
   readonly isRepair?: boolean | undefined;
 }
 
@@ -144,7 +144,7 @@ export function conflictOf(holder: Holder, request: Holder & { readonly operatio
   return listed ?? (holder.target !== undefined && holder.target === request.target ? "Waits" : "Runs");
 }
 
-/** For example `backup web1-20260131`. */
+/** Describes a lock holder for messages, for example `backup web1-20260131`. */
 export function describeHolder({ operation, name }: Holder): string {
   const words = { ...OPERATIONS, ...STATES }[operation];
   return name === undefined ? words : `${words} ${name}`;

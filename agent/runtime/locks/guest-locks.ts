@@ -4,9 +4,9 @@ import { type Conflict, conflictOf, describeHolder, type Holder, type Operation,
 
 export interface LockRequest extends Holder {
   readonly operation: Operation;
-  /** Called with a message that names the holder, whenever the request begins to wait for another one. */
+  /** Called whenever the request starts waiting for a different holder, with a message that names it. */
   readonly onWait?: (message: string) => void;
-  /** After waiting this long, the request is refused [no limit]. */
+  /** After waiting this long, the request is refused. Default: no limit. */
   readonly timeoutMs?: number;
 }
 
@@ -16,8 +16,8 @@ export interface GuestLock extends Disposable {
   /** May be called more than once. */
   readonly release: () => void;
   /**
-   * Holds the guest for another operation, at once and ahead of all waiting requests. The table must let that
-   * operation abort whatever the present one admits. Resolves when the aborted holders have released their locks.
+   * Changes the lock to another operation, immediately and ahead of waiting requests. In `CONFLICTS`, the new operation
+   * must abort everything that the old one admits. Resolves when the aborted holders have released their locks.
    */
   readonly convert: (request: LockRequest) => Promise<void>;
 }
@@ -34,12 +34,11 @@ interface Entry {
 }
 
 /**
- * The locks of this node's guests. They exist only in memory, so none outlives its agent. Requests are served in
- * order: one that waits already counts for later ones, so overlapping runs cannot starve it. Stopping a guest and
- * fencing take no lock.
+ * The locks of this node's guests. They exist only in memory, so none outlives the agent. Requests are served in order:
+ * a waiting request blocks later ones, so overlapping runs cannot starve it. Stops and fencing take no lock.
  */
 export class GuestLocks {
-  /** By guest, in the order of the requests. */
+  /** The held and waiting requests of each guest, in order of arrival. */
   readonly #entries = new Map<string, Entry[]>();
   readonly #states: StateOf[] = [];
   readonly #clock: Clock;
@@ -48,7 +47,7 @@ export class GuestLocks {
     this.#clock = clock;
   }
 
-  /** Adds a source of states. Its owner calls `refresh` when the answer may have changed. */
+  /** Registers a function that reports a guest's blocking state. Call `refresh` when its result may have changed. */
   addState(stateOf: StateOf): void {
     this.#states.push(stateOf);
   }
@@ -84,13 +83,13 @@ export class GuestLocks {
     }
   }
 
-  /** @throws as `acquire`, if the request would be refused */
+  /** Throws the error of `acquire` if the request would be refused, without taking the lock. */
   check(guest: string, request: LockRequest): void {
     const holder = this.#blocker(guest, request, "Refused");
     if (holder !== undefined) throw refusal(guest, holder);
   }
 
-  /** For schedulers, which ask again. It does not wait, and aborts only the holder that never ends by itself. */
+  /** Acquires the lock only if it is free. Aborts conflicting synchronous replication, which never ends by itself. */
   tryAcquire(guest: string, request: LockRequest, signal?: AbortSignal): GuestLock | undefined {
     if (this.#blocker(guest, request) === undefined) return this.#add(guest, request, signal).lock;
     const endless = (this.#entries.get(guest) ?? []).filter((each) => each.request.operation === "Synchronous");
@@ -176,12 +175,12 @@ export class GuestLocks {
     }
   }
 
-  /** The first state, holder or earlier request with which the request has this conflict, or any. */
+  /** The first state, holder or earlier request that conflicts with the request, in the given way if specified. */
   #blocker(guest: string, request: LockRequest, conflict?: Conflict, own?: Entry): Holder | undefined {
     const entries = this.#entries.get(guest) ?? [];
     const states = this.#statesOf(guest);
     const place = own === undefined ? entries.length : entries.indexOf(own);
-    // A request that waits for a state delays no other: the state may last until that one has run.
+    // A request blocked by a state does not block later ones, because one of them may be needed to end that state.
     const isAhead = (entry: Entry, i: number) =>
       i < place && states.every((state) => conflictOf(state, entry.request) === "Runs");
     const others = entries.filter((entry, i) => entry !== own && (entry.grant === undefined || isAhead(entry, i)));

@@ -1,4 +1,4 @@
-/** Mutual exclusion between the operations on a guest, and the node's limit of transfers. */
+/** Ensures that conflicting operations on a guest never overlap, and limits the node's concurrent transfers. */
 export { conflictOf, type Holder, MIGRATION, OPERATIONS, type Operation, STATES, type State } from "./conflicts.ts";
 export { type GuestLock, GuestLocks, type LockRequest } from "./guest-locks.ts";
 export { LockStatus } from "./lock-status.ts";

@@ -12,7 +12,7 @@ interface LockStatusOptions {
 }
 
 interface Shown {
-  /** Missing: the operation only waits. */
+  /** The value for `Guest.status.lock`. Absent if the operation is still waiting. */
   readonly lock?: string;
   readonly message: string;
 }
@@ -36,19 +36,17 @@ const SHOWN: readonly (readonly [Holder["operation"], string])[] = [
   ["BackupUpload", "Backup"],
 ];
 
-/** Shows the locks of this node's guests in their status. Nothing is decided by what it writes. */
+/** Publishes the locks of this node's guests in their status, for information only. */
 export class LockStatus {
   readonly #options: LockStatusOptions;
-  /** The holders' messages at the previous call. */
+  /** The holders' messages at the previous call of `report`. */
   #previous = new Set<string>();
 
   constructor(options: LockStatusOptions) {
     this.#options = options;
   }
 
-  /**
-   * Called about once a second. A lock is shown from its second call on. It also removes what a dead agent has left.
-   */
+  /** Publishes the locks seen in two consecutive calls, and clears stale ones. Called about once a second. */
   async report(): Promise<void> {
     const { node, caches } = this.#options;
     const previous = this.#previous;
@@ -71,7 +69,7 @@ export class LockStatus {
       const holder = holders.find((each) => each.operation === operation);
       if (holder !== undefined) return { lock, message: `${name} is busy: ${describeHolder(holder)}` };
     }
-    // What is otherwise not shown, such as a job's run, is named while it delays one of these.
+    // A holder that is normally hidden, such as a replication run, is named while it delays a visible operation.
     for (const [operation] of SHOWN) {
       const request = locks.waiting(name).find((each) => each.operation === operation);
       if (request !== undefined) return { message: `${request.message}; ${describeHolder(request)} waits` };
@@ -82,15 +80,15 @@ export class LockStatus {
   #write(guest: Guest, holder: Shown | undefined): Promise<void> | undefined {
     const { lock: shown, lockHolder } = guest.status ?? {};
     if (holder === undefined && lockHolder === undefined) return undefined;
-    // An agent of an earlier release obeys any lock. It would never start a guest that came to it with one.
+    // Set no lock while agent versions differ: an older agent would never start a guest that arrives with one.
     const versions = new Set(this.#options.caches.nodes().flatMap(({ status }) => status?.agent?.version ?? []));
     const manual = manualLock(guest);
-    // The CRD of an earlier release drops `lockHolder`, and a lock without it would remain as an administrator's.
+    // An older CRD drops `lockHolder`, and a lock without that field would persist as if an administrator had set it.
     const own = manual === undefined && versions.size <= 1 && lockHolder !== undefined ? holder?.lock : undefined;
     const lock = manual ?? own;
     if (lock === shown && holder?.message === lockHolder?.message) return undefined;
     const status = { lock: lock ?? null, lockHolder: holder ? { lock: own ?? null, message: holder.message } : null };
-    // Somebody may have set a lock meanwhile. After a conflict, the next call decides again.
+    // An administrator may have set a lock meanwhile. After a conflict, the next call decides again.
     return patchStatus(this.#options, GUESTS, guest, status, guest.metadata).catch((error: unknown) => {
       if (!(error instanceof ConflictError)) throw error;
     });

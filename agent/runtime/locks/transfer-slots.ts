@@ -1,4 +1,4 @@
-/** `Full` is a first copy, which may take hours. `Final` is the last run of a guest that is down or about to move. */
+/** `Full` is a first copy, which may take hours. `Final` is the final sync of a stopped or moving guest. */
 export type TransferKind = "Incremental" | "Full" | "Migration" | "Final";
 
 export interface TransferSlot extends Disposable {
@@ -6,11 +6,11 @@ export interface TransferSlot extends Disposable {
   readonly release: () => void;
 }
 
-/** The transfers that this node sends at once, for jobs, mirrors and migrations together. */
+/** Limits the concurrent outgoing transfers of this node, across jobs, mirrors and migrations. */
 export class TransferSlots {
   readonly #limit: () => number;
   readonly #taken = new Set<{ readonly kind: TransferKind }>();
-  /** Each tries to take a slot. They come before the schedulers. */
+  /** The retry callbacks of pending `take` calls. They are offered a freed slot before the subscribers. */
   readonly #waiting = new Set<() => void>();
   readonly #schedulers = new Set<() => void>();
 
@@ -30,7 +30,7 @@ export class TransferSlots {
     return { release, [Symbol.dispose]: release };
   }
 
-  /** @param overdue when it resolves, the request gets a slot beyond the limit */
+  /** Waits for a slot. @param overdue once it resolves, a slot is granted even above the limit */
   async take(kind: TransferKind, signal: AbortSignal, overdue?: Promise<void>): Promise<TransferSlot> {
     const { promise, resolve, reject } = Promise.withResolvers<TransferSlot>();
     const giveUp = () => this.#waiting.delete(attempt) && reject(signal.reason);
@@ -49,15 +49,15 @@ export class TransferSlots {
     return promise.finally(() => signal.removeEventListener("abort", giveUp));
   }
 
-  /**
-   * Schedulers take turns to be called first.
-   * @param schedule starts what is due, when a slot has become free. It must not throw
-   */
+  /** Registers a callback for when a slot is freed. Subscribers are served round-robin, and must not throw. */
   subscribe(schedule: () => void): void {
     this.#schedulers.add(schedule);
   }
 
-  /** Long transfers leave one slot to incremental runs. Where a migration has the last one, such a run is extra. */
+  /**
+   * Whether a transfer may start. Long transfers leave one slot for incremental runs. During a migration, one
+   * incremental run may exceed the limit. A final sync always may.
+   */
   isFree(kind: TransferKind): boolean {
     const count = (of: TransferKind) => [...this.#taken].filter((entry) => entry.kind === of).length;
     const [limit, migrations] = [this.#limit(), count("Migration")];
