@@ -3,10 +3,10 @@ import { CROSS_VENDOR_ANNOTATION } from "../../crds/index.ts";
 import type { Needs, Offer } from "./types.ts";
 
 const MIB = 1024 * 1024;
-/** A CPU of another vendor lacks dozens. */
+/** How many missing CPU features a message lists. Another vendor's CPU lacks dozens. */
 const NAMED_FEATURES = 8;
 
-/** @returns each cause with its remedy, as sentences about the target. Empty: it can. */
+/** Lists why the target cannot take over the running guest, with remedies. Empty if it can. */
 export function obstacles(needs: Needs, offer: Offer): string[] {
   const features = needs.cpuFeatures.filter((feature) => !offer.cpuFeatures.includes(feature));
   const bridges = needs.bridges.filter((bridge) => !offer.bridges.includes(bridge));
@@ -33,7 +33,7 @@ export function obstacles(needs: Needs, offer: Offer): string[] {
   ].filter((cause) => cause !== false);
 }
 
-/** Stable updates of one release read each other's migration streams. */
+/** Orders QEMU versions by major and minor. Patch releases read each other's migration streams. */
 function release(version: string): number {
   const [major = 0, minor = 0] = version.split(".").map(Number);
   return major * 1000 + minor;

@@ -1,4 +1,4 @@
-/** `Records` on the API server. */
+/** Implements `Records` with the API server and the agent's caches. */
 import {
   bytesOf,
   GUESTS,
@@ -26,7 +26,7 @@ export interface ClusterRecordsOptions
     Pick<Records, "announce"> {
   readonly guests: Pick<GuestWatch, "observe" | "running" | "mayArrive">;
   readonly caches: Pick<NodeCaches, "continues" | "guest">;
-  /** From a cache. */
+  /** Finds a Migration in the cache. */
   readonly migration: (uid: string) => Migration | undefined;
   readonly isArmed: () => boolean;
   readonly goesDown: () => boolean;
@@ -59,7 +59,7 @@ export function clusterRecords(options: ClusterRecordsOptions): Records {
   };
 }
 
-/** A Migration's spec never changes, so a cached one is right. But the command may arrive before it. */
+/** A Migration's spec is immutable, so the cache suffices, unless the command arrives before the Migration does. */
 async function limitsOf(uid: string | undefined, options: ClusterRecordsOptions): Promise<Limits> {
   if (uid === undefined) return { downtimeMs: DOWNTIME_MS };
   const { client, namespace, migration } = options;
@@ -78,8 +78,8 @@ function hindrance({ source }: Move, { caches, goesDown, members }: ClusterRecor
 }
 
 /**
- * The CRM's command is the permit. Nothing runs here without the source's verdict, so other nodes' Leases need not be
- * read.
+ * Checks that the target may receive the guest, which requires the CRM's command. Unlike a start, this need not read
+ * other nodes' Leases: the guest only resumes here after the source has handed it over.
  */
 async function admit(move: Move, options: ClusterRecordsOptions): Promise<Guest> {
   const { node, namespace, client, clock, isArmed } = options;
@@ -93,7 +93,7 @@ async function admit(move: Move, options: ClusterRecordsOptions): Promise<Guest>
     throw refused("no command asks for this migration");
   const hindered = hindrance(move, options);
   if (hindered !== undefined) throw refused(hindered);
-  // The LRM arms it when it sees the command.
+  // The LRM arms the watchdog when it sees the command.
   const until = clock.elapsedMs() + ARMING_MS;
   while (resource !== undefined && !isArmed()) {
     if (clock.elapsedMs() > until) throw refused(`its watchdog is not armed; see ClusterNode "${node}"`);

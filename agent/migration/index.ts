@@ -1,4 +1,8 @@
-/** Live migration: the protocol between a source and a target. The mechanics move the bytes. */
+/**
+ * Live migration: the protocol between a source and a target node. mechanics/ transfers disks and memory.
+ * The guest never runs on both. Each side stores its phase in a file, the "mark". The source may resume the guest only
+ * before it has stored `HandedOver`, and the target only afterwards.
+ */
 export { clusterRecords } from "./cluster-records.ts";
 export { LiveMoves } from "./live-moves.ts";
 export { Marks, namespaceWithMoves } from "./marks.ts";

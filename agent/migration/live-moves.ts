@@ -12,7 +12,7 @@ export interface LiveMovesOptions extends MoveParts {
   readonly locks: GuestLocks;
 }
 
-/** The pause between two looks at a mark doubles from the first to the last. */
+/** The interval between attempts to finish a migration doubles from `FIRST_POLL_MS` to `LAST_POLL_MS`. */
 const FIRST_POLL_MS = 125;
 const LAST_POLL_MS = 1_000;
 
@@ -21,7 +21,7 @@ export class LiveMoves {
   readonly #parts: MoveParts;
   readonly #source: Source;
   readonly #target: Target;
-  /** Ends the pause before the next look at a mark. */
+  /** Aborted when a migration's handover is recorded in the Guest, to wake its polling loop. */
   readonly #recorded = new WeakMap<Mark, AbortController>();
   #signal: AbortSignal | undefined;
   #loaded: Promise<void> | undefined;
@@ -31,7 +31,7 @@ export class LiveMoves {
     marks.subscribe((mark) => {
       if (mark !== undefined) void this.#tend(mark);
       locks.refresh();
-      // The other marks are written while the guest stands still, which nothing may prolong.
+      // Later phases are written while the guest is paused, and a report must not prolong the downtime.
       if (mark === undefined || mark.phase === "Sending" || mark.phase === "Incoming") options.onChange();
     });
     this.#parts = options;
@@ -47,7 +47,8 @@ export class LiveMoves {
   }
 
   /**
-   * Call this before anything is reported or started. It needs no API server. A second call only replaces the signal.
+   * Loads the stored migration state, without the API server. Call it before any guest is reported or started. A second
+   * call only replaces the signal.
    */
   async begin(signal: AbortSignal): Promise<void> {
     this.#signal = signal;
@@ -55,7 +56,7 @@ export class LiveMoves {
     await this.#loaded;
   }
 
-  /** Does what follows from a mark, for as long as it is there. */
+  /** Retries the work that a migration's stored phase requires, until that mark is replaced or removed. */
   async #tend(mark: Mark): Promise<void> {
     const { node, clock, log, marks } = this.#parts;
     const { guest, source } = mark.move;
@@ -77,7 +78,7 @@ export class LiveMoves {
     }
   }
 
-  /** An object has changed. A mark whose handover is on record need not wait for its next look. */
+  /** Call when an object changes. Wakes the polling loop of each migration whose handover is recorded. */
   poke(): void {
     const { marks, records } = this.#parts;
     for (const mark of marks.all())
@@ -89,7 +90,7 @@ export class LiveMoves {
     return this.#source.send(...asked);
   }
 
-  /** Waits until the guest has no mark on this host. */
+  /** Waits until this host has no unfinished migration of the guest. */
   async settled(guest: string, signal: AbortSignal): Promise<void> {
     while (this.has(guest)) await this.#parts.clock.sleep(FIRST_POLL_MS, signal);
   }
@@ -111,10 +112,7 @@ export class LiveMoves {
     return this.#parts.marks.isUnsettled(guest);
   }
 
-  /**
-   * @throws StartRefused while the guest has a mark here; QuorateError WrongData if its storage keeps that from being
-   * settled
-   */
+  /** @throws StartRefused while the guest's migration is unfinished here; WrongData if a storage error blocks it */
   requireStartable(guest: string): void {
     const { node, marks } = this.#parts;
     const mark = marks.get(guest);
@@ -124,12 +122,12 @@ export class LiveMoves {
     throw new QuorateError("WrongData", `${what}, because its storage fails; see the agent's log`);
   }
 
-  /** Guests that this node may be told to resume, or has just resumed. */
+  /** Arriving guests that this node may have to resume, or has just resumed. */
   incoming(): string[] {
     return this.#incoming().flatMap(({ move }) => (this.isUnsettled(move.guest) ? [move.guest] : []));
   }
 
-  /** @param isGuarded an armed watchdog guards the guest here */
+  /** The migration reports for the node's Lease. @param isGuarded whether an armed watchdog guards the guest */
   reports(isGuarded: (guest: string) => boolean): MoveReports {
     const told = this.#incoming().filter((mark) => mark.phase === "Resumed" || !this.#parts.marks.stuck.has(mark));
     const here = told.map(({ move: { guest, ...move }, guestUid, phase }) => {

@@ -1,6 +1,4 @@
-/**
- * The durable state of this host's live migrations: one file for each guest, which outlives the agent and a power cut.
- */
+/** The durable state of this host's live migrations: one file ("mark") per guest, which survives a power cut. */
 
 import type { Host } from "../host/index.ts";
 import { number, PATHS, record, StateFile, text } from "../runtime/index.ts";
@@ -9,13 +7,13 @@ import type { Move } from "./types.ts";
 export interface Mark {
   readonly move: Move;
   readonly guestUid: string;
-  /** The first two are a source's. */
+  /** The source stores `Sending` and `HandedOver`; the target stores the other phases. */
   readonly phase: "Sending" | "HandedOver" | "Incoming" | "Complete" | "Resumed";
-  /** The target's, so that the handover needs no API server, also after a restart. Earlier releases wrote none. */
+  /** The target's addresses, so that the handover needs no API server. Absent in files of earlier releases. */
   readonly addresses?: readonly string[];
-  /** From `Complete` on: the disks have all that was written until then. */
+  /** Set from phase `Complete` on: the target's disks contain all writes up to this time. */
   readonly dataTime?: string;
-  /** See the request `complete`. */
+  /** The time from the migration's last snapshot until the guest was paused. */
   readonly seconds?: number | undefined;
 }
 
@@ -33,23 +31,20 @@ export const MARK = new StateFile<Mark>(
 
 export type MarkHost = Pick<Host, "folders" | "readFile" | "removeFile" | "writeFileAtomic">;
 
-/** The cluster in which this host has a live migration that is not settled. A host serves one at a time. */
+/** The cluster in which this host has an unfinished live migration. A host serves one cluster at a time. */
 export async function namespaceWithMoves(host: MarkHost): Promise<string | undefined> {
   return (await host.folders.list(PATHS.migrations)).find((file) => file.endsWith(".json"))?.split(".")[0];
 }
 
-/** What is read here is on disk. */
+/** The stored state of each guest's live migration. Readers see a change only after it is on disk. */
 export class Marks {
   readonly #host: MarkHost;
   readonly #namespace: string;
   readonly #listeners: ((mark?: Mark) => void)[] = [];
   readonly #marks = new Map<string, Mark>();
-  /** Guests whose last write failed. It may have reached the disk all the same. */
+  /** Guests whose state file could not be written. The write may have reached the disk regardless. */
   readonly #doubtful = new Set<string>();
-  /**
-   * Their guest has no process here, and only its disks could not be settled. That must not keep it from starting
-   * elsewhere.
-   */
+  /** Migrations with no process left here, but a disk error. They must not block the guest's start elsewhere. */
   readonly stuck = new WeakSet<Mark>();
 
   constructor(host: MarkHost, namespace: string) {
@@ -57,23 +52,23 @@ export class Marks {
     this.#namespace = namespace;
   }
 
-  /** @param onChange gets each new mark */
+  /** @param onChange called with each stored mark, and without an argument after a removal */
   subscribe(onChange: (mark?: Mark) => void): void {
     this.#listeners.push(onChange);
   }
 
-  /** The guest is on its way from or to this node. No run of it begins here meanwhile. */
+  /** Whether the guest is migrating from or to this node. It cannot be started here meanwhile. */
   has(guest: string): boolean {
     return this.#marks.has(guest);
   }
 
-  /** Whether the guest must not be taken for running here, whatever its process does. */
+  /** Whether a migration keeps the guest from counting as running here, whatever the state of its process. */
   isUnsettled(guest: string): boolean {
     const mark = this.#marks.get(guest);
     return mark !== undefined && mark.phase !== "Sending" && !this.stuck.has(mark);
   }
 
-  /** Throws for an unreadable mark: without it, a guest that was handed over could run twice. */
+  /** Throws if a state file is unreadable: without it, a guest that was handed over could run twice. */
   async load(): Promise<void> {
     for (const mark of await MARK.readAll(this.#host, PATHS.migrations, this.#namespace)) this.#keep(mark);
   }
@@ -94,7 +89,7 @@ export class Marks {
     this.#keep(mark);
   }
 
-  /** Undoes a write that failed. */
+  /** Rewrites `mark` if a later write failed, because that write may have reached the disk. */
   async confirm(mark: Mark): Promise<void> {
     if (this.#doubtful.has(mark.move.guest)) await this.set(mark);
   }

@@ -1,4 +1,4 @@
-/** The pace of the live migrations that this node sends. */
+/** Metrics for the rate and remaining time of outgoing live migrations. */
 import type { MoveFigures } from "../../crds/index.ts";
 import { gauge } from "../../kube/index.ts";
 

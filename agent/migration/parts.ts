@@ -6,26 +6,26 @@ import type { Mark, Marks } from "./marks.ts";
 import type { Limits, Mechanics, Move } from "./types.ts";
 
 export interface Records {
-  /** From the cache. */
+  /** Finds the Guest in the cache. */
   guest(name: string): Guest | undefined;
-  /** Why this host must not go on receiving the guest. Asks no API server. */
+  /** Why this host must stop receiving the guest, if it must. Does not contact the API server. */
   hindrance(move: Move): string | undefined;
-  /** Asks the host what runs. */
+  /** Polls the state of the guests on this host. */
   refresh(): Promise<void>;
-  /** As the host said last. True if that is not known. */
+  /** Whether the guest had a process at the last poll. True if unknown. */
   hasProcess(guest: string): boolean;
   /** See `GuestWatch.mayArrive`. */
   mayArrive(guest: Guest): Promise<void>;
-  /** With quorum, as are all of the following. */
+  /** Reads the Guest from the API server with a quorum read, bypassing the cache. */
   readGuest(name: string): Promise<Guest | undefined>;
-  /** Fails if the Guest has changed. */
+  /** Sets `status.reservedRun`. Fails if the Guest has changed since it was read. */
   reserve(guest: Guest, run: number): Promise<void>;
-  /** @returns `isHeld`: by the node's own agent */
+  /** Reads a node's Lease with a quorum read. `isHeld` means that the node's own agent holds it. */
   readLease(node: string): Promise<{ readonly isHeld: boolean; readonly moves: MoveReports | undefined }>;
   limits(migrationUid: string | undefined): Promise<Limits>;
   /** Renews this node's Lease with the present reports. Throws unless this agent holds it, and is quorate. */
   announce(signal: AbortSignal): Promise<void>;
-  /** The target's start gate. */
+  /** Returns the current Guest if this node may receive it, and throws otherwise. */
   admit(move: Move): Promise<Guest>;
 }
 
@@ -37,7 +37,7 @@ export interface MoveParts {
   readonly marks: Marks;
   readonly mechanics: Mechanics;
   readonly records: Records;
-  /** A report has changed. */
+  /** Called when a migration report for the Lease has changed. */
   readonly onChange: () => void;
 }
 
@@ -45,7 +45,7 @@ export function runOf(guest: Guest | undefined): number {
   return guest?.status?.run?.number ?? 0;
 }
 
-/** The CRM has recorded the handover, or never will: the Guest has gone on without it. */
+/** Whether the CRM has recorded the handover, or never will because the Guest was deleted, moved or restarted. */
 export function isOnRecord({ move, guestUid }: Mark, guest: Guest | undefined): boolean {
   return guest?.metadata.uid !== guestUid || guest.status?.nodeName !== move.source || runOf(guest) >= move.run;
 }

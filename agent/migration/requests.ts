@@ -1,4 +1,4 @@
-/** Checks the requests of a source. */
+/** Validates the requests that a migration's source sends to its target. */
 import { count, list, number, optional, record, text, textThat } from "../runtime/index.ts";
 import type { Request } from "./types.ts";
 
@@ -7,7 +7,7 @@ const OPS: readonly string[] = ["check", "prepare", "complete", "handOver", "abo
 const head = record({
   op: textThat((op) => OPS.includes(op)),
   move: record({
-    // It names files.
+    // The guest's name becomes part of file paths.
     guest: textThat((name) => /^[a-z0-9-]{1,63}$/.test(name)),
     uid: text,
     source: text,
@@ -29,7 +29,7 @@ const check = record({
   }),
 });
 
-/** The mechanics check `setup`. @throws QuorateError ProtocolError */
+/** Validates a request, except for `setup`, which `Mechanics.receive` checks. @throws QuorateError ProtocolError */
 export function requestIn(message: unknown): Request {
   const { op, move } = head(message, "request");
   if (op === "check") return { op, move, ...check(message, "request") };

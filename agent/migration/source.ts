@@ -1,6 +1,6 @@
 /**
- * The source of a live migration. It alone decides: before its mark `HandedOver` the guest resumes here, and after it
- * never again.
+ * The source of a live migration, which alone decides the outcome. It may resume the guest until it has stored the
+ * phase `HandedOver`, and never afterwards.
  */
 import { type Guest, isSameMove, type MoveFigures, type MoveReport, type SourcePhase } from "../../crds/index.ts";
 import { classify, QuorateError } from "../../lib/errors.ts";
@@ -10,7 +10,7 @@ import { showPace } from "./metrics.ts";
 import { isOnRecord, type MoveParts, runOf } from "./parts.ts";
 import type { Limits, Move, Progress, Request, Route } from "./types.ts";
 
-/** The guest stands still while the source waits for `complete` and `handOver`. */
+/** The timeout of the requests during which the guest is paused. */
 const IN_PAUSE_MS = 5_000;
 const TIMEOUT_MS: Readonly<Record<Request["op"], number>> = {
   check: 30_000,
@@ -24,11 +24,11 @@ const ENDED_MS = 30_000;
 /** The rate is measured over at least this time, and figures are reported no more often. */
 const RATE_MS = 900;
 
-/** What is known of a migration beside its mark. It ends with the agent. */
+/** The in-memory state of an outgoing migration. It is lost when the agent restarts. */
 interface Attempt extends Pick<Mark, "move" | "guestUid"> {
   phase: SourcePhase;
   figures: MoveFigures;
-  /** While the transfer runs: ends it. */
+  /** Cancels the transfer. Set only while the transfer runs. */
   transfer?: AbortController | undefined;
   sample?: { readonly at: number; readonly bytes: number };
   pausedAt?: number;
@@ -47,8 +47,8 @@ export class Source {
   }
 
   /**
-   * Resolves when the guest was handed over. Rejects with the guest unharmed on this host. The guest must have no mark
-   * here.
+   * Migrates a guest that has no unfinished migration here. Resolves after the handover. On rejection, the guest is
+   * unharmed on this host.
    * @throws QuorateError LiveUnavailable if it cannot move live
    */
   async send(
@@ -77,7 +77,7 @@ export class Source {
       await this.#transfer(guest, attempt, limits, AbortSignal.any([signal, transfer.signal]));
     } finally {
       attempt.transfer = undefined;
-      // Either end of the pause follows at once. What fails here is repeated for as long as the mark is there.
+      // End the downtime at once, by handover or local resume. Failures are retried while the mark exists.
       const mark = marks.get(name);
       if (mark !== undefined) await this.settle(mark).catch(() => undefined);
       showPace(this.#parts.namespace, name, {});
@@ -89,7 +89,7 @@ export class Source {
     const { move, guestUid } = attempt;
     const mark: Mark = { move, guestUid, phase: "Sending", addresses: mechanics.addressesOf(move.target) };
     await marks.set(mark);
-    // In this order: a target that finds the reservation without the report knows that the migration was given up.
+    // Report before reserving: a target that sees the reservation without the report infers an abort.
     await records.announce(signal);
     await records.reserve(guest, move.run);
     const { snapshotAt, pausedAt } = await mechanics.send(move, guest, {
@@ -104,7 +104,7 @@ export class Source {
     await marks.set({ ...mark, phase: "HandedOver" });
   }
 
-  /** Does what follows from a mark. The mark stays until all is done. */
+  /** Completes the handover or resumes the guest here, as the stored phase requires. Removes the mark last. */
   settle(mark: Mark): Promise<void> {
     const { marks, records } = this.#parts;
     const { move, guestUid } = mark;
@@ -114,7 +114,7 @@ export class Source {
       this.#attempts.set(move.guest, attempt);
       if (attempt.transfer === undefined)
         return mark.phase === "HandedOver" ? this.#handOver(mark, attempt) : this.#takeBack(mark);
-      // Nobody could record the handover.
+      // The handover of a deleted Guest could not be recorded.
       const { uid, deletionTimestamp } = records.guest(move.guest)?.metadata ?? {};
       if (uid !== guestUid || deletionTimestamp !== undefined)
         attempt.transfer.abort(new QuorateError("GuestNotFound", `Guest "${move.guest}" was deleted while it moved`));
@@ -128,7 +128,7 @@ export class Source {
     await mechanics.takeBack(move);
     await marks.remove(move.guest);
     this.#attempts.delete(move.guest);
-    // A target that does not hear this finds it out from the Lease.
+    // If this request is lost, the target learns of the abort from this node's Lease.
     void this.#ask({ op: "abort", move }, { addresses: mark.addresses }).catch(() => undefined);
   }
 
@@ -146,7 +146,7 @@ export class Source {
     await marks.remove(mark.move.guest);
   }
 
-  /** The guest still stands on the target. That may have lost the API server, and then only this agent can tell it. */
+  /** Whether the guest is still paused on the target, which depends on this agent if it has lost the API server. */
   async #isAwaited(move: Move, guest: Guest | undefined): Promise<boolean> {
     if (guest?.status?.nodeName !== move.target || runOf(guest) !== move.run) return false;
     const { isHeld, moves } = await this.#parts.records.readLease(move.target);
@@ -154,7 +154,7 @@ export class Source {
     return isHeld && isSameMove(move, report) && report?.phase !== "Resumed";
   }
 
-  /** A target that does not hear this finds it out from the Lease. */
+  /** Notifies the target of the handover. If that fails, the target learns of it from this node's Lease. */
   async #tell({ addresses }: Mark, attempt: Attempt): Promise<void> {
     const { clock, log, onChange } = this.#parts;
     const { move, pausedAt } = attempt;
@@ -203,7 +203,7 @@ export class Source {
     if (attempt.transfer !== undefined) showPace(this.#parts.namespace, attempt.move.guest, attempt.figures);
   }
 
-  /** For the Lease. A mark is always reported. */
+  /** The Lease reports of all unfinished outgoing migrations, and of recently ended ones. */
   reports(): [string, MoveReport][] {
     const { node, clock, marks } = this.#parts;
     const reportOf = ({ move: { guest, ...move }, guestUid }: Pick<Mark, "move" | "guestUid">, phase: SourcePhase) =>
@@ -222,7 +222,7 @@ export class Source {
   }
 }
 
-/** One figure that is no count would make the whole report unreadable. */
+/** Rounds to a non-negative integer. Any other number would make the whole Lease report unparsable. */
 function whole(figure: number): number {
   return Number.isFinite(figure) ? Math.max(0, Math.round(figure)) : 0;
 }

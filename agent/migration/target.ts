@@ -1,6 +1,6 @@
 /**
- * The target of a live migration. It may give up by itself until it has confirmed `Complete`. From then on it needs the
- * source's verdict, or its fence.
+ * The target of a live migration. It may abort on its own until it has confirmed `Complete`. From then on it must wait
+ * until the source hands over, aborts or is fenced.
  */
 import { isSameMove } from "../../crds/index.ts";
 import { rfc3339 } from "../../kube/index.ts";
@@ -11,24 +11,24 @@ import type { Mark } from "./marks.ts";
 import { isOnRecord, type MoveParts, runOf } from "./parts.ts";
 import type { Move, Needs, Request } from "./types.ts";
 
-/** `Unknown`: no verdict will come, and the source may have handed the guest over. */
+/** The source's decision. `Unknown`: none will arrive, and the source may have handed the guest over. */
 type Verdict = "HandedOver" | "Aborted" | "Unknown";
 
 export class Target {
   readonly #parts: MoveParts;
   readonly #turns = new KeyedMutex();
-  /** Marks `Incoming` whose process this agent has started. Other transfers have failed, or ended with their agent. */
+  /** `Incoming` migrations whose machine this agent process started. Others failed, or predate its restart. */
   readonly #receiving = new WeakSet<Mark>();
-  /** Marks `Resumed` whose disks this agent has taken over. */
+  /** `Resumed` migrations whose disks this agent process has taken over. */
   readonly #taken = new WeakSet<Mark>();
-  /** Marks `Incoming` whose turn waits for the mechanics. Removing one interrupts that. */
+  /** `Incoming` migrations that await `receive` or `complete`. Removing an entry flags it as interrupted. */
   readonly #waiting = new WeakSet<Mark>();
 
   constructor(parts: MoveParts) {
     this.#parts = parts;
   }
 
-  /** The last three ask no API server: the guest stands still meanwhile. */
+  /** Handles a source's request. `complete`, `handOver` and `abort` avoid the API server: the guest is paused. */
   async answer(request: Request): Promise<void> {
     const { move } = request;
     if (request.op === "check") return this.#check(move, request.needs);
@@ -86,14 +86,11 @@ export class Target {
     if (result.status === "rejected") throw result.reason;
   }
 
-  /**
-   * A turn may wait for an image, or for memory that a dead source never sends. It must not keep the guest from
-   * starting elsewhere.
-   */
+  /** Cancels a wait for an image or for a dead source's memory, which would block the guest's start elsewhere. */
   #interrupt(mark: Mark | undefined): void {
     if (mark === undefined || !this.#waiting.delete(mark)) return;
     this.#receiving.delete(mark);
-    // The next turn repeats this, and reports its failure.
+    // `#carryOut` discards again, and reports a failure.
     this.#parts.mechanics.discard(mark.move).catch(() => undefined);
   }
 
@@ -101,7 +98,7 @@ export class Target {
     return this.#turns.run(move.guest, () => this.#carryOut(move, verdict, onRunning));
   }
 
-  /** @param onRunning of a source that waits for the guest to run */
+  /** Resumes, salvages or discards the guest. @param onRunning set if the source waits for the guest to run */
   async #carryOut(move: Move, verdict: Verdict, onRunning?: () => void): Promise<void> {
     const { marks, mechanics, records } = this.#parts;
     let mark = this.#markOf(move);
@@ -128,14 +125,14 @@ export class Target {
     else await marks.remove(move.guest);
   }
 
-  /** Does what follows from a mark without a request. The mark stays until all is done. */
+  /** Advances a migration when no request arrives from the source. Removes the mark last. */
   async settle(mark: Mark): Promise<void> {
     const { marks, mechanics, records } = this.#parts;
     const { move, phase, addresses = [] } = mark;
     const isWaiting = this.#waiting.has(mark);
     if (phase === "Resumed") return this.#arrive(mark);
     if (this.#turns.isTaken(move.guest) && !isWaiting) return;
-    // The verdict comes by either way. Neither may wait for the other.
+    // The source's decision arrives as a request or through its Lease. Neither path may block the other.
     if (phase === "Complete") mechanics.listen(move, addresses).catch(() => undefined);
     const isOrphan = !isWaiting && !this.#receiving.has(mark);
     const givesUp = phase === "Incoming" && (isOrphan || records.hindrance(move) !== undefined);
@@ -143,14 +140,14 @@ export class Target {
     if (verdict === undefined) return;
     this.#interrupt(mark);
     await this.#turns.run(move.guest, async () => {
-      // The mark may have gone on meanwhile.
+      // The phase may have changed during the wait for the mutex.
       if (marks.get(move.guest) === mark) await this.#carryOut(move, verdict);
     });
   }
 
   /**
-   * The source removes its report only when it has given up, or after the handover is on record. So the Lease is read
-   * first.
+   * Infers the source's decision from the API server. Reads the Lease before the Guest, because the source removes its
+   * report only after an abort, or once the Guest records the handover.
    */
   async #verdict({ move, guestUid }: Mark): Promise<Verdict | undefined> {
     const { node, records } = this.#parts;
@@ -163,12 +160,12 @@ export class Target {
     if (guest?.metadata.uid !== guestUid || moves === undefined) return "Unknown";
     const { nodeName, lastNodeName, reservedRun = 0 } = guest.status ?? {};
     if (runOf(guest) === move.run && nodeName === node && lastNodeName === node) return "HandedOver";
-    // The guest has gone on without this node, or the store went back to before the migration.
+    // The guest was restarted or moved since, or Kubernetes was restored to a state before the migration.
     if (runOf(guest) >= move.run || nodeName !== move.source || reservedRun < move.run) return "Unknown";
     return isReported ? "HandedOver" : "Aborted";
   }
 
-  /** The CRM believes the report `Resumed` only beside the source's report. */
+  /** Reports `Resumed` until the handover is recorded, or the source's report, which the CRM also needs, is gone. */
   async #arrive(mark: Mark): Promise<void> {
     const { marks, records } = this.#parts;
     const { move } = mark;

@@ -1,18 +1,17 @@
 /**
- * What the protocol of a live move (source.ts, target.ts) needs from a host. The protocol decides, and keeps the
- * durable marks. The mechanics move bytes and processes, and decide nothing: in particular, they never resume a guest
- * by themselves.
+ * What the live migration protocol (source.ts, target.ts) needs from a host. The protocol decides and stores its phase.
+ * `Mechanics` only handles data and processes, and never resumes a guest on its own.
  */
 import type { Guest } from "../../crds/index.ts";
 
-/** One attempt to move one guest. It is never repeated. */
+/** One attempt to migrate one guest. A retry is a new `Move`. */
 export interface Move {
   readonly guest: string;
-  /** Of the command that asks for it. */
+  /** The uid of the CRM command that requests the migration. */
   readonly uid: string;
   readonly source: string;
   readonly target: string;
-  /** The number of the run that begins on the target. The source's run is lower. */
+  /** The guest's run number (its count of starts) on the target. Higher than on the source. */
   readonly run: number;
 }
 
@@ -23,13 +22,13 @@ export interface Needs {
   /** Such as 7.2.22. */
   readonly qemuVersion: string;
   readonly accelerator: string;
-  /** Those that the guest sees. */
+  /** The CPU features that the guest sees, or its named CPU model and flags. */
   readonly cpuFeatures: readonly string[];
-  /** Absent: any will do. */
+  /** Absent if any CPU vendor is acceptable. */
   readonly cpuVendor?: string | undefined;
   readonly bridges: readonly string[];
   readonly memoryBytes: number;
-  /** Its local volumes, with the bytes that they take. */
+  /** The guest's local volumes, with their used bytes. */
   readonly volumes: readonly { readonly name: string; readonly storageName: string; readonly bytes: number }[];
 }
 
@@ -42,33 +41,33 @@ export interface Offer {
   readonly cpuVendor?: string | undefined;
   readonly bridges: readonly string[];
   readonly freeMemoryBytes: number;
-  /** By storage. A storage that is left out is not on this host. Null: not known. */
+  /** Free space by storage name; null if unknown. Storages that this host lacks are omitted. */
   readonly freeBytes: Readonly<Record<string, number | null>>;
   /** The guest's volumes that have a copy here. */
   readonly copies: readonly string[];
 }
 
 export interface Limits {
-  /** Absent: only the limits of the host and of its links. */
+  /** If absent, only the bandwidth limits of the host and its links apply. */
   readonly bytesPerSecond?: number;
   readonly downtimeMs: number;
-  /** Absent: as for replication to the target. */
+  /** Defaults to the transport type of replication to the target. */
   readonly type?: "Secure" | "Insecure";
   readonly network?: string;
 }
 
 /** How to reach the target. */
 export interface Route extends Pick<Limits, "network"> {
-  /** From the mark. With them, no object is needed. */
+  /** The target's stored addresses. With them, connecting needs no Kubernetes object. */
   readonly addresses?: readonly string[] | undefined;
 }
 
 export interface Progress {
   /** `Switchover`: the guest is paused. */
   readonly phase: "Disks" | "Memory" | "Switchover";
-  /** Since the move began, disks and memory. */
+  /** Bytes of disks and memory sent since the migration began. */
   readonly bytes: number;
-  /** Sent and remaining, as far as known. */
+  /** Bytes sent plus the estimated remainder. */
   readonly total: number;
 }
 
@@ -77,92 +76,68 @@ export type Request =
   | { readonly op: "check"; readonly move: Move; readonly needs: Needs }
   /** `setup` is what `SendOptions.prepare` was given. */
   | { readonly op: "prepare"; readonly move: Move; readonly setup: unknown }
-  /** `seconds`: from the migration's last snapshot to the pause. Earlier releases send none. */
+  /** `seconds` is the time from the last snapshot until the guest paused. Earlier releases omit it. */
   | { readonly op: "complete"; readonly move: Move; readonly seconds?: number | undefined }
   | { readonly op: "handOver" | "abort"; readonly move: Move };
 
 export interface SendOptions {
   readonly limits: Limits;
-  /** Aborted by a cancel or a stall. Then `send` must reject soon, also if the target is silent. */
+  /** Aborted on cancellation or a stall. `send` must then reject promptly, even if the target is unresponsive. */
   readonly signal: AbortSignal;
   /** Call it at each change of phase, and about once a second. */
   readonly onProgress: (progress: Progress) => void;
-  /**
-   * Call it once, after the replication run. The target passes its start gate, and calls `Mechanics.receive` with
-   * `setup`.
-   */
+  /** Call once, after replication. The target admits the guest, and calls `Mechanics.receive` with `setup`. */
   readonly prepare: (setup: unknown) => Promise<void>;
 }
 
-/** Takes the request of a source. @param from the node, by its certificate */
+/** Handles a request from a migration's source. @param from the node named in the peer's certificate */
 export type Answer = (from: string, request: unknown) => Promise<void>;
 
-/**
- * All methods but `send` and `receive` are idempotent, and work after a restart of the agent or the host, without the
- * API server.
- */
+/** When the last snapshot began and when the guest was paused, as `Clock.elapsedMs`. */
 export interface Sent {
   readonly snapshotAt: number;
   readonly pausedAt: number;
 }
 
+/** All methods but `send` and `receive` are idempotent, and work after a restart or reboot without the API server. */
 export interface Mechanics {
-  /** Passes the requests of sources on. Called once, before anything else. */
+  /** Registers the handler for requests from source nodes. Called once, before any other method. */
   serve(answer: Answer): void;
   /** @throws QuorateError LiveUnavailable with the cause, if this guest cannot move live at all */
   needs(guest: Guest): Promise<Needs>;
   offer(guest: Guest): Promise<Offer>;
 
-  /**
-   * Carries a request to `LiveMoves.answer` of the target, with this node's authenticated name. Rejects with what that
-   * throws.
-   */
+  /** Sends a request to the target's `LiveMoves`, authenticated as this node. Rejects with the target's error. */
   ask(request: Request, route: Route, signal: AbortSignal): Promise<void>;
-  /** Where a node takes requests, as the objects say. */
+  /** The addresses at which a node accepts requests, according to the cached objects. */
   addressesOf(node: string): readonly string[];
-  /**
-   * Target: takes the source's requests at these addresses until the move ends here, whatever is known of the objects.
-   */
+  /** Target: accepts the source's requests at these addresses until the migration ends, even with empty caches. */
   listen(move: Move, addresses: readonly string[]): Promise<void>;
 
   /**
-   * Source: sends disks and memory. Holds the claim on the guest's volumes until `takeBack` or `leave`, and no snapshot
-   * resumes the guest meanwhile.
-   * @returns when all is sent and the guest stands still; with the `Clock.elapsedMs` at which it was paused, and its
-   * last snapshot was begun
+   * Source: sends disks and memory, and resolves with the guest paused. The guest's volumes stay locked until
+   * `takeBack` or `leave`, so no snapshot resumes the guest meanwhile.
    */
   send(move: Move, guest: Guest, options: SendOptions): Promise<Sent>;
-  /** Source, before the mark: ends the transfer, and resumes the guest if it has a process. Nothing else resumes it. */
+  /** Source, before `HandedOver`: ends the transfer and resumes the guest's process. Nothing else resumes it. */
   takeBack(move: Move): Promise<void>;
-  /**
-   * Source, after the mark: ends the process. The disks keep all that the source's run wrote, until a newer copy
-   * replaces them.
-   */
+  /** Source, after `HandedOver`: ends the process. The disks keep all writes until a newer copy replaces them. */
   leave(move: Move): Promise<void>;
 
   /**
-   * Target: starts a process that waits for the memory and does not run. Until `resume` or `salvage`, a copy still
-   * counts as its snapshot.
+   * Target: starts a paused process that waits for the memory. Until `resume` or `salvage`, each copy is treated as
+   * containing only its last snapshot.
    */
   receive(move: Move, guest: Guest, setup: unknown): Promise<void>;
-  /**
-   * Target, within the pause: returns when the memory has arrived and the disks are durable. Nothing writes to them any
-   * more.
-   */
+  /** Target, during the downtime: resolves when the memory has arrived and the disks are durable and idle. */
   complete(move: Move): Promise<void>;
-  /**
-   * Target, after the mark: resumes the process first, if there is one. Then the disks are this node's own, of
-   * `move.run`.
-   */
+  /** Target, after `Resumed`: resumes the process, if any, then takes over the disks as data of `move.run`. */
   resume(move: Move, onRunning?: () => void): Promise<void>;
-  /**
-   * Target, when the guest was not handed over: ends the process and a running `receive` or `complete`. The disks are
-   * the copy that they were.
-   */
+  /** Target, after an abort: ends the process, cancels `receive` or `complete`, and rolls the copies back. */
   discard(move: Move): Promise<void>;
   /**
-   * Target, after `complete`, when the source is lost without a verdict: ends the process. The disks become this node's
-   * own, as data of the source's run that are not final, and have all that was written until `dataTime`.
+   * Target, after `complete`, if the source is lost before its decision is known: ends the process and keeps the disks.
+   * They are stamped as non-final data of the source's run, with all writes up to `dataTime`.
    */
   salvage(move: Move, dataTime: string, seconds?: number): Promise<void>;
 }

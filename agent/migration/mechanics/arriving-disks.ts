@@ -1,6 +1,6 @@
 /**
- * The disks that a migration writes to on its target. A file lists them, so they are settled also after a reboot, and
- * whatever became of the Guest.
+ * The disks that a migration writes on its target. A file lists them, so that they can be kept or discarded even after
+ * a reboot or the Guest's deletion.
  */
 import type { Guest } from "../../../crds/index.ts";
 import { QuorateError } from "../../../lib/errors.ts";
@@ -49,7 +49,7 @@ export class ArrivingDisks {
     return { disks, local };
   }
 
-  /** They become this node's own, with all that was written to them. @param stampOf is given the copy */
+  /** Makes the received disks this node's writable volumes. @param stampOf computes a copy's new stamp */
   keep(stampOf: (copy: VolumeState) => Stamp | undefined): Promise<void> {
     return this.#settle(async ({ copied }) => {
       await sideBySide(copied, async (ref) => {
@@ -59,7 +59,7 @@ export class ArrivingDisks {
     });
   }
 
-  /** The copies are their snapshots again. */
+  /** Rolls the copies back to their snapshots, and destroys the volumes that were sent in full. */
   drop(): Promise<void> {
     return this.#settle(async ({ copied, whole }) => {
       for (const ref of copied) await incomingOf(this.#parts, ref).drop(ref);
@@ -67,7 +67,7 @@ export class ArrivingDisks {
     });
   }
 
-  /** A guest that was started here has settled them itself. */
+  /** Removes the list without touching the disks, for example when the guest already runs on them. */
   forget(): Promise<void> {
     return this.#parts.host.removeFile(this.#file);
   }

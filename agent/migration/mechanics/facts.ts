@@ -1,11 +1,11 @@
-/** What the check of a target compares. */
+/** Collects a guest's requirements and a host's capabilities, which are compared before a live migration. */
 import { CROSS_VENDOR_ANNOTATION, type Guest, volumesOf } from "../../../crds/index.ts";
 import { QuorateError } from "../../../lib/errors.ts";
 import { type Host, memoryUse } from "../../host/index.ts";
 import type { Needs, Offer } from "../types.ts";
 import { carriedVolumes, type LiveParts, requireNamedNetworks, storageOf } from "./parts.ts";
 
-/** A named CPU model stands for its features: each QEMU knows best whether its host can run one. */
+/** A named CPU model is required by name, not by features: the target's QEMU knows whether it can run it. */
 export async function needsOf(parts: LiveParts, guest: Guest): Promise<Needs> {
   const { host, namespace, drivers, machines, media } = parts;
   const { name } = guest.metadata;

@@ -1,2 +1,2 @@
-/** The mechanics of a live move on a real host: QEMU, the storages and the channels between agents. */
+/** Transfers a running machine with QEMU, the storages and channels between agents. Never decides who runs it. */
 export { HostMechanics } from "./mechanics.ts";

@@ -13,19 +13,19 @@ import { Sender, wayOf } from "./sender.ts";
 interface Sending {
   readonly sender: Sender;
   readonly settled: Promise<unknown>;
-  /** Stays open between requests, so that none in the pause waits for a handshake. */
+  /** Kept open between requests, so that no handshake adds to the downtime. */
   idle?: Channel | undefined;
   /** The volumes that become copies as soon as the process has ended. */
   unwanted?: readonly VolumeRef[];
 }
 
-/** The live moves from and to this node. See `Mechanics` for each method. */
+/** Implements `Mechanics`, which documents each method, on a real host. */
 export class HostMechanics implements Mechanics {
   readonly #options: LiveParts;
-  /** All by guest. */
+  /** This map and the following ones are keyed by guest name. */
   readonly #sending = new Map<string, Sending>();
   readonly #receivers = new Map<string, Receiver>();
-  /** The sources whose verdict may come without the API server. */
+  /** The source node of each arriving guest. Its handover or abort is accepted without the API server. */
   readonly #awaited = new Map<string, string>();
   readonly #turns = new KeyedMutex();
 
@@ -113,12 +113,12 @@ export class HostMechanics implements Mechanics {
   }
 
   /**
-   * The target runs the guest. The disks here have all that it wrote before, and serve a failover until the first run
-   * comes back.
+   * Called on the source once the target runs the guest. The local disks contain all earlier writes, and can serve a
+   * failover until the first reverse replication run.
    */
   #arrived(move: Move, sending: Sending): void {
     const { guest, copied: volumes, versions } = sending.sender;
-    // Once it has left, a process here is of another run.
+    // After this migration has ended here, a local process belongs to a later start and must be left alone.
     const left = async () => (this.#sending.get(move.guest) === sending ? this.leave(move) : undefined);
     const behind = { target: move.target, run: move.run, volumes, versions, left };
     sending.unwanted = this.#options.replication.beforeRunBack(guest, behind) ? [] : volumes;
@@ -154,7 +154,7 @@ export class HostMechanics implements Mechanics {
     await receiver.complete();
   }
 
-  /** @param onRunning called when the downtime ends. The disks take longer */
+  /** @param onRunning called when the downtime ends, before the disks are taken over */
   resume(move: Move, onRunning?: () => void): Promise<void> {
     const { drivers, clock, replication } = this.#options;
     return this.#turns.run(move.guest, async () => {

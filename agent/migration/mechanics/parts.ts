@@ -42,7 +42,7 @@ export interface LiveParts {
 /** What the target needs to build the machine. */
 export interface Setup {
   readonly machine: RunningMachine;
-  /** The ids of the snapshots after which the mirrors go on, by volume. Other local volumes are sent whole. */
+  /** By volume, the id of the snapshot from which QEMU's mirror continues. Other local volumes are sent in full. */
   readonly versions: Readonly<Record<string, string>>;
   /** The seed disk of cloud-init: gzip, base64. */
   readonly seed?: string | undefined;
@@ -69,10 +69,7 @@ export function carriedVolumes({ storages }: LiveParts, guest: Guest, { definiti
   return { copied, whole };
 }
 
-/**
- * A machine gets no way into another host's networks that its Guest does not name.
- * @throws QuorateError LiveUnavailable
- */
+/** Keeps a migration from attaching a machine to networks that its Guest does not name. @throws LiveUnavailable */
 export function requireNamedNetworks({ spec }: Guest, { definition }: RunningMachine): void {
   for (const { name, bridge, vlan } of definition.spec.networks ?? [])
     if (!spec.machine?.networks?.some((named) => named.bridge === bridge && named.vlan === vlan))
@@ -82,7 +79,7 @@ export function requireNamedNetworks({ spec }: Guest, { definition }: RunningMac
       );
 }
 
-/** Such a volume has no copies, and what another node has of it counts for nothing. */
+/** Whether the volume has `ifMissing: CreateEmpty`. It is not replicated, and its data on other nodes is ignored. */
 export function beginsEmpty(guest: Guest, { volume, storage }: VolumeRef): boolean {
   return placedVolumes(guest).some(
     ({ name, storageName, ifMissing }) => name === volume && storageName === storage && ifMissing === "CreateEmpty",
@@ -110,7 +107,7 @@ export function knownGuest({ guest, node }: LiveParts, name: string): Guest {
   return found;
 }
 
-/** Disks are flushed while the guest stands still. That is quick only if the page cache holds little. */
+/** Flushes the disks periodically, so that the final flush during the downtime finds few dirty pages. */
 export async function keepFlushed(
   { host, clock }: LiveParts,
   paths: readonly string[],

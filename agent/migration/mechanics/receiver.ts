@@ -16,7 +16,7 @@ import { ArrivingDisks } from "./arriving-disks.ts";
 import { keepFlushed, type LiveParts, requireNamedNetworks, type Setup } from "./parts.ts";
 
 const SEED_BYTES = 4 * 1024 * 1024;
-/** Nothing else is done about the guest here meanwhile, so each wait has an end. */
+/** Waits are bounded, because they block all other work on the guest on this node. */
 const IMAGE_WITHIN_MS = 120_000;
 const COMPLETE_WITHIN_MS = 10_000;
 
@@ -28,7 +28,7 @@ export class Receiver {
   readonly #ended = new AbortController();
   readonly #flushing = new AbortController();
   #target: MigrationTarget | undefined;
-  /** Of the disks that are not shared. */
+  /** The paths of the disks that are not on shared storage. */
   #paths: readonly string[] = [];
   #flushed: Promise<void> | undefined;
 
@@ -38,7 +38,7 @@ export class Receiver {
     this.#guest = guest;
   }
 
-  /** Makes the copies writable, and starts a machine that waits. */
+  /** Makes the copies writable, and starts a paused machine that waits for the memory. */
   async prepare(setup: Setup): Promise<void> {
     const { drivers, replication } = this.#parts;
     const { signal } = this.#ended;
@@ -51,13 +51,13 @@ export class Receiver {
     });
     this.#target = await drivers.live.receive(machine, local, { disks, media, signal });
     if (signal.aborted) this.close();
-    // The source sends no flushes. A failed one is reported only once, so it must be remembered.
+    // The source sends no flushes. The kernel reports a failed flush only once, so the result is kept.
     this.#paths = disks.filter(({ volume }) => local.some((ref) => ref.volume === volume)).map(({ path }) => path);
     this.#flushed = keepFlushed(this.#parts, this.#paths, this.#flushing.signal);
     this.#flushed.catch(() => {});
   }
 
-  /** The source asks for this when all its writes were answered. */
+  /** Waits for the memory and flushes the disks. The source requests it once all its writes are acknowledged. */
   async complete(): Promise<void> {
     const completed = this.#prepared().completed(
       AbortSignal.any([this.#ended.signal, AbortSignal.timeout(COMPLETE_WITHIN_MS)]),
@@ -74,7 +74,7 @@ export class Receiver {
     return (channel) => channel.carry(socket);
   }
 
-  /** The connection to its machine, which is the caller's from now on. */
+  /** Transfers ownership of the connection to the waiting machine to the caller. */
   takeTarget(): MigrationTarget | undefined {
     const target = this.#target;
     this.#target = undefined;
@@ -92,7 +92,7 @@ export class Receiver {
     throw new QuorateError("Aborted", `no machine waits for migration ${this.move.uid} on ${this.#parts.node}`);
   }
 
-  /** Whatever the source says, the machine gets the unit, the user and the volumes of the admitted guest. */
+  /** Validates the source's description, and replaces its unit, user and vmid with the admitted Guest's. */
   #ofThisGuest(machine: RunningMachine): RunningMachine {
     const guest = this.#guest;
     const numbers = [machine.memoryBytes, ...Object.values(machine.sizes), ...Object.values(machine.mtus)];
@@ -103,7 +103,7 @@ export class Receiver {
     const vmid = vmidOf(guest);
     const volumes = machine.definition.volumes.map((volume) => ({ ...volume, vmid }));
     const process = guestProcess(guest, this.#parts.namespace);
-    // A file of XML may give away devices of this host.
+    // A libvirt XML file can grant access to this host's devices.
     if (process === undefined || machine.definition.spec.xml !== guest.spec.machine?.xml)
       throw new QuorateError("LiveUnavailable", "it runs with another machine.xml than its spec has; restart it first");
     return { ...machine, definition: { ...machine.definition, ...process, uid, vmid, volumes } };
@@ -119,7 +119,7 @@ export class Receiver {
     return { cds, seed: await media.seeds.put(definition.name, bytes) };
   }
 
-  /** Waits while the image is on its way to this node. */
+  /** Returns the image's path, waiting while this node still fetches it. */
   async #image(name: string): Promise<string> {
     const { clock, media, node } = this.#parts;
     for (const until = clock.elapsedMs() + IMAGE_WITHIN_MS; ; await clock.sleep(1_000, this.#ended.signal)) {

@@ -8,17 +8,17 @@ import { inspectVolumes, type VolumeRef } from "../../storage/index.ts";
 import type { Limits, Move, Progress, SendOptions, Sent } from "../types.ts";
 import { carriedVolumes, incomingOf, keepFlushed, type LiveParts, type Setup, storageOf } from "./parts.ts";
 
-/** Beyond its limit of downtime, a guest waits this long for the target. Then the move fails. */
+/** The migration fails if the guest stays paused for this long beyond its downtime limit. */
 const PAUSE_MARGIN_MS = 10_000;
 const LONG_RUN_MS = 30_000;
 const MOST_RUNS = 3;
 
-/** The source's side of one move. */
+/** The source's side of one live migration. */
 export class Sender {
   readonly guest: Guest;
-  /** The volumes that its replication run has sent. */
+  /** The volumes that the migration sends by replication. */
   copied: readonly VolumeRef[] = [];
-  /** The ids of the snapshots of that run, by volume. */
+  /** The snapshot ids of the migration's latest replication run, by volume. */
   versions: Setup["versions"] = {};
   /** Resolves when no job or mirror uses the disks. */
   runsEnded: Promise<void> | undefined;
@@ -30,7 +30,7 @@ export class Sender {
   #cutover: GuestLock | undefined;
   readonly #bytes = { run: 0, mirrors: 0, memory: 0 };
   readonly #afterMs: Record<string, number> = {};
-  /** While the machine's writes are tracked. */
+  /** Set while QEMU tracks the machine's disk writes. */
   #source: MigrationSource | undefined;
   #snapshotAt = 0;
   #pausedAt: number | undefined;
@@ -52,7 +52,7 @@ export class Sender {
       await this.#send(this.#ended.signal);
       return { snapshotAt: this.#snapshotAt, pausedAt: this.#pausedAt ?? this.#parts.clock.elapsedMs() };
     } catch (error) {
-      // The first cause counts: closed sockets make more errors.
+      // Keep the first error: closing the sockets causes further ones.
       this.#ended.abort(error);
       throw this.#ended.signal.reason;
     } finally {
@@ -61,17 +61,17 @@ export class Sender {
     }
   }
 
-  /** Closes all sockets, so that QEMU waits for no silent target. */
+  /** Closes all sockets, so that QEMU does not wait for an unresponsive target. */
   disconnect(): void {
     this.#ended.abort(new QuorateError("Aborted", "the live migration was cancelled"));
   }
 
-  /** Call it after `send` has settled. Replication may go on afterwards. */
+  /** Releases the cutover lock, so that replication can resume. Call it after `send` has settled. */
   release(): void {
     this.#cutover?.release();
   }
 
-  /** Call it when the guest runs again. */
+  /** Logs the bytes sent and the time of each step. Call it after the downtime. */
   logFigures(): void {
     const { guest, target } = this.#move;
     this.#parts.log.info({ guest, target, bytes: this.#bytes, afterMs: this.#afterMs }, "disks and memory are sent");
@@ -93,7 +93,7 @@ export class Sender {
     const seed = machine.sizes.seed === undefined ? undefined : await media.seeds.read(key.name);
     const setup: Setup = { machine, versions: this.versions, seed: seed && gzipSync(seed).toString("base64") };
     const [cached] = await Promise.all([this.#cachedDisks(machine), this.#options.prepare(setup)]);
-    // QEMU flushes them itself, and hears of their errors.
+    // Errors are ignored here: QEMU flushes the disks too, and gets the same errors.
     keepFlushed(this.#parts, cached, AbortSignal.any([signal, this.#paused.signal])).catch(() => {});
     reached("prepared");
     const longestPauseMs = downtimeMs + PAUSE_MARGIN_MS;
@@ -119,7 +119,7 @@ export class Sender {
     reached("sent");
   }
 
-  /** Afterwards the target has a snapshot that was taken under the cutover's lock, and after the tracking began. */
+  /** Replicates until the target has a snapshot that was taken under the cutover lock, with write tracking on. */
   async #syncDisks(signal: AbortSignal, onLocked: () => void) {
     const { namespace, departures, drivers } = this.#parts;
     const key = { namespace, name: this.#move.guest };
@@ -146,7 +146,7 @@ export class Sender {
     return { source, cutover };
   }
 
-  /** Jobs and mirrors wait for the final sync, so it must be short: a long run is followed by a shorter one. */
+  /** Replicates repeatedly until a run is short, because jobs and mirrors must wait during the final sync. */
   async #sendBulk(machine: RunningMachine, signal: AbortSignal): Promise<void> {
     const { clock } = this.#parts;
     for (let run = 1; run <= MOST_RUNS; run++) {
@@ -156,7 +156,7 @@ export class Sender {
     }
   }
 
-  /** An ordinary run. Its snapshots become `versions`. */
+  /** Performs one replication run to the target, and stores its snapshot ids in `versions`. */
   async #replicate({ memoryBytes }: RunningMachine, signal: AbortSignal): Promise<void> {
     this.#snapshotAt = this.#parts.clock.elapsedMs();
     const { limits } = this.#options;
@@ -166,7 +166,7 @@ export class Sender {
     };
     const before = await newest();
     let expected = this.#bytes.run;
-    // The run does not wait for an estimate, and reports a target that fails.
+    // The size estimate does not delay the run. Its errors are ignored, since the run reports a failing target.
     this.#bytesWithoutCopy().then(
       (lacking) => (expected += lacking),
       () => {},
@@ -182,14 +182,14 @@ export class Sender {
     const after = await newest();
     const versions = this.copied.map(({ volume }, i) => {
       const id = after[i];
-      // The mirror knows only the writes since it began.
+      // The snapshot must be new: QEMU mirrors only the writes since tracking began.
       if (id !== undefined && id !== before[i]) return [volume, id] as const;
       throw new QuorateError("SnapshotGone", `volume "${volume}" got no snapshot for the migration; try again`);
     });
     this.versions = Object.fromEntries(versions);
   }
 
-  /** For the progress. The size of a difference is not known beforehand. */
+  /** Estimates the transfer by the volumes that the target lacks. Incremental sizes are not known in advance. */
   async #bytesWithoutCopy(): Promise<number> {
     const { replication, storages } = this.#parts;
     const volumes = storages.localVolumes(this.guest);
@@ -242,7 +242,7 @@ export class Sender {
   }
 }
 
-/** Only what is set, so that it does not hide the defaults. */
+/** The transport type and network, without undefined keys, which would override the defaults. */
 export function wayOf({ type, network }: Pick<Limits, "type" | "network">): Pick<Limits, "type" | "network"> {
   return { ...(type && { type }), ...(network && { network }) };
 }
