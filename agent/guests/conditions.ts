@@ -1,4 +1,4 @@
-/** What the agent of a guest's node says of it in conditions. Pure. */
+/** Computes the conditions that a node's agent reports for a Guest. Pure. */
 import {
   type Finding,
   findCondition,
@@ -15,10 +15,10 @@ import { CRASH_LOOP, ENABLED, UNIT_ENABLED, UNIT_FAILED, UNIT_IS_ALIAS } from ".
 export interface GuestFacts extends Health {
   readonly node: string;
   readonly state: GuestState;
-  /** What its driver says beside the state. */
+  /** The driver's explanation of the state. */
   readonly message?: string | undefined;
   readonly fault?: GuestFault | undefined;
-  /** Why it can never run here. */
+  /** Why the guest can never run on this node: its systemd unit is taken. */
   readonly conflict?: string | undefined;
   readonly startProblem?: GuestFault | undefined;
 }
@@ -29,7 +29,7 @@ const FAULTS: ReadonlySet<string> = new Set([
   ...[CRASH_LOOP, UNIT_IS_ALIAS, UNRESPONSIVE, HUNG],
 ]);
 
-/** The fault that the new status shows, and the guest's present one does not. */
+/** Returns a fault that the new status has and the Guest's current status lacks. */
 export function newFault(guest: Guest, { conditions }: GuestStatus): GuestFault | undefined {
   const [before, now] = [findCondition(guest, "Ready"), conditions?.find(({ type }) => type === "Ready")];
   if (now === undefined) return undefined;
@@ -40,7 +40,7 @@ export function newFault(guest: Guest, { conditions }: GuestStatus): GuestFault 
     : undefined;
 }
 
-/** The age of copies counts until a halt, so it is a transition also for a guest that was not Ready before. */
+/** Whether the guest has just halted. Copies age until then, so it is a transition even if Ready was False. */
 export function beginsHalt(guest: Guest, state: GuestStatus["state"], { type, reason }: Finding): boolean {
   return (
     type === "Ready" && isHalted(state, reason) && !isHalted(guest.status?.state, findCondition(guest, type)?.reason)
@@ -55,7 +55,7 @@ function ready(guest: Guest, facts: GuestFacts): Finding {
   const { node, state, conflict, details, notServing } = facts;
   const not = (reason: string, message: string): Finding => ({ type: "Ready", status: "False", reason, message });
   if (conflict !== undefined) return not("UnitTaken", conflict);
-  // These two change no reason: the one guest works, and the other is just stopped.
+  // These faults only extend the message: an enabled unit still works, and a failed one is simply stopped.
   const isRemark = facts.fault?.reason === UNIT_ENABLED || facts.fault?.reason === UNIT_FAILED;
   const [own, remark] = isRemark ? [undefined, `; ${facts.fault?.message}`] : [facts.fault, ""];
   if (own?.reason === UNRESPONSIVE) return not(own.reason, `on ${node}, ${own.message}`);
@@ -82,7 +82,7 @@ function notReplicated({ spec }: Guest): string {
 
 const NOT_GROWN = "VolumeNotGrown";
 
-/** Absent until it was true once. Then it stays, because the agent of another node cannot remove it. */
+/** The condition is absent until first true. It then stays, because another node's agent cannot remove it. */
 function restartRequired(guest: Guest, { state, details }: GuestFacts): Finding[] {
   const type = "RestartRequired";
   const before = findCondition(guest, type);

@@ -2,15 +2,15 @@ import type { ChildProcessWithoutNullStreams } from "node:child_process";
 import type { Duplex } from "node:stream";
 import type { GuestKey } from "./names.ts";
 
-/** A command for a guest. */
+/** A command to execute inside a guest. */
 export interface Execution {
   readonly command: readonly string[];
-  /** With it, the command gets a terminal of this type and size. */
+  /** If set, the command gets a terminal of this type and size. */
   readonly terminal?: { readonly name: string; readonly rows: number; readonly columns: number };
 }
 
 export interface Executed extends ChildProcessWithoutNullStreams {
-  /** Changes the size of its terminal, if it has one. */
+  /** Resizes the command's terminal, if it has one. */
   resize?(rows: number, columns: number): void;
 }
 

@@ -21,13 +21,13 @@ export function guestProcess(guest: Guest, namespace: string): GuestProcess | un
   return undefined;
 }
 
-/** The drivers' view of a guest. @throws QuorateError class user for what this version can't run. */
+/** Converts a Guest for the drivers. @throws QuorateError NotSupported if no driver of this release runs it */
 export function guestDefinition(guest: Guest, namespace: string): GuestDefinition {
   const { machine, container, resources } = guest.spec;
   const { name, uid } = guest.metadata;
   const vmid = vmidOf(guest);
   const mayClone = guest.spec.template === undefined ? {} : { mayClone: true as const };
-  // An imported container is the same system as before.
+  // An imported container keeps its identity: machine id and SSH host keys.
   const root = { needsInit: container?.config === undefined, isNewSystem: guest.spec.source === undefined };
   const volumes = volumesOf(guest).map(
     ({ name: volume, storageName: storage, size, bootOrder, bus, image, mountPath, limits }) => ({

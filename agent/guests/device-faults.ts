@@ -2,7 +2,7 @@
 import { classify, NO_SPACE } from "../../lib/errors.ts";
 import type { GuestFault } from "./driver.ts";
 
-/** The reasons of failures that a start would meet too. */
+/** Matches the error reasons that a restart of the guest would not resolve. */
 const OUTLASTS_RESTART = /^(Storage|Image|BridgeMissing$|NoSpace$|StaleData$)/;
 
 export function notChanged(cause: string): GuestFault {
@@ -18,13 +18,13 @@ export function failedChange(device: string, outcome: string, error: unknown): G
   return { reason: "DeviceNotChanged", message: `${cause.slice(0, 1900)}. ${warning}` };
 }
 
-/** A guest usually takes some seconds. */
+/** The fault shown until the guest releases an unplugged device, which usually takes seconds. */
 export function notReleased(device: string): GuestFault {
   const remedy = "If this lasts for minutes, its system may lack ACPI hot-plug; then stop and start the guest";
   return { reason: "DeviceNotReleased", message: `waiting for the guest to release ${device}. ${remedy}` };
 }
 
-/** See `HostMemory.keepsDevices`. */
+/** The fault shown for a device that is kept after an etcd restore. See `HostMemory.keepsDevices`. */
 export function keptAfterRestore(device: string): GuestFault {
   return notChanged(
     `${device} is not removed: etcd was restored, and the Guest's spec may be from before it was added`,

@@ -7,21 +7,19 @@ export type { GuestKey } from "./names.ts";
 
 /** The data needed to find a guest on a host. */
 export interface GuestProcess extends GuestKey {
-  /** The name of its driver. */
+  /** The name of the guest's driver. */
   readonly driver: string;
-  /** The systemd unit that its processes are in. */
+  /** The systemd unit that contains the guest's processes. */
   readonly unit: string;
 }
 
 export interface VolumeDefinition extends VolumeRef, Pick<GuestVolume, "bootOrder" | "bus" | "image" | "limits"> {
   readonly sizeBytes: number;
-  /**
-   * It holds UEFI variables or the state of a TPM. It is no disk of the guest, and its size is that of what it holds.
-   */
+  /** The volume holds UEFI variables or TPM state. The guest sees no disk, and the content determines the size. */
   readonly isState?: true;
-  /** Other guests are likely to begin with the same image, so they may share its blocks. */
+  /** The volume may be a clone of its image, because other guests probably use the same image. */
   readonly mayClone?: true;
-  /** It is a file system, and no disk. */
+  /** Set if the volume is a container's file system instead of a disk. */
   readonly fileSystem?: FileSystem;
 }
 
@@ -33,26 +31,23 @@ export interface GuestDefinition<Spec = unknown> extends GuestProcess {
   readonly cpus: number;
   readonly memoryBytes: number;
   readonly cpuWeight?: number;
-  /** It has a limit or a weight. In the record of a running guest: it has had one, which may still be in effect. */
+  /** The guest has a limit or CPU weight. A start record keeps the flag, since a removed limit may still apply. */
   readonly hasLimits?: true;
   readonly volumes: readonly VolumeDefinition[];
   readonly spec: Spec;
 }
 
-/** How the guests of one driver look in the API. Pure: finding a guest's definition needs no host. */
+/** Maps Guest objects to the types of one driver. Pure. */
 export interface GuestShape<Spec = unknown> {
   /** Undefined for guests of other drivers. */
   process(guest: Guest, namespace: string): GuestProcess | undefined;
   spec(guest: Guest): Spec;
 }
 
-/**
- * `Unknown`: the state could not be determined. To avoid a second start, treat it as running. Silence alone never makes
- * a guest `Stopped`.
- */
+/** Treat `Unknown` as running, to avoid a second start. An unresponsive guest is never assumed `Stopped`. */
 export type GuestState = "Running" | "Paused" | "Starting" | "Stopping" | "Stopped" | "Unknown";
 
-/** Why a guest does not work. The reason is one of the condition Ready. The message has the cause and the remedy. */
+/** Why a guest does not work: a reason for its Ready condition, and a message with cause and remedy. */
 export interface GuestFault {
   readonly reason: string;
   readonly message: string;
@@ -63,36 +58,33 @@ export interface GuestStatus {
   readonly pid?: number;
   /** RFC 3339, whole seconds. */
   readonly startedAt?: string;
-  /** The reason, if there is more to say: how the guest ended, or what did not answer. */
+  /** Details of the state: how the guest exited, or what did not respond. */
   readonly message?: string;
-  /**
-   * `Paused`: it waits for something, or has failed and is about to be ended. `Stopped`: its last run ended with this
-   * failure.
-   */
+  /** With `Paused`, what the guest waits for or why it is about to be killed. With `Stopped`, why it failed. */
   readonly fault?: GuestFault;
-  /** With `Unknown`: its emulator does not answer. `Waits`: the host explains that, as by a freeze or a slow disk. */
+  /** Set with `Unknown` if QEMU does not respond. `Waits` means a cause on the host, such as a freeze or slow disk. */
   readonly unresponsive?: "Hangs" | "Waits";
 }
 
-/** What a closer look at a running guest shows. */
+/** The result of reconciling a running guest. */
 export interface GuestDetails {
   /** Fields of the spec whose change waits for the next start. */
   readonly pendingChanges: readonly string[];
-  /** IPv4 first. */
+  /** The guest's IP addresses, IPv4 first. */
   readonly addresses: readonly string[];
-  /** Whether its guest agent answers. Absent without one. */
+  /** Whether the QEMU guest agent responds. Absent if none is configured. */
   readonly agentAnswers?: boolean;
   /** What is wrong on the host, and could not be repaired. */
   readonly fault?: GuestFault;
   /** Why a change that needs no restart is not in effect. The guest works. */
   readonly obstacle?: GuestFault;
-  /** Its hardware, if that has changed while it runs and is not on record yet. */
+  /** The virtual hardware, if it changed while the guest ran and is not recorded yet. */
   readonly hardware?: GuestHardware;
-  /** Absent: its volumes change only at a start. */
+  /** Absent if the guest's volumes can only change at a start. */
   readonly volumes?: VolumeChanges;
 }
 
-/** The names of the volumes that a running guest has, and of those that it can get and lose without a restart. */
+/** The names of a running guest's attached volumes, and of the volumes to hot-add and hot-remove. */
 export interface VolumeChanges {
   readonly attached: readonly string[];
   readonly add: readonly string[];
@@ -105,38 +97,32 @@ export interface VolumeChanges {
  */
 export interface HotPlug<Spec = unknown> {
   attach(guest: GuestDefinition<Spec>, disk: Disk): Promise<void>;
-  /** @returns false while the guest has not released it */
+  /** @returns false until the guest has released the volume */
   detach(guest: GuestDefinition<Spec>, volume: string): Promise<boolean>;
 }
 
 /** Mirrors of a running machine's disks to other disks of its host. */
 export interface DiskMirrors extends Disposable {
-  /** Records which blocks the guest writes from here on. Then `start` copies only those. */
+  /** Begins to track which blocks the guest writes, so that `start` copies only these blocks. */
   hold(volumes: readonly string[], signal: AbortSignal): Promise<void>;
   start(disks: readonly Disk[]): Promise<void>;
-  /** By volume. @throws QuorateError if a mirror has failed */
+  /** Each volume's mirror progress. @throws QuorateError if a mirror has failed */
   progress(): Promise<ReadonlyMap<string, { readonly leftBytes: number; readonly totalBytes: number }>>;
   /** Resolves when the new disks equal the old ones. The machine must be paused. */
   drain(signal: AbortSignal): Promise<void>;
-  /**
-   * Pauses the machine, and gives it all new disks at once. Whatever the outcome, only `DiskSwitcher.resume` resumes
-   * it.
-   */
+  /** Pauses the machine and switches all disks atomically. Even on failure, only `DiskSwitcher.resume` resumes it. */
   switchOver(signal: AbortSignal): Promise<void>;
 }
 
-/** Gives running machines other disks. Call it with the guest's lock held. */
+/** Switches a running machine to other disks. Call it with the guest's lock held. */
 export interface DiskSwitcher {
   /** The volumes that the running machine can switch, with their present sizes in bytes. */
   volumes(guest: GuestKey): Promise<ReadonlyMap<string, number>>;
-  /** @param id of this attempt: up to ten lower-case letters and digits */
+  /** @param id identifies this attempt: up to ten lower-case letters and digits */
   open(guest: GuestKey, id: string): Promise<DiskMirrors>;
-  /** Removes the mirrors. It can be repeated. @returns whether the machine uses the new disks of that attempt */
+  /** Removes the mirrors. Idempotent. @returns whether the machine uses the new disks of attempt `id` */
   settle(guest: GuestKey, id: string): Promise<boolean>;
-  /**
-   * Ends the pause of `switchOver`, if there is one.
-   * @param storages by volume, where the disks that it has switched to are
-   */
+  /** Resumes the machine if `switchOver` paused it. @param storages the new storage of each switched volume */
   resume(guest: GuestKey, storages: Readonly<Record<string, string>>): Promise<void>;
 }
 
@@ -146,15 +132,15 @@ export type DeviceNumber = readonly [major: number, minor: number];
 export interface Disk {
   readonly volume: string;
   readonly path: string;
-  /** It is to be opened with O_DIRECT. */
+  /** Whether to open the disk with O_DIRECT. */
   readonly direct: boolean;
-  /** Absent for a file. */
+  /** The block device's number. Absent for a regular file. */
   readonly device?: DeviceNumber;
 }
 
 /** Read-only files of the host that a guest gets beside its disks. */
 export interface Media {
-  /** By the name of the drive. A drive without one is empty. */
+  /** Image paths by CD drive name. A drive without an entry is empty. */
   readonly cds?: Readonly<Record<string, string>>;
   /** The seed disk of cloud-init. */
   readonly seed?: string;
@@ -165,27 +151,24 @@ export interface StartOptions {
   readonly disks: readonly Disk[];
   readonly media?: Media;
   readonly signal?: AbortSignal;
-  /**
-   * Called when everything is ready, right before the process starts, with the virtual hardware that it gets. If it
-   * throws, the start ends.
-   */
+  /** Called just before the process starts, with its virtual hardware. Throwing aborts the start. */
   readonly launch?: (hardware?: GuestHardware) => Promise<void>;
 }
 
 export interface StopOptions {
-  /** How long the guest may take to shut itself down; 0: it is ended at once. */
+  /** How long the guest may take to shut down. With 0, it is killed at once. */
   readonly timeoutSeconds: number;
   readonly signal?: AbortSignal;
 }
 
 export interface ReconcileOptions {
-  /** Gives a volume the size of its definition on the storage. */
+  /** Grows a volume on its storage to the defined size. */
   readonly grow: (volume: VolumeDefinition) => Promise<void>;
   /** The path of an image on this host. @throws while it is not ready */
   readonly image: (name: string) => Promise<string>;
-  /** Nobody would start the guest again. So if it has failed, it is reset instead of ended. */
+  /** Reset a failed guest instead of killing it, because HA would not restart it. */
   readonly resetsFailed: boolean;
-  /** No card or interface is removed. See `HostMemory.keepsDevices`. */
+  /** Do not remove network cards or interfaces. See `HostMemory.keepsDevices`. */
   readonly keepsDevices?: boolean;
 }
 
@@ -197,7 +180,7 @@ export interface Suspects {
   readonly nameless: readonly string[];
 }
 
-/** How a guest was held for a snapshot. */
+/** The consistency that quiescing a guest achieved for a snapshot. */
 export interface Held {
   /** `Frozen`: its file systems are clean. `Crash`: the disks are as after a power cut. */
   readonly consistency: "Frozen" | "Crash" | "Stopped";
@@ -205,15 +188,15 @@ export interface Held {
   readonly note?: string;
 }
 
-/** Ends a hold. Errors: `NotResumed`, `SnapshotsTooSlow`. */
+/** Resumes a guest that was quiesced for a snapshot. Errors: `NotResumed`, `SnapshotsTooSlow`. */
 export type ReleaseHold = () => Promise<Held | undefined> | Promise<void>;
 
-/** Holds running guests still for snapshots. */
+/** Pauses or freezes running guests for snapshots. */
 export interface Quiescer<Spec> {
   /**
-   * Keeps the guest from writing until the returned function is called, or for about a second. Waits for other holds of
+   * Blocks the guest's writes until the returned function is called, or for about a second. Waits for other holds of
    * the guest. Does nothing for a stopped guest.
-   * @param level `Freeze`: only as far as that improves one atomic snapshot. `Pause`: for certain, or this or the
+   * @param level `Freeze` is best effort, to improve one atomic snapshot. `Pause` is guaranteed: otherwise this or the
    * returned function throws.
    */
   hold(guest: GuestDefinition<Spec>, level: "Freeze" | "Pause"): Promise<ReleaseHold>;
@@ -224,9 +207,7 @@ export interface Quiescer<Spec> {
 /** What a volume is filled with when it is made: an image by its name, or a file of the host. */
 export type VolumeContent = { readonly image: string } | { readonly file: string };
 
-/**
- * Runs guests of one kind as units of the host: they outlive the agent. All members that are not optional are the core.
- */
+/** Runs guests of one kind in systemd units, which outlive the agent. Optional members are extra capabilities. */
 export interface GuestDriver<Spec = unknown> {
   readonly name: string;
 
@@ -237,9 +218,9 @@ export interface GuestDriver<Spec = unknown> {
   running(): Promise<GuestProcess[]>;
 
   /**
-   * Finds the guests that may run here, whether they are bound to this node or not. @throws QuorateError UnitUnknown
-   * when the host can't say it
-   * @param guests all guests of the cluster, without those that another driver has found here
+   * Finds the guests that may have a process here, whether or not they are bound to this node.
+   * @param guests the cluster's guests, except any that another driver has found here
+   * @throws QuorateError UnitUnknown if the host cannot be queried
    */
   suspects(guests: readonly Guest[], namespace: string, node: string): Promise<Suspects>;
 
@@ -258,37 +239,34 @@ export interface GuestDriver<Spec = unknown> {
   /** Resolves only when the guest is certainly gone. Errors: `StopFailed`, `UnitUnknown`. */
   stop(guest: GuestProcess, options: StopOptions): Promise<void>;
 
-  /** Absent: its guests cannot be held, so their volumes need one atomic snapshot. */
+  /** Absent if the driver cannot quiesce guests. Their volumes then need one atomic snapshot. */
   readonly quiesce?: Quiescer<Spec>;
 
   readonly console?: ConsoleAccess;
 
   readonly hotPlug?: HotPlug<Spec>;
 
-  /** Absent: its volumes move to another storage only while it is stopped. */
+  /** Absent if volumes can move to another storage only while the guest is stopped. */
   readonly switcher?: DiskSwitcher;
 
-  /** The host's own shutdown stops its guests gracefully. */
+  /** Set if the host's normal shutdown already stops this driver's guests gracefully. */
   readonly stopsWithHost?: true;
 
-  /** In what way started guests are less confined than they should be. Empty: they are fully confined. */
+  /** `problem` describes how the guests' sandbox is weaker than intended. It is absent with full confinement. */
   readonly confinement?: { readonly problem?: string } | undefined;
 
-  /** Undefined: the new volume starts empty. */
+  /** The initial content of a new volume, or undefined for an empty one. */
   content?(guest: GuestDefinition<Spec>, volume: string): Promise<VolumeContent | undefined>;
 
-  /**
-   * Brings a running guest in line with its definition as far as that works without a restart, and repairs what the
-   * host has changed under it.
-   */
+  /** Applies definition changes that need no restart to a running guest, and repairs its host-side setup. */
   reconcile?(guest: GuestDefinition<Spec>, options: ReconcileOptions): Promise<GuestDetails>;
 
-  /** Why this guest can never run here, whatever its unit does. Undefined: it can. */
+  /** Why the guest can never run on this host, whatever its unit's state. Undefined if it can. */
   conflict?(guest: Guest): string | undefined;
 
-  /** Regular maintenance, such as cutting logs that have grown. */
+  /** Periodic maintenance, such as truncating large logs. */
   upkeep?(): Promise<void>;
 
-  /** Closes its connections to guests. They run on. */
+  /** Closes the driver's connections to guests, which keep running. */
   close?(): void;
 }

@@ -42,30 +42,30 @@ export interface GuestWatchOptions {
   readonly guests: () => readonly Guest[];
   /** When this node's Lease was last renewed, on the clock's elapsedMs. Undefined while it is not held. */
   readonly renewedAt: () => number | undefined;
-  /** A guest appeared on this host, or went. */
+  /** Called when a guest on this host appears, disappears or changes state. */
   readonly onChange: () => void;
-  /** The highest run that a disk of the guest records on this host [0]. */
+  /** The highest run number (count of starts) recorded on the guest's local disks. Default: 0. */
   readonly runOnDisks?: (guest: Guest) => number;
   /**
-   * A live migration has set the guest's next run aside, so none is counted here. While it is unsettled, the process
-   * here says nothing.
+   * A migrating guest (`has`) gets no new run number here, because the migration has reserved it. While `isUnsettled`,
+   * the local process does not indicate the guest's state.
    */
   readonly migrations?: { has(guest: string): boolean; isUnsettled(guest: string): boolean };
-  /** Why a guest is not killed when it hangs [all of this node are]. */
+  /** Why a hung guest must not be killed. By default, every hung guest of this node is. */
   readonly whySpared?: (guest: Guest) => string | undefined;
-  /** HA is about to start the guest, or keeps it running [no]. */
+  /** Whether HA is about to start the guest, or keeps it running. Default: false. */
   readonly isToStart?: (guest: string) => boolean;
-  /** Its part of the status. */
+  /** Supplies the status fields and conditions of volume moves. */
   readonly moveReports?: { of(guest: Guest): Pick<GuestStatus, "volumeMoves"> & { readonly findings: Finding[] } };
-  /** A guest has a fault that it did not have before. */
+  /** Called when a guest has a new fault. */
   readonly onFault?: (guest: Guest, fault: GuestFault) => void;
 }
 
-/** An answer that is older than this does not count. */
+/** Guest states from an older poll of the host count as unknown. */
 const FRESH_MS = 5_000;
-/** After this time the caches contain what this agent wrote. A difference then has another reason. */
+/** How long this agent's own write overrides an older cached Guest. The caches catch up well within this time. */
 const OWN_WRITE_MS = 60_000;
-/** No snapshot pauses a guest for this long. */
+/** A longer pause is reported as a fault, since no snapshot takes this long. */
 const PAUSED_MS = 30_000;
 const PAUSED: GuestFault = {
   reason: "Paused",
@@ -81,12 +81,9 @@ export class GuestWatch {
   #startedAt = new Map<string, string>();
   #askedAt = Number.NEGATIVE_INFINITY;
   #written = new Map<string, string>();
-  /**
-   * Guests that are being started, and since when. `endedAt`: the start is over, and the next answer of the host
-   * decides.
-   */
+  /** Guests that are being started. After `endedAt`, the next poll of the host removes the entry. */
   readonly #expected = new Map<string, { since: string; endedAt?: number }>();
-  /** Guests whose next process belongs to the run that `intend` has begun. */
+  /** Guests whose start `intend` has already counted, so that their new process is not counted again. */
   readonly #intended = new Set<string>();
   /** The Guests as this agent wrote them last. */
   readonly #own = new Map<string, { guest: Guest; at: number }>();
@@ -100,7 +97,7 @@ export class GuestWatch {
     this.#options = options;
   }
 
-  /** Whether the guest runs here; "unknown" when the host did not answer lately. */
+  /** Whether the guest runs here; "unknown" if no recent poll of the host has succeeded. */
   running(guest: string, isFresh = this.isFresh()): boolean | "unknown" {
     if (!isFresh) return "unknown";
     const state = this.#states.get(guest);
@@ -108,7 +105,7 @@ export class GuestWatch {
     return state !== undefined && state !== "Stopped";
   }
 
-  /** For the failure policy of HA. Empty around a start, when the host's last answer may be about the run before. */
+  /** Whether the guest failed or runs stably, for HA. Empty around a start, when the last poll may predate it. */
   lastRun(guest: string, isFresh = this.isFresh()): { failure?: string; isStable?: boolean } {
     const told = isFresh && !this.#expected.has(guest) ? this.#told.get(guest) : undefined;
     if (told === undefined) return {};
@@ -119,14 +116,14 @@ export class GuestWatch {
     return ranMs >= STABLE_AFTER_MS ? { isStable: true } : {};
   }
 
-  /** Whether the host has answered lately. Reading the clock is a system call, so ask once for many guests. */
+  /** Whether a recent poll of the host succeeded. Costs a system call, so call it once for many guests. */
   isFresh(): boolean {
     return this.#options.clock.elapsedMs() - this.#askedAt <= FRESH_MS;
   }
 
   /**
-   * The running guests for this node's Lease: those in the host's last answer, however old, and those that were started
-   * since. So no running guest is missing.
+   * The running guests for this node's Lease: all from the last poll, however old, plus any started since. No running
+   * guest may be missing.
    */
   listed(): RunningGuests {
     const listed = new Map(this.here().map((name) => [name, this.#startedAt.get(name) ?? ""]));
@@ -134,22 +131,19 @@ export class GuestWatch {
     return listed;
   }
 
-  /** The guest is about to be started: it is listed from now on. */
+  /** Lists a guest in the node's Lease ahead of its start. */
   expect(guest: string): void {
     this.#hangs.forget(guest);
     this.#expected.set(guest, { since: rfc3339(this.#options.clock.wallMs()) });
   }
 
-  /** The start is over. The guest stays listed until the next answer of the host. */
+  /** Notes that a start attempt has ended. The Lease lists the guest at least until the next poll. */
   settled(guest: string): void {
     const expected = this.#expected.get(guest);
     if (expected !== undefined) this.#expected.set(guest, { ...expected, endedAt: this.#options.clock.elapsedMs() });
   }
 
-  /**
-   * Returns the Guest as this agent wrote it last, if that is newer than the given one. The caches get it a moment
-   * later.
-   */
+  /** Returns this agent's last write of the Guest if it is newer than the given one, since the caches lag. */
   latest(guest: Guest): Guest {
     const own = this.#own.get(guest.metadata.name);
     if (own === undefined || own.guest.metadata.uid !== guest.metadata.uid) return guest;
@@ -158,9 +152,9 @@ export class GuestWatch {
   }
 
   /**
-   * Writes before a start that the guest runs here from now on, and with which volumes. Fails if the Guest object has
-   * been replaced.
-   * @returns the number of the run that begins; undefined for a guest without volumes
+   * Records in the status, before a start, that the guest runs here and with which volumes. Fails if the Guest has
+   * changed.
+   * @returns the new run number; undefined for a guest without volumes
    * @throws StartRefused IntentNotWritten
    */
   async intend(guest: Guest): Promise<number | undefined> {
@@ -190,17 +184,17 @@ export class GuestWatch {
   }
 
   /**
-   * The guest may come to run here without a start. Then this host's record of its volumes counts, so that must not be
-   * of an earlier run.
+   * Updates this host's record of the guest's volumes before an incoming migration. The record is authoritative once
+   * the guest runs here, and no start will refresh it.
    */
   mayArrive(guest: Guest): Promise<void> {
     return this.#options.memory.update(guest);
   }
 
   /**
-   * Writes that the newest data of a stopped guest are on this node. Fails if the Guest has changed.
-   * @param changes its disks are about to be changed, so that its copies are no longer current
-   * @returns the number of its run
+   * Records in the status that this node has a stopped guest's newest data. Fails if the Guest has changed.
+   * @param changes whether the disks are about to be modified, which outdates the copies
+   * @returns the guest's run number
    */
   async holds(guest: Guest, changes: boolean): Promise<number | undefined> {
     const { node, clock } = this.#options;
@@ -220,8 +214,8 @@ export class GuestWatch {
   }
 
   /**
-   * A guest gets a new run if nobody has counted its last start: by hand, by an earlier release, or in a status that
-   * was lost.
+   * Computes `status.run`. The number increases if the last start was not counted: it was manual, by an earlier
+   * release, or the status was lost.
    */
   #run(guest: Guest, running: boolean, startedAt: string | undefined): Pick<GuestStatus, "run"> {
     const { node, runOnDisks } = this.#options;
@@ -229,7 +223,7 @@ export class GuestWatch {
     const isCounted = volumes.length > 0 && !this.#options.migrations?.has(guest.metadata.name);
     if (!isCounted || (!running && lastNodeName !== node)) return run === undefined ? {} : { run };
     const onDisks = runOnDisks?.(guest) ?? 0;
-    // The status is from a backup. A new run would outrank newer disks on another node.
+    // The status was restored from a backup. A new run number would outrank newer disks on another node.
     if (!running && run !== undefined && onDisks > run.number) return { run };
     const number = currentRun(guest) ?? 0;
     const hasBegun = state === "Stopped" || (state !== "Running" && startedAt !== startTime);
@@ -252,7 +246,7 @@ export class GuestWatch {
       .map((guest) => this.latest(guest));
   }
 
-  /** The result is never older than the call. Calls during a running query share the next one. */
+  /** Polls the host's guests. The result is never older than the call: calls during a poll share the next one. */
   observe(): Promise<void> {
     return this.#observe();
   }
@@ -282,7 +276,7 @@ export class GuestWatch {
     if ([...states].join() !== before) onChange();
   }
 
-  /** Does not wait for the kills. @returns the states with the faults of hung guests */
+  /** Kills guests that have hung for too long, in the background. @returns the states, with their faults added */
   #killHung(told: ReadonlyMap<string, DriverStatus>, now: number): Map<string, DriverStatus> {
     const { guests, node, namespace, drivers, log, migrations, whySpared } = this.#options;
     const own = (name: string) =>
@@ -310,9 +304,8 @@ export class GuestWatch {
   }
 
   /**
-   * Writes Guest.status of the guests that this node owns, where it changed. If the API server is slow, the host's
-   * answer may become too old on the way. Then the rest waits for the next answer: the host did say what runs, so
-   * nothing is shown as unknown.
+   * Writes the changed statuses of this node's guests. If a slow API server lets the poll go stale meanwhile, the
+   * remaining guests wait for the next poll instead of being reported as unknown.
    */
   async report(): Promise<void> {
     const { guests, node, clock } = this.#options;
@@ -352,13 +345,13 @@ export class GuestWatch {
     if (migrations?.isUnsettled(name)) return;
     const status = await this.#status(guest, this.#states.get(name), rfc3339(clock.wallMs()));
     const text = JSON.stringify(status);
-    // A withdrawn condition gets another transition time in each report.
+    // A condition that the controllers have overridden gets a new transition time in every report.
     const comparable = findCondition(guest, "Ready")?.reason === NOT_CONFIRMED ? withoutTransitionTimes : String;
     const isWritten = comparable(this.#written.get(name)) === comparable(text) && guest.status?.state !== undefined;
     if (isWritten && !this.#wasWithdrawn(guest)) return;
     if (isToStart?.(name) && this.#pending.defers(guest, status, clock.elapsedMs())) return;
     try {
-      // A run is counted once, whoever else writes the Guest meanwhile.
+      // The resourceVersion precondition ensures that a start is counted once, despite concurrent writers.
       const isCounted = status.run?.number !== guest.status?.run?.number;
       await this.#write(guest, status, isCounted ? { resourceVersion: guest.metadata.resourceVersion } : {});
       this.#written.set(name, text);
@@ -371,8 +364,8 @@ export class GuestWatch {
   }
 
   /**
-   * The controllers took this host for lost, or rebound the guest, and withdrew what this agent had written. It is
-   * written again when they hear the agent. Before that they would withdraw it again.
+   * Whether to rewrite a status that the controllers overrode, because they considered this host lost or rebound the
+   * guest. A lost host must renew its Lease first, or they would override it again.
    */
   #wasWithdrawn(guest: Guest): boolean {
     const renewedAt = this.#options.renewedAt() ?? Number.NEGATIVE_INFINITY;
@@ -399,10 +392,10 @@ export class GuestWatch {
       startProblem: health?.startProblem(name),
       ...(running ? health?.of(guest) : {}),
     };
-    // Each node writes as another field manager, so what an earlier one wrote goes only when it is written over.
+    // Each node has its own field manager, so an earlier node's addresses must be overwritten, not omitted.
     const known = facts.details?.addresses ?? (state === "Stopped" ? [] : (guest.status?.addresses ?? []));
     const addresses = known.length > 0 || guest.status?.addresses !== undefined ? { addresses: [...known] } : {};
-    // A volume that was added to the spec is not among them until it has a disk.
+    // A volume that was added to the spec enters the status only once it has a disk.
     const complete = await this.#options.memory.complete(guest, running);
     const { volumes = [], hardware } = complete.status ?? {};
     const { findings = [], ...moves } = this.#options.moveReports?.of(complete) ?? {};
@@ -412,8 +405,7 @@ export class GuestWatch {
       state,
       // Where the guest runs, or ran last. That node's disks hold the newest data.
       lastNodeName: running ? this.#options.node : (guest.status?.lastNodeName ?? this.#options.node),
-      // The start time of that run. A node that takes the guest over sees from it whether the guest ran elsewhere in
-      // the meantime.
+      // A node that takes over the guest uses the start time to detect that it has run elsewhere meanwhile.
       ...(startedAt === undefined ? {} : { startTime: startedAt }),
       ...this.#run(guest, running, startedAt),
       ...(volumes.length === 0 ? {} : { volumes }),
@@ -449,14 +441,14 @@ function runOf(number: number, startTime: string | undefined): NonNullable<Guest
 }
 
 /**
- * The guest has disks for all volumes of its spec now. So none is ever made a second time. A volume that was taken out
- * of the spec stays in the status, because its disk stays, too. Its newest data are where the guest ran with it.
+ * `status.volumes` at a start. Every volume of the spec is listed, so that none is ever created twice. A volume removed
+ * from the spec stays listed, since its disk remains, with the node on which the guest last used it.
  */
 function volumesAtStart(guest: Guest): Pick<GuestStatus, "volumes"> {
   const { volumes: known = [], lastNodeName } = guest.status ?? {};
   const given = volumesOf(guest).map(({ name, storageName, size }): GuestVolumeStatus => {
     const { lastNodeName: _, ...before } = known.find((volume) => volume.name === name) ?? { name };
-    // Left out, the value of another node's field manager would stay.
+    // Write `false` explicitly: omitting the field would keep the value of another node's field manager.
     return {
       storageName,
       size,

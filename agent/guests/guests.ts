@@ -31,7 +31,7 @@ export interface GuestsOptions extends DriversOptions {
    * @throws StartRefused while it is not ready
    */
   readonly image?: (name: string, kind: "Disk" | "Archive") => Promise<string>;
-  /** Replaces the drivers of this version. */
+  /** Overrides the built-in drivers. */
   readonly drivers?: readonly GuestDriver[];
 }
 
@@ -59,7 +59,7 @@ export class Guests {
     return Promise.all((await this.#states(guests)).map((told, i) => orEarlier(told, guests[i])));
   }
 
-  /** Each by the driver that it names. */
+  /** Queries each guest's state from its configured driver only. */
   async #states(guests: readonly GuestProcess[]): Promise<GuestStatus[]> {
     const states = new Map<GuestProcess, GuestStatus>();
     const of = new Map<GuestDriver, GuestProcess[]>();
@@ -103,7 +103,7 @@ export class Guests {
   /** See `Quiescer.hold`. @throws QuorateError CannotPause for a running guest whose driver cannot hold it */
   async quiesce(guest: GuestDefinition, level: "Freeze" | "Pause"): Promise<ReleaseHold> {
     const { quiesce } = this.#driver(guest);
-    // If the host does not answer, the guest's own driver finds that too.
+    // An error is ignored here, because the guest's own driver will run into it too.
     const earlier = await this.#earlier(guest).catch(() => undefined);
     if (earlier !== undefined && level === "Pause") throw stillRuns(earlier);
     if (earlier !== undefined) return async () => ({ consistency: "Crash" }) as const;
@@ -152,7 +152,7 @@ export class Guests {
     return this.#driver(guest).console;
   }
 
-  /** For a guest whose details have `volumes`. */
+  /** The driver's hot-plug operations. Call it only if `reconcile` returned `volumes` for the guest. */
   hotPlug(guest: GuestProcess): HotPlug {
     const { hotPlug } = this.#driver(guest);
     if (hotPlug === undefined) throw invalid(`the driver ${guest.driver} changes no volumes of a running guest`);
@@ -177,7 +177,7 @@ export class Guests {
     return details ?? { pendingChanges: [], addresses: [] };
   }
 
-  /** Why this guest can never run here, whatever its unit does. Undefined: it can. */
+  /** Why the guest can never run on this host, whatever its unit's state. Undefined if it can. */
   conflict(guest: Guest): string | undefined {
     for (const driver of this.#drivers) {
       const conflict = driver.conflict?.(guest);
@@ -187,8 +187,9 @@ export class Guests {
   }
 
   /**
-   * The states of all guests of the cluster that run here, may run here, or shall run here, by name. When one driver
-   * has found a guest's process, the others are not asked. @throws QuorateError UnitUnknown when the host can't say it
+   * The states, by name, of the cluster's guests that run, may run or should run here. The first driver that finds a
+   * guest's process reports it.
+   * @throws QuorateError UnitUnknown if the host cannot be queried
    */
   async here(guests: readonly Guest[], namespace: string, node: string): Promise<Map<string, GuestStatus>> {
     const ask = new Map<string, GuestProcess>();
@@ -234,8 +235,7 @@ export class Guests {
   }
 
   /**
-   * Makes the disks of new volumes. Existing data is never touched. Nothing is made before the content of all of them
-   * is there.
+   * Creates the disks of new volumes, once all their images are available. Never touches existing data.
    * @param fresh names of the volumes that never had a disk
    */
   async provision(guest: GuestDefinition, fresh: ReadonlySet<string>): Promise<void> {
@@ -274,7 +274,7 @@ export class Guests {
     return running.filter((_, i) => resumed[i]).map(labelOf);
   }
 
-  /** What these guests use of this host, by name; those that do not run here are left out. */
+  /** The resource usage of these guests, by name. Omits guests that do not run here. */
   async loads(guests: readonly GuestProcess[]): Promise<Map<string, UnitLoad>> {
     const units = new Map(guests.map((guest) => [guest.unit, guest.name]));
     const loads = await unitLoads(this.#options.host, [...units.keys()]);
@@ -292,7 +292,7 @@ export class Guests {
     for (const driver of this.#drivers) driver.close?.();
   }
 
-  /** A Guest that is deleted runs on. One that is made under its name may have another driver, and the same disks. */
+  /** Finds same-named processes of other drivers. A deleted Guest keeps running, and may be recreated with another. */
   async #ofOtherDrivers({ namespace, name, driver }: GuestProcess): Promise<GuestProcess[]> {
     const running = await this.#running(this.#drivers.filter((other) => other.name !== driver));
     return running.filter((other) => other.namespace === namespace && other.name === name);
@@ -325,7 +325,7 @@ function labelOf({ namespace, name, unit }: GuestProcess): string {
   return name === "" ? unit : `${namespace}.${name}`;
 }
 
-/** Tries all at the same time, then throws the first failure. */
+/** Runs all items concurrently to completion, then throws the first failure. */
 async function eachOf<T>(all: readonly T[], work: (each: T) => Promise<unknown>): Promise<void> {
   const failed = (await Promise.allSettled(all.map(work))).find((one) => one.status === "rejected");
   if (failed !== undefined) throw failed.reason;

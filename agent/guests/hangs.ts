@@ -8,7 +8,7 @@ export const HUNG = "Hung";
 const LIMIT_MS = 180_000;
 /** Longer than every timeout of a live migration, whose end releases a QEMU that waits for the other host. */
 const MIGRATION_LIMIT_MS = 600_000;
-/** Of a longer gap between two observations only this much counts: the agent or the whole host was stalled. */
+/** At most this much of a gap between polls counts as hanging: a longer gap means the agent or host stalled. */
 const MAX_GAP_MS = 5_000;
 
 const KILLED: GuestFault = { reason: HUNG, message: "its QEMU hung and was killed; see the kernel log of the host" };
@@ -56,13 +56,13 @@ export class Hangs {
     return { states, overdue };
   }
 
-  /** The guest starts again, or has left this node. */
+  /** Clears the `Hung` fault of a guest that starts again or has left this node. */
   forget(guest: string): void {
     this.#killed.delete(guest);
   }
 }
 
-/** HA must be allowed to touch the guest, and a failed storage explains a QEMU that waits. */
+/** Why a hung guest must not be killed: HA may not touch it, or a failed storage explains the hang. */
 export function whyHangIsSpared(
   guest: Guest,
   cluster: Cluster | undefined,

@@ -18,7 +18,7 @@ export const RECORD = new StateFile<HardwareRecord>(
 );
 
 /**
- * This host's copies of `Guest.status.hardware`. Every host has those of all guests, so they survive the loss of the
+ * This host's copies of `Guest.status.hardware`. Every host has one for every guest, so they survive the loss of the
  * objects and of any host.
  */
 export class HardwareRecords {
@@ -32,8 +32,8 @@ export class HardwareRecords {
   }
 
   /**
-   * The newest record: a status may be lost, or come from a backup. Undefined before the first start of a machine, and
-   * for other guests.
+   * The newer of the hardware in the status, which may be lost or restored from a backup, and in this host's record.
+   * Undefined before a machine's first start, and for other guests.
    */
   async of(guest: Guest): Promise<GuestHardware | undefined> {
     if (guest.spec.machine === undefined) return undefined;
@@ -45,12 +45,12 @@ export class HardwareRecords {
     return hardware ?? releasedHardware(guest);
   }
 
-  /** Stores the hardware in the guest's status, unless this host has a newer record. */
+  /** Saves `status.hardware` on this host, unless the host has a newer record. */
   async keep(guest: Guest): Promise<void> {
     if (guest.status?.hardware !== undefined) await this.#write(guest, await this.of(guest));
   }
 
-  /** The guest goes on from other data than it last ran with. Its next start chooses a new generation ID. */
+  /** Gives the machine a new VM generation ID at its next start. Call it when its disks revert to other data. */
   async endGeneration(guest: Guest): Promise<void> {
     const known = await this.of(guest);
     if (known?.generationId === undefined) return;
@@ -71,8 +71,7 @@ export class HardwareRecords {
     const record = { vmid: status.vmid, uid, hardware };
     const before = await this.#read(name);
     if (isDeepStrictEqual(record, before)) return;
-    // A Guest that was applied again has no hardware in its status until it is adopted, so it never replaces the record
-    // that it needs.
+    // A recreated Guest has no `status.hardware` until it is adopted, so it cannot overwrite the record it needs.
     await RECORD.write(this.#host, this.#file(name), record);
     this.#known.set(name, record);
   }

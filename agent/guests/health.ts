@@ -12,9 +12,9 @@ import { StartRefused } from "./start-refused.ts";
 
 const RECONCILE_MS = 2_000;
 const CONNECT_WITHIN_MS = 2_000;
-/** A refused start is repeated within seconds while it is wanted. */
+/** How long a refused start is shown. A start that is still requested is retried within seconds. */
 const REFUSAL_MS = 20_000;
-/** Refusals that a person may have to act on. The others are of the start gate, and pass by themselves. */
+/** Start refusals that may need a person's action. The others are transient, and are not shown. */
 const SHOWN_REFUSAL = /^(Image|Source|Restoring|CloudInit|MirrorMissing|WaitsForPeer|StaleEpoch|HostsNotHeard)/;
 
 export interface GuestHealthOptions {
@@ -23,19 +23,19 @@ export interface GuestHealthOptions {
   readonly log: Logger;
   readonly drivers: Pick<Guests, "reconcile">;
   readonly memory: Pick<HostMemory, "complete" | "hardware">;
-  /** See `HotVolumes.change` [none are changed]. */
+  /** Hot-plugs volumes; see `HotVolumes.change`. If absent, volumes are not changed. */
   readonly volumes?: { change(guest: string, changes: VolumeChanges): Promise<GuestFault | undefined> };
-  /** See `HostMemory.keepsDevices` [no]. */
+  /** See `HostMemory.keepsDevices`. Default: false. */
   readonly keepsDevices?: (guest: Guest) => Promise<boolean>;
-  /** Whether HA starts the guest again when it ends [yes]. */
+  /** Whether HA restarts the guest when it exits. Default: true. */
   readonly isKeptRunning?: (guest: string) => boolean;
 }
 
-/** What is known of one run of a guest beyond its state. */
+/** The results of reconciling and probing a running guest. */
 export interface Health {
-  /** Absent until the first look. */
+  /** Absent until the guest has been reconciled once. */
   readonly details?: GuestDetails;
-  /** Why its readiness probe says that it does not serve. */
+  /** Why the guest's readiness probe fails. */
   readonly notServing?: string;
 }
 
@@ -62,8 +62,8 @@ export class GuestHealth {
   }
 
   /**
-   * Begins the checks that are due. It does not wait, so no guest delays another.
-   * @param guests those of this node that have a process
+   * Starts the checks that are due in the background, so that no guest delays another.
+   * @param guests this node's running guests
    */
   check(guests: readonly Guest[]): void {
     const { clock, log } = this.#options;
@@ -83,7 +83,7 @@ export class GuestHealth {
     }
   }
 
-  /** For a guest that runs. */
+  /** The latest results for a running guest. */
   of(guest: Guest): Health {
     const { details: found, volumeObstacle: obstacle, failures, why } = this.#runOf(guest);
     const details = found && { ...(obstacle && { obstacle }), ...found };
@@ -92,7 +92,7 @@ export class GuestHealth {
     return { ...(details && { details }), ...(isFailing && { notServing: why }) };
   }
 
-  /** @param error absent: nothing is wrong any more */
+  /** Records the outcome of a start. Without `error`, it clears the guest's start problem. */
   startEnded(name: string, error?: unknown): void {
     this.#runs.delete(name);
     if (error === undefined) return void this.#startProblems.delete(name);
@@ -112,7 +112,7 @@ export class GuestHealth {
     const { name } = guest.metadata;
     const known = this.#runs.get(name);
     if (known !== undefined) return known;
-    // Neither a restart of the agent nor a live migration fails the probe.
+    // Carry readiness over, so that an agent restart or a live migration does not fail the probe.
     const { status, reason } = findCondition(guest, "Ready") ?? {};
     const failures = status === "True" || reason === NODE_CHANGED ? 0 : Infinity;
     const run = {
@@ -144,7 +144,7 @@ export class GuestHealth {
     run.why = why ?? "";
   }
 
-  /** Filling a disk may take long, and the checks continue meanwhile. Never throws. */
+  /** Hot-plugs volumes concurrently with the checks, since filling a disk may take long. Never throws. */
   async #changeVolumes(guest: string, changes: VolumeChanges, run: Run): Promise<void> {
     if (run.isChangingVolumes) return;
     run.isChangingVolumes = true;

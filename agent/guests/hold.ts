@@ -6,26 +6,25 @@ const TIMEOUT_MS = 10_000;
 const UNIT = /^[A-Za-z0-9_][A-Za-z0-9:_.@\\-]{0,240}\.(service|scope)$/;
 
 /**
- * Freezes all processes of guests until it is certain that they may go on. A file names the frozen units, so that a
- * restarted agent knows them. The file is lost with the boot.
+ * Freezes the units of guests until it is certain that they may continue. A file lists the frozen units; it survives an
+ * agent restart, but not a reboot.
  */
 export class GuestHold {
   readonly #host: Host;
   readonly #path: string;
 
-  /** @param namespace of the cluster whose guests they are */
   constructor(host: Host, namespace: string) {
     this.#host = host;
     this.#path = `${PATHS.heldPrefix}${namespace}`;
   }
 
-  /** Units that are held, or may be. */
+  /** The units that are, or may be, frozen. */
   async held(): Promise<string[]> {
     const names = (await this.#host.readFile(this.#path))?.toString().split("\n") ?? [];
     return names.filter((name) => UNIT.test(name));
   }
 
-  /** Freezes all at the same time. @throws QuorateError NotHeld: some run on; the others are frozen */
+  /** Freezes the units concurrently. @throws QuorateError NotHeld if some keep running; the others stay frozen */
   async hold(units: readonly string[]): Promise<void> {
     const all = [...new Set([...(await this.held()), ...units])].filter((unit) => UNIT.test(unit));
     if (all.length === 0) return;

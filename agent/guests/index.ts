@@ -1,6 +1,6 @@
 /**
- * Guests of this host: what runs them, what is seen of them, how they are held. A driver is a folder here, and one line
- * in registry.ts.
+ * Starts, stops, quiesces and observes this host's guests. Each driver is a folder here, listed in registry.ts.
+ * Guests outlive the agent. A guest is reported as stopped only if it certainly is, so that it never starts twice.
  */
 
 export type { ConsoleAccess, Execution } from "./console-access.ts";

@@ -2,9 +2,9 @@ import { type Host, unitBlocks } from "../host/index.ts";
 
 /** The CPU time that the processes of a unit have used, and the memory that they hold. */
 export interface UnitLoad {
-  /** Since their start. It begins again from 0 when they are restarted. */
+  /** CPU time since the unit started. A restart resets it to 0. */
   readonly cpuMilliseconds: number;
-  /** Without cached pages of files, which the kernel can drop. */
+  /** Resident memory, excluding the page cache, which the kernel can drop. */
   readonly memoryBytes: number;
   readonly processes?: UnitProcesses;
 }
@@ -12,16 +12,16 @@ export interface UnitLoad {
 export interface UnitProcesses {
   readonly mainPid: number;
   readonly pids: readonly number[];
-  /** Of a container: the folder of its control group. Its processes are in groups below that, and not among `pids`. */
+  /** A container's cgroup folder. Its processes are in child cgroups, and not in `pids`. */
   readonly folder?: string | undefined;
 }
 
 const PROPERTIES = ["Id", "MainPID", "ControlGroup"];
 const COUNTERS = ["CPUUsageNSec"];
 const TIMEOUT_MS = 15_000;
-/** USER_HZ, the same on all that Linux runs on today. */
+/** The tick length of /proc (USER_HZ), which is the same on all current architectures. */
 const TICK_MS = 10;
-/** Where systemd's own hierarchy may be: alone, or beside those of version 1. */
+/** Mount points of systemd's cgroup hierarchy: unified, hybrid and legacy. */
 const HIERARCHIES = ["/sys/fs/cgroup", "/sys/fs/cgroup/unified", "/sys/fs/cgroup/systemd"];
 
 /** The loads of running units, by name. Units without readable data are left out. */
@@ -34,7 +34,7 @@ export async function unitLoads(host: Host, units: readonly string[]): Promise<M
     const mainPid = Number(value("MainPID"));
     if (!(mainPid > 0)) continue;
     const { pids, folder } = await processes(host, value("ControlGroup"), mainPid);
-    // Systemd's count includes processes that have ended. Without accounting it says "not set", or the highest number.
+    // systemd's counter includes exited processes. Without accounting it is "not set", or the maximum integer.
     const counted = /^[0-9]{1,18}$/.test(value("CPUUsageNSec")) ? Number(value("CPUUsageNSec")) / 1e6 : undefined;
     const all = await Promise.all(pids.map((pid) => processLoad(host, pid, counted === undefined)));
     const used = all.filter((load) => load !== undefined);
@@ -67,7 +67,7 @@ async function processes(host: Host, group: string, mainPid: number): Promise<Om
   return { pids: [mainPid], folder };
 }
 
-/** A container's processes are in groups below its unit's. The kernel adds them up. */
+/** The memory used by a cgroup and its descendants, where a container's processes are. */
 async function groupMemory(host: Host, group: string): Promise<number | undefined> {
   for (const hierarchy of ["/sys/fs/cgroup", "/sys/fs/cgroup/memory"]) {
     const stat = String(await host.readFile(`${hierarchy}${group}/memory.stat`).catch(() => ""));
@@ -82,7 +82,7 @@ export async function processLoad(host: Host, pid: number, withCpu = true): Prom
   const read = async (name: string) => (await host.readFile(`/proc/${pid}/${name}`).catch(() => undefined))?.toString();
   const [stat, status] = [withCpu ? await read("stat") : "", await read("status")];
   if (stat === undefined || status === undefined) return undefined;
-  // The name of the program, in brackets, may hold anything.
+  // The program name, in parentheses, may contain any character.
   const fields = stat.slice(stat.lastIndexOf(")") + 2).split(" ");
   const kibibytes = (name: string) => Number(new RegExp(`^${name}:\\s+([0-9]+) kB$`, "m").exec(status)?.[1] ?? 0);
   return {

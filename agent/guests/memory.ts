@@ -20,16 +20,13 @@ import { HardwareRecords } from "./hardware-records.ts";
 export interface GuestMemory {
   readonly guest: string;
   readonly vmid: number;
-  /** The uids of the Guest objects that it ran for, the latest first. */
+  /** The uids of the Guest objects that the guest has had, newest first. */
   readonly uids: readonly string[];
-  /**
-   * As in `Guest.status.volumes` at its last start or hot-plug here, or its last live migration to this host. Absent:
-   * not known.
-   */
+  /** `Guest.status.volumes` as of the last start, hot-plug or incoming migration here. Absent if unknown. */
   readonly volumes?: readonly GuestVolumeStatus[];
   /** See `templateRecord`. */
   readonly template?: string;
-  /** The highest `metadata.generation` of the first of `uids` since the guest's last start here. */
+  /** The highest `metadata.generation` that the newest Guest object has had since the last start here. */
   readonly generation?: number;
 }
 
@@ -48,12 +45,12 @@ async function read(host: Host, path: string): Promise<GuestMemory | undefined> 
   return { guest: memory.guest, vmid: memory.vmid, uids: memory.uids };
 }
 
-/** The names of guests and namespaces hold no dot. */
+/** The file name is unambiguous, since guest and namespace names contain no dot. */
 function fileOf(namespace: string, guest: string): string {
   return `${PATHS.guestRecords}/${namespace}.${guest}.json`;
 }
 
-/** @returns undefined for an object that has no id yet. */
+/** The record to store on the host for a Guest. Undefined until it has a vmid. */
 export function memoryOf(guest: Guest): GuestMemory | undefined {
   const { metadata, status } = guest;
   const template = templateRecord(guest);
@@ -68,7 +65,7 @@ export async function remember(host: Host, namespace: string, memory: GuestMemor
   await RECORD.write(host, fileOf(namespace, memory.guest), memory);
 }
 
-/** For a guest whose disks are destroyed, and whose name is not used again. */
+/** Removes the record of a guest whose disks are destroyed, and whose name is not reused. */
 export function forgetGuest(host: Host, namespace: string, guest: string): Promise<void> {
   return host.removeFile(fileOf(namespace, guest));
 }
@@ -87,13 +84,13 @@ export async function remembered(host: Host, namespace: string): Promise<GuestMe
 
 const unedited = (volumes: readonly GuestVolumeStatus[]) => volumes;
 
-/** The memory of one host, as an agent uses it all the time. Each file is read once. */
+/** This host's persistent records of the guests that ran on it. Each file is read once, then cached. */
 export class HostMemory {
   readonly hardware: HardwareRecords;
   readonly #host: Host;
   readonly #namespace: string;
   readonly #known = new Map<string, GuestMemory | undefined>();
-  /** The record that `keepRunning` has left for a revision of a Guest. */
+  /** The result of `keepRunning` for each Guest revision, to skip repeated work. */
   readonly #kept = new WeakMap<Guest, GuestMemory | undefined>();
   readonly #turns = new KeyedMutex();
 
@@ -103,7 +100,7 @@ export class HostMemory {
     this.hardware = new HardwareRecords(host, namespace);
   }
 
-  /** Writes what the Guest says, if that is new. */
+  /** Stores the Guest's ids, volumes and hardware on this host, if they have changed. */
   keep(guest: Guest, { isStart = false } = {}): Promise<void> {
     return this.#turns.run(guest.metadata.name, () => this.#keep(guest, isStart));
   }
@@ -118,7 +115,7 @@ export class HostMemory {
     this.#known.set(memory.guest, memory);
   }
 
-  /** The guest runs here, so its status follows this record. Calls take turns, so that none undoes an edit. */
+  /** Updates a running guest's record, from which its status derives. Calls are serialized, so no edit is lost. */
   async keepRunning(guest: Guest, edit = unedited): Promise<void> {
     const { name } = guest.metadata;
     const isKept = this.#kept.has(guest) && this.#kept.get(guest) === this.#known.get(name);
@@ -130,7 +127,7 @@ export class HostMemory {
     });
   }
 
-  /** These volumes of a guest with a record have moved to other storages. Its status follows, see `complete`. */
+  /** Records that volumes have moved to other storages. `complete` carries that into the Guest's status. */
   moved(name: string, moved: readonly GuestVolumeStatus[]): Promise<void> {
     return this.#turns.run(name, async () => {
       const before = await this.#read(name);
@@ -141,7 +138,7 @@ export class HostMemory {
     });
   }
 
-  /** A later adoption knows only the uid on the disks, so the record needs it even if the guest never runs here again. */
+  /** Adds an adopting Guest's uid to the record. A later adoption needs it, even if the guest never runs here again. */
   adopted(guest: Guest): Promise<void> {
     const { name, uid } = guest.metadata;
     return this.#turns.run(name, async () => {
@@ -154,12 +151,12 @@ export class HostMemory {
     });
   }
 
-  /** The guest runs elsewhere, so its status knows best. A host on which it never ran gets no record. */
+  /** Updates the record of a guest that runs elsewhere from its status. Creates none if it never ran here. */
   async update(guest: Guest): Promise<void> {
     if ((await this.#of(guest)) !== undefined) await this.keep(await this.complete(guest, false));
   }
 
-  /** A removal without a uid is of disks that record none. */
+  /** Removes the records of a guest whose disks are removed. For disks without a uid, the vmid alone matches. */
   async forget({ vmid, uid }: DiskRemoval): Promise<void> {
     for (const known of await remembered(this.#host, this.#namespace)) {
       if (known.vmid !== vmid || (uid !== undefined && !known.uids.includes(uid))) continue;
@@ -170,9 +167,9 @@ export class HostMemory {
   }
 
   /**
-   * The Guest with all volumes that it ever ran with, and its hardware, in its status. A status that was lost, or that
-   * came from a backup, may lack some.
-   * @param runs the guest runs on this host. Then this host knows best with which volumes.
+   * Returns the Guest with the volumes and hardware from this host's records merged into its status, which may have
+   * been lost or restored from a backup.
+   * @param runs whether the guest runs on this host, whose record then takes precedence
    */
   async complete(guest: Guest, runs: boolean): Promise<Guest> {
     const said = guest.status?.volumes ?? [];
@@ -190,7 +187,7 @@ export class HostMemory {
     return hardware === undefined ? known : { ...known, status: { ...known.status, hardware } };
   }
 
-  /** After a restore of etcd, the spec may be from before a hot-plug. Then the running guest must lose no device. */
+  /** Whether hot-removal of devices is forbidden, because after an etcd restore the spec may predate a hot-plug. */
   async keepsDevices(guest: Guest, cluster: Cluster | undefined): Promise<boolean> {
     if (findCondition(cluster, STORE_WENT_BACK)?.status === "True") return true;
     return (guest.metadata.generation ?? 0) < (await this.#generation(guest));
@@ -201,7 +198,7 @@ export class HostMemory {
     return memory?.uids[0] === uid ? (memory?.generation ?? 0) : 0;
   }
 
-  /** The name of a guest may be used again. Then its vmid or its uid is another one. */
+  /** This Guest's record. Ignores the record of another guest of the same name, whose vmid or uid differs. */
   async #of({ metadata, status }: Guest): Promise<GuestMemory | undefined> {
     const memory = await this.#read(metadata.name);
     const uids = [metadata.uid, ...(status?.adoptedFrom ?? [])];
@@ -214,14 +211,16 @@ export class HostMemory {
   }
 }
 
-/** A move that the status lacks counts, unless the guest has run elsewhere since. That run used the former storage. */
+/**
+ * Applies a recorded volume move that the status lacks, unless the guest has since run elsewhere on the old storage.
+ */
 function withLaterMove(said: GuestVolumeStatus, here: readonly GuestVolumeStatus[], run: number): GuestVolumeStatus {
   const { storageName, moveCount = 0, movedInRun = 0 } = here.find(({ name }) => name === said.name) ?? {};
   const isLater = storageName !== undefined && moveCount > (said.moveCount ?? 0) && run <= movedInRun;
   return isLater ? { ...said, storageName, moveCount, movedInRun } : said;
 }
 
-/** Nobody knows which volumes a running guest has. So none of them is taken for new. */
+/** Assumes that a running guest without a record has all volumes of its spec, so that none is treated as new. */
 function presumed(guest: Guest): GuestVolumeStatus[] {
   return volumesOf(guest).map(({ name }) => ({ name }));
 }

@@ -3,7 +3,7 @@ import { macAddressFor } from "../../crds/index.ts";
 import { QuorateError } from "../../lib/errors.ts";
 import { PATHS } from "../runtime/index.ts";
 
-/** Which guest: its namespace is its cluster. Neither part holds a dot. */
+/** Identifies a guest. The namespace is its cluster. Neither field contains a dot. */
 export interface GuestKey {
   readonly namespace: string;
   readonly name: string;
@@ -13,11 +13,11 @@ const LABEL = /^[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?$/;
 const FILE = /^[A-Za-z0-9][A-Za-z0-9_+.-]{0,127}$/;
 const UNIT = /^quorate-guest-([a-z0-9-]+)\.([a-z0-9-]+)\.service$/;
 
-/** Where each guest has its sockets and its console's log. In memory: nothing in it outlives the host. */
+/** The parent of each guest's folder for sockets and logs. It is in memory, so a reboot clears it. */
 const RUNTIME = PATHS.guests;
 export const IMAGES = PATHS.images;
 
-/** `lab.web1`: names hold no dot, so the first one parts namespace and name and no two guests share it. */
+/** A guest's id, such as `lab.web1`. It is unique, since neither part contains a dot. */
 export function guestId({ namespace, name }: GuestKey): string {
   if (!LABEL.test(namespace) || !LABEL.test(name))
     throw invalid(`${JSON.stringify(`${namespace}.${name}`)} is not a guest name`);
@@ -28,7 +28,7 @@ export function unitOf(key: GuestKey): string {
   return `quorate-guest-${guestId(key)}.service`;
 }
 
-/** The reverse of `unitOf`. Undefined for a unit that is no guest of Quorate. */
+/** The inverse of `unitOf`. Undefined for any other unit. */
 export function guestOfUnit(unit: string): GuestKey | undefined {
   const [, namespace, name] = UNIT.exec(unit) ?? [];
   return namespace !== undefined && name !== undefined ? { namespace, name } : undefined;
@@ -53,7 +53,7 @@ export function macAddressOf(key: GuestKey, vmid: number, network: string): stri
   return macAddressFor(guestId(key), vmid, network, (text) => createHash("sha256").update(text).digest("hex"));
 }
 
-/** The host's end of a network interface: at most 15 characters, unique on the host. */
+/** The name of a guest's host-side network device: at most 15 characters, and unique on the host. */
 export function tapName(vmid: number, index: number): string {
   return `q${vmid}n${index}`;
 }

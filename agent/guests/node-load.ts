@@ -24,12 +24,9 @@ export interface Reading {
   readonly guests: ReadonlyMap<string, UnitLoad>;
 }
 
-/** Peaks shorter than this are no reason to move a guest. */
+/** The time constant for smoothing the load. Shorter peaks should not cause a guest to move. */
 const SMOOTHED_OVER_MS = 60_000;
-/**
- * The load of a host and all its guests is one write, at most this often, and only after a relevant change. A guest
- * that comes or goes is shown at once.
- */
+/** The minimum interval between published loads. A guest that starts or stops is published at once. */
 const SHOWN_EVERY_MS = 60_000;
 const MATTERS = { share: 0.1, cpuMillicores: 50, memoryBytes: 16 * 1024 * 1024 };
 
@@ -40,7 +37,7 @@ interface Course {
   readonly load?: Load;
 }
 
-/** Turns samples of one consumer into its load over about a minute. Pure. */
+/** Adds a sample to the moving average of a guest's or host's load, over about a minute. Pure. */
 export function follow(before: Course | undefined, sample: Sample, now: number): Course {
   const elapsed = before === undefined ? 0 : now - before.at;
   const spent = spentSince(before, sample);
@@ -61,7 +58,7 @@ function spentSince(before: Course | undefined, { cpuMilliseconds }: Sample): nu
   return spent < 0 ? undefined : spent;
 }
 
-/** Whether people or the scheduler should know of the change. Pure. */
+/** Whether the load has changed enough to publish it. Pure. */
 export function matters(shown: NodeUsage, now: NodeUsage): boolean {
   const [before = [], after = []] = [shown.guests, now.guests];
   const known = new Map(before.map((guest) => [guest.name, guest]));
@@ -92,7 +89,7 @@ export class NodeLoad {
   readonly #options: NodeLoadOptions;
   #guests = new Map<string, Course>();
   #host: Sample | undefined;
-  /** The host without its guests. Smoothed apart from them, so that a guest that moves takes its load along at once. */
+  /** The host's load without its guests. Smoothed separately, so that a guest's move changes the total at once. */
   #rest: Course | undefined;
   #shown: { readonly usage: NodeUsage; readonly at: number } | undefined;
 
@@ -100,12 +97,12 @@ export class NodeLoad {
     this.#options = options;
   }
 
-  /** The load to be shown. It stays the same while it changes little. Undefined before there is any. */
+  /** The load to publish, which ignores small changes. Undefined until it has been measured. */
   get usage(): NodeUsage | undefined {
     return this.#shown?.usage;
   }
 
-  /** @param guests that run on this host */
+  /** Samples the host and its guests. @param guests the guests that run on this host */
   async measure(guests: readonly Guest[]): Promise<Reading> {
     const { clock, drivers, namespace, host } = this.#options;
     const now = clock.elapsedMs();
@@ -128,7 +125,7 @@ export class NodeLoad {
       cpuMilliseconds: (this.#rest?.sample.cpuMilliseconds ?? 0) + Math.max(0, ofHost - sum(spent)),
       memoryBytes: Math.max(0, host.memoryBytes - sum([...loads.values()].map((load) => load.memoryBytes))),
     };
-    // What a guest has used in the interval in which it came or went is not known.
+    // A guest's usage is unknown for the interval in which it started or stopped.
     const isKnown = loads.size === this.#guests.size && !spent.includes(undefined);
     this.#rest = isKnown ? follow(this.#rest, sample, now) : { ...this.#rest, sample, at: now };
     this.#host = host;

@@ -3,11 +3,11 @@ import { findCondition, type Guest, type GuestStatus, ROUTINE_WAIT_MS } from "..
 const ON_THE_WAY: ReadonlySet<string | undefined> = new Set(["Stopped", "Starting"]);
 const NOT_RUNNING: ReadonlySet<string | undefined> = new Set([...ON_THE_WAY, "Unknown", undefined]);
 
-/** Holds back the routine states of a guest that is about to start, which its next status would overwrite at once. */
+/** Defers routine status writes of a guest that is about to start, since the next write would replace them. */
 export class PendingStarts {
   readonly #since = new Map<string, number>();
 
-  /** A problem, the end of a run and a new run number are never held back, and nothing is for long. */
+  /** Whether to briefly defer this status write. Never defers a fault, a stop or a new run number. */
   defers(guest: Guest, status: GuestStatus, now: number): boolean {
     const isRoutine = ON_THE_WAY.has(findCondition({ status }, "Ready")?.reason);
     if (!isRoutine || !NOT_RUNNING.has(guest.status?.state) || status.run?.number !== guest.status?.run?.number)

@@ -4,9 +4,8 @@ import { type Host, installRuntimeUnit, startUnit } from "../host/index.ts";
 const SLICE = "quorate.slice";
 
 /**
- * Weights count among siblings. Those of this slice are `system.slice`, with corosync, the keeper and the kubelet, and
- * the slice of the pods, with the agent and etcd. The former has 100, and the kubelet gives the latter about 39 for
- * each CPU.
+ * Weights are relative to the sibling slices: `system.slice` (corosync, the keeper, the kubelet) has 100, and the pods'
+ * slice (the agent, etcd) gets about 39 per CPU from the kubelet.
  */
 const UNIT = `[Unit]
 Description=Quorate guests

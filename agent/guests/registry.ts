@@ -5,7 +5,7 @@ import { QemuDriver, type QemuOptions } from "./qemu/index.ts";
 import { ServiceDriver } from "./service/index.ts";
 
 export interface DriversOptions extends QemuOptions, ContainerOptions {
-  /** The name of the Guest that owns this unit. Of several, the oldest counts. Default: the guest that is asked for. */
+  /** The name of the oldest Guest that names this unit. By default, every guest owns the unit that it names. */
   readonly ownerOfUnit?: (unit: string) => string | undefined;
 }
 

@@ -4,5 +4,5 @@ import { DOMAIN } from "./libvirt/index.ts";
 import { MACHINE } from "./machine/index.ts";
 import { SERVICE } from "./service/index.ts";
 
-/** The guests of each driver, in the order of registry.ts. */
+/** Each driver's mapping of Guest objects, in the order of registry.ts. */
 export const SHAPES: readonly GuestShape[] = [DOMAIN, MACHINE, CONTAINER, SERVICE];

@@ -14,13 +14,12 @@ export interface SleepWatchOptions {
   readonly log: Logger;
 }
 
-/** The two clocks differ by no more than their steps on a host that is awake. */
+/** The host was suspended if elapsed time gains this much on awake time. Otherwise they differ only by rounding. */
 const SLEPT_MS = 1_000;
 
 /**
- * Freezes the guests of a host that has slept. Others may have fenced the host meanwhile, because its watchdog slept
- * too. The guests go on only after the API server has accepted a renewal of the Lease that was sent after the host woke
- * up. Then nobody has fenced this host.
+ * Freezes the guests of a host that wakes from suspend. Its watchdog was suspended too, so it may count as fenced. The
+ * guests resume only after the API server accepts a Lease renewal sent after the wake-up, which rules that out.
  */
 export class SleepWatch {
   readonly #options: SleepWatchOptions;
@@ -32,10 +31,7 @@ export class SleepWatch {
     this.#options = options;
   }
 
-  /**
-   * Checks whether the host has slept, and freezes its guests or lets them go on.
-   * @throws QuorateError NotHeld, NotReleased
-   */
+  /** Detects a suspend of the host, and freezes or thaws its guests. @throws QuorateError NotHeld, NotReleased */
   async check(): Promise<void> {
     const { clock, awakeMs, hold, units, renewedAt, log } = this.#options;
     const sleptMs = clock.elapsedMs() - awakeMs();

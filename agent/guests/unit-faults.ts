@@ -6,7 +6,7 @@ export const UNIT_FAILED = "UnitFailed";
 export const UNIT_ENABLED = "UnitEnabled";
 export const UNIT_IS_ALIAS = "UnitIsAlias";
 
-/** A message of the condition Ready with these words has been told as an event. */
+/** If the Ready condition's message contains this text, the `UnitEnabled` event has already been emitted. */
 export const ENABLED = "is enabled in systemd";
 
 export function unitEnabled(unit: string): GuestFault {

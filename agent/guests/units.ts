@@ -20,24 +20,24 @@ const PROPERTIES = [
 const CONTAINER = /^([^.]+\.[^.]+)\.container\.service$/;
 const KNOWN = ["active", "inactive", "failed", "activating", "deactivating"] as const;
 
-/** Of a guest whose unit neither is active nor has ended. */
+/** Maps the systemd states other than active, inactive and failed to guest states. */
 export const UNIT_STATES = { activating: "Starting", deactivating: "Stopping", other: "Unknown" } as const;
 
-/** What systemd says of a unit. */
+/** A unit's state as reported by systemd. */
 export interface UnitStatus {
   readonly active: (typeof KNOWN)[number] | "other";
   /** False when systemd has no such unit. */
   readonly loaded: boolean;
   readonly mainPid: number;
-  /** How it ended: `exit-code 1`, `signal 9`. */
+  /** How the unit ended, such as `exit-code 1` or `signal 9`. */
   readonly result: string;
-  /** When it became active; RFC 3339, whole seconds. */
+  /** When the unit became active; RFC 3339, whole seconds. */
   readonly startedAt?: string;
   /** The unit's real name, if it was asked for by an alias. */
   readonly aliasOf?: string;
-  /** Systemd starts it at boot. */
+  /** The unit starts at boot. */
   readonly isEnabled?: true;
-  /** It has failed, and systemd waits to start it again. The number differs for each such failure. */
+  /** Set while systemd waits to restart the failed unit. It is the restart count, and so identifies the failure. */
   readonly failedRun?: number;
 }
 
@@ -45,14 +45,14 @@ export interface TransientUnit {
   readonly name: string;
   readonly description: string;
   readonly folder: string;
-  /** A file in the folder for what it prints. Default: the journal. */
+  /** A file in `folder` for the unit's stderr. Default: the journal. */
   readonly log?: string;
   /** Further settings of the unit, as systemd names them. */
   readonly properties: readonly string[];
   readonly command: readonly string[];
 }
 
-/** Units of the host's systemd. A failed query throws `UnitUnknown`: it says nothing about the unit. */
+/** Units of the host's systemd. A failed query throws `UnitUnknown`, and never counts as a stopped unit. */
 export class HostUnits {
   readonly #host: Host;
 
@@ -77,7 +77,7 @@ export class HostUnits {
     return new Map(
       asked.flatMap((unit, i) => {
         const block = blocks[i];
-        // The bus is asked for each unit by itself, so its answer is of that name.
+        // D-Bus is queried per unit, so only the output of systemctl needs its name checked.
         const isOfUnit = told || block?.get("Id") === unit || block?.get("Names")?.split(" ").includes(unit);
         if (block === undefined || !isOfUnit) return [];
         const status = parsed.get(block) ?? statusOf(block, unit);
@@ -87,7 +87,7 @@ export class HostUnits {
     );
   }
 
-  /** The states of guests, from a single command. Never throws: what cannot be told is `Unknown`. */
+  /** The states of guests, from a single query. Never throws: a state that cannot be determined is `Unknown`. */
   async guestStates(
     guests: readonly GuestProcess[],
     stateOf: (guest: GuestProcess, told: UnitStatus) => Promise<GuestStatus>,
@@ -110,7 +110,7 @@ export class HostUnits {
     return unitBlocks((await this.#systemctl("show", "--timestamp=unix", properties, "--", ...units)).stdout);
   }
 
-  /** Starts a unit that systemd, and not this process, is the parent of. */
+  /** Starts a transient unit. Its parent is systemd, so it outlives this process. */
   async start({ name, description, folder, log, properties, command }: TransientUnit): Promise<void> {
     await this.resetFailed(name);
     await this.#host.run(
@@ -138,7 +138,7 @@ export class HostUnits {
     await this.#host.run("systemctl", ["reset-failed", "--", unit], { timeoutMs: TIMEOUT_MS, exitCodes: [0, 1, 5] });
   }
 
-  /** Until the unit ends. @param weight absent: the default */
+  /** Sets the CPU weight until the unit stops. Undefined restores the default. */
   async setCpuWeight(unit: string, weight: number | undefined): Promise<void> {
     const args = ["--no-ask-password", "set-property", "--runtime", "--", unit, `CPUWeight=${weight ?? ""}`];
     await this.#host.run("systemctl", args, { timeoutMs: TIMEOUT_MS });
@@ -166,7 +166,7 @@ export class HostUnits {
     return (await this.#notEnded(pattern)).flatMap((unit) => guestOfUnit(unit) ?? []);
   }
 
-  /** The same for containers, of all namespaces. */
+  /** The containers of all namespaces whose units have not certainly ended. */
   async containers(): Promise<GuestKey[]> {
     const units = (await this.#notEnded("quorate-guest-*.service")).filter((unit) => CONTAINER.test(unit));
     return units.flatMap((unit) => guestOfUnit(unit.replace(CONTAINER, "$1.service")) ?? []);
@@ -192,7 +192,7 @@ export class HostUnits {
   }
 }
 
-/** The bus returns the same properties while a unit is unchanged. */
+/** Caches parsed statuses. The D-Bus client returns the same object while a unit is unchanged. */
 const parsed = new WeakMap<object, UnitStatus | undefined>();
 
 function statusOf(value: ReadonlyMap<string, string>, unit: string): UnitStatus | undefined {

@@ -15,8 +15,8 @@ export function storageOf(guest: GuestDefinition, ref: VolumeRef, find: FindStor
 }
 
 /**
- * Makes each volume this node's own, writable, and as large as its definition. Only the guest's owner may call it.
- * Errors: `StorageMissing`, and those of `StorageDriver.activate`.
+ * Makes the guest's volumes writable on this node, and grows them to their defined size. Only the guest's node may call
+ * it. Throws `StorageMissing`, and the errors of `StorageDriver.activate`.
  */
 export async function activateVolumes(host: Host, guest: GuestDefinition, find: FindStorage): Promise<Disk[]> {
   return sideBySide(guest.volumes, async (ref) => {
@@ -37,7 +37,7 @@ export async function diskAt(host: Host, volume: string, { path, direct }: Activ
   return { volume, path, direct, ...(device === undefined ? {} : { device }) };
 }
 
-/** The device that a path leads to at the moment. Undefined if it is no device. */
+/** The device number that a path currently resolves to. Undefined if it is not a device. */
 export async function deviceNumber(host: Host, path: string): Promise<DeviceNumber | undefined> {
   const { stdout } = await host.run("stat", ["-L", "-c", "%F:%t:%T", "--", path], { timeoutMs: 15_000 });
   const [type = "", major = "", minor = ""] = stdout.split(":");

@@ -1,4 +1,4 @@
-/** Checks all of a container's text before any of it becomes a line of configuration or a path. Pure. */
+/** Validates a container's strings before they become configuration lines or paths. Pure. */
 import { isIP } from "node:net";
 import type { GuestIdMapping } from "../../../crds/index.ts";
 import { invalid } from "../names.ts";

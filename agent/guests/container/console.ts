@@ -9,10 +9,10 @@ import { folderOf } from "./shape.ts";
 
 const LOG_BYTES = 1024 * 1024;
 const PATH = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
-/** lxc-console reads this as the key code 0, with which it has no escape key: all bytes reach the container. */
+/** lxc-console parses this as key code 0, which disables its escape key: all bytes reach the container. */
 const NO_ESCAPE = "`";
 
-/** The consoles of containers, their logs, and commands in them. */
+/** Console access, console logs and command execution for containers. */
 export function containerConsole(host: Host): ConsoleAccess {
   const requireRunning = async (guest: GuestKey) => {
     if ((await initPid(host, guest)) === undefined)
@@ -42,7 +42,7 @@ export function containerConsole(host: Host): ConsoleAccess {
       const [attach = "lxc-attach"] = await programPaths(host, "lxc-attach");
       const variables = [`PATH=${PATH}`, "HOME=/root", "USER=root", ...(terminal ? [`TERM=${terminal.name}`] : [])];
       const words = [
-        // Without a path, LXC does not find newuidmap, which would refuse ids that /etc/subuid does not list.
+        // An unusable PATH hides newuidmap from LXC. It would refuse ids that /etc/subuid does not list.
         ...["env", "PATH=/nonexistent", attach, ...named(guest), "--clear-env"],
         ...variables.map((variable) => `--set-var=${variable}`),
         ...["--", ...command],
@@ -59,8 +59,8 @@ export function containerConsole(host: Host): ConsoleAccess {
 }
 
 /**
- * `script` makes the terminal, and takes a shell's line. That line only names variables, which hold the words. Later
- * sizes come by descriptor 3.
+ * Wraps a command in `script` to give it a terminal. `script` takes a shell line, so the arguments are passed in
+ * environment variables and never parsed. Resizes arrive on file descriptor 3.
  */
 function inTerminal(words: readonly string[], { rows, columns }: NonNullable<Execution["terminal"]>): string[] {
   const follow = 'while read -r rows cols; do stty -F /dev/tty rows "$rows" cols "$cols"; done <&3 >/dev/null 2>&1 &';
@@ -71,7 +71,7 @@ function inTerminal(words: readonly string[], { rows, columns }: NonNullable<Exe
   ];
 }
 
-/** It closes when the process ends, and ends the process when it is destroyed. */
+/** Wraps the child's stdio in a stream that closes when it exits. Destroying the stream kills the child. */
 function streamOf(child: ChildProcessWithoutNullStreams): Duplex {
   const stream = new Duplex({
     read: () => child.stdout.resume(),

@@ -29,13 +29,13 @@ import { type Container, type ContainerSpec, containerProcess, folderOf, mountPa
 const START_WITHIN_MS = 30_000;
 const KILL_WITHIN_MS = 10_000;
 const ASK_AGAIN_MS = 5_000;
-/** Where systemd's own hierarchy may be: alone, or beside those of version 1. */
+/** Mount points of the cgroup v2 hierarchy, in unified and in hybrid mode. */
 const HIERARCHIES = ["/sys/fs/cgroup", "/sys/fs/cgroup/unified"];
 
 export interface ContainerOptions {
   readonly host: Host;
   readonly clock?: Clock;
-  /** `Cluster.spec.containers` [nothing is allowed]. */
+  /** Returns `Cluster.spec.containers`. By default, nothing is allowed. */
   readonly allowedToContainers?: () => ClusterContainers | undefined;
 }
 
@@ -49,7 +49,7 @@ export class ContainerDriver implements GuestDriver<ContainerSpec> {
   readonly #allowed: ContainerOptions["allowedToContainers"];
   readonly #units: HostUnits;
   readonly #reconciler: Reconciler;
-  /** Taken while a container is started. */
+  /** Held for a container while it starts. */
   readonly #starts = new KeyedMutex();
   #installed: { readonly revision: string; readonly version: string | undefined } | undefined;
 
@@ -73,7 +73,7 @@ export class ContainerDriver implements GuestDriver<ContainerSpec> {
     return (await this.#units.containers()).map(containerProcess);
   }
 
-  /** A running container is checked even if its Guest has another kind. */
+  /** Lists this host's running containers, even if their Guest has since become another kind. */
   async suspects(guests: readonly Guest[], namespace: string): Promise<Suspects> {
     const running = (await this.running()).filter((guest) => guest.namespace === namespace);
     const known = new Set(guests.map(({ metadata }) => metadata.name));
@@ -104,12 +104,12 @@ export class ContainerDriver implements GuestDriver<ContainerSpec> {
     });
   }
 
-  /** It waits for no turn: nothing may keep a guest from being stopped. */
+  /** Shuts the container down, and kills it after the timeout. Takes no lock: nothing may block a stop. */
   async stop(guest: GuestProcess, { timeoutSeconds, signal }: StopOptions): Promise<void> {
     const gone = () => this.#isGone(guest);
     const beganAt = this.#clock.elapsedMs();
     const deadline = beganAt + timeoutSeconds * 1000;
-    // Most containers end within seconds, and the delay until that is noticed adds to the downtime of a move.
+    // Poll quickly at first: most containers exit within seconds, and any delay adds to a relocation's downtime.
     const pauseMs = () => (this.#clock.elapsedMs() - beganAt < ASK_AGAIN_MS ? 25 : 200);
     // Repeated, because an init that is starting misses the first signal.
     while (this.#clock.elapsedMs() < deadline && !(await gone())) {
@@ -118,7 +118,7 @@ export class ContainerDriver implements GuestDriver<ContainerSpec> {
       if (await pollUntil(this.#clock, gone, withinMs, signal, pauseMs)) return;
     }
     if (await gone()) return;
-    // LXC also thaws it, and cleans up behind it. But an LXC that does not answer must not delay the end.
+    // lxc-stop also thaws the container and cleans up. It is not awaited, so a hung LXC cannot delay the kill.
     lxc(this.#host, "stop", guest, "--kill").catch(() => {});
     if (await pollUntil(this.#clock, gone, 1_000, signal)) return;
     await this.#units.kill(guest.unit, "SIGKILL");
@@ -130,7 +130,7 @@ export class ContainerDriver implements GuestDriver<ContainerSpec> {
     return this.#reconciler.reconcile(guest, options);
   }
 
-  /** Looks for LXC, and removes what ended containers and interrupted starts have left. */
+  /** Detects the LXC version, and cleans up after stopped containers and interrupted starts. */
   async upkeep(): Promise<void> {
     const revision = await programsRevision(this.#host, "lxc-start");
     if (this.#installed?.revision !== revision) this.#installed = { revision, version: await lxcVersion(this.#host) };
@@ -154,7 +154,7 @@ export class ContainerDriver implements GuestDriver<ContainerSpec> {
     return (await this.#state(guest, await this.#units.status(guest.unit))).state === "Stopped";
   }
 
-  /** Systemd gives up on processes that wait in the kernel, and calls their unit failed. */
+  /** Checks the cgroup, because systemd marks a unit as failed even if processes remain blocked in the kernel. */
   async #hasProcesses({ unit }: GuestProcess): Promise<boolean> {
     for (const hierarchy of HIERARCHIES) {
       const file = `${hierarchy}/quorate.slice/quorate-guests.slice/${unit}/cgroup.events`;

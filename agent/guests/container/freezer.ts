@@ -9,18 +9,15 @@ import { type ContainerSpec, folderOf } from "./shape.ts";
 
 const LIMIT_MS = 1_000;
 
-/**
- * Holds containers still for snapshots, by the freezer of control groups: one hold of a container at a time, and each
- * for a limited time.
- */
+/** Freezes containers for snapshots with the cgroup freezer. A container's freezes are serial and time-limited. */
 export class Freezer implements Quiescer<ContainerSpec> {
   readonly #host: Host;
   readonly #clock: Clock;
   readonly #hasEnded: (guest: GuestProcess) => Promise<boolean>;
   readonly #turns = new KeyedMutex();
   /**
-   * The limit of a container's next hold of level `Pause`. It follows the time that its snapshots take, so that a slow
-   * pool gets copies too.
+   * Each container's time limit for its next `Pause`, in ms. It adapts to the duration of snapshots, so that
+   * replication also succeeds on a slow pool.
    */
   readonly #limits = new Map<string, number>();
 
@@ -34,7 +31,7 @@ export class Freezer implements Quiescer<ContainerSpec> {
     const endTurn = await this.#turns.take(guestId(guest));
     try {
       if (!(await this.#hasEnded(guest))) {
-        // Written before the freeze: a frozen container without a mark would never be thawed.
+        // Write the marker file first: after an agent crash, a frozen container without one would never be thawed.
         await this.#host.writeFileAtomic(markOf(guest), "", { mode: 0o600, untilReset: true });
         await lxc(this.#host, "freeze", guest);
         return this.#frozen(guest, level, endTurn);
@@ -81,7 +78,7 @@ export class Freezer implements Quiescer<ContainerSpec> {
         await this.#thaw(guest).finally(endTurn);
         return { isEarly, afterMs: heldMs() };
       });
-    // A failure is told when the caller lets go.
+    // A failed thaw is thrown when the caller releases the hold.
     ended.catch(() => {});
     return async (): Promise<Held> => {
       done.abort();

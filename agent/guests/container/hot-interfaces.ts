@@ -1,6 +1,6 @@
 /**
- * Adds and removes the interfaces of a running container. Its record names an interface only while that is complete, so
- * each step can be repeated. A reboot from inside brings back those of the start, and is corrected in the same way.
+ * Adds and removes the interfaces of a running container. The start record lists only fully configured interfaces, so
+ * each step is repeatable. A reboot from inside restores the initial interfaces, and is corrected the same way.
  */
 import type { GuestContainerNetwork } from "../../../crds/index.ts";
 import type { Host } from "../../host/index.ts";
@@ -18,11 +18,11 @@ const TIMEOUT_MS = 15_000;
 
 interface Interface {
   readonly network: GuestContainerNetwork;
-  /** In the name of the host's end. */
+  /** The index in the name of the host-side veth device. */
   readonly number: number;
 }
 
-/** Starts no program while nothing changes. @returns the record afterwards, and the first failure */
+/** Matches the interfaces to the spec; runs no program if they match. Returns the new record and first failure. */
 export async function changeInterfaces(
   host: Host,
   before: Started,
@@ -64,8 +64,8 @@ export async function changeInterfaces(
 }
 
 /**
- * As LXC does at a start. The host's `ip` does it: nothing of the container is run. A failure leaves nothing.
- * @param guest with only this interface
+ * Creates an interface as LXC does at a start, and removes it on failure. Runs the host's `ip`, never the container's.
+ * @param guest a definition that has only this interface
  */
 async function create(host: Host, guest: Container): Promise<void> {
   checkContainer(guest);
@@ -95,7 +95,7 @@ async function create(host: Host, guest: Container): Promise<void> {
   }
 }
 
-/** In the order of the spec. */
+/** Returns the start record with these interfaces, in the order of the spec. */
 function recordWith(started: Started, { spec }: Container, interfaces: readonly Interface[]): Started {
   const place = ({ network }: Interface) => spec.networks?.findIndex(({ name }) => name === network.name) ?? 0;
   const sorted = interfaces.toSorted((a, b) => place(a) - place(b));

@@ -8,13 +8,13 @@ import { type Container, folderOf, hostnameOf } from "./shape.ts";
 const MACHINE_IDS = ["/etc/machine-id", "/var/lib/dbus/machine-id"];
 const KEY_TYPES = ["ed25519", "ecdsa", "rsa"];
 
-/** @returns what could not be done. It is tried again at the next start */
+/** @returns a message for each failure. The renewal is retried at the next start */
 export async function renewIdentity(host: Host, root: UntrustedTree, guest: Container): Promise<string[]> {
   if (!(await root.has(NEW_ROOT_MARK))) return [];
   try {
     await renewHostKeys(host, root, guest);
     const id = randomUUID().replaceAll("-", "");
-    // An empty file, or the word "uninitialized", tells systemd to make one at the first boot.
+    // Skip an empty or "uninitialized" file, for which systemd generates an id at the first boot.
     for (const path of MACHINE_IDS)
       if (/^[0-9a-f]{32}\s*$/.test((await root.read(path).catch(() => "")) ?? ""))
         await root.write(path, `${id}\n`, 0o444);
@@ -26,7 +26,7 @@ export async function renewIdentity(host: Host, root: UntrustedTree, guest: Cont
   }
 }
 
-/** Not every distribution makes keys that are missing. */
+/** Replaces the SSH host keys. Deleting them is not enough: some distributions do not regenerate them. */
 async function renewHostKeys(host: Host, root: UntrustedTree, guest: Container): Promise<void> {
   const names = await root.list("/etc/ssh");
   const shared = names.filter((name) => /^ssh_host_\w+_key(\.pub|-cert\.pub)?$/.test(name));

@@ -2,7 +2,7 @@
 import type { GuestContainerNetwork } from "../../../crds/index.ts";
 import { splitAtBlock, withBlock } from "./marked-block.ts";
 
-/** Options that follow from the spec. */
+/** Matches the stanza options that Quorate derives from the Guest's spec. */
 const OF_THE_SPEC = /^(address|netmask|gateway|broadcast|network|hwaddress)\s|^pre-up ip .* 2>\/dev\/null \|\| :$/;
 
 /** The lines that the container's owner has added to stanzas, by `NAME FAMILY`. */
@@ -12,10 +12,7 @@ export function asksDhcp({ address, dhcp = true }: GuestContainerNetwork): boole
   return address === undefined && dhcp;
 }
 
-/**
- * Replaces the stanzas of these interfaces and of the marked block, and keeps their other options. All other stanzas
- * stay.
- */
+/** Rewrites the stanzas of these interfaces and of Quorate's block. Keeps added options and other stanzas. */
 export function interfacesFile(present: string, networks: readonly GuestContainerNetwork[]): string {
   const text = present || "auto lo\niface lo inet loopback\n";
   const options: Options = new Map();
@@ -29,7 +26,7 @@ export function interfacesFile(present: string, networks: readonly GuestContaine
   ]);
 }
 
-/** @param options gets those of the stanzas that are taken. @returns the text without these stanzas */
+/** Returns the text without the selected stanzas, and collects their user-added options in `options`. */
 function takeStanzas(text: string, isTaken: (name: string) => boolean, options: Options): string {
   let stanza: string | undefined;
   const kept = text.split("\n").flatMap((line) => {
@@ -54,7 +51,7 @@ function stanzasOf(network: GuestContainerNetwork, options: Options): string[] {
     const own = options.get(`${name} ${family}`) ?? [];
     if (address === undefined)
       return family === "inet6" && own.length === 0 ? [] : [`iface ${name} ${family} ${method}`, ...own];
-    // LXC has set both before the boot, and ifup fails for what exists.
+    // LXC sets the address and route before the boot, and ifup fails if they already exist.
     const clear = (what: string) => `\tpre-up ip -${family === "inet" ? 4 : 6} ${what} dev ${name} 2>/dev/null || :`;
     const route = gateway === undefined ? [] : [`\tgateway ${gateway}`, clear("route del default")];
     return [

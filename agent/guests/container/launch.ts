@@ -16,7 +16,7 @@ import { writeStarted } from "./started.ts";
 
 const TIMEOUT_MS = 15_000;
 export const LXC_LOG = "lxc.log";
-/** Makes the mounts of a file for one command alone. A hook of LXC could not: its AppArmor profile forbids them. */
+/** Runs a command with an fstab mounted in a private namespace. AppArmor forbids these mounts in an LXC hook. */
 const MOUNTING = [
   "unshare",
   "--mount",
@@ -27,10 +27,7 @@ const MOUNTING = [
   'mount --all --fstab "$0" && exec "$@"',
 ];
 
-/**
- * Prepares the host and the root of a container, and starts its unit. Whatever can be found wrong is found before
- * `options.launch`.
- */
+/** Prepares the host and the container's root, and starts its unit. All validation precedes `options.launch`. */
 export async function launchContainer(
   host: Host,
   guest: Container,
@@ -51,12 +48,11 @@ export async function launchContainer(
   await unplug(host, vethsOf(guest));
   await options.launch?.();
   options.signal?.throwIfAborted();
-  // After the start is on record: these are the first writes of the new run.
+  // These are the first writes to the volumes, so the start must already be recorded.
   const problems = await prepareVolumes(host, guest, mounts);
   await writeStarted(host, { guest, problems, interfacesAtStart: vethsOf(guest).length });
   options.signal?.throwIfAborted();
-  // The unit starts only while this file exists. So neither a person nor a tool that restarts units can start it past
-  // the start gate.
+  // The unit starts only while this file exists, so no person or tool can bypass the agent's start checks.
   const permit = permitOf(guest);
   await host.writeFileAtomic(permit, "", { mode: 0o600, untilReset: true });
   try {
@@ -93,7 +89,7 @@ async function requireLxc(host: Host, { name, spec: { config } }: Container): Pr
       "ImageMissing",
       `guest "${name}": no ${imageFile(config)} on this node; put it there on every node`,
     );
-  // Its hooks run as the host's root.
+  // Hooks in the config file run as root on the host.
   if (config !== undefined && (await changeableByOthers(host, [imageFile(config)])) !== undefined)
     throw invalid(
       `guest "${name}": others than root can change ${imageFile(config)}; chown it to root, and chmod it to 644`,
@@ -110,7 +106,7 @@ async function requireSource(host: Host, { name, spec }: Container, { source, pa
   if (!isVolume) {
     if ((await ask("realpath", "-e", "--", `${source}/`)) !== source)
       throw refuse(`${source} is not a folder on this node, or has a symbolic link in its path; make it on every node`);
-    // It is mounted later, and at each reboot. Whoever can replace it by a link meanwhile gets any folder of the host.
+    // The folder is mounted later and at each reboot. Replacing it with a symlink would expose any host folder.
     const parents = source
       .split("/")
       .slice(1)
@@ -122,7 +118,7 @@ async function requireSource(host: Host, { name, spec }: Container, { source, pa
     );
   }
   if (path !== "/") return;
-  // A Guest that is made anew for its old disks can have another map.
+  // A Guest that was recreated for existing disks may have a different id map.
   const owner = Number(await ask("stat", "-c", "%u", "--", source));
   const ranges = idMapOf(spec) === undefined ? [{ hostId: 0, count: 65_536 }] : rangesOf(spec, "User");
   if (!ranges.some(({ hostId, count }) => owner >= hostId && owner < hostId + count))
@@ -131,7 +127,7 @@ async function requireSource(host: Host, { name, spec }: Container, { source, pa
     );
 }
 
-/** Makes the mount points, and writes the root's files. @returns see `writeRootFiles` */
+/** Creates the mount points, and writes configuration into the root. @returns a message for each failed write */
 async function prepareVolumes(host: Host, guest: Container, mounts: readonly Mount[]): Promise<string[]> {
   const treeOf = ({ source }: Mount) => new UntrustedTree(host.path(source), rootIdsOf(guest.spec));
   for (const { path } of mounts.filter((mount) => mount.path !== "/")) {

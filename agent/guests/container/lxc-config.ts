@@ -7,18 +7,18 @@ import { CONTAINERS, type Container, folderOf, hostnameOf, idMapOf, mountPathOf,
 
 export const LXC_DEFAULTS = "/usr/share/lxc/config";
 /**
- * The ioctls of btrfs that make subvolumes and snapshots, or set a subvolume's identity. What they make would be in no
- * copy and under no quota.
+ * The btrfs ioctls that create subvolumes and snapshots, or set a subvolume's identity. They are blocked because nested
+ * subvolumes escape replication and quotas.
  */
 const BTRFS_IOCTLS = ["0x5000940E", "0x50009418", "0x50009401", "0x50009417", "0x4008941A", "0xC0C89425", "0xC0C09425"];
 const [ENOTTY, ENOSYS] = [25, 38];
 
 export interface Mount {
-  /** On the host. */
+  /** The path on the host. */
   readonly source: string;
-  /** Where the unit has it, in a mount namespace of its own. The container's root cannot reach the source. */
+  /** A bind mount of `source` in the unit's mount namespace. The container's root user cannot reach `source`. */
   readonly staged: string;
-  /** In the container. */
+  /** The path inside the container. */
   readonly path: string;
   readonly isVolume: boolean;
   readonly readOnly: boolean;
@@ -28,11 +28,11 @@ export interface LxcHost {
   readonly hasAppArmor: boolean;
   /** The paths of newuidmap and newgidmap, if they are installed. */
   readonly idMapHelpers: readonly string[];
-  /** LXC's own filter of system calls. */
+  /** The text of LXC's default seccomp profile. */
   readonly seccomp: string;
 }
 
-/** Each comes after the one that it is in. */
+/** The container's volumes and host folders, with parents before the mounts nested in them. */
 export function mountsOf(guest: Container, disks: readonly Disk[]): Mount[] {
   const mounts = [
     ...disks.map(({ volume, path }) => ({
@@ -56,7 +56,7 @@ export function mountsOf(guest: Container, disks: readonly Disk[]): Mount[] {
     .map((mount, i) => ({ ...mount, staged: `${folderOf(guest)}/mounts/${i}` }));
 }
 
-/** The host's ends of its interfaces. */
+/** The host-side veth devices of the container's interfaces. */
 export function vethsOf(guest: Container): Tap[] {
   return (guest.spec.networks ?? []).map(({ name, bridge, vlan, macAddress }, i) => ({
     name,
@@ -67,20 +67,20 @@ export function vethsOf(guest: Container): Tap[] {
   }));
 }
 
-/** By their names in the container's folder. */
+/** The contents of the container's LXC config, fstab and seccomp profile, by file name. */
 export function lxcFiles(guest: Container, mounts: readonly Mount[], host: LxcHost): Record<string, string> {
   const fstab = [
-    // The host has volumes without setuid. Only this mount has it, which only the container can reach.
+    // The host mounts volumes nosuid. Only this bind mount, private to the container, allows setuid.
     ...mounts.map(({ source, staged, isVolume, readOnly }) => {
       return `${source} ${staged} none bind,nodev,${isVolume ? "suid" : "nosuid"}${readOnly ? ",ro" : ""}`;
     }),
-    // If LXC finds them it uses them, and they refuse even root what /etc/subuid does not list.
+    // Hide newuidmap and newgidmap: LXC would use them, and they refuse even root the ids missing from /etc/subuid.
     ...host.idMapHelpers.map((helper) => `/dev/null ${helper} none bind`),
   ];
   const seccomp = [
     host.seccomp.trimEnd(),
     "[all]",
-    // Keyrings are not kept apart by namespaces.
+    // Namespaces do not isolate kernel keyrings.
     ...(guest.spec.keyctl === true ? [] : [`keyctl errno ${ENOSYS}`]),
     ...BTRFS_IOCTLS.map((request) => `ioctl errno ${ENOTTY} [1,${request},SCMP_CMP_MASKED_EQ,0xFFFFFFFF]`),
   ];
@@ -88,7 +88,7 @@ export function lxcFiles(guest: Container, mounts: readonly Mount[], host: LxcHo
   return Object.fromEntries(Object.entries(files).map(([name, lines]) => [name, `${lines.join("\n")}\n`]));
 }
 
-/** The limits are the unit's. The container's control group lies below it, so it cannot raise them. */
+/** Resource limits are set on the unit. The container's cgroup is below it, so it cannot raise them. */
 export function unitProperties(guest: Container): string[] {
   const { cpus, memoryBytes, spec } = guest;
   return [
@@ -118,7 +118,7 @@ function configOf(guest: Container, mounts: readonly Mount[], { hasAppArmor }: L
     "lxc.cap.drop = sys_module sys_rawio sys_time",
   ];
   const nesting = [
-    // The kernel lets a user namespace mount these only where it already has them uncovered.
+    // A user namespace may mount proc and sysfs only if a fully visible mount of them exists.
     "lxc.mount.entry = proc dev/.lxc/proc proc create=dir,optional 0 0",
     "lxc.mount.entry = sys dev/.lxc/sys sysfs create=dir,optional 0 0",
     ...(hasAppArmor ? ["lxc.apparmor.allow_nesting = 1"] : []),
@@ -130,14 +130,14 @@ function configOf(guest: Container, mounts: readonly Mount[], { hasAppArmor }: L
     `lxc.seccomp.profile = ${folder}/seccomp`,
     ...(hasAppArmor ? ["lxc.apparmor.profile = generated"] : []),
     ...(spec.nesting === true ? nesting : []),
-    // All processes stay in the unit: systemd then counts, limits and ends them.
+    // Keep all processes in the unit's cgroup, so that systemd accounts for, limits and kills them.
     "lxc.cgroup.relative = 1",
     "lxc.tty.max = 0",
     `lxc.console.logfile = ${folder}/console.log`,
     "lxc.console.size = 256KB",
     "lxc.console.rotate = 1",
     "lxc.hook.version = 1",
-    // Without create=dir, which would follow the container's links.
+    // Omit create=dir, which would follow symlinks in the container.
     ...mounts.map(({ staged, path }) =>
       path === "/" ? `lxc.rootfs.path = dir:${staged}` : `lxc.mount.entry = ${staged} ${path.slice(1)} none bind 0 0`,
     ),

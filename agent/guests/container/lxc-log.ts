@@ -1,4 +1,4 @@
-/** With cgroup v2, LXC logs this at every start: it tries before it has left the unit's cgroup. */
+/** With cgroup v2, LXC logs this at every start: it enables controllers before leaving the unit's cgroup. */
 const HARMLESS = /^Device or resource busy - Could not enable "[^"]*" controllers/;
 
 /** LXC's first errors, without its source positions. The later ones only follow from them. */

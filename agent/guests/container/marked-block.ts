@@ -2,7 +2,7 @@
 
 const [BEGIN, END] = ["# BEGIN Quorate: rewritten at each start", "# END Quorate"];
 
-/** Undefined for a text without a block. */
+/** Splits a file at Quorate's BEGIN and END markers. Undefined if it has none. */
 export function splitAtBlock(text: string): [before: string, block: string, after: string] | undefined {
   const begin = text.indexOf(`${BEGIN}\n`);
   const end = begin < 0 ? -1 : text.indexOf(`\n${END}\n`, begin);
@@ -10,7 +10,7 @@ export function splitAtBlock(text: string): [before: string, block: string, afte
   return [text.slice(0, begin), text.slice(begin + BEGIN.length + 1, end), text.slice(end + END.length + 2)];
 }
 
-/** The text with these lines as its marked block, at the place of an earlier one. */
+/** Replaces or appends the block between Quorate's markers. Removes it if `lines` is empty. */
 export function withBlock(text: string, lines: readonly string[]): string {
   const block = lines.length === 0 ? "" : textOf([BEGIN, ...lines, END]);
   const parts = splitAtBlock(text);

@@ -10,7 +10,7 @@ import { vethsOf } from "./lxc-config.ts";
 import type { Container } from "./shape.ts";
 import { pendingChanges, readStarted, type Started, writeStarted } from "./started.ts";
 
-/** A container that has an address is asked again after this long. */
+/** How long a container's IP addresses are cached, once it has any. */
 const AGAIN_MS = 10_000;
 
 interface Interface {
@@ -76,9 +76,7 @@ export class Reconciler {
     return undefined;
   }
 
-  /**
-   * Those of its own interfaces, and of bridges on them. The host's `ip` reads them: nothing of the container is run.
-   */
+  /** The IP addresses of the container's interfaces and their bridges. Runs the host's `ip`, not the container's. */
   async #addresses(guest: Container): Promise<string[]> {
     const veths = vethsOf(guest);
     const last = this.#seen.get(guestId(guest));

@@ -12,14 +12,13 @@ const INTERFACES = "/etc/network/interfaces";
 interface RootFile {
   readonly path: string;
   readonly mode?: number;
-  /** A text replaces whatever is there, also a link. A function edits the file. Null removes it. */
+  /** A string replaces the file, even a symlink. A function edits the file. Null removes it. */
   readonly content: string | null | ((present: string) => string);
 }
 
 /**
- * Writes only what differs, so a full volume does not keep its container from starting.
- * @returns what could not be written. That stops no start either: a link that its owner made must not prevent a
- * failover.
+ * Writes only the files that differ, so that a container can start on a full volume.
+ * @returns the failed writes. They do not fail the start: a user's symlink must not prevent a failover.
  */
 export async function writeRootFiles(root: UntrustedTree, guest: Container): Promise<string[]> {
   const problems: string[] = [];
@@ -34,7 +33,7 @@ export async function writeRootFiles(root: UntrustedTree, guest: Container): Pro
       const wanted = isWhole ? content : content(present ?? "");
       if (wanted !== present) await root.write(path, wanted, mode);
     } catch (error) {
-      // Without keys there is at most something to remove.
+      // If the spec has no SSH keys, at most a removal has failed.
       if (path.endsWith("authorized_keys") && !guest.spec.sshKeys?.length) continue;
       problems.push(`${path} was not written (${(error as NodeJS.ErrnoException).code ?? (error as Error).message})`);
     }
@@ -60,15 +59,15 @@ function identityFiles(guest: Container): RootFile[] {
 }
 
 /**
- * For systemd-networkd or ifupdown. NetworkManager needs none: it keeps the addresses that it finds, and otherwise asks
- * DHCP.
+ * Configuration for systemd-networkd or ifupdown. NetworkManager needs none: it keeps existing addresses, and otherwise
+ * uses DHCP.
  */
 async function networkFiles(root: UntrustedTree, guest: Container): Promise<RootFile[]> {
   const { networks = [] } = guest.spec;
   const managed = networks.filter((each) => each.dhcp !== false || each.address || each.ipv6Address);
   const [ofNetworkd, ofIfupdown] = (await root.has(NETWORKD_ENABLED)) ? [managed, []] : [[], managed];
   const files: RootFile[] = ofNetworkd.map((network) => ({
-    // The first file in the order of names counts.
+    // networkd applies the first matching file in lexical order.
     path: `${NETWORKD}/00-quorate-${network.name}.network`,
     content: networkdFile(guest, network),
   }));
@@ -94,7 +93,7 @@ function networkdFile({ spec }: Container, network: GuestContainerNetwork): stri
     ...all("DNS", spec.nameservers),
     ...all("Domains", spec.searchDomains),
     ...all("Gateway", [network.gateway, network.ipv6Gateway]).flatMap((line) => ["[Route]", line, "GatewayOnLink=yes"]),
-    // A clone has the machine id of its source.
+    // The default DHCP identifier derives from the machine id, which a clone shares with its source.
     ...["[DHCPv4]", "ClientIdentifier=mac"],
   ]);
 }

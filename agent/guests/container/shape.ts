@@ -3,33 +3,27 @@ import { PATHS } from "../../runtime/index.ts";
 import type { GuestDefinition, GuestKey, GuestProcess, GuestShape } from "../driver.ts";
 import { guestId } from "../names.ts";
 
-/**
- * LXC's path: it has a folder for each container, with its configuration and its logs. In memory, so nothing there can
- * start after a reset.
- */
+/** The lxcpath, with each container's config and logs. It is in memory, so nothing can start from it after a reset. */
 export const CONTAINERS = PATHS.containers;
 
 const DEFAULT_ID_MAP: readonly GuestIdMapping[] = [{ containerId: 0, hostId: 100_000, count: 65_536 }];
 
 export interface ContainerSpec extends GuestContainer {
-  /** By the name of the volume. The root has none. */
+  /** Mount paths by volume name. The root volume has no entry. */
   readonly mountPaths?: Readonly<Record<string, string>>;
 }
 
 export interface Container extends GuestDefinition<ContainerSpec> {
-  /**
-   * Only in the record of a running container: the number in the name of each veth. Default: the interface's place in
-   * the list.
-   */
+  /** The index in each veth's name; by default its position in `networks`. Set only in the start record. */
   readonly vethNumbers?: readonly number[];
 }
 
-/** The unit begins as that of a machine, so that the same drop-in orders it before the host's shutdown. */
+/** The unit name has the same prefix as a machine's, so one drop-in orders both in the host's shutdown. */
 export function containerProcess({ namespace, name }: GuestKey): GuestProcess {
   return { namespace, name, driver: "LXC", unit: `quorate-guest-${guestId({ namespace, name })}.container.service` };
 }
 
-/** System containers. */
+/** Maps a Guest with `spec.container` to the LXC driver. */
 export const CONTAINER: GuestShape<ContainerSpec> = {
   process: ({ metadata: { name }, spec: { container } }, namespace) =>
     container && containerProcess({ namespace, name }),

@@ -7,11 +7,11 @@ import { type Container, folderOf, mountPathOf } from "./shape.ts";
 
 export interface Started {
   readonly guest: Container;
-  /** Files of its root that could not be written. */
+  /** Messages about files that could not be written into the container's root. */
   readonly problems: readonly string[];
   /**
-   * How many LXC has created. Absent: an earlier release started it, so changes of its spec were meant for its next
-   * start.
+   * The number of interfaces that LXC created. Absent if an earlier release started the container, in which case
+   * interface changes wait for the next start.
    */
   readonly interfacesAtStart?: number;
 }
@@ -39,7 +39,7 @@ export function pendingChanges(started: Container, wanted: Container): string[] 
 function fieldsOf(guest: Container): Record<string, unknown> {
   const { image: _image, mountPaths: _paths, networks = [], ...others } = guest.spec;
   const container = { ...others, networks: networks.map(({ limits: _limits, ...network }) => network) };
-  // Spelling out a default is no change.
+  // An explicit `false` equals the default, and is not a change.
   const given = Object.entries(container).filter(([, value]) => value !== false);
   return {
     "resources.cpu": guest.cpus,

@@ -12,7 +12,7 @@ export interface Backends {
   readonly media: Media;
 }
 
-/** What the domain uses that another host lacks, or has another of. Each as `<hostdev>`. */
+/** The tags, such as `<hostdev>`, of the domain's devices that are specific to this host. */
 export function hostDevices(devices: Tag, guest: DomainGuest): string[] {
   const isOfHost = (device: Tag): boolean => {
     const { type = "file", device: kind = "disk" } = device.attributes;
@@ -29,7 +29,7 @@ export function hostDevices(devices: Tag, guest: DomainGuest): string[] {
   return [...new Set(devices.all().flatMap((device) => (isOfHost(device) ? `<${device.name}>` : [])))];
 }
 
-/** @param used what `hostDevices` found */
+/** Throws if the domain uses host devices without permission. @param used the result of `hostDevices` */
 export function requireMayUseHost({ name, spec }: DomainGuest, used: readonly string[]): void {
   if (used.length === 0 || spec.mayUseHost) return;
   const asVolume = used.includes("<disk>") ? "give each disk a volume with the name of its <target dev>, or " : "";
@@ -43,7 +43,7 @@ export function fillDevices(domain: Tag, guest: DomainGuest, { disks, media }: B
   const { spec } = guest;
   if (spec.isClone) requireOwnData(devices, guest);
   if (domain.one("os")?.one("kernel") === undefined) requireBootVolume(devices, guest);
-  // libvirt refuses a boot order of devices beside one of kinds.
+  // libvirt refuses a per-device boot order together with <os><boot>, which a custom XML may have.
   const ordersBoot = spec.xml === undefined;
   const addDisk = (device: string, bus: string, bootOrder?: number) => {
     const disk = devices.add("disk", { device }, new Tag("target", { dev: freeTarget(devices, guest, bus), bus }));
@@ -66,13 +66,13 @@ export function fillDevices(domain: Tag, guest: DomainGuest, { disks, media }: B
   fillTpm(devices, guest);
 }
 
-/** Those of the domain's cards, after `fillDevices`. */
+/** The MAC addresses of the domain's network cards. Call it after `fillDevices`. */
 export function macAddresses(domain: Tag): string[] {
   const cards = domain.ensure("devices").all("interface");
   return cards.map((card) => String(card.one("mac")?.attributes.address).toLowerCase());
 }
 
-/** A clone would write to the data of its original. A device of the host may be a disk, or the controller of one. */
+/** Refuses devices through which a clone could write its original's data. Any <hostdev> may be a disk. */
 function requireOwnData(devices: Tag, guest: DomainGuest): void {
   const shared = [...devices.all("disk", "filesystem").filter(isWritten), ...devices.all("hostdev")];
   const device = shared.find((each) => !isVolume(each, guest));
@@ -90,8 +90,8 @@ function labelOf(device: Tag): string {
 }
 
 /**
- * Otherwise an idle volume is replicated in place of the system. A volume that is merely the first may be meant for
- * data.
+ * Refuses a domain that boots from a host disk instead of its boot volume, which would leave the system unreplicated.
+ * Being first does not make a volume the boot volume: it may hold data.
  */
 function requireBootVolume(devices: Tag, guest: DomainGuest): void {
   const { name, spec } = guest;
@@ -147,8 +147,8 @@ function fillVolume(disk: Tag, { volume }: VolumeDefinition, disks: readonly Dis
 
 export function setSource(drive: Tag, { path, device }: Pick<Disk, "path" | "device">): void {
   drive.attributes.type = device === undefined ? "file" : "block";
-  // libvirt would note the file's owner in attributes that travel with the copies, and take a shared file from a
-  // migration's target.
+  // Relabeling would store the file's owner in extended attributes, which get replicated, and would revoke a migration
+  // target's access to a shared file.
   if (device === undefined) drive.set("source", { file: path }, new Tag("seclabel", { model: "dac", relabel: "no" }));
   else drive.set("source", { dev: path });
 }
@@ -160,7 +160,7 @@ function fillImage(disk: Tag, alias: string, file: string | undefined): void {
   if (file !== undefined) setSource(disk, { path: file });
 }
 
-/** libvirt would choose another address at each start. */
+/** Adds the spec's cards, and gives all cards stable MAC addresses. libvirt would pick new ones at each start. */
 function fillCards(devices: Tag, guest: DomainGuest): void {
   const { isClone, networks = [] } = guest.spec;
   for (const [i, card] of devices.all("interface").entries())
@@ -174,7 +174,7 @@ function fillCards(devices: Tag, guest: DomainGuest): void {
   }
 }
 
-/** The first serial port and the screen are reached by sockets, and so only through the agent. */
+/** Binds the first serial port and VNC to Unix sockets, so that they are reachable only through the agent. */
 function fillConsoles(devices: Tag, guest: DomainGuest): void {
   const folder = runtimeFolder(guest);
   const isFirstPort = (port: Tag) => {
@@ -195,7 +195,7 @@ function fillConsoles(devices: Tag, guest: DomainGuest): void {
     devices.add("channel", { type: "unix" }, new Tag("target", { type: "virtio", name: AGENT_CHANNEL }));
 }
 
-/** libvirt's own emulator keeps its state on one host, and deletes it with a transient domain. */
+/** Uses Quorate's TPM emulator. libvirt's keeps its state on one host, and deletes it with a transient domain. */
 function fillTpm(devices: Tag, guest: DomainGuest): void {
   const emulated = devices.all("tpm").find((tpm) => tpm.one("backend")?.attributes.type === "emulator");
   if (guest.spec.tpm === "Enabled") {

@@ -1,4 +1,4 @@
-/** The XML that libvirt gets: the administrator's, with all that Quorate answers for filled in. Pure. */
+/** Builds a domain's XML from the administrator's file and the settings that Quorate manages. Pure. */
 import { createHash } from "node:crypto";
 import { type MachineAccelerator, stateVolumes } from "../../../crds/index.ts";
 import { checkDefinition, type Uefi } from "../machine/index.ts";
@@ -7,7 +7,7 @@ import { type Backends, fillDevices, hostDevices, setSource } from "./domain-dev
 import { type DomainGuest, domainName } from "./shape.ts";
 import { Tag } from "./xml.ts";
 
-/** For a guest without `machine.xml`. */
+/** The base XML for a guest without `machine.xml`. */
 export const PLAIN_DOMAIN = `<domain>
   <os><type arch="x86_64" machine="q35">hvm</type></os>
   <features><acpi/><apic/></features>
@@ -26,11 +26,11 @@ export interface DomainSetup extends Backends {
   readonly uefi?: Uefi | undefined;
   /** See `paddedMemory`. */
   readonly paddedBytes?: number | undefined;
-  /** It waits for a migration. */
+  /** Whether the domain starts as the target of a live migration. */
   readonly isIncoming?: boolean;
 }
 
-/** Changes the domain. @returns what it uses of its host. @throws QuorateError InvalidDefinition */
+/** Completes the XML in place. @returns the tags of its host devices. @throws QuorateError InvalidDefinition */
 export function fillDomain(domain: Tag, guest: DomainGuest, setup: DomainSetup): string[] {
   checkDefinition(guest);
   const { spec } = guest;
@@ -38,12 +38,12 @@ export function fillDomain(domain: Tag, guest: DomainGuest, setup: DomainSetup):
   Object.assign(domain.attributes, { id: undefined, type: setup.accelerator === "KVM" ? "kvm" : "qemu" });
   domain.set("name", {}, domainName(guest));
   domain.set("uuid", {}, spec.uuid ?? (spec.isClone ? undefined : domain.one("uuid")?.text) ?? uuidOf(guest));
-  // Placement counts what the Guest says.
+  // The Guest's resources override the XML, because placement relies on them.
   domain.set("memory", { unit: "MiB" }, String(mebibytes));
   domain.remove(domain.all("currentMemory"));
   domain.set("vcpu", { ...domain.one("vcpu")?.attributes, current: undefined }, String(guest.cpus));
   fitCpus(domain, guest);
-  // Only the start gate starts a guest again.
+  // Only the agent may restart a guest, after its start checks.
   domain.set("on_poweroff", {}, "destroy");
   // A guest in S3 ignores the power button.
   domain.ensure("pm").ensure("suspend-to-mem").attributes.enabled ??= "no";
@@ -73,7 +73,7 @@ function removeIoThreads(devices: Tag): void {
   }
 }
 
-/** libvirt refuses a topology or NUMA cells for another number of CPUs. Sockets and threads stay where they can. */
+/** Adapts the topology to the CPU count, keeping sockets and threads if possible. libvirt refuses a mismatch. */
 function fitCpus(domain: Tag, { name, cpus, spec }: DomainGuest): void {
   const cpu = spec.cpuModel === undefined ? domain.one("cpu") : undefined;
   const cells = cpu?.one("numa")?.all("cell") ?? [];
@@ -114,14 +114,14 @@ function fillBoot(domain: Tag, { name, spec }: DomainGuest, { uefi, disks, isInc
   if (uefi.needsSmm) domain.ensure("features").set("smm", { state: "on" });
 }
 
-/** The volume is larger than the variables, and libvirt cannot give the firmware a part of a file. */
+/** QEMU arguments for the UEFI variables. They fill only part of their volume, which libvirt cannot express. */
 function variablesOf({ uefi }: DomainSetup): string[] {
   if (uefi === undefined) return [];
   const node = { driver: "raw", "node-name": "uefi-vars", size: uefi.variablesBytes, file: "libvirt-pflash1-storage" };
   return ["-blockdev", JSON.stringify(node), "-machine", "pflash1=uefi-vars"];
 }
 
-/** libvirt rounds memory to MiB, so the machine gets another block of it. */
+/** QEMU arguments for the exact size of `paddedMemory`, which libvirt would round to MiB. */
 function padding(domain: Tag, { paddedBytes }: DomainSetup): string[] {
   const isPlain = domain.all("memoryBacking", "maxMemory").length === 0 && !domain.one("cpu")?.one("numa");
   if (paddedBytes === undefined || !isPlain) return [];
@@ -129,7 +129,7 @@ function padding(domain: Tag, { paddedBytes }: DomainSetup): string[] {
   return ["-object", backend, "-machine", "memory-backend=padded.ram", "-m", `size=${paddedBytes / 1024}k`];
 }
 
-/** The same wherever the guest runs. */
+/** Derives a UUID that is the same on every host. */
 function uuidOf(guest: DomainGuest): string {
   const digest = createHash("sha256").update(`${guestId(guest)}/${guest.vmid}`);
   return digest.digest("hex").replace(/^(.{8})(.{4}).(.{3}).(.{3})(.{12}).*/, "$1-$2-8$3-8$4-$5");

@@ -42,7 +42,7 @@ export async function launchDomain(guest: DomainGuest, options: LaunchOptions, p
   using domain = await Domain.connect(host, guest, true).catch((cause: Error) => {
     throw new QuorateError("StartFailed", `guest "${guest.name}": ${cause.message}`, { cause });
   });
-  // What libvirt has not cleared yet of an earlier run.
+  // Remove what libvirt still has of an earlier start.
   await domain.destroy().catch(() => {});
   await domain.makeTransient();
   await writeRecord(host, started);
@@ -63,7 +63,7 @@ export async function launchDomain(guest: DomainGuest, options: LaunchOptions, p
   }
   const pid = await pidOf(host, guest);
   if (pid !== undefined) return writeRecord(host, { ...started, pid, startedAt: rfc3339(clock.wallMs()) });
-  // Nobody would know that it runs.
+  // Without a pid, the domain could run unnoticed.
   await domain.destroy().catch(() => {});
   throw new QuorateError("StartFailed", `guest "${guest.name}" ended at once; see /var/log/libvirt/qemu on its node`);
 }
@@ -106,7 +106,7 @@ async function planDomain(
 }
 
 /**
- * Whoever writes a domain's XML is root on the host. So it never comes from the API.
+ * Reads the XML from a file that only root can change, never from the API: controlling it gives root on the host.
  * @throws QuorateError ImageMissing, InvalidDefinition
  */
 async function readXml(host: Host, { name, spec }: DomainGuest): Promise<string> {
@@ -131,14 +131,14 @@ function digestOf(text: string): string {
   return createHash("sha256").update(text).digest("hex");
 }
 
-/** Lets libvirt's user open the files of the volumes, and starts the TPM. libvirt itself hands over devices. */
+/** Gives libvirt's user access to file-backed volumes, and starts the TPM. libvirt chowns block devices itself. */
 async function prepareFiles(
   guest: DomainGuest,
   { disks, media }: LaunchOptions,
   { uid, gid }: { uid: number; gid: number },
   { host, tpms, confinement }: LaunchParts,
 ): Promise<void> {
-  // A share may refuse. Then QEMU says whether it can open the file.
+  // A network share may refuse these commands. QEMU then reports it if it cannot open the file.
   const run = (command: string, ...args: string[]) =>
     host.run(command, args, { timeoutMs: TIMEOUT_MS, exitCodes: [0, 1] });
   const folder = await makeRuntimeFolder(host, guest);

@@ -48,13 +48,13 @@ export class LibvirtDriver extends MachineLifecycle<DomainSpec, DomainMonitors> 
   }
 
   /**
-   * A domain is checked even if its Guest has another kind. One of this node that has failed is asked for the reason.
+   * Lists running domains, even if their Guest has become another kind, and this node's failed ones, for their fault.
    */
   async suspects(guests: readonly Guest[], namespace: string, node: string): Promise<Suspects> {
     const ofCluster = (keys: GuestKey[]) => keys.filter((key) => key.namespace === namespace).map(({ name }) => name);
     const [started, running] = [ofCluster(await tracedGuests(this.host, "Records")), ofCluster(await this.running())];
     const failed = await this.faults.failed(namespace);
-    // What a domain has left must not hide a guest that another driver runs under its name.
+    // A domain's leftover files must not hide a guest that another driver runs under the same name.
     const asked = guests.filter(
       ({ metadata: { name }, spec, status }) =>
         running.includes(name) ||
@@ -69,7 +69,7 @@ export class LibvirtDriver extends MachineLifecycle<DomainSpec, DomainMonitors> 
     return Promise.all(guests.map((guest) => this.state(guest)));
   }
 
-  /** By the names of the guests that run here. */
+  /** The resource usage of each running domain, by guest name. */
   async loads(guests: readonly GuestProcess[]): Promise<[string, UnitLoad][]> {
     const { host } = this;
     const loads: [string, UnitLoad][] = [];
@@ -81,7 +81,7 @@ export class LibvirtDriver extends MachineLifecycle<DomainSpec, DomainMonitors> 
     return loads;
   }
 
-  /** It needs no libvirtd. */
+  /** Stops the domain, even if libvirtd is down. */
   override async stop(guest: GuestProcess, options: StopOptions): Promise<void> {
     await this.host.removeFile(permitOf(guest));
     await super.stop(guest, options);
@@ -109,7 +109,7 @@ export class LibvirtDriver extends MachineLifecycle<DomainSpec, DomainMonitors> 
     return pidOf(this.host, key);
   }
 
-  /** In this order, because a start makes the process before it removes the permit. */
+  /** Checks the permit file before the process, because a start creates the process before removing the file. */
   protected async isGone(key: GuestKey): Promise<boolean> {
     return (await this.host.readFile(permitOf(key))) === undefined && (await this.pidOf(key)) === undefined;
   }
@@ -159,7 +159,7 @@ export class LibvirtDriver extends MachineLifecycle<DomainSpec, DomainMonitors> 
     const started = await readRecord(host, key);
     if (await this.isGone(key)) {
       this.runStates.forget(key);
-      // Until libvirtd is back, it holds the domain's devices, and nothing could start the domain again.
+      // Fail while libvirtd is down: the domain's devices are not released yet, and it could not be restarted.
       if (started !== undefined) (await Domain.connect(host, key))[Symbol.dispose]();
       const fault = await this.faults.last(key);
       return { state: "Stopped", ...(fault && { fault }) };

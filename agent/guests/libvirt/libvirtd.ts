@@ -1,7 +1,4 @@
-/**
- * What the driver asks of the host's libvirtd. Not by virsh: a process for each command would lengthen every pause of a
- * guest.
- */
+/** A client for the host's libvirtd. It avoids virsh, since a process per command would lengthen guest pauses. */
 import { QuorateError } from "../../../lib/errors.ts";
 import type { Host } from "../../host/index.ts";
 import type { GuestKey } from "../driver.ts";
@@ -27,14 +24,14 @@ const CALLS = {
 
 const NO_DOMAIN = 42;
 const START_PAUSED = 1;
-/** With its managed save and its records of snapshots and checkpoints, but not the file of its UEFI variables. */
+/** Undefine flags: remove the managed save and the snapshot and checkpoint metadata, but keep the NVRAM file. */
 const UNDEFINE = 1 | 2 | 8 | 16;
 const TIMEOUT_MS = 5_000;
-/** A daemon that has just started probes QEMU first. */
+/** The timeout of slow calls. A libvirtd that has just started probes QEMU before it responds. */
 const PATIENT_MS = 180_000;
 const AGENT_SECONDS = 75;
 
-/** A connection about the domain of one guest. Errors: `NoAnswer`, `QmpRefused`. */
+/** A libvirtd connection for one guest's domain. Errors: `NoAnswer`, `QmpRefused`. */
 export class Domain implements Disposable {
   readonly #wire: Wire;
   readonly #key: GuestKey;
@@ -45,12 +42,12 @@ export class Domain implements Disposable {
     this.#key = key;
   }
 
-  /** The domain need not exist. @param isPatient it waits for a daemon that starts */
+  /** The domain need not exist. @param isPatient use the long timeout, for a daemon that is still starting */
   static async connect(host: Host, key: GuestKey, isPatient = false): Promise<Domain> {
     const wire = await Wire.connect(host);
     const timeoutMs = isPatient ? PATIENT_MS : TIMEOUT_MS;
     try {
-      // With this call, libvirtd spares root the question to polkit.
+      // This call makes libvirtd skip polkit authentication for root.
       await wire.call(CALLS.listAuthentications, [], timeoutMs);
       await wire.call(CALLS.open, [1, "qemu:///system", 0], timeoutMs);
       return new Domain(wire, key);
@@ -71,12 +68,12 @@ export class Domain implements Disposable {
     return { uid, gid };
   }
 
-  /** Fails unless an ordinary worker of libvirtd answers. Connections are served even when all of those are stuck. */
+  /** Fails unless a regular libvirtd worker thread responds. Connecting succeeds even when they are all stuck. */
   async probe(): Promise<void> {
     await this.#wire.call(CALLS.capabilities, [], TIMEOUT_MS);
   }
 
-  /** Starts it as a transient domain. */
+  /** Starts a transient domain. */
   async create(xml: string, isPaused: boolean): Promise<void> {
     this.#reference = (await this.#wire.call(CALLS.create, [xml, isPaused ? START_PAUSED : 0], PATIENT_MS)).domain();
   }
@@ -85,9 +82,7 @@ export class Domain implements Disposable {
     await this.#wire.call(CALLS.destroy, [await this.#found()], TIMEOUT_MS);
   }
 
-  /**
-   * Removes a definition that somebody has stored, with its autostart and its managed save. A running domain runs on.
-   */
+  /** Removes any persistent definition, with its autostart and managed save. A running domain keeps running. */
   async makeTransient(): Promise<void> {
     try {
       const domain = await this.#found();
@@ -98,14 +93,14 @@ export class Domain implements Disposable {
     }
   }
 
-  /** A command of QMP, which libvirt passes through. */
+  /** Runs a QMP command through libvirt. */
   async command(execute: string, args?: Readonly<Record<string, unknown>>, timeoutMs = TIMEOUT_MS): Promise<unknown> {
     const command = JSON.stringify({ execute, arguments: args });
     const answer = await this.#wire.call(CALLS.monitorCommand, [await this.#found(), command, 0], timeoutMs);
     return returned(answer.string());
   }
 
-  /** A command for the guest agent, whose channel libvirt holds. The guest may answer anything. */
+  /** Runs a guest agent command through libvirt, which owns the channel. The response is untrusted. */
   async agentCommand(execute: string, parameters?: object): Promise<unknown> {
     const args = [await this.#found(), JSON.stringify({ execute, arguments: parameters }), AGENT_SECONDS, 0];
     return returned((await this.#wire.call(CALLS.agentCommand, args, PATIENT_MS)).optionalString() ?? "{}");
@@ -116,7 +111,7 @@ export class Domain implements Disposable {
     await this.#wire.call(CALLS.watchMonitor, [1, await this.#found(), 0, 0], TIMEOUT_MS);
   }
 
-  /** libvirtd logs an error for a client that leaves without a word. */
+  /** Sends `close` first, because libvirtd logs an error if a client just disconnects. */
   [Symbol.dispose](): void {
     const close = () => this.#wire.close();
     this.#wire.onEvent = () => {};
@@ -137,7 +132,7 @@ function returned(text: string): unknown {
 
 function eventOf(message: Reader): QmpEvent {
   const [_callback, _domain, event] = [message.int(), message.domain(), message.string()];
-  // Its time.
+  // Skip the event's timestamp.
   for (let word = 0; word < 3; word++) message.int();
   return { event, data: JSON.parse(message.optionalString() ?? "null") };
 }

@@ -1,6 +1,6 @@
 /**
- * A domain migrates like any machine, by QMP. libvirt's own migration would end the source before the target's agent
- * has had its say.
+ * Domains migrate over QMP like other machines. libvirt's own migration would kill the source before the target's agent
+ * has confirmed the transfer.
  */
 import { stateVolumes } from "../../../crds/index.ts";
 import { QuorateError } from "../../../lib/errors.ts";
@@ -19,7 +19,7 @@ import { readRecord } from "./traces.ts";
 
 export type Live = Pick<LiveMachines, Exclude<keyof LiveMachines, "isSending">>;
 
-/** Each call goes to the driver that has started the guest here. The Guest may be gone by then. */
+/** Dispatches each call to the driver that started the guest on this host, even if the Guest is deleted. */
 export function eitherLive(host: Host, qemu: Live, libvirt: Live): Live {
   const of = async (key: GuestKey) => ((await readRecord(host, key)) === undefined ? qemu : libvirt);
   return {
@@ -42,8 +42,8 @@ export interface Block {
 }
 
 /**
- * The block nodes of what Quorate has filled in, by device: `volume/root`, `cd/installer`, `seed`.
- * @param blocks of `query-block`
+ * The block nodes of the drives that Quorate added, by device: `volume/root`, `cd/installer`, `seed`.
+ * @param blocks the result of `query-block`
  */
 export function nodesOf({ spec }: DomainGuest, blocks: readonly Block[]): BlockNodes {
   const nodes = new Map<string, { node: string; size: number }>();
@@ -69,7 +69,7 @@ export async function describeDomain(host: Host, qmp: MigrationMonitor, key: Gue
   const { tpm } = stateVolumes(guest.spec);
   const lost = guest.volumes.find(({ volume }) => volume !== tpm && !nodes.has(`volume/${volume}`));
   if (lost !== undefined) throw refusal(`volume "${lost.volume}" was detached from the domain`);
-  // Nodes list only their types of q35. Each has a twin of i440fx.
+  // Nodes advertise only q35 machine types. Each has an i440fx type of the same version.
   const hardware = { revision: 0, machineType: machineType.replace("i440fx", "q35"), cpuModel, devices: [] };
   const started = { ...record.guest.spec.started, machineType };
   const definition: DomainGuest = { ...guest, spec: { ...guest.spec, hardware, started } };

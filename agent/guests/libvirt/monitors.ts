@@ -6,7 +6,7 @@ import { type AgentLine, type Commands, type Line, MonitorAccess, type QmpEvent 
 import { guestId } from "../names.ts";
 import { Domain } from "./libvirtd.ts";
 
-/** The ways to the QEMU of each domain, through libvirtd. With them, holds and migrations are those of all machines. */
+/** QMP access to each domain through libvirtd, so that domains share the QEMU driver's quiescing and migration. */
 export class DomainMonitors extends MonitorAccess<Domain> {
   protected async connected<T>(key: GuestKey, work: (domain: Domain) => Promise<T>): Promise<T> {
     try {
@@ -26,7 +26,7 @@ export class DomainMonitors extends MonitorAccess<Domain> {
     return { qmp, folder };
   }
 
-  /** Commands follow each other: libvirtd could change the order of a freeze and its thaw. */
+  /** Connects to the guest agent. Commands are serialized, because libvirtd could reorder a freeze and its thaw. */
   async agent(key: GuestKey): Promise<AgentLine> {
     const domain = await Domain.connect(this.host, key);
     const turns = new KeyedMutex();

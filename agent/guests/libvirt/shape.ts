@@ -4,11 +4,11 @@ import type { MachineSpec } from "../machine/index.ts";
 import { guestId } from "../names.ts";
 
 export interface DomainSpec extends MachineSpec {
-  /** It shares its XML with the guest that it was copied from, but must not share its UUID and its MAC addresses. */
+  /** A clone shares its original's XML file, but must get its own UUID and MAC addresses. */
   readonly isClone?: true;
-  /** `machine.nodeNames` has the node that it is bound to. */
+  /** The guest may use host devices, because `machine.nodeNames` lists its node. */
   readonly mayUseHost?: true;
-  /** Of a running domain. The target of its migration must have the same. */
+  /** What a running domain was started with. A migration's target must match it. */
   readonly started?: { readonly xmlDigest: string; readonly machineType?: string };
 }
 
@@ -18,14 +18,12 @@ export function domainName(key: GuestKey): string {
   return `quorate-${guestId(key)}`;
 }
 
-/**
- * libvirt names a domain's unit only when it starts. So `unit` is a name that none has; `running` tells the real one.
- */
+/** `unit` is a placeholder, since libvirt names the scope at the start. The driver's `running` has the real name. */
 export function domainProcess({ namespace, name }: GuestKey): GuestProcess {
   return { namespace, name, driver: "Libvirt", unit: `${domainName({ namespace, name })}.scope` };
 }
 
-/** Virtual machines that libvirt runs. */
+/** Maps a Guest whose `machine.driver` is Libvirt to that driver. */
 export const DOMAIN: GuestShape<DomainSpec> = {
   process: ({ metadata: { name }, spec: { machine } }, namespace) =>
     machine?.driver === "Libvirt" ? domainProcess({ namespace, name }) : undefined,
@@ -40,7 +38,7 @@ function isClone({ metadata: { name }, spec: { source = {} } }: Guest): boolean 
   return (source.snapshotName ?? source.copyOf) !== undefined || (source.backup?.guestName ?? name) !== name;
 }
 
-/** Without what the driver has added, and what needs no restart. */
+/** Strips the fields that the driver added, and the fields whose change needs no restart. */
 export function ofSpec(guest: DomainGuest): DomainGuest {
   const {
     isClone: _clone,

@@ -1,4 +1,4 @@
-/** What the host shows of domains while libvirtd does not answer: Quorate's record of each start, and the process. */
+/** Finds domains without libvirtd, from Quorate's start records and the host's processes. */
 import type { Host } from "../../host/index.ts";
 import { number, optional, PATHS, record, StateFile } from "../../runtime/index.ts";
 import type { GuestKey } from "../driver.ts";
@@ -12,9 +12,9 @@ export interface Started {
   readonly guest: DomainGuest;
   readonly hostDevices: readonly string[];
   readonly macAddresses: readonly string[];
-  /** The model that its XML names, or `host`. */
+  /** The CPU model in the domain's XML, or `host`. */
   readonly cpuModel: string;
-  /** Both when it has started. */
+  /** `pid` and `startedAt` are set once the domain has started. */
   readonly pid?: number;
   readonly startedAt?: string;
 }
@@ -35,7 +35,7 @@ export async function removeRecord(host: Host, key: GuestKey): Promise<void> {
   await host.removeFile(recordOf(key));
 }
 
-/** The guests with a record, or whose name a domain has. They may have ended. */
+/** The guests that have a start record or a libvirt pid file. They may have exited. */
 export async function tracedGuests({ folders }: Host, only?: "Records"): Promise<GuestKey[]> {
   const files = (await Promise.all([folders.list(PATHS.libvirt), only ? [] : folders.list(PID_FILES)])).flat();
   const keys = files.flatMap((file) => {
@@ -45,7 +45,7 @@ export async function tracedGuests({ folders }: Host, only?: "Records"): Promise
   return [...new Map(keys.map((key) => [`${key.namespace}.${key.name}`, key])).values()];
 }
 
-/** The domain's QEMU, as long as a thread of it is left. */
+/** The pid of the domain's QEMU, while any of its threads exists. */
 export async function pidOf(host: Host, key: GuestKey): Promise<number | undefined> {
   const [started, pidFile] = await Promise.all([
     readRecord(host, key),
@@ -62,15 +62,15 @@ export async function pidOf(host: Host, key: GuestKey): Promise<number | undefin
   return undefined;
 }
 
-/** The unit of systemd that has the process: a scope of its own where systemd-machined runs. */
+/** The systemd unit of the process: its own scope with systemd-machined, otherwise the libvirt daemon's service. */
 export async function unitOfProcess(host: Host, pid: number): Promise<string | undefined> {
   const [, path = ""] = /^(?:0:|\d+:name=systemd):(.*)$/m.exec(await ofProcess(host, pid, "cgroup")) ?? [];
   return path.split("/").findLast((name) => /^(machine-qemu.*\.scope|(libvirtd|virtqemud)\.service)$/.test(name));
 }
 
 /**
- * QEMU reads it when it starts. So neither autostart nor a saved state nor a person can start the domain past the start
- * gate.
+ * A file that QEMU needs at startup, and that exists only while the agent starts the domain. So autostart, a saved
+ * state or a person cannot bypass the agent's start checks.
  */
 export function permitOf(key: GuestKey): string {
   return `${PATHS.libvirt}/${guestId(key)}.permit`;

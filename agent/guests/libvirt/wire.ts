@@ -8,7 +8,7 @@ import type { Host } from "../../host/index.ts";
 import { LIBVIRT_SOCKETS } from "../libvirt-offer.ts";
 
 const HEADER_BYTES = 28;
-/** libvirt's own limit. */
+/** libvirt's maximum message size. */
 const MOST_BYTES = 32 * 1024 * 1024;
 const [REPLY, EVENT] = [1, 2];
 
@@ -16,7 +16,7 @@ export type Procedure = readonly [program: number, number: number];
 /** A Buffer is encoded already. An optional value is 0, or 1 and the value. */
 export type Argument = number | string | Buffer;
 
-/** libvirtd has answered, with an error. */
+/** An error response from libvirtd. */
 export class Refusal extends QuorateError {
   /** A virErrorNumber. */
   readonly code: number;
@@ -48,7 +48,7 @@ export class Reader {
     return this.int() === 0 ? undefined : this.string();
   }
 
-  /** Its name, UUID and id, as an argument for calls. */
+  /** Reads a domain reference (name, UUID and id), encoded for use as a call argument. */
   domain(): Buffer {
     return encode([this.string(), this.#take(20)]);
   }
@@ -87,7 +87,7 @@ export class Wire {
     return this.#socket.destroyed;
   }
 
-  /** Without an answer in time, the connection is closed: libvirtd serves only a few calls of one at a time. */
+  /** A timeout closes the connection, because libvirtd serves only a few concurrent calls per connection. */
   async call([program, number]: Procedure, args: readonly Argument[], timeoutMs: number): Promise<Reader> {
     if (this.isClosed) throw noAnswer("the connection is closed");
     const [serial, body, answer] = [++this.#serial, encode(args), Promise.withResolvers<Reader>()];

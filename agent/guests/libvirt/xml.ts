@@ -20,7 +20,7 @@ export class Tag {
     return this.content.filter((each) => typeof each === "string").join("");
   }
 
-  /** The children of these names, or all. */
+  /** The child elements with these names, or all of them if no name is given. */
   all(...names: readonly string[]): Tag[] {
     const tags = this.content.filter((each) => each instanceof Tag);
     return names.length === 0 ? tags : tags.filter(({ name }) => names.includes(name));
@@ -30,7 +30,7 @@ export class Tag {
     return this.all(name)[0];
   }
 
-  /** The child of this name, which is made if there is none. */
+  /** Returns the child with this name, creating it if necessary. */
   ensure(name: string, attributes: Attributes = {}): Tag {
     return this.one(name) ?? this.add(name, attributes);
   }
@@ -60,7 +60,7 @@ export class Tag {
   }
 }
 
-/** @param file for messages. @throws QuorateError InvalidDefinition */
+/** @param file the name to use in error messages. @throws QuorateError InvalidDefinition */
 export function parseDomain(file: string, text: string): Tag {
   const refusal = (problem: string) => invalid(`${file}${problem}; check it with virt-xml-validate`);
   if (text.includes("<!DOCTYPE")) throw refusal(" has a DOCTYPE");

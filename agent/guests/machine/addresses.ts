@@ -10,8 +10,8 @@ interface Interface {
 }
 
 /**
- * The addresses of a machine's own cards, and of bridges and VLANs on them, in the order of its networks, IPv4 first.
- * @param answer of `guest-network-get-interfaces`. The guest may say anything.
+ * The IP addresses of a machine's cards and their bridges and VLANs, in the order of its networks, IPv4 first.
+ * @param answer the untrusted result of `guest-network-get-interfaces`
  */
 export function addressesIn(answer: unknown, taps: readonly Pick<Tap, "macAddress">[]): string[] {
   const interfaces = listOf<Interface>(answer);

@@ -1,7 +1,7 @@
 import type { Clock } from "../../../lib/clock.ts";
 import { QuorateError } from "../../../lib/errors.ts";
 
-/** Stops waiting for an answer. The question itself stays open. @throws QuorateError NoAnswer */
+/** Awaits a response with a timeout, which does not cancel the request. @throws QuorateError NoAnswer */
 export async function answerWithin<T>(clock: Clock, ms: number, who: string, answer: Promise<T>): Promise<T> {
   const answered = new AbortController();
   const tooLate = clock.sleep(ms, answered.signal).then(() => {
@@ -14,15 +14,12 @@ export async function answerWithin<T>(clock: Clock, ms: number, who: string, ans
   }
 }
 
-/**
- * The pause before the next look at something that was not ready: a quick end is seen soon, and a long wait costs
- * little.
- */
+/** A poll interval that grows with the time waited, so that short waits end promptly and long ones are cheap. */
 export function pollPauseMs(waitedMs: number): number {
   return Math.min(200, Math.max(10, Math.round(waitedMs / 8)));
 }
 
-/** @returns whether the condition held within that time */
+/** Polls a condition. @returns false if it did not become true within `withinMs` */
 export async function pollUntil(
   clock: Clock,
   holds: () => Promise<boolean>,

@@ -13,12 +13,12 @@ export function fileNode({ path, direct, device }: Disk, ioUring: boolean): obje
   };
 }
 
-/** @param file its protocol node, or the name of one */
+/** The raw format node of a disk. @param file its protocol node, as options or by name */
 export function diskNode(name: string, file: object | string): Record<string, unknown> {
   return { driver: "raw", "node-name": name, discard: "unmap", "detect-zeroes": "unmap", file };
 }
 
-/** The names of all block nodes, each with that of its child `file`. */
+/** Maps the name of each QEMU block node to the name of its `file` child. */
 export async function filesBelow(qmp: MigrationMonitor): Promise<Map<string | undefined, string | undefined>> {
   type Statistics = { "node-name"?: string; parent?: Statistics };
   const all = await qmp.run<Statistics[]>("query-blockstats", { "query-nodes": true });

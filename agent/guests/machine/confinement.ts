@@ -3,24 +3,22 @@ import type { Host } from "../../host/index.ts";
 import { PATHS } from "../../runtime/index.ts";
 
 const TIMEOUT_MS = 30_000;
-/** Any folder of the host. A test unit that only gets this folder shows whether this host can confine units. */
+/** An arbitrary folder that a trial unit bind-mounts, to test whether this host can confine units. */
 const PROBED = PATHS.run;
 
-/** What a unit may need of its host beyond what everybody may read. */
+/** The access that a sandboxed unit needs, beyond world-readable files. */
 export interface Needs {
-  /** Files and folders that it writes; all others are read-only for it, or not there. */
+  /** Paths that the unit may write. All others are read-only or hidden. */
   readonly writes: readonly string[];
-  /** Files that it reads, and that its view of the host may lack. */
+  /** Files that the unit reads, and that its mount namespace might otherwise hide. */
   readonly reads?: readonly string[];
-  /**
-   * Device nodes of its own, by the path of the host's node in whose place it sees them. They need the separate view.
-   */
+  /** Private device nodes, keyed by the host path over which each is mounted. They need a mount namespace. */
   readonly nodes?: ReadonlyMap<string, string>;
   /** The unit runs as root. Otherwise its command first changes to another user, and needs root only for that. */
   readonly root: boolean;
 }
 
-/** The settings of a unit, and the reason if some are missing. */
+/** The systemd properties that sandbox a unit, and the reason if some are unavailable. */
 export interface Confinement {
   readonly properties: readonly string[];
   readonly problem?: string;
@@ -33,7 +31,7 @@ const BASE = [
   "DeviceAllow=/dev/kvm rw",
   "DeviceAllow=/dev/net/tun rw",
   "DeviceAllow=/dev/vhost-net rw",
-  // Its sockets, and nothing of a network: that comes by interfaces which are made before.
+  // Unix sockets only: the guest's network uses tap devices that are created beforehand.
   "RestrictAddressFamilies=AF_UNIX",
   "RestrictNamespaces=yes",
   "RestrictSUIDSGID=yes",
@@ -48,13 +46,10 @@ const BASE = [
 
 /** A unit that stays root keeps only this capability: its disks may belong to another user. */
 const AS_ROOT = "CapabilityBoundingSet=CAP_DAC_OVERRIDE";
-/** What it takes to become another user and to leave all powers behind. */
+/** The capabilities needed to switch to another user and then drop all capabilities. */
 const AS_USER = "CapabilityBoundingSet=CAP_SETUID CAP_SETGID CAP_SETPCAP";
 
-/**
- * A view of the host's files with only what the unit needs. It does not contain /run with the sockets of systemd and
- * container runtimes.
- */
+/** Settings for a minimal mount namespace. It hides /run, with the sockets of systemd and container runtimes. */
 const VIEW = [
   "ProtectSystem=strict",
   "ProtectHome=tmpfs",
@@ -79,7 +74,7 @@ export class HostConfinement {
     this.#host = host;
   }
 
-  /** Undefined until a unit was to be confined; then whether all could be, or why not. */
+  /** The result of testing the sandbox, with a `problem` if it is incomplete. Undefined before the first test. */
   get told(): { readonly problem?: string } | undefined {
     if (!this.#known) return undefined;
     if (this.#problem === undefined) return {};
@@ -89,8 +84,8 @@ export class HostConfinement {
   }
 
   /**
-   * The settings for a unit with these needs. Some hosts (some containers) cannot give a unit its own view of the
-   * files. The guest is started all the same, and the missing protection is reported. Each start tries again.
+   * The sandbox settings for a unit. Where units cannot have a mount namespace, as in some containers, the guest starts
+   * without one and the problem is reported. Each start tests again.
    * @throws QuorateError UnfitPath
    */
   async of({ writes, reads = [], nodes = new Map(), root }: Needs): Promise<Confinement> {
@@ -129,7 +124,7 @@ export class HostConfinement {
   }
 }
 
-/** A path as systemd takes it in a list. */
+/** Validates and escapes a path for a systemd list setting. */
 function bound(path: string): string {
   if (/^\/[\w./@+,=: -]*$/.test(path)) return path.replaceAll(/[: ]/g, "\\$&");
   throw new QuorateError(

@@ -3,7 +3,7 @@ import { connectNoFollow, type Host, readEndNoFollow } from "../../host/index.ts
 import type { ConsoleAccess } from "../console-access.ts";
 import { runtimeFolder } from "../names.ts";
 
-/** The size of the whole runtime folder. A sparse file may claim more. */
+/** Reads are capped at the size of the runtime folder, since a sparse log file can appear larger. */
 const LOG_BYTES = 1024 * 1024;
 
 /**

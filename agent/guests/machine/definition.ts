@@ -27,7 +27,7 @@ export function losesPages(accelerator: MachineAccelerator, majorVersion: number
   return accelerator === "TCG" && majorVersion < 9 && memoryBytes % (256 * 1024) === 0;
 }
 
-/** The size of memory with which a machine can migrate. Undefined: that of its definition. */
+/** A slightly larger memory size that avoids QEMU's migration bug (`losesPages`). Undefined if not needed. */
 export function paddedMemory(guest: Machine, accelerator: MachineAccelerator, version: string): number | undefined {
   const bytes = Math.floor(guest.memoryBytes / MIB) * MIB;
   return losesPages(accelerator, Number.parseInt(version, 10), bytes) ? bytes + 8192 : undefined;
@@ -40,7 +40,7 @@ export function pendingChanges(started: Machine, wanted: Machine): string[] {
   return [...names].filter((name) => !isDeepStrictEqual(before.get(name), after.get(name))).sort();
 }
 
-/** Spelling out a default is no change. */
+/** Default values, which compare equal to an omitted field. */
 const DEFAULTS = new Set<unknown>(["BIOS", "Disabled", "Linux", "VirtIO"]);
 
 type Fields = Map<string, unknown>;
@@ -55,7 +55,7 @@ function fieldsOf(guest: Machine, hardware: GuestHardware | undefined): Fields {
   } = guest.spec;
   const { cpuModel = hardware?.cpuModel, machineType = hardware?.machineType } = machine;
   const volumes = diskVolumes(guest).map(({ volume, bus, bootOrder }) => ({ volume, bus, bootOrder }));
-  // No list and an empty one are the same.
+  // An empty list equals an absent one.
   if (machine.networks?.length === 0) delete machine.networks;
   const fields = {
     "resources.cpu": guest.cpus,

@@ -7,15 +7,12 @@ import { pollUntil } from "./answer-within.ts";
 import type { MonitorAccess } from "./monitors.ts";
 import type { QmpEvent } from "./qmp.ts";
 
-/** Holds a file with QEMU's last state for each machine that was ended for a failure. */
+/** A folder with the last QEMU run state of each machine that was killed because it had failed. */
 const FAILED = PATHS.failed;
-/**
- * A fault is shown for this long after the machine was resumed. A write that is repeated fails again within that time,
- * or has worked.
- */
+/** How long a fault stays visible after a resume. A retried write fails again or succeeds within this time. */
 const RETRY_MS = 2_000;
 
-/** The states of QEMU from which a machine does not go on. */
+/** The QEMU run states from which a machine cannot resume without a reset. */
 const FAILURES: ReadonlyMap<string, GuestFault> = new Map([
   ["guest-panicked", { reason: "Panicked", message: "its kernel panicked; kubectl quorate logs shows its console" }],
   [
@@ -28,12 +25,12 @@ const FAILURES: ReadonlyMap<string, GuestFault> = new Map([
   ],
 ]);
 
-/** Why machines stand still: for a failed write, which is repeated, or for good. */
+/** Diagnoses and handles machines that QEMU has paused for a failed write or a fatal error. */
 export class Faults {
   readonly #host: Host;
   readonly #clock: Clock;
   readonly #monitors: MonitorAccess;
-  /** Machines whose last failed write hit a quota. QEMU says that only in the event. */
+  /** Machines whose last failed write hit a quota. QEMU reports that only in the BLOCK_IO_ERROR event. */
   readonly #overQuota = new Set<string>();
   readonly #retried = new Map<string, { readonly at: number; readonly fault: GuestFault }>();
 
@@ -57,10 +54,7 @@ export class Faults {
     return isRetrying ? retried.fault : FAILURES.get(said);
   }
 
-  /**
-   * Lets a machine repeat the write that failed, or resets one that has failed. Leaves any other as it is.
-   * @param said QEMU's run state
-   */
+  /** Resumes a machine after a failed write, or resets it after a fatal error. @param said QEMU's run state */
   async resume(key: GuestKey, said: string): Promise<void> {
     const fault = said === "io-error" ? await this.#writeFault(key) : FAILURES.get(said);
     if (fault === undefined) return;
@@ -70,14 +64,14 @@ export class Faults {
         FAILURES.has(((await qmp.command("query-status")) as { status: string }).status);
       if (FAILURES.has(said)) {
         await qmp.command("system_reset");
-        // QEMU resets after it has answered.
+        // QEMU performs the reset only after it has responded.
         await pollUntil(this.#clock, async () => !(await isStillFailed()), RETRY_MS);
       }
       await qmp.command("cont");
     });
   }
 
-  /** Records the failure of a machine, and ends it. @returns QEMU's run state, unless it was ended */
+  /** If the run state is a fatal error, records it and calls `end`. @returns the run state, or undefined if ended */
   async endIfFailed(key: GuestKey, said: string, end: () => Promise<void>): Promise<string | undefined> {
     if (!FAILURES.has(said)) return said;
     await this.#host.writeFileAtomic(mark(key), said, { mode: 0o600, untilReset: true });
@@ -90,7 +84,7 @@ export class Faults {
     return FAILURES.get(String(await this.#host.readFile(mark(key))));
   }
 
-  /** The names of the machines that have a `last` failure. */
+  /** The names of the machines whose last run on this host ended with a failure. */
   async failed(namespace: string): Promise<string[]> {
     const ids = await this.#host.folders.list(FAILED);
     return ids.filter((id) => id.startsWith(`${namespace}.`)).map((id) => id.slice(namespace.length + 1));

@@ -9,10 +9,10 @@ const DESCRIPTORS = ["/etc/qemu/firmware", "/usr/share/qemu/firmware"];
 /** A build of UEFI on this host. */
 export interface Uefi {
   readonly code: string;
-  /** What the variables of a new machine begin as. */
+  /** The file with a new machine's initial UEFI variables. */
   readonly template: string;
   readonly variablesBytes: number;
-  /** Its template has keys, so it enforces Secure Boot. */
+  /** The template has enrolled keys, so the firmware enforces Secure Boot. */
   readonly secureBoot: boolean;
   readonly needsSmm: boolean;
 }
@@ -36,7 +36,7 @@ export async function findUefi(host: Host): Promise<Uefi[]> {
     for (const name of await host.folders.list(folder)) files.set(name, `${folder}/${name}`);
   const found: Uefi[] = [];
   for (const [, path] of [...files].sort()) {
-    // A descriptor that cannot be used hides only itself.
+    // Skip an unusable descriptor.
     const uefi = await readDescriptor(host, path).catch(() => undefined);
     if (uefi !== undefined) found.push(uefi);
   }

@@ -12,24 +12,18 @@ const ANSWER_WITHIN_MS = 1_000;
  * After this time, a thaw is sent again on a new connection. A guest agent that was restarted has lost the first one.
  */
 const THAW_AGAIN_MS = 15_000;
-/** Holds a file for each machine that was told to freeze, until it has confirmed the thaw. */
+/** A folder with a marker file for each machine, from its freeze request until its confirmed thaw. */
 const FROZEN = PATHS.frozen;
 
 export type AgentLine = Pick<GuestAgent, "command"> & Disposable;
 export type ConnectAgent = (key: GuestKey) => Promise<AgentLine>;
 
-/**
- * File systems that guest agents freeze for snapshots. A mark on the host says whose, so that none stay frozen when
- * Quorate's agent dies.
- */
+/** Freezes file systems through the guest agent. A marker file ensures a thaw even if Quorate's agent dies. */
 export class Freezes {
   readonly #host: Host;
   readonly #clock: Clock;
   readonly #connect: ConnectAgent;
-  /**
-   * Connections from the freeze to the thaw. Without one, a guest agent cannot get rid of a late answer, and reads no
-   * further command.
-   */
+  /** Connections stay open from freeze to thaw. A guest agent that cannot deliver a late response stops reading. */
   readonly #agents = new Map<string, AgentLine>();
   readonly #thaws = new Map<string, Promise<void>>();
 
@@ -40,15 +34,14 @@ export class Freezes {
   }
 
   /**
-   * Freezes the machine's file systems. If that fails or takes too long, the thaw is on its way already.
-   * @param begins called at the moment from which the guest is held up
+   * Freezes the machine's file systems. If the freeze fails or times out, a thaw is sent before this throws.
+   * @param begins called just before the freeze command is sent
    */
   async freeze(key: GuestKey, timeoutMs: number, begins: () => void): Promise<void> {
     await this.thaw(key);
     const agent = await this.#connect(key);
     try {
-      // Only a guest agent that answers is told to freeze. Otherwise the command could wait for it, and work much
-      // later.
+      // Check first that the guest agent responds. Otherwise the freeze could stay queued and run much later.
       if ((await this.#inTime(agent.command("guest-fsfreeze-status"))) !== "thawed")
         throw new QuorateError("Locked", "the guest agent was frozen by another client");
       await this.#host.writeFileAtomic(mark(key), "", { mode: 0o600, untilReset: true });
@@ -62,15 +55,15 @@ export class Freezes {
       if ((await this.#inTime(agent.command("guest-fsfreeze-freeze"), timeoutMs)) === 0)
         throw new QuorateError("QmpRefused", "the guest agent found no file system that it can freeze");
     } catch (error) {
-      // A freeze cannot be called off. But the thaw can wait right behind it.
+      // A freeze cannot be cancelled, so queue a thaw right behind it.
       this.#thawing(key).catch(() => {});
       throw error;
     }
   }
 
   /**
-   * @returns false if there was nothing to thaw.
-   * @throws QuorateError if the guest does not confirm it soon. The thaw then stays on its way.
+   * @returns false if there was nothing to thaw
+   * @throws QuorateError if the guest does not confirm promptly. The thaw then continues in the background
    */
   async thaw(key: GuestKey): Promise<boolean> {
     if ((await this.#host.readFile(mark(key))) === undefined && !this.#thaws.has(guestId(key))) return false;
@@ -78,12 +71,12 @@ export class Freezes {
     return true;
   }
 
-  /** Whether a thaw has the channel to the guest agent. */
+  /** Whether a thaw is in progress, and occupies the guest agent's channel. */
   isThawing(key: GuestKey): boolean {
     return this.#thaws.has(guestId(key));
   }
 
-  /** The machine is thawed, or is started anew. */
+  /** Clears the freeze state of a machine that has thawed or is restarted. */
   async forget(key: GuestKey): Promise<void> {
     this.#agents.delete(guestId(key));
     await this.#host.removeFile(mark(key));

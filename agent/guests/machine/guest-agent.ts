@@ -4,11 +4,11 @@ import { connect, type Socket } from "node:net";
 import { QuorateError } from "../../../lib/errors.ts";
 import { withShortPath } from "../../host/index.ts";
 
-/** In the folder of the machine. */
+/** The guest agent's socket in the machine's runtime folder. */
 export const AGENT_SOCKET = "agent.sock";
-/** For a whole connection. The longest honest answer is the list of interfaces of a container host. */
+/** The read limit per connection. The longest legitimate response is the interface list of a container host. */
 const MOST_BYTES = 256 * 1024;
-/** No JSON contains this byte. It makes the other side drop half a message of an earlier connection. */
+/** A byte that is invalid in JSON. It makes the peer drop a partial message from an earlier connection. */
 const RESET = "\xff";
 
 /**
@@ -19,7 +19,7 @@ export class GuestAgent implements Disposable {
   readonly #socket: Socket;
   /** Answers come in the order of the commands. */
   readonly #waiting: PromiseWithResolvers<unknown>[] = [];
-  /** Until the guest repeats this number, its answers are those to an earlier connection. */
+  /** Until the guest echoes this number, its responses belong to an earlier connection. */
   #greeting: number | undefined = randomInt(2 ** 16, 2 ** 31);
   #unfinished = "";
 
@@ -32,7 +32,7 @@ export class GuestAgent implements Disposable {
     this.#send({ execute: "guest-sync-delimited", arguments: { id: this.#greeting } });
   }
 
-  /** Does not wait for the guest: QEMU takes the connection. */
+  /** Connects without waiting for the guest, since QEMU accepts the connection. */
   static async connect(folder: string): Promise<GuestAgent> {
     return withShortPath(folder, AGENT_SOCKET, async (path) => {
       const agent = new GuestAgent(connect({ path }));
@@ -91,7 +91,7 @@ function parsed(line: string): { return?: unknown; error?: { desc?: unknown } } 
   }
 }
 
-/** The guest's words end up in logs and on terminals. */
+/** Sanitizes the guest's error text, which ends up in logs and on terminals. */
 function refused(why: unknown): QuorateError {
   const words = typeof why === "string" ? why.slice(0, 120).replaceAll(/[^ -~]/g, "?") : "";
   return new QuorateError("QmpRefused", `the guest agent refused: ${JSON.stringify(words)}`);

@@ -26,12 +26,12 @@ export class GuestClocks {
     return !this.#checked.has(guestId(key));
   }
 
-  /** The machine has resumed or ended. */
+  /** Makes the machine's clock due for a check. Call it when the machine has resumed or exited. */
   forget(key: GuestKey): void {
     this.#checked.delete(guestId(key));
   }
 
-  /** Advances a clock that is due and lags behind the host's. Never throws. */
+  /** If a check is due, advances a guest clock that lags behind the host's. Never throws. */
   async catchUp(key: GuestKey, agent: AgentLine): Promise<void> {
     if (!this.isDue(key)) return;
     const clock = this.#clock;

@@ -7,36 +7,33 @@ import { guestId, invalid } from "../names.ts";
 
 const TIMEOUT_MS = 15_000;
 /**
- * Number of the guest's user and group is this and its vmid. From here to 2^31 are numbers that neither systemd
- * (accounts, dynamic users, containers) nor the id ranges of directory services (SSSD, FreeIPA: up to 2 000 200 000)
- * give to anybody. vmids above 137 483 647 come to lie beyond 2^31, where nobody gives numbers at all.
+ * A guest's uid and gid are this number plus its vmid. Neither systemd nor directory services (SSSD, FreeIPA: up to 2
+ * 000 200 000) assign ids from here to 2^31. vmids above 137 483 647 map beyond 2^31, which is unused too.
  */
 const FIRST = 2_010_000_000;
 const LAST_VMID = 999_999_999;
 const TOLD = 5;
 
-/** What a guest's process opens by itself, or finds itself in. */
+/** The working folder, files and devices that a guest's process must be able to open. */
 export interface Opens {
   readonly folder: string;
   readonly disks: readonly string[];
-  /** Files of the host that it reads. */
+  /** Host files that the process only reads. */
   readonly reads: readonly string[];
   readonly devices: readonly string[];
-  /**
-   * Makes a node of a device that the user cannot open, for this guest alone. Absent where the guest could not see it.
-   */
+  /** Creates a private node for a device that the user cannot open. Absent if the unit has no mount namespace. */
   readonly ownNode?: ((device: string) => Promise<string>) | undefined;
 }
 
 /** The user of a guest's process. */
 export interface GuestUser {
-  /** Absent: as root. */
+  /** The uid. Absent if the process runs as root. */
   readonly user?: number;
-  /** Words before its command. */
+  /** The command prefix that switches to the user. */
   readonly prefix: readonly string[];
   /** The nodes that `ownNode` made, by device. */
   readonly nodes?: ReadonlyMap<string, string>;
-  /** Why it must run as root. */
+  /** Why the process must run as root. */
   readonly problem?: string;
 }
 
@@ -65,7 +62,7 @@ export function asUser(user: number, groups: readonly number[] = []): string[] {
 /** Knows which guests of this host run as their own user, and which as root. */
 export class GuestUsers {
   readonly #host: Host;
-  /** Why each of them is root. */
+  /** The guests that run as root, each with the reason. */
   readonly #roots = new Map<string, string>();
   readonly #seen = new Map<string, number>();
 
@@ -109,7 +106,7 @@ export class GuestUsers {
     }
   }
 
-  /** A guest's process was started as `of` said. */
+  /** Records the user with which a guest's process was started. */
   started(key: GuestKey, { problem }: GuestUser): void {
     const id = guestId(key);
     this.#seen.delete(id);
@@ -130,16 +127,13 @@ export class GuestUsers {
       this.#roots.set(id, "an earlier agent started it so; it is tried again at its next start");
   }
 
-  /** Forgets all other guests: they do not run here any more. */
+  /** Forgets all guests except these, which still run here. */
   keep(guests: readonly GuestKey[]): void {
     const here = new Set(guests.map(guestId));
     for (const known of [this.#roots, this.#seen]) for (const id of known.keys()) if (!here.has(id)) known.delete(id);
   }
 
-  /**
-   * Makes the disks accessible to this user only, and lets it pass their folders. Files of an earlier run in the
-   * guest's own folder get the user, too.
-   */
+  /** Gives the user the guest's folder with its contents, exclusive access to the disks, and a path to them. */
   async #give(user: number, { folder, disks: files }: Opens): Promise<void> {
     await this.#run("chown", "-R", "-h", "-P", "--", `${user}:${user}`, folder);
     if (files.length > 0) await this.#giveFiles(user, files);
@@ -155,8 +149,8 @@ export class GuestUsers {
   }
 
   /**
-   * Files that belong to an account keep their owner. That account may be the only one that can open them from another
-   * host (nobody, on a share with root_squash).
+   * Throws if a file belongs to a real account. It may be the only one that can open the file from another host, such
+   * as `nobody` on a share with root_squash.
    */
   async #requireNobodys(files: readonly string[]): Promise<void> {
     const owners = (await this.#run("stat", "-c", "%u", "--", ...files)).trim().split("\n").map(Number);
@@ -171,7 +165,7 @@ export class GuestUsers {
     return [...new Set(groups)].filter((group) => group > 0);
   }
 
-  /** The paths that the user cannot open. Usually there are none, which one process finds out. */
+  /** The paths that the user cannot open. Tests them all in one process first, since usually all can be opened. */
   async #closedOf(prefix: readonly string[], how: "read" | "write", paths: readonly string[]): Promise<string[]> {
     if (paths.length > 1 && (await this.#canOpen(prefix, how, paths))) return [];
     const areOpen = await sideBySide(paths, (path) => this.#canOpen(prefix, how, [path]));
@@ -179,8 +173,8 @@ export class GuestUsers {
   }
 
   /**
-   * Really opens them, and changes nothing. Some implementations of `test -w` only compare mode bits, and some of `dd`
-   * seek in a device.
+   * Tests access by opening the paths, without changing them. Some implementations of `test -w` only compare mode bits,
+   * and some of `dd` seek in a device.
    */
   async #canOpen(prefix: readonly string[], how: "read" | "write", paths: readonly string[]): Promise<boolean> {
     const script = `for f; do test -e "$f" && (true ${how === "read" ? "<" : "<>"}"$f") || exit 1; done`;

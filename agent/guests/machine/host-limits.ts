@@ -15,7 +15,7 @@ type Limited = GuestDefinition<{ readonly networks?: readonly Pick<GuestNetwork,
  */
 export class HostLimits {
   readonly #host: Host;
-  /** By guest, then by what is limited. Starts no program while nothing changes. */
+  /** The applied values by guest and setting, so that no program runs while nothing changes. */
   readonly #applied = new Map<string, Map<string, string>>();
 
   constructor(host: Host) {
@@ -26,7 +26,7 @@ export class HostLimits {
     this.#applied.delete(guestId(key));
   }
 
-  /** @param taps those that it runs with. @returns the first failure */
+  /** @param taps the running guest's network devices. @returns the first failure */
   async apply(guest: Limited, taps: readonly Tap[]): Promise<GuestFault | undefined> {
     const host = this.#host;
     const applied = this.#applied.get(guestId(guest)) ?? new Map<string, string>();

@@ -1,4 +1,7 @@
-/** What all virtual machines share, whether Quorate or libvirt starts their QEMU. */
+/**
+ * What all virtual machines share, whether Quorate or libvirt starts their QEMU: lifecycle, QMP, quiescing and
+ * migration. A marker file precedes each pause or freeze for a snapshot, so that a restarted agent can undo it.
+ */
 export { usable } from "./addresses.ts";
 export { pollUntil } from "./answer-within.ts";
 export { diskNode, fileNode } from "./block-nodes.ts";

@@ -36,16 +36,16 @@ import type { SyncMachines } from "./sync/sync-machines.ts";
 import { Tpms } from "./tpm.ts";
 
 export interface MachineOptions extends SupportOptions {
-  /** Default: one of its own. */
+  /** By default, the driver creates its own `MachineSupport`. */
   readonly support?: MachineSupport;
   /**
-   * Called when a machine stops, resumes or ends. With it, the driver holds one connection to each machine: only the
-   * node's agent may give it.
+   * Called when a machine shuts down or fails. If set, the driver keeps a QMP connection to each machine, so only the
+   * node's agent may set it.
    */
   readonly onEvent?: () => void;
 }
 
-/** What has become of the changes that need no restart. */
+/** The outcome of applying the changes that need no restart. */
 export type Changes = Pick<GuestDetails, "obstacle" | "hardware" | "volumes">;
 
 const QUIT_WITHIN_MS = 5_000;
@@ -58,7 +58,7 @@ export abstract class MachineLifecycle<Spec extends MachineSpec, Monitors extend
   readonly quiesce: SnapshotHolds;
   console: ConsoleAccess;
   readonly live: LiveMachines;
-  /** Absent: the driver cannot replicate synchronously. */
+  /** Absent if the driver does not support synchronous replication. */
   readonly sync?: SyncMachines;
   protected readonly host: Host;
   protected readonly clock: Clock;
@@ -119,23 +119,23 @@ export abstract class MachineLifecycle<Spec extends MachineSpec, Monitors extend
   /** The file without which the machine cannot start. */
   protected abstract permitOf(key: GuestKey): string;
   protected abstract pidOf(guest: GuestProcess): Promise<number | undefined>;
-  /** It has no process, and can get none. @param pid one that it had */
+  /** Whether the machine has no process, and none is being started. @param pid a pid that it had */
   protected abstract isGone(guest: GuestProcess, pid?: number): Promise<boolean>;
   /** Presses the power button, or has QEMU exit. */
   protected abstract request(key: GuestKey, command: "system_powerdown" | "quit"): Promise<unknown>;
   protected abstract kill(guest: GuestProcess): Promise<void>;
-  /** The machines that may have left something on the host. */
+  /** The machines that may have state to clean up on this host. */
   protected abstract recorded(): Promise<GuestProcess[]>;
   protected abstract cleanUp(guest: GuestProcess): Promise<void>;
-  /** Repairs what only this driver knows of. Undefined: Quorate has not started the machine. */
+  /** Inspects a running machine and makes driver-specific repairs. Undefined if Quorate did not start it. */
   protected abstract inspect(guest: GuestDefinition<Spec>): Promise<Inspection | undefined>;
   /** @throws QuorateError LiveUnavailable */
   protected abstract describe(qmp: MigrationMonitor, key: GuestKey): Promise<RunningMachine>;
 
-  /** Applies what needs no restart, apart from the sizes of disks. */
+  /** Applies the changes that need no restart, except disk resizes. */
   protected change?(guest: GuestDefinition<Spec>, options: ReconcileOptions): Promise<Changes>;
 
-  /** Does work that no start, snapshot or migration may meet. Does nothing during a snapshot or a migration. */
+  /** Runs work that must not overlap a start, snapshot or migration. Skips it during a snapshot or migration. */
   protected whenUndisturbed(key: GuestKey, work: () => Promise<void>): Promise<void> {
     const unlessSending = async () => (this.live.isSending(key) ? undefined : work());
     return this.#mutex.run(guestId(key), () => this.quiesce.whenFree(key, unlessSending));
@@ -151,7 +151,7 @@ export abstract class MachineLifecycle<Spec extends MachineSpec, Monitors extend
 
   async start(guest: GuestDefinition<Spec>, options: LaunchOptions): Promise<void> {
     await this.#mutex.run(guestId(guest), async () => {
-      // An agent that died during a start may have left the permit, and a machine that ended by itself the rest.
+      // Clean up first: an interrupted start may have left the permit file, and an exited machine other state.
       await this.host.removeFile(this.permitOf(guest));
       if (await this.isStarted(guest, options)) return;
       await this.#cleanUp(guest);
@@ -166,7 +166,7 @@ export abstract class MachineLifecycle<Spec extends MachineSpec, Monitors extend
     });
   }
 
-  /** It takes no mutex: nothing may keep a guest from being stopped. */
+  /** Shuts the machine down, and kills it after the timeout. Takes no mutex: nothing may block a stop. */
   async stop(guest: GuestProcess, { timeoutSeconds, signal }: StopOptions): Promise<void> {
     const { clock } = this;
     const pid = await this.pidOf(guest);
@@ -194,7 +194,7 @@ export abstract class MachineLifecycle<Spec extends MachineSpec, Monitors extend
     await this.#cleanUp(guest);
   }
 
-  /** Also ends or resets a machine that has failed, and resumes one that a failed write has paused. */
+  /** See `GuestDriver.reconcile`. Also kills or resets a failed machine, and resumes one paused by a failed write. */
   async reconcile(guest: GuestDefinition<Spec>, options: ReconcileOptions): Promise<GuestDetails> {
     const { grow, resetsFailed } = options;
     const runState = await this.#mutex.run(guestId(guest), async () => {
@@ -214,10 +214,7 @@ export abstract class MachineLifecycle<Spec extends MachineSpec, Monitors extend
     return { ...(await this.#reconciler.reconcile(guest, inspection, grow)), ...changes };
   }
 
-  /**
-   * Cuts console logs that have grown, and cleans up after machines that ended by themselves. A failure does not hold
-   * up the others.
-   */
+  /** Rotates large console logs, and cleans up after exited machines. One failure does not block the others. */
   async upkeep(): Promise<void> {
     const tend = async (guest: GuestProcess) => {
       if (this.#mutex.isTaken(guestId(guest))) return;

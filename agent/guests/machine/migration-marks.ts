@@ -1,6 +1,6 @@
 /**
- * Which machines are at one end of a live migration. Only the migration lets such a machine go on: QEMU itself would
- * run it on both hosts.
+ * Marker files for machines that are the source or target of a live migration. Only the migration may resume them,
+ * because QEMU would not prevent both from running.
  */
 import type { Host } from "../../host/index.ts";
 import { PATHS } from "../../runtime/index.ts";
@@ -13,7 +13,7 @@ export async function migrationEnd(host: Host, key: GuestKey): Promise<Migration
   return (await host.readFile(`${PATHS.migrating}/${guestId(key)}`))?.toString() as MigrationEnd | undefined;
 }
 
-/** @param end absent: the mark is removed */
+/** Marks a machine as a migration's source or target. Without `end`, removes the marker. */
 export async function markMigration(host: Host, key: GuestKey, end?: MigrationEnd): Promise<void> {
   const file = `${PATHS.migrating}/${guestId(key)}`;
   await (end === undefined

@@ -4,7 +4,7 @@
  */
 const MITIGATIONS = ["spec-ctrl", "ssbd", "md-clear", "ibpb", "amd-ssbd", "virt-ssbd"];
 
-/** The mitigations that each list has. The result is safe as an argument, whatever the lists hold. */
+/** The known mitigation flags that all lists contain. The result is safe on a command line, whatever the input. */
 export function mitigationsIn(...lists: readonly (readonly string[] | undefined)[]): string[] {
   return MITIGATIONS.filter((flag) => lists.every((list) => list?.includes(flag)));
 }

@@ -5,7 +5,7 @@ import { guestId } from "../names.ts";
 import type { AgentLine } from "./freezes.ts";
 import type { Commands, QmpEvent } from "./qmp.ts";
 
-/** A way to a machine's QEMU. */
+/** A QMP connection to a machine's QEMU. */
 export interface Line {
   readonly qmp: Commands & Disposable;
   /**
@@ -33,13 +33,13 @@ export abstract class MonitorAccess<Qmp extends Line["qmp"] = Line["qmp"]> {
   }
 
   protected abstract connected<T>(key: GuestKey, work: (qmp: Qmp) => Promise<T>): Promise<T>;
-  /** A connection of its own, for a migration. */
+  /** Opens a dedicated QMP connection, as for a migration. */
   abstract open(key: GuestKey, onEvent: (event: QmpEvent) => void): Promise<Line>;
   abstract agent(key: GuestKey): Promise<AgentLine>;
-  /** Whether the way to QEMU works, so that a missing answer is QEMU's own fault. */
+  /** Whether the transport to QEMU works, so that a missing response is QEMU's own fault. */
   abstract isReachable(key: GuestKey): Promise<boolean>;
 
-  /** One operation on a machine at a time. */
+  /** Runs `work` with the machine's QMP connection, one operation at a time. */
   with<T>(key: GuestKey, work: (qmp: Qmp) => Promise<T>): Promise<T> {
     return this.#mutex.run(guestId(key), () => this.connected(key, work));
   }

@@ -17,17 +17,12 @@ export interface PausesOptions {
 const TIMEOUT_MS = 15_000;
 const RESUME_ATTEMPTS = 3;
 const RESUME_PAUSE_MS = 500;
-/**
- * Holds a file for each machine that is paused for a snapshot. It is outside of the folder that a machine itself can
- * fill.
- */
+/** A folder with a marker for each machine paused for a snapshot. A guest could fill its own runtime folder. */
 const PAUSED = PATHS.paused;
-/** In such a file: only its writes are held. */
+/** The content of a pause marker if only the machine's disk writes are blocked. */
 const WRITES = "writes";
 
-/**
- * Machines that are paused for snapshots. A mark on the host says which, so that none stays paused when an agent dies.
- */
+/** Pauses machines for snapshots. A marker file ensures that they are resumed even if the agent dies. */
 export class Pauses {
   readonly #options: PausesOptions;
 
@@ -35,25 +30,21 @@ export class Pauses {
     this.#options = options;
   }
 
-  /**
-   * Resumes the machine if a snapshot left it paused: the agent died, or the machine did not get the command to go on.
-   * Returns whether it was resumed.
-   */
+  /** Resumes a machine that a snapshot left paused, after an agent crash or a lost command. Returns whether it did. */
   async resumeForgotten(key: GuestKey): Promise<boolean> {
     if ((await this.#markOf(key)) === undefined) return false;
     await this.#options.withQmp(key, (qmp) => this.#continue(key, qmp));
     return true;
   }
 
-  /** The machine is started anew. Pauses of its earlier process no longer count. */
+  /** Removes the pause marker, after a resume or before a new start. */
   async forget(key: GuestKey): Promise<void> {
     await this.#options.host.removeFile(mark(key));
   }
 
   /**
-   * The state of a machine that needs no hold: it does not run, or a person or a fault paused it. Undefined for any
-   * other.
-   * @throws QuorateError Locked if that is not known
+   * The state of a machine that needs no pause: stopped, or paused by a person or a fault. Otherwise undefined.
+   * @throws QuorateError Locked if the state is unknown or changing
    */
   async atRest(guest: GuestProcess): Promise<"Stopped" | "Paused" | undefined> {
     // The mark is read before the state: if the mark is gone, the machine has already been resumed.
@@ -66,9 +57,7 @@ export class Pauses {
     return undefined;
   }
 
-  /**
-   * Afterwards all writes of the guest are on its disks, and it makes no new ones. Call `resume` even if this fails.
-   */
+  /** Pauses the machine, with all its writes on disk. Call `resume` even if this fails. */
   async pause(key: GuestKey): Promise<void> {
     const { host, withQmp } = this.#options;
     await withQmp(key, async (qmp) => {
@@ -80,8 +69,8 @@ export class Pauses {
   }
 
   /**
-   * The machine runs on, but its writes wait. Call `resume` even if this fails.
-   * @returns what says whether none has completed since
+   * Blocks disk writes while the machine keeps running. Call `resume` even if this fails.
+   * @returns a check that no write has completed since
    */
   async holdWrites(key: GuestKey): Promise<() => Promise<boolean>> {
     const { host, clock, withQmp } = this.#options;
@@ -91,7 +80,7 @@ export class Pauses {
     return async () => (await completedWrites(qmp)) === before;
   }
 
-  /** Repeated at once when the busy host was too slow, because the guest stands still. */
+  /** Resumes the machine. Retries promptly, as a busy host may time out and the guest is paused meanwhile. */
   async resume(key: GuestKey): Promise<void> {
     const { clock, withQmp } = this.#options;
     for (let attempt = 1; ; attempt++) {

@@ -11,7 +11,7 @@ export interface QmpEvent {
   readonly data: unknown;
 }
 
-/** Commands for one QEMU, by whatever way they reach it. */
+/** Sends QMP commands to one QEMU, directly or through libvirt. */
 export type Commands = Pick<QmpClient, "command">;
 
 interface Waiting {
@@ -21,8 +21,8 @@ interface Waiting {
 }
 
 /**
- * QEMU's machine protocol on one connection. QEMU serves one client at a time on a socket. Errors: `NoAnswer`
- * (transient: it cannot be told what the machine does) and `QmpRefused` (QEMU's own error).
+ * One connection of the QEMU Machine Protocol. QEMU serves one client at a time on a socket. Errors: `NoAnswer`
+ * (transient: the machine's state is unknown) and `QmpRefused` (QEMU's own error).
  */
 export class QmpClient implements Disposable {
   readonly #socket: Socket;
@@ -78,10 +78,7 @@ export class QmpClient implements Disposable {
     });
   }
 
-  /**
-   * Gives QEMU an open disk, which its confinement would not let it open.
-   * @param use gets a path by which QEMU can open it meanwhile
-   */
+  /** Passes QEMU a disk that its sandbox would not let it open. `use` gets an fdset path, valid during the call. */
   async withDisk(host: Host, disk: Disk, use: (path: string) => Promise<unknown>): Promise<void> {
     await sendDisk(host, this.#socket, disk);
     const { "fdset-id": id } = (await this.command("add-fd")) as { "fdset-id": number };

@@ -19,13 +19,13 @@ const AGENT_AGAIN_MS = 10_000;
 
 /** What a driver knows of a running machine. */
 export interface Inspection {
-  /** The definition that it was started with. */
+  /** The definition with which the machine was started. */
   readonly started: Machine;
   readonly pendingChanges: readonly string[];
   readonly cards: readonly { readonly macAddress: string }[];
   readonly fault?: GuestFault | undefined;
   blockNodes(): Promise<BlockNodes>;
-  /** False while nobody in the guest reads the agent's channel [true]. */
+  /** False while no process in the guest has the guest agent's channel open. Default: true. */
   isAgentListening?(): Promise<boolean>;
 }
 
@@ -41,7 +41,7 @@ interface ReconcileParts {
 /** Keeps running machines in line with their definitions. See `GuestDriver.reconcile`. */
 export class Reconciler {
   readonly #parts: ReconcileParts;
-  /** The last answer of each guest agent. Without addresses: it did not answer. */
+  /** The last poll of each guest agent. `addresses` is absent if it did not respond. */
   readonly #answers = new Map<string, { readonly at: number; readonly addresses?: string[] }>();
   /** The sizes that all disks of each machine are known to have reached. */
   readonly #reached = new Map<string, string>();
@@ -50,7 +50,7 @@ export class Reconciler {
     this.#parts = parts;
   }
 
-  /** The machine has ended. */
+  /** Drops the cached state of a machine that has exited. */
   forget(key: GuestKey): void {
     this.#answers.delete(guestId(key));
     this.#reached.delete(guestId(key));
@@ -61,7 +61,7 @@ export class Reconciler {
     const { host, tpms } = this.#parts;
     const { spec } = found.started;
     const tpm = spec.tpm === "Enabled" ? await tpms.fault(guest) : undefined;
-    // The target of a migration has made its disks with their present sizes.
+    // No resize during a migration: the target has created its disks with the current sizes.
     const sizes = (await migrationEnd(host, guest)) === undefined ? await this.#growDisks(guest, found, grow) : {};
     const reported = spec.agent === "Enabled" ? await this.#askAgent(guest, found) : undefined;
     const fixed = (spec.networks ?? []).flatMap(({ address }) => address?.split("/")[0] ?? []);
@@ -74,7 +74,7 @@ export class Reconciler {
     };
   }
 
-  /** The storage first, then QEMU, which tells the guest. */
+  /** Grows each enlarged volume on its storage, and then in QEMU, which notifies the guest. */
   async #growDisks(
     guest: Machine,
     { started, blockNodes }: Inspection,
@@ -88,7 +88,7 @@ export class Reconciler {
     for (const volume of diskVolumes(guest)) {
       const { node, size } = nodes.get(`volume/${volume.volume}`) ?? {};
       const before = started.volumes.find((each) => each.volume === volume.volume);
-      // An older release named the node otherwise.
+      // A machine started by an earlier release has other node names, so its resize waits for a restart.
       if (size === undefined) isPending ||= volume.sizeBytes > (before?.sizeBytes ?? Infinity);
       else if (volume.sizeBytes > size)
         try {
@@ -103,7 +103,7 @@ export class Reconciler {
     return { isPending };
   }
 
-  /** Undefined if the guest agent does not answer. While a snapshot uses the channel, its last answer stands. */
+  /** The IP addresses from the guest agent, or undefined if it does not respond. Cached during a snapshot. */
   async #askAgent(guest: Machine, { cards, isAgentListening }: Inspection): Promise<string[] | undefined> {
     const { clock, guestClocks, holds, monitors } = this.#parts;
     const interfaces = async () => {

@@ -9,9 +9,9 @@ import { migrationEnd } from "./migration-marks.ts";
 import type { MonitorAccess } from "./monitors.ts";
 import { waitsForHost } from "./process-waits.ts";
 
-/** Much shorter than the time after which the states of guests are too old. */
+/** The timeout of one machine's state query. It must be well below `FRESH_MS` in guest-watch.ts. */
 const ANSWER_WITHIN_MS = 2_000;
-/** A QEMU that starts or exits fails queries for a moment. */
+/** The grace period before QEMU counts as unresponsive: queries fail briefly while it starts or exits. */
 const UNRESPONSIVE_AFTER_MS = 5_000;
 
 const STATES: Readonly<Record<string, GuestState>> = {
@@ -38,14 +38,14 @@ interface RunStatesParts {
 export class RunStates {
   readonly #parts: RunStatesParts;
   readonly #pending = new Map<string, Promise<GuestStatus>>();
-  /** Since when each QEMU has failed all queries. An answer counts however late it comes. */
+  /** The time since which each QEMU has failed all queries. Even a late response clears the entry. */
   readonly #silentSince = new Map<string, number>();
 
   constructor(parts: RunStatesParts) {
     this.#parts = parts;
   }
 
-  /** QEMU's own name for the state. */
+  /** Returns QEMU's run state, from `query-status`. */
   async query(key: GuestKey): Promise<string> {
     const { clock, monitors } = this.#parts;
     const askedAt = clock.elapsedMs();
@@ -63,7 +63,7 @@ export class RunStates {
 
   async status(key: GuestKey): Promise<GuestStatus> {
     const runState = await this.query(key);
-    // With all of its state, it still is not the guest until it has been handed over.
+    // A migration's target counts as starting until the handover, even once it has received everything.
     if (runState !== "running" && (await migrationEnd(this.#parts.host, key)) === "Target")
       return { state: "Starting" };
     const held = runState === "io-error" || runState === "paused" ? await this.#parts.whyHeld(key) : undefined;
@@ -81,10 +81,7 @@ export class RunStates {
     return { state, ...(fault && { fault }) };
   }
 
-  /**
-   * Bounds the wait for `ask`, so that one machine does not delay the query for all. It is not asked again until it has
-   * answered. Never throws.
-   */
+  /** Runs `ask` with a timeout, so that one machine cannot delay the others. Reuses a pending query. Never throws. */
   async bounded(
     key: GuestKey,
     ask: () => Promise<GuestStatus>,

@@ -8,7 +8,7 @@ const TIMEOUT_MS = 15_000;
 const OF_ONE_RUN = ["qemu.log", "tpm.log", "tpm.sock"];
 /** The size limit of a guest's folder in /run. It holds the console log, QEMU's messages and the sockets. */
 const TMPFS_OPTIONS = "size=1m,nr_inodes=64,mode=0700,nosuid,nodev,noexec";
-/** A larger console log is cut. This is well below the size limit, so that the guest can go on printing. */
+/** A larger console log is rotated. This is well below the folder's size, so that further output still fits. */
 const CONSOLE_LIMIT = 256 * 1024;
 
 /**
@@ -40,19 +40,16 @@ export async function logTail(host: Host, key: GuestKey, log: string): Promise<s
     .replaceAll(/[^ -~]/g, "?");
 }
 
-/**
- * Cuts a console log that has grown. Its end moves to `console.log.1`, and a new log begins. Otherwise the folder would
- * fill up, and further output of the guest would be lost.
- */
+/** Moves the tail of a large console log to `console.log.1`. A full folder would lose further output. */
 export async function cutConsoleLog(host: Host, key: GuestKey): Promise<void> {
   const log = `${runtimeFolder(key)}/console.log`;
-  // virtlogd rotates the log of a domain by the bytes that it has written, whatever was cut.
+  // virtlogd also rotates a domain's log, by its own count of bytes written, which ignores truncation.
   await host.removeFile(`${log}.0`);
   const { stdout } = await host.run("stat", ["-c", "%s %u", "--", log], { timeoutMs: TIMEOUT_MS, exitCodes: [0, 1] });
   const [size, user] = stdout.split(" ").map(Number);
   if (size === undefined || user === undefined || !(size > CONSOLE_LIMIT)) return;
   const before = (await host.readFile(log))?.subarray(-CONSOLE_LIMIT);
-  // In this order, because the folder may be full. QEMU appends, so it goes on at the new end of the file.
+  // Free space first, because the folder may be full. QEMU appends, so it continues at the new end.
   await host.removeFile(`${log}.1`);
   // Done as the owner of the folder: a hostile guest process may have placed a link to a file of the host there.
   const [command = "", ...args] = [...(user === 0 ? [] : asUser(user)), "truncate", "-s", "0", "--", log];

@@ -9,18 +9,18 @@ import type { GuestDefinition, GuestKey, GuestProcess, GuestShape, StartOptions,
 import { unitOf } from "../names.ts";
 
 export interface MachineSpec extends Partial<GuestMachine> {
-  /** What it had so far. Absent before its first start. */
+  /** The machine's recorded virtual hardware. Absent before its first start. */
   readonly hardware?: GuestHardware;
 }
 
-/** The further fields are only in the record of a running machine. */
+/** A machine's definition. The additional fields are set only in the record of a running machine. */
 export interface Machine extends GuestDefinition<MachineSpec> {
   /**
-   * Its devices follow its spec while it runs. A machine of an earlier release may have changes that were meant for its
-   * next start.
+   * Device changes apply while the machine runs. Absent if an earlier release started it, whose pending changes were
+   * meant for the next start.
    */
   readonly followsSpec?: true;
-  /** The number in the name of each card's tap. Default: the card's place in the list. */
+  /** The index in the name of each card's tap device; by default the card's position in `networks`. */
   readonly tapNumbers?: readonly number[] | undefined;
 }
 
@@ -41,10 +41,7 @@ export function diskVolumes({ volumes, spec }: Machine): VolumeDefinition[] {
   return volumes.filter(({ volume }) => !state.includes(volume));
 }
 
-/**
- * The volumes from which a machine boots, in the order in which they are tried: those with a `bootOrder`, or the first
- * one if none has one.
- */
+/** The volumes with a `bootOrder`, in that order; or the first volume if none has one. */
 export function bootVolumes(guest: Machine): VolumeDefinition[] {
   const volumes = diskVolumes(guest);
   const ordered = volumes.filter(({ bootOrder }) => bootOrder !== undefined);
@@ -55,18 +52,16 @@ export function bootVolumes(guest: Machine): VolumeDefinition[] {
 export interface Replica {
   readonly accelerator: MachineAccelerator;
   readonly memoryBytes: number;
-  /** What its cards tell the guest, by network. */
+  /** The MTU that each card advertises to the guest, by network name. */
   readonly mtus: Readonly<Record<string, number>>;
 }
 
 export interface LaunchOptions extends StartOptions {
-  /** With it, the machine does not boot, but waits for a migration. */
+  /** If set, the machine waits for an incoming migration instead of booting. */
   readonly replica?: Replica;
 }
 
-/**
- * The name of the block node of a volume, a CD or the seed. QEMU allows 31 characters, so it is made of the address.
- */
+/** The block node name of a volume, CD or seed disk. It uses bus and slot, as QEMU allows only 31 characters. */
 export function nodeName({ bus, slot }: GuestDevice): string {
   return `disk-${bus.toLowerCase()}-${slot}`;
 }

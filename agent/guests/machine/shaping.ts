@@ -6,10 +6,10 @@ import type { Host } from "../../host/index.ts";
 
 const TIMEOUT_MS = 15_000;
 const NET = "/sys/class/net";
-/** Above the largest packet of segmentation offload. */
+/** The minimum burst must exceed the largest packet of segmentation offload. */
 const LEAST_BURST_BYTES = 128 * 1024;
 
-/** @param bytesPerSecond in each direction. Absent: the limit is removed */
+/** Limits a device's bandwidth in each direction. Without `bytesPerSecond`, removes the limit. */
 export async function shape(host: Host, device: string, bytesPerSecond: number | undefined): Promise<void> {
   const run = (command: string, ...args: string[]) => host.run(command, args, { timeoutMs: TIMEOUT_MS });
   const remove = (qdisc: string) =>
@@ -53,7 +53,7 @@ export async function removeShaper(host: Host, device: string): Promise<void> {
     await host.run("ip", ["link", "delete", "dev", shaperOf(device)], { timeoutMs: TIMEOUT_MS, exitCodes: [0, 1] });
 }
 
-/** A veth goes with its container, and leaves its second device behind. */
+/** Removes the ifb devices that are left over when a container's veth disappears. */
 export async function removeIdleShapers(host: Host): Promise<void> {
   const names = await host.folders.list(NET);
   for (const name of names.filter((each) => /^q\d+i\d+$/.test(each))) {

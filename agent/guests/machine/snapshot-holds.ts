@@ -9,20 +9,20 @@ import { Pauses, type PausesOptions } from "./pauses.ts";
 import type { Machine, MachineSpec } from "./shape.ts";
 
 const LIMIT_MS = 1_000;
-/** Well below the 30 s after which guests reset a disk. */
+/** How long writes may be blocked. Well below the 30 s after which guests reset a disk. */
 const WRITES_LIMIT_MS = 10_000;
 
 interface Hold {
   sinceMs?: number;
-  /** It needed no hold. */
+  /** Set if the machine was already stopped or paused. */
   atRest?: "Stopped" | "Paused" | undefined;
   frozen: boolean;
   paused: boolean;
-  /** For the log of the run. */
+  /** Remarks for the log of the operation that takes the snapshots. */
   readonly notes: string[];
 }
 
-/** Holds machines still for snapshots: one hold of a machine at a time, and each for a limited time. */
+/** Freezes or pauses machines for snapshots. A machine has one such "hold" at a time, with a time limit. */
 export class SnapshotHolds implements Quiescer<MachineSpec> {
   readonly #clock: Clock;
   readonly #isMigrating: (key: GuestKey) => Promise<boolean>;
@@ -30,8 +30,8 @@ export class SnapshotHolds implements Quiescer<MachineSpec> {
   readonly #freezes: Freezes;
   readonly #turns = new KeyedMutex();
   /**
-   * The limit of a machine's next hold of level `Pause`. It follows the time that its snapshots take, so that a slow
-   * pool gets copies too.
+   * Each machine's time limit for its next `Pause`, in ms. It adapts to the duration of snapshots, so that replication
+   * also succeeds on a slow pool.
    */
   readonly #limits = new Map<string, number>();
 
@@ -63,7 +63,7 @@ export class SnapshotHolds implements Quiescer<MachineSpec> {
     }
     const { sinceMs } = hold;
     if (sinceMs === undefined) {
-      // The turn stays taken, so that a machine that a failed write has paused is not resumed between the snapshots.
+      // Keep the mutex of a machine that a failed write has paused, so that it is not resumed between snapshots.
       if (hold.atRest === "Stopped") endTurn();
       return async (): Promise<Held> => {
         const after = await this.#pauses
@@ -80,10 +80,10 @@ export class SnapshotHolds implements Quiescer<MachineSpec> {
     }
     const limitMs = level === "Pause" ? (this.#limits.get(guestId(guest)) ?? LIMIT_MS) : LIMIT_MS;
     const heldMs = () => this.#clock.elapsedMs() - sinceMs;
-    // The time that a guest may take beyond the default to freeze is not taken from the snapshots.
+    // Time spent under an extended freeze timeout does not count against the snapshots.
     const grantedMs = Math.min(heldMs(), freezeTimeoutMs(guest) - LIMIT_MS);
     const done = new AbortController();
-    // A slow guest must leave the snapshots some time.
+    // The snapshots get at least half the limit, however slowly the guest froze.
     const ended = this.#clock
       .sleep(Math.max(limitMs + grantedMs - heldMs(), limitMs / 2), done.signal)
       .catch(() => {})
@@ -93,7 +93,7 @@ export class SnapshotHolds implements Quiescer<MachineSpec> {
         await release();
         return { early, afterMs };
       });
-    // A failure is told when the caller lets go.
+    // A failed resume is thrown when the caller releases the hold.
     ended.catch(() => {});
     return async (): Promise<Held> => {
       done.abort();
@@ -109,7 +109,7 @@ export class SnapshotHolds implements Quiescer<MachineSpec> {
     };
   }
 
-  /** As a hold of level `Pause`, but the machine runs on and answers on its network. Only its writes wait. */
+  /** Blocks only the machine's disk writes for snapshots. It keeps running, and responds on the network. */
   async holdWrites(guest: GuestKey): Promise<ReleaseHold> {
     const endTurn = await this.#turns.take(guestId(guest));
     const sinceMs = this.#clock.elapsedMs();
@@ -127,7 +127,7 @@ export class SnapshotHolds implements Quiescer<MachineSpec> {
       .catch(() => {})
       .then(() => this.#pauses.resume(guest))
       .finally(endTurn);
-    // A failure is told when the caller lets go.
+    // A failed resume is thrown when the caller releases the hold.
     ended.catch(() => {});
     return async (): Promise<Held> => {
       const wasStill = await isStill().catch(() => false);
@@ -141,9 +141,7 @@ export class SnapshotHolds implements Quiescer<MachineSpec> {
     };
   }
 
-  /**
-   * Ends what an earlier hold left: the agent died, or the machine did not hear it. Returns whether there was anything.
-   */
+  /** Undoes a pause or freeze left by an agent crash or a lost command. Returns whether there was one. */
   async resumeForgotten(key: GuestKey): Promise<boolean> {
     if (this.#turns.isTaken(guestId(key))) return false;
     return this.#turns.run(guestId(key), async () => {
@@ -152,10 +150,7 @@ export class SnapshotHolds implements Quiescer<MachineSpec> {
     });
   }
 
-  /**
-   * Waits for the present hold, ends what earlier ones have left, and does the work before the next. So a migration
-   * inherits no pause and no freeze.
-   */
+  /** Runs `work` between snapshots, after undoing any leftover pause or freeze, which a migration must not inherit. */
   async afterHolds(key: GuestKey, work: () => Promise<void>): Promise<void> {
     await this.#turns.run(guestId(key), async () => {
       await this.#pauses.resumeForgotten(key);
@@ -164,7 +159,7 @@ export class SnapshotHolds implements Quiescer<MachineSpec> {
     });
   }
 
-  /** As `afterHolds`, but without the thaw: a guest whose writes wait cannot answer. */
+  /** Like `afterHolds`, but does not thaw: a guest whose writes are blocked cannot respond. */
   betweenHolds<T>(key: GuestKey, work: () => Promise<T>): Promise<T> {
     return this.#turns.run(guestId(key), async () => {
       await this.#pauses.resumeForgotten(key);
@@ -172,10 +167,7 @@ export class SnapshotHolds implements Quiescer<MachineSpec> {
     });
   }
 
-  /**
-   * Does work that no snapshot may meet: it uses the guest agent, or resumes the machine. Does nothing during a hold or
-   * a migration.
-   */
+  /** Runs work that uses the guest agent or resumes the machine. Skips it during a snapshot or a migration. */
   async whenFree(key: GuestKey, work: () => Promise<void>): Promise<void> {
     if (this.#turns.isTaken(guestId(key)) || this.#freezes.isThawing(key)) return;
     await this.#turns.run(guestId(key), async () => {
@@ -183,7 +175,7 @@ export class SnapshotHolds implements Quiescer<MachineSpec> {
     });
   }
 
-  /** The machine is started anew. Holds of its earlier process no longer count. */
+  /** Clears the pause and freeze markers of an earlier process, before a new start. */
   async forget(key: GuestKey): Promise<void> {
     await this.#pauses.forget(key);
     await this.#freezes.forget(key);
@@ -207,10 +199,10 @@ export class SnapshotHolds implements Quiescer<MachineSpec> {
     }
     // An atomic snapshot is crash-consistent without a pause, which would only set the guest's clock back.
     if (level === "Freeze") return;
-    // A frozen guest still writes to disks without a mounted file system. So only a pause gives several snapshots one
-    // moment.
+    // A frozen guest still writes to disks without a mounted file system. Only a pause makes several snapshots mutually
+    // consistent.
     begins();
-    // Set before: a command without an answer may have worked.
+    // Set first, because a command that times out may still have taken effect.
     hold.paused = true;
     const answered = new AbortController();
     // A monitor that does not answer must not keep the guest frozen.
@@ -222,7 +214,7 @@ export class SnapshotHolds implements Quiescer<MachineSpec> {
     await this.#pauses.pause(guest).finally(() => answered.abort());
   }
 
-  /** In this order, because a paused guest cannot thaw. What fails here is left to `resumeForgotten`. */
+  /** Resumes, then thaws, because a paused guest cannot thaw. `resumeForgotten` retries failures. */
   async #release(key: GuestKey, hold: Hold): Promise<void> {
     try {
       if (hold.paused) await this.#pauses.resume(key);

@@ -18,7 +18,7 @@ export interface SupportOptions {
   readonly clock?: Clock;
 }
 
-/** The second is where Red Hat and its rebuilds have it. */
+/** QEMU binaries to try. The second is the path on Red Hat and its rebuilds. */
 const EMULATORS = ["qemu-system-x86_64", "/usr/libexec/qemu-kvm"];
 const TIMEOUT_MS = 30_000;
 /** A QEMU that could not use the best accelerator is asked again after this long. */
@@ -43,7 +43,7 @@ export class MachineSupport {
   readonly #clock: Clock;
   #emulator: { readonly at: number; readonly found: Emulator & { ioUring: boolean } } | undefined;
   #installed: { readonly at: number; readonly offer: NodeMachines } | undefined;
-  /** What the answers of QEMU depend on, as of its last query. */
+  /** The inputs of the last QEMU probe. It is repeated when they change. */
   #askedWith: string | undefined;
   #offer: NodeMachines | undefined;
   /** The revision of the swtpm that has passed its trial. */
@@ -54,12 +54,12 @@ export class MachineSupport {
     this.#clock = options.clock ?? systemClock;
   }
 
-  /** As of the last `observe`. */
+  /** The host's capabilities for machines, as of the last `observe`. */
   get offer(): NodeMachines | undefined {
     return this.#offer;
   }
 
-  /** For `ClusterNode.status.machines`. @param maxAgeMs of what is known of installed packages */
+  /** Computes `ClusterNode.status.machines`. @param maxAgeMs how old cached facts about packages may be */
   async observe(maxAgeMs = PACKAGES_AGAIN_MS): Promise<NodeMachines> {
     const at = this.#clock.elapsedMs();
     if (this.#installed === undefined || at - this.#installed.at >= maxAgeMs)
@@ -101,7 +101,7 @@ export class MachineSupport {
 
   /** @throws QuorateError ToolMissing */
   async require(guest: string, { tpm }: MachineSpec): Promise<Support> {
-    // /dev/kvm may have appeared since.
+    // /dev/kvm may have appeared since the last probe.
     if (this.#emulator?.found.accelerator === "TCG" && (await this.#accelerators()).includes("KVM"))
       this.#emulator = undefined;
     if (this.#emulator === undefined) this.#askedWith = undefined;
@@ -156,7 +156,7 @@ export class MachineSupport {
     return undefined;
   }
 
-  /** Those that are worth a try, the best first. */
+  /** The accelerators to try, best first. */
   async #accelerators(): Promise<MachineAccelerator[]> {
     const { accelerator = "Auto", host } = this.#options;
     if (accelerator !== "Auto") return [accelerator];
@@ -176,10 +176,7 @@ interface Named {
   readonly "unavailable-features"?: string[];
 }
 
-/**
- * Undefined if there is no such program, or it cannot use the accelerator. A timeout is thrown: it says nothing of the
- * host.
- */
+/** Probes a QEMU. Undefined if it is missing or cannot use the accelerator. A timeout proves neither, and throws. */
 async function ask(host: Host, emulator: string, accelerator: MachineAccelerator): Promise<Emulator | undefined> {
   const queries = ["query-version", "query-machines", "query-cpu-definitions"];
   const accel = accelerator === "KVM" ? "kvm" : "tcg,tb-size=1";
@@ -199,7 +196,7 @@ async function ask(host: Host, emulator: string, accelerator: MachineAccelerator
   };
 }
 
-/** The best default first. Ubuntu's own types are named after its releases, which says nothing about their age. */
+/** The q35 machine types, best default first. Ubuntu's own come last, since their names do not sort by age. */
 export function machineTypesOf(machines: readonly Named[]): string[] {
   const rank = ({ name, deprecated }: Named) => (/^pc-q35-(rhel)?\d/.test(name) ? Number(deprecated === true) : 2);
   return machines
@@ -213,14 +210,14 @@ async function isIoUringDisabled(host: Host): Promise<boolean> {
   return String((await host.readFile("/proc/sys/kernel/io_uring_disabled")) ?? "0").trim() !== "0";
 }
 
-/** A machine's user may be denied what root is allowed. */
+/** Whether QEMU can use io_uring. Also checks the sysctl, which may deny a machine's user what root may do. */
 async function hasIoUring(host: Host, emulator: string): Promise<boolean> {
   const disabled = await isIoUringDisabled(host);
   const file = "driver=file,node-name=probe,filename=/etc/passwd,read-only=on,locking=off,aio=io_uring";
   return !disabled && (await withoutMachine(host, emulator, ["-blockdev", file], [])) !== undefined;
 }
 
-/** The answers of a QEMU that runs no machine. Undefined if it does not start. */
+/** Runs QMP queries in a QEMU with `-machine none`. Undefined if it does not start. */
 async function withoutMachine(
   host: Host,
   emulator: string,

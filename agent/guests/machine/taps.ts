@@ -1,4 +1,4 @@
-/** The host's ends of a machine's network interfaces. */
+/** The host-side tap devices of a machine's network cards. */
 import type { GuestNetwork } from "../../../crds/index.ts";
 import { classify, QuorateError } from "../../../lib/errors.ts";
 import type { Host } from "../../host/index.ts";
@@ -12,9 +12,9 @@ const NET = "/sys/class/net";
 const IFF_UP = 1;
 
 export interface Tap extends Pick<GuestNetwork, "name" | "bridge" | "vlan"> {
-  /** Its name on the host. */
+  /** The interface name on the host. */
   readonly device: string;
-  /** That of the guest's card. */
+  /** The MAC address of the guest's card. */
   readonly macAddress: string;
 }
 
@@ -51,7 +51,7 @@ export async function plug(host: Host, taps: readonly Tap[], user: number): Prom
   await unplug(host, taps);
   for (const tap of taps) {
     await run(host, "ip", "tuntap", "add", "dev", tap.device, "mode", "tap", "user", String(user));
-    // The host must not speak on the guest's network from this port.
+    // No IPv6 link-local address: the host must not send into the guest's network from this port.
     await run(host, "ip", "link", "set", "dev", tap.device, "addrgenmode", "none").catch(() => {});
     await join(host, tap);
   }
@@ -80,10 +80,7 @@ export function isJoined(host: Host, { bridge, device }: Tap): Promise<boolean> 
   return host.folders.isThere(`${NET}/${bridge}/brif/${device}`);
 }
 
-/**
- * Plugs taps in again that have left their bridge, as after a restart of the host's network. Starts no program while
- * all is well.
- */
+/** Reattaches taps that have left their bridge, as after a network restart. Runs no program if none has. */
 export async function replug(host: Host, taps: readonly Tap[]): Promise<GuestFault | undefined> {
   let fault: GuestFault | undefined;
   for (const tap of taps) {
@@ -107,7 +104,7 @@ async function join(host: Host, tap: Tap): Promise<void> {
   const { device, bridge, vlan } = tap;
   const mtu = await requireBridge(host, tap);
   const own = await attribute(host, bridge, "address");
-  // Without other ports, the bridge would take even this address.
+  // Pin the address of a bridge without ports, which would otherwise adopt the tap's.
   if (own !== undefined && !/^(00:){5}00$/.test(own) && (await host.folders.list(`${NET}/${bridge}/brif`)).length === 0)
     await run(host, "ip", "link", "set", "dev", bridge, "address", own);
   const high = `${tap.macAddress.startsWith("fe") ? "fa" : "fe"}${tap.macAddress.slice(2)}`;

@@ -8,7 +8,7 @@ import { PATHS } from "../../runtime/index.ts";
  * until it is extended.
  */
 export async function canRunTpm(host: Host): Promise<boolean> {
-  // The agent and `check` may try at the same time.
+  // The folder is unique, because the agent and `check` may run this concurrently.
   const folder = `${PATHS.guests}/tpm-trial-${randomUUID()}`;
   await host.folders.make(PATHS.guests, 0o755);
   await host.folders.make(folder, 0o700);
@@ -17,7 +17,7 @@ export async function canRunTpm(host: Host): Promise<boolean> {
     await host.run("swtpm", ["socket", "--tpm2", ...places, "--print-states"], { timeoutMs: 30_000 });
     return true;
   } catch (error) {
-    // A timeout says nothing about the host.
+    // A timeout does not prove that swtpm is unusable.
     if (error instanceof QuorateError && ["CommandNotFound", "CommandFailed"].includes(error.reason)) return false;
     throw error;
   } finally {

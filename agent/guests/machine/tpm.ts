@@ -7,7 +7,7 @@ import { HostUnits } from "../units.ts";
 import { pollUntil } from "./answer-within.ts";
 import { logTail } from "./runtime-folder.ts";
 
-/** In the folder of the machine. */
+/** swtpm's socket in the machine's runtime folder. */
 export const TPM_SOCKET = "tpm.sock";
 const WITHIN_MS = 15_000;
 
@@ -24,14 +24,14 @@ export class Tpms {
   }
 
   /**
-   * Resolves when QEMU can connect. It ends by itself with that connection.
-   * @param state the file or device that holds its state
+   * Starts swtpm, and resolves when QEMU can connect. swtpm exits when that connection closes.
+   * @param state the file or device that holds the TPM state
    */
   async start(key: GuestKey, state: string, prefix: readonly string[], properties: readonly string[]): Promise<void> {
     if (state.includes(",")) throw invalid(`swtpm cannot open ${state}; use a storage without a comma in its path`);
     const folder = runtimeFolder(key);
     const options = ["--tpmstate", `backend-uri=file://${state}`, "--ctrl", `type=unixio,path=${TPM_SOCKET}`];
-    // At a shutdown of the host, it must outlast its machine.
+    // At a host shutdown, swtpm must stop after its machine.
     const own = [`Before=${machineUnit(key)}`, "CollectMode=inactive-or-failed"];
     await this.#units.start({
       name: unitOf(key),
@@ -48,7 +48,7 @@ export class Tpms {
     throw new QuorateError("StartFailed", `guest "${key.name}": its TPM (swtpm) does not start: ${said}`);
   }
 
-  /** Resolves when it has its volume open no more. */
+  /** Kills swtpm, and resolves once it has exited and so closed its volume. */
   async stop(key: GuestKey): Promise<void> {
     if (await this.#hasEnded(key)) return;
     await this.#units.kill(unitOf(key), "SIGKILL");

@@ -1,4 +1,4 @@
-/** Limits on a machine's use of its disks. Its processors and its network go on. */
+/** Throttles a machine's disk I/O in QEMU. Its CPUs and network are not affected. */
 import { bytesOf, type GuestVolumeLimits } from "../../../crds/index.ts";
 import type { Clock } from "../../../lib/clock.ts";
 import type { VolumeDefinition } from "../driver.ts";
@@ -11,7 +11,7 @@ const GROUP = "quorate-writes";
 const FIRST_WRITE_MS = 250;
 const POLL_MS = 20;
 
-/** Gives each disk the limits of its volume. One that `limitWrites` holds gets them back after that. */
+/** Applies each volume's I/O limits. Skips disks while `limitWrites` throttles them. */
 export async function limitVolumes(qmp: Qmp, volumes: readonly VolumeDefinition[]): Promise<void> {
   const blocks = (await qmp("query-block")) as { qdev?: string; inserted?: Record<string, unknown> }[];
   for (const { qdev: id = "", inserted } of blocks) {
@@ -35,7 +35,7 @@ function throttleOf({ bandwidth, readBandwidth, writeBandwidth, iops, readIops, 
   };
 }
 
-/** For all volumes together, in place of their own limits. 0 lifts the limit. */
+/** Sets one write limit for all volumes together, replacing their own limits. 0 removes it. */
 export async function limitWrites(qmp: Qmp, bytesPerSecond: number): Promise<void> {
   const blocks = (await qmp("query-block")) as Block[];
   const none = { bps: 0, bps_rd: 0, iops: 0, iops_rd: 0, iops_wr: 0 };
@@ -49,8 +49,8 @@ export async function areWritesLimited(qmp: Qmp): Promise<boolean> {
 }
 
 /**
- * Makes writes wait. QEMU lets the first one pass any limit, so that one is awaited for a moment.
- * @returns see `completedWrites`
+ * Blocks writes by throttling. QEMU lets the first write pass any limit, so this briefly waits for it.
+ * @returns the count of `completedWrites` afterwards
  */
 export async function stallWrites(qmp: Qmp, clock: Clock): Promise<number> {
   await limitWrites(qmp, 1);
@@ -63,10 +63,7 @@ export async function stallWrites(qmp: Qmp, clock: Clock): Promise<number> {
   }
 }
 
-/**
- * How many writes the guest was told are done. Snapshots between two equal counts show one moment, as after a power
- * cut.
- */
+/** The number of writes acknowledged to the guest. Snapshots taken while it is unchanged are crash-consistent. */
 export async function completedWrites(qmp: Qmp): Promise<number> {
   const disks = (await qmp("query-blockstats")) as { stats: { wr_operations: number } }[];
   return disks.reduce((sum, { stats }) => sum + stats.wr_operations, 0);

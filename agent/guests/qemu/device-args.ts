@@ -19,15 +19,15 @@ export interface Backends {
   readonly vhostNet: boolean;
 }
 
-/** A free function of the chipset's slot: no device ever had this address, and the bridge takes no slot. */
+/** The PCI bridge uses a free function of the chipset's slot, so it takes no slot and displaces no device. */
 const BRIDGE = { driver: "pci-bridge", id: "bridge", chassis_nr: 1, shpc: false, bus: "pcie.0", addr: "1f.7" };
 
-/** Without this, the firmware gives the bridge only the address space that its cards need at the boot. */
+/** Address space reserved for hot-plug. Otherwise the firmware sizes the bridge for the devices present at boot. */
 const FOR_NEW_CARDS = { "io-reserve": 4096, "mem-reserve": 2 ** 25, "pref64-reserve": 2 ** 25 };
 
 /** Devices that need nothing of the host, and controllers. */
 const CARDS: Readonly<Record<string, object>> = {
-  // Boot loaders with a graphical terminal hang without it.
+  // Boot loaders with a graphical terminal hang without a VGA device.
   screen: { driver: "VGA" },
   rng: { driver: "virtio-rng-pci" },
   balloon: { driver: "virtio-balloon-pci", "free-page-reporting": true },
@@ -119,7 +119,7 @@ function describe(guest: Machine, device: GuestDevice, backends: Backends): { be
     if (image === undefined) return { settings: { driver: "ide-cd" } };
     return { before: readOnlyNode(drive, image), settings: { driver: "ide-cd", drive } };
   }
-  // Not a CD: the kernels of cloud images have no SATA driver.
+  // The cloud-init seed is a virtio disk, not a CD, because the kernels of cloud images have no SATA driver.
   if (kind === "seed")
     return {
       before: readOnlyNode(drive, required(backends.media.seed)),
@@ -159,10 +159,7 @@ export function idOf({ name }: Pick<GuestDevice, "name">): string {
   return name.replace("/", "-");
 }
 
-/**
- * The devices to boot from. Those with a `bootOrder` come first, then the first volume if none has one, then the other
- * CD drives.
- */
+/** The boot devices: first any with a `bootOrder`, then the first volume if no volume has one, then other CDs. */
 function bootOrder(guest: Machine): string[] {
   const [unordered, last] = [101, 102];
   const volumes = bootVolumes(guest).map(({ volume, bootOrder = unordered }) => ({

@@ -21,7 +21,7 @@ export async function makeDeviceNode(
   return path;
 }
 
-/** QEMU keeps the devices that it has opened. After this, its user can open no volume but the node `kept`. */
+/** Removes the machine's private device nodes, except `kept`. QEMU keeps the devices that it has already opened. */
 export async function removeDeviceNodes(host: Host, vmid: number, kept?: string): Promise<void> {
   const folder = folderOf(vmid);
   if (kept === undefined) return host.folders.remove(folder);
@@ -29,7 +29,7 @@ export async function removeDeviceNodes(host: Host, vmid: number, kept?: string)
     if (`${folder}/${name}` !== kept) await host.removeFile(`${folder}/${name}`);
 }
 
-/** Not in /run, where devices do not work. */
+/** The folder for a machine's private device nodes. It cannot be in /run, which is mounted nodev. */
 function folderOf(vmid: number): string {
   return `/dev/quorate-${userOf(vmid)}`;
 }

@@ -56,7 +56,7 @@ export class DiskSwitches implements DiskSwitcher {
   async open(key: GuestKey, id: string): Promise<DiskMirrors> {
     const nodes = await this.nodes(key);
     const qmp = await this.#connect(key);
-    // A join needs the same monitor, so none can begin after this check.
+    // Synchronous replication needs this same monitor socket to join, so no session can begin after the check.
     await requireFreeOfSync(this.#parts.host, key).catch((error: unknown) => {
       qmp[Symbol.dispose]();
       throw error;
@@ -87,7 +87,7 @@ export class DiskSwitches implements DiskSwitcher {
     await host.removeFile(markOf(key));
   }
 
-  /** By volume. */
+  /** The block nodes of the running machine's disks, by volume name. */
   async nodes(key: GuestKey): Promise<Map<string, DiskNode>> {
     const { host, monitors } = this.#parts;
     const definition = await readStarted(host, key);
@@ -191,7 +191,7 @@ function fileName(id: string, index: number): string {
   return `file-${id}-${index}`;
 }
 
-/** Exists while a switch may have paused the machine. */
+/** A marker file that exists while a disk switch may have paused the machine. */
 function markOf(key: GuestKey): string {
   return `${PATHS.switching}/${guestId(key)}`;
 }

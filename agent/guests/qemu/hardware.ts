@@ -42,12 +42,12 @@ export interface HardwareFacts {
   readonly own: NodeMachines;
   /** What the other nodes offer. Undefined for one that does not report it. */
   readonly others: readonly (NodeMachines | undefined)[];
-  /** Size of the variable store of the UEFI that it gets here. */
+  /** The size of the UEFI variable store that the machine gets on this host. */
   readonly uefiVariablesBytes?: number | undefined;
   readonly newUuid: () => string;
 }
 
-/** The hardware with which the machine starts. Whatever it had and still needs stays as it is. */
+/** The hardware for the machine's next start. Recorded choices and addresses are kept while they still apply. */
 export function planHardware(guest: Machine, facts: HardwareFacts): GuestHardware {
   const { hardware: before, machineType, cpuModel } = guest.spec;
   const uuid = guest.spec.uuid?.toLowerCase() ?? (before === undefined ? facts.newUuid() : before.uuid);
@@ -71,8 +71,8 @@ export function planHardware(guest: Machine, facts: HardwareFacts): GuestHardwar
 }
 
 /**
- * The hardware of a machine that has run without a record. Those releases let QEMU fill the PCI slots in this order,
- * and gave no UUID. Undefined for a machine that never ran.
+ * Reconstructs the hardware of a machine that ran under a release without hardware records. QEMU then filled the PCI
+ * slots in this order, and there was no UUID. Undefined for a machine that never ran.
  */
 export function releasedHardware(guest: Guest): GuestHardware | undefined {
   const { machine, source, volumes = [] } = guest.spec;
@@ -91,7 +91,7 @@ export function releasedHardware(guest: Guest): GuestHardware | undefined {
 }
 
 /**
- * The record of a running machine whose cards or volumes have changed, with their addresses. No other device moves.
+ * Assigns addresses to a running machine's hot-plugged cards and volumes, without moving other devices.
  * @throws QuorateError InvalidDefinition
  */
 export function withHotDevices(record: Machine): Machine {
@@ -106,7 +106,7 @@ export function withHotDevices(record: Machine): Machine {
   return { ...record, spec: { ...record.spec, hardware: { ...hardware, devices, revision: hardware.revision + 1 } } };
 }
 
-/** The devices of its definition. Each keeps its address where it can. */
+/** Assigns a bus address to each device of the machine, keeping previous addresses where possible. */
 function placeDevices(guest: Machine, before: readonly GuestDevice[]): GuestDevice[] {
   const { networks = [], cdDrives = [], agent, cloudInit, operatingSystem, hotPlug } = guest.spec;
   const disks = diskVolumes(guest).map(
@@ -138,8 +138,8 @@ function placeDevices(guest: Machine, before: readonly GuestDevice[]): GuestDevi
 }
 
 /**
- * Only the bridge has slots with numbers, and takes devices while the machine runs. A device that is in the way of a
- * card with a `slot` gets another address. Boot disks stay off the bridge, so that Linux finds them first.
+ * The devices to put on the PCI bridge, which alone has numbered slots and hot-plug. A card with an explicit `slot`
+ * displaces any device there. Boot disks stay off the bridge, so that Linux finds them first.
  */
 function onBridge(guest: Machine, before: readonly GuestDevice[]): GuestDevice[] {
   const { networks = [], hotPlug } = guest.spec;
@@ -167,8 +167,8 @@ function onBridge(guest: Machine, before: readonly GuestDevice[]): GuestDevice[]
 }
 
 /**
- * A new device goes behind the others, but for `fixed` ones, while there is room: Linux numbers disks in the order of
- * their addresses.
+ * Keeps known devices at their addresses, and puts new ones after them if possible, ignoring `fixed` addresses. Linux
+ * numbers disks in the order of their addresses.
  */
 function place(
   wanted: readonly Wanted[],
@@ -208,18 +208,18 @@ function shared({ own, others }: HardwareFacts, of: (node: NodeMachines) => stri
   return choices.find((choice) => offers.every((offer) => offer?.includes(choice))) ?? choices[0];
 }
 
-/** `host` has them all. A node that does not report its flags may have an agent that would ignore them. */
+/** The mitigation flags that all KVM nodes report; an older agent would ignore them. Model `host` needs none. */
 function sharedFlags(model: string, { own, others }: HardwareFacts): string[] {
   const withKvm = others.filter((node) => node === undefined || node.accelerator === "KVM");
   return model === "host" ? [] : mitigationsIn(own.cpuFlags, ...withKvm.map((node) => node?.cpuFlags));
 }
 
-/** Emulation lacks features of each recent model. One such node must not give all machines an old CPU. */
+/** A node's CPU models. A KVM host ignores emulating nodes, which would force an old model on all machines. */
 function cpuModelsOf({ accelerator, cpuModels }: NodeMachines, own: NodeMachines): string[] {
   return own.accelerator === "KVM" && accelerator === "TCG" ? [] : bestFirst(cpuModels);
 }
 
-/** Only names with a version: what an alias means can differ between releases of QEMU. */
+/** Sorts the versioned CPU models by preference. Drops aliases, whose meaning can differ between QEMU releases. */
 function bestFirst(models: readonly string[] = []): string[] {
   return CPU_FAMILIES.flatMap((family) =>
     models

@@ -1,6 +1,6 @@
 /**
- * Changes the network cards of a running machine. Its record names a card before QEMU has it, and until QEMU has lost
- * it, so each step can be repeated.
+ * Hot-plugs network cards. The machine's record lists a card from before QEMU adds it until after QEMU removes it, so
+ * each step is repeatable.
  */
 import type { GuestNetwork } from "../../../crds/index.ts";
 import { classify } from "../../../lib/errors.ts";
@@ -22,16 +22,16 @@ import { invalid } from "../names.ts";
 import { addressOf, type Backends, cardOf, idOf } from "./device-args.ts";
 import { withHotDevices } from "./hardware.ts";
 
-/** A running machine that nothing else changes meanwhile. */
+/** Exclusive access to a running machine, for changing its devices. */
 export interface Running {
   readonly host: Host;
   readonly qmp: Qmp;
-  /** What it has now. */
+  /** The stored definition with the machine's current devices. */
   readonly record: Machine;
   save(record: Machine): Promise<void>;
-  /** The user of its process, and what that can use of the host. */
+  /** The uid of the QEMU process, and the host features that it can use. */
   process(): Promise<{ user: number } & Pick<Backends, "accelerator" | "ioUring" | "ioThreads" | "vhostNet">>;
-  /** @param describe the block node, given the path by which QEMU can open the disk */
+  /** Adds a block node for a disk. `describe` builds its options from the path by which QEMU can open the disk. */
   addNode(disk: Disk, describe: (path: string) => Record<string, unknown>): Promise<void>;
 }
 
@@ -56,7 +56,7 @@ export async function moveCard(machine: Running, { name, bridge, vlan }: GuestNe
   await qmp("announce-self", { initial: 50, max: 550, rounds: 5, step: 100 });
 }
 
-/** Also for a card of the record that QEMU lacks. A failure leaves nothing. @param order the networks of the spec */
+/** Hot-adds a card, or completes an interrupted add. Rolls back on failure. @param order the spec's networks */
 export async function addCard(machine: Running, network: GuestNetwork, order: readonly GuestNetwork[]): Promise<void> {
   const { host, qmp, record } = machine;
   // Only a boot gives the guest a static address.
@@ -86,13 +86,13 @@ export async function addCard(machine: Running, network: GuestNetwork, order: re
     await qmp("netdev_add", { type: "tap", id: tap.device, ifname: tap.device, script: "no", downscript: "no", vhost });
     await qmp("device_add", { ...settings, id: idOf(device), ...addressOf(device) });
   } catch (error) {
-    // A command without an answer may have worked.
+    // A command that timed out may still have taken effect.
     if (classify(error).reason !== "NoAnswer") await dropCard(machine, card.name);
     throw error;
   }
 }
 
-/** Asks the guest to release a card. @returns false for one that is built in */
+/** Asks the guest to release a card. @returns false if the card is not hot-pluggable */
 export async function askForCard({ qmp, record }: Running, name: string): Promise<boolean> {
   const device = record.spec.hardware?.devices.find((each) => each.name === `network/${name}`);
   if (device?.bus !== "PCIBridge") return false;
@@ -101,7 +101,7 @@ export async function askForCard({ qmp, record }: Running, name: string): Promis
   return true;
 }
 
-/** Removes what is left of a card that QEMU does not have. */
+/** Removes the netdev, tap and record of a card whose device QEMU does not have. */
 export async function dropCard(machine: Running, name: string): Promise<void> {
   const { host, qmp, record } = machine;
   const tap = tapOf(record, name);
@@ -121,7 +121,7 @@ export async function unlessRefused(command: Promise<unknown>): Promise<void> {
   });
 }
 
-/** The other devices keep their addresses, and the other cards their taps. @throws QuorateError InvalidDefinition */
+/** The record with these cards. Existing devices keep their addresses and taps. @throws InvalidDefinition */
 function withCards(record: Machine, networks: GuestNetwork[]): Machine {
   const { networks: before = [] } = record.spec;
   const numbers = new Map(before.map(({ name }, i) => [name, record.tapNumbers?.[i] ?? i]));

@@ -1,6 +1,6 @@
 /**
- * Attaches and detaches the disks of a running machine. Its record names a volume before QEMU has it, and until QEMU
- * has closed it, so each step can be repeated.
+ * Hot-plugs disks. The machine's record lists a volume from before QEMU opens it until after QEMU closes it, so each
+ * step is repeatable.
  */
 import type { GuestDevice } from "../../../crds/index.ts";
 import { classify } from "../../../lib/errors.ts";
@@ -12,7 +12,7 @@ import { withHotDevices } from "./hardware.ts";
 import { presentDevices, type Running, unlessRefused } from "./hot-cards.ts";
 
 /**
- * The changes of volumes that need no restart, and why others of that kind cannot be made. Pure.
+ * The volumes to hot-add and hot-remove, and the reason for each add that is refused. Pure.
  * @param attached the volumes that QEMU has
  */
 export function planVolumes(
@@ -38,7 +38,7 @@ export function planVolumes(
   return { changes: { attached, add, remove }, refusals };
 }
 
-/** Also for a volume of the record that QEMU lacks. A failure leaves nothing in QEMU. */
+/** Hot-adds a disk, or completes an interrupted add. Rolls back on failure. */
 export async function attachDisk(machine: Running, guest: Machine, disk: Disk): Promise<void> {
   const { qmp, record } = machine;
   const wanted = guest.volumes.find(({ volume }) => volume === disk.volume);
@@ -54,7 +54,7 @@ export async function attachDisk(machine: Running, guest: Machine, disk: Disk): 
     await machine.addNode(disk, (path) => describe(path).node);
     await qmp("device_add", { ...describe(disk.path).settings, id: idOf(device), ...addressOf(device) });
   } catch (error) {
-    // A command without an answer may have worked.
+    // A command that timed out may still have taken effect.
     if (classify(error).reason !== "NoAnswer") await dropDisk(machine, device, disk.volume);
     throw error;
   }
@@ -71,7 +71,7 @@ export async function detachDisk(machine: Running, volume: string): Promise<bool
   return !(await isPresent()) && (await dropDisk(machine, device, volume));
 }
 
-/** QEMU lets go of the node a moment after the device. @returns whether it is gone */
+/** Removes a disk's block node and record. False while QEMU still holds the node, just after the device's removal. */
 async function dropDisk(machine: Running, device: GuestDevice, volume: string): Promise<boolean> {
   const { qmp, record } = machine;
   await unlessRefused(qmp("blockdev-del", { "node-name": nodeName(device) }));
@@ -80,10 +80,7 @@ async function dropDisk(machine: Running, device: GuestDevice, volume: string): 
   return true;
 }
 
-/**
- * It follows the volumes that precede it in the spec, and never becomes the first.
- * @throws QuorateError InvalidDefinition
- */
+/** Adds a volume to the record after its predecessors in the spec, but never first. @throws InvalidDefinition */
 function withVolume(record: Machine, guest: Machine, wanted: VolumeDefinition): Machine {
   if (deviceOf(record, wanted.volume) !== undefined) return record;
   const earlier = guest.volumes.slice(0, guest.volumes.indexOf(wanted)).map(({ volume }) => volume);

@@ -1,3 +1,3 @@
-/** Virtual machines that QEMU runs, each in a unit of its own. */
+/** The QEMU driver. Each machine runs in its own systemd unit, and keeps its virtual hardware on every host. */
 export { releasedHardware } from "./hardware.ts";
 export { QemuDriver, type QemuOptions } from "./qemu.ts";

@@ -1,4 +1,4 @@
-/** What a running machine was started with, and what it has now. */
+/** Compares a running machine with its definition, and describes it for a migration. */
 import type { GuestDevice } from "../../../crds/index.ts";
 import { QuorateError } from "../../../lib/errors.ts";
 import type { Host } from "../../host/index.ts";
@@ -20,7 +20,7 @@ import { presentDevices } from "./hot-cards.ts";
 import type { Monitors } from "./monitors.ts";
 import { readStarted, writeStarted } from "./started.ts";
 
-/** Also plugs the machine's taps in again. */
+/** Inspects a running machine, and reattaches any tap that has left its bridge. */
 export async function inspectMachine(host: Host, monitors: Monitors, guest: Machine): Promise<Inspection> {
   const started = (await readStarted(host, guest)) ?? (await recordOlder(host, guest));
   return {
@@ -38,7 +38,7 @@ export async function inspectMachine(host: Host, monitors: Monitors, guest: Mach
   };
 }
 
-/** An older release started it. Changes count from here, but taps that differ from the spec are left as they are. */
+/** Records the current spec for a machine that an earlier release started, omitting its networks if they differ. */
 async function recordOlder(host: Host, guest: Machine): Promise<Machine> {
   const joined = await Promise.all(tapsOf(guest).map((tap) => isJoined(host, tap)));
   const started = joined.every(Boolean) ? guest : { ...guest, spec: { ...guest.spec, networks: [] } };
@@ -66,7 +66,7 @@ export async function describeRunning(qmp: MigrationMonitor, started: Machine | 
   return { ...facts, definition: { ...started, spec }, mtus, sizes };
 }
 
-/** The target would be built with a device that the source lacks. @throws QuorateError LiveUnavailable */
+/** Refuses a migration during a hot-plug: the target would get a device that the source lacks. */
 async function requireSettled(qmp: MigrationMonitor, devices: readonly GuestDevice[]): Promise<void> {
   for (const kind of ["network", "volume"] as const) {
     const present = (await presentDevices(qmp.run, kind)).map((name) => `${kind}/${name}`);

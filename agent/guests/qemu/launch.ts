@@ -23,10 +23,7 @@ import { planHardware } from "./hardware.ts";
 import { qemuArguments, type Setup } from "./qemu-args.ts";
 import { writeStarted } from "./started.ts";
 
-/**
- * A machine's unit starts only while this file exists. So neither a person nor a tool that restarts units can start it
- * past the start gate.
- */
+/** A file without which the unit does not start, so that no person or tool can bypass the agent's start checks. */
 export function permitOf(guest: GuestKey): string {
   return `${PATHS.startPermits}/${guestId(guest)}.permit`;
 }
@@ -42,15 +39,15 @@ export interface LaunchParts {
 }
 
 /**
- * Prepares the host for a machine, and starts its unit. Whatever can be found wrong is found before `options.launch`.
- * @returns a device node that is still needed when QEMU answers. The TPM's unit removes it
+ * Prepares the host for a machine, and starts its unit. All validation precedes `options.launch`.
+ * @returns a device node that swtpm still needs after the start. The TPM's unit removes it
  */
 export async function launchMachine(
   given: Machine,
   options: LaunchOptions,
   parts: LaunchParts,
 ): Promise<string | undefined> {
-  // The numbers of taps are those of a migration's source.
+  // Reset the tap numbers, which may come from a migration's source.
   const guest: Machine = {
     ...given,
     tapNumbers: undefined,
@@ -85,8 +82,8 @@ export async function launchMachine(
       description: `Quorate guest ${guestId(guest)}`,
       folder,
       log: "qemu.log",
-      // Not a command that uses the permit up: systemd 252 drops a privileged ExecStartPre of a transient unit at a
-      // reload.
+      // No ExecStartPre can consume the permit file: at a reload, systemd 252 drops a privileged one from a transient
+      // unit.
       properties: [...properties, `ConditionPathExists=${permit}`],
       command: [...as.prefix, emulator, ...args],
     })

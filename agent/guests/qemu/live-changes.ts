@@ -39,18 +39,15 @@ interface LiveChangesParts {
 interface Outcome {
   readonly obstacle?: GuestFault | undefined;
   readonly volumes?: VolumeChanges | undefined;
-  /** Devices are left alone until then, while the spec is this one. */
+  /** After a failure, device changes are not retried before `until`, unless `spec` changes. */
   readonly failed?: { readonly spec: string; readonly until: number; readonly fault: GuestFault } | undefined;
 }
 
-/**
- * Brings the limits, cards and CDs of running machines in line with their definitions. Each record says what its
- * machine has now.
- */
+/** Applies changes of limits, cards, disks and CDs to running machines, and keeps their records up to date. */
 export class LiveChanges implements HotPlug<MachineSpec> {
   readonly #parts: LiveChangesParts;
   readonly #limits: HostLimits;
-  /** The last one stands while a snapshot or a migration is in the way. */
+  /** Each machine's last outcome, which is reported again while a snapshot or migration blocks changes. */
   readonly #outcomes = new Map<string, Outcome>();
 
   constructor(parts: LiveChangesParts) {
@@ -70,7 +67,7 @@ export class LiveChanges implements HotPlug<MachineSpec> {
       this.#outcomes.delete(guestId(guest));
       return {};
     }
-    // An image may take long, and no snapshot waits for it.
+    // Resolve images before taking the mutex: that may be slow, and must not delay snapshots.
     const paths = new Map(changedCds(record, guest).map((drive) => [drive.image, image(drive.image)]));
     await Promise.allSettled(paths.values());
     await whenUndisturbed(guest, async () => {
@@ -183,12 +180,12 @@ export class LiveChanges implements HotPlug<MachineSpec> {
   }
 }
 
-/** An earlier release has ignored the field. */
+/** Whether the running machine supports hot-plug. Earlier releases ignored `hotPlug` at the start. */
 function hasHotPlug({ followsSpec, spec }: Machine): boolean {
   return followsSpec === true && spec.hotPlug === "Enabled";
 }
 
-/** Their disks need the storages and the Guest's status, so the caller makes these changes. */
+/** Only lists the volume changes. The caller applies them, since that needs the storages and the Guest's status. */
 async function volumeChanges({ qmp, record }: Running, guest: Machine): Promise<Outcome> {
   if (record.spec.hotPlug !== "Enabled") return {};
   if (!hasHotPlug(record))
@@ -214,7 +211,7 @@ function changedCds({ followsSpec, spec }: Machine, guest: Machine): GuestCDDriv
   );
 }
 
-/** Also if the guest has locked the drive. The old image stays if QEMU cannot open the new one. */
+/** Changes a CD, even if the guest has locked the drive. Keeps the old image if QEMU cannot open the new one. */
 async function changeCd(machine: Running, { name, image }: GuestCDDrive, path: string): Promise<void> {
   const { qmp, record } = machine;
   const device = record.spec.hardware?.devices.find((each) => each.name === `cd/${name}`);

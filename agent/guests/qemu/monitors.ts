@@ -6,8 +6,8 @@ import { guestId, runtimeFolder } from "../names.ts";
 /** The socket to which the node's agent stays connected. */
 export const HELD_MONITOR = "agent-qmp.sock";
 /**
- * The socket for short connections: of the host's shutdown while the agent hangs, and of people. Machines of older
- * releases have only this one.
+ * The QMP socket for short connections, by administrators or by a host shutdown while the agent hangs. Machines of
+ * earlier releases have only this one.
  */
 export const SHARED_MONITOR = "qmp.sock";
 /** The socket of a live migration, whose commands may take long. */
@@ -15,10 +15,7 @@ export const MIGRATION_MONITOR = "migration-qmp.sock";
 
 const MIGRATION_CONNECT_MS = 60_000;
 
-/**
- * The QMP connections to the machines of this host. With `onEvent`, one to each is held. Otherwise each operation has
- * its own.
- */
+/** The QMP connections to this host's machines: persistent with `onEvent`, otherwise one per operation. */
 export class Monitors extends MonitorAccess<QmpClient> {
   protected async connected<T>(key: GuestKey, work: (qmp: QmpClient) => Promise<T>): Promise<T> {
     const held = await this.#hold(key);
@@ -27,7 +24,7 @@ export class Monitors extends MonitorAccess<QmpClient> {
       return await work(qmp);
     }
     return work(held).catch((error: unknown) => {
-      // Otherwise commands would pile up behind one that hangs.
+      // Drop the connection, or commands would pile up behind the one that hangs.
       if (classify(error).reason === "NoAnswer") this.forget(key);
       throw error;
     });
@@ -43,7 +40,7 @@ export class Monitors extends MonitorAccess<QmpClient> {
     return GuestAgent.connect(this.host.path(runtimeFolder(key)));
   }
 
-  /** The shared socket alone proves nothing: a person may be connected to it. */
+  /** Whether the agent's own QMP socket exists. The shared socket may be silent because a person occupies it. */
   isReachable(key: GuestKey): Promise<boolean> {
     return this.#has(key, HELD_MONITOR);
   }

@@ -18,15 +18,15 @@ export interface Setup extends Backends {
   /** MiB for translated code; TCG only. */
   readonly translationBufferMiB?: number | undefined;
   readonly uefi?: Uefi | undefined;
-  /** In place of the whole MiB of its definition. */
+  /** The exact memory size, overriding the definition's size in whole MiB. */
   readonly memoryBytes?: number | undefined;
-  /** It waits for a migration, and then for `cont`. */
+  /** The machine waits for an incoming migration, and then for `cont`. */
   readonly isIncoming?: boolean;
 }
 
 const MIB = 1024 * 1024;
 const COMMAND_LINE = "console=ttyS0";
-/** Those that every x86 host with KVM offers, so they never keep a machine from starting on another node. */
+/** The Hyper-V enlightenments that every x86 KVM host offers, so a machine can start on any node. */
 const HYPER_V =
   "hv-relaxed,hv-vapic,hv-spinlocks=0x1fff,hv-vpindex,hv-runtime,hv-time,hv-synic,hv-stimer,hv-reset,hv-ipi";
 
@@ -58,7 +58,7 @@ export function qemuArguments(guest: Machine, setup: Setup): string[] {
     ]),
     ...["-chardev", "socket,id=console,path=console.sock,server=on,wait=off,logfile=console.log,logappend=on"],
     ...["-serial", "chardev:console", "-vnc", "unix:vnc.sock"],
-    // The machine stands still until the agent has seen why, also if the agent is away at that moment.
+    // Pause on a panic or watchdog, so that the agent can read the cause even if it is down at that moment.
     ...["-action", "panic=pause,watchdog=pause", ...json("-device", { driver: "pvpanic" })],
     ...deviceArguments(guest, setup),
     ...tpmArguments(guest.spec),

@@ -31,9 +31,9 @@ import { Monitors } from "./monitors.ts";
 import { readStarted, removeStarted, startedMachines } from "./started.ts";
 
 export interface QemuOptions extends MachineOptions {
-  /** What each node reports that it has for machines [none]. A new machine gets hardware that all of them can run. */
+  /** The other nodes' reported capabilities; none by default. A new machine gets hardware that all can run. */
   readonly otherNodes?: () => readonly (NodeMachines | undefined)[];
-  /** For translated code, 32 to 512; TCG only. Default: half the machine's memory. */
+  /** The size of TCG's code cache, 32 to 512. Default: half the machine's memory. */
   readonly translationBufferMiB?: number;
 }
 
@@ -74,9 +74,7 @@ export class QemuDriver extends MachineLifecycle<MachineSpec, Monitors> implemen
     });
   }
 
-  /**
-   * In what way machines are less confined than they should be. Undefined before the first start, if nothing is known.
-   */
+  /** How the machines' sandbox is weaker than intended, if it is. Undefined while nothing is known. */
   get confinement(): { readonly problem?: string } | undefined {
     const view = this.#parts.confinement.told;
     const problems = [view?.problem, this.#parts.users.problem].filter((problem) => problem !== undefined);
@@ -90,8 +88,7 @@ export class QemuDriver extends MachineLifecycle<MachineSpec, Monitors> implemen
   }
 
   /**
-   * A running machine is checked even if its Guest has another kind. A machine of this node that has failed is asked
-   * for the reason.
+   * Lists running machines, even if their Guest has become another kind, and this node's failed ones, for their fault.
    */
   async suspects(guests: readonly Guest[], namespace: string, node: string): Promise<Suspects> {
     const running = (await this.running()).filter((key) => key.namespace === namespace).map((key) => key.name);
@@ -164,7 +161,7 @@ export class QemuDriver extends MachineLifecycle<MachineSpec, Monitors> implemen
     this.hotPlug.forget(guest);
     const started = await readStarted(this.host, guest);
     if (started === undefined) return;
-    // It has failed if it was killed, or was the target of a migration whose stream broke.
+    // The unit is in the failed state after a kill, or after a broken incoming migration.
     await this.#units.resetFailed(guest.unit);
     if (started.spec.tpm === "Enabled") await this.parts.tpms.stop(guest);
     await unplug(this.host, tapsOf(started));
@@ -193,7 +190,7 @@ export class QemuDriver extends MachineLifecycle<MachineSpec, Monitors> implemen
     if (active !== "active") return { state: UNIT_STATES[active] };
     const ask = async () => {
       const status = await this.runStates.status(guest);
-      // Only after QEMU answers. Before that, the process may still be changing its user.
+      // Read the uid only once QEMU responds. Before that, the process may still be switching its user.
       await this.#parts.users.identify(guest, pid);
       return { pid, ...(startedAt && { startedAt }), ...status };
     };

@@ -4,7 +4,7 @@ import type { GuestFault } from "../driver.ts";
 import { CRASH_LOOP } from "../unit-faults.ts";
 import type { UnitStatus } from "../units.ts";
 
-/** So many failures in a row are a crash loop. */
+/** The number of consecutive failures that counts as a crash loop. */
 const FAILURES = 3;
 
 interface Failures {
@@ -26,7 +26,7 @@ export class CrashLoops {
     this.#clock = clock;
   }
 
-  /** Takes note of the unit's state. There is no fault while the unit is up: this run may be a good one. */
+  /** Records the unit's state, and returns a crash loop fault. None while the unit is up, as it may have recovered. */
   see(unit: string, { active, failedRun, result }: UnitStatus): GuestFault | undefined {
     if (failedRun === undefined && !this.#failures.has(unit)) return undefined;
     const now = this.#clock.elapsedMs();

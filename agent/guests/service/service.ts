@@ -18,10 +18,6 @@ import { HostUnits, type UnitStatus } from "../units.ts";
 import { CrashLoops } from "./crash-loops.ts";
 import { serviceProcess, UNIT } from "./shape.ts";
 
-/**
- * Holds a file for each unit that ran here as a guest in this boot. The file is named after the unit and contains
- * `namespace/name` of the Guest.
- */
 const START_WITHIN_MS = 120_000;
 const KILL_WITHIN_MS = 15_000;
 const OTHER_STATES = { activating: "Starting", deactivating: "Stopping", other: "Unknown" } as const;
@@ -39,7 +35,7 @@ export class ServiceDriver implements GuestDriver {
   readonly #units: HostUnits;
   readonly #loops: CrashLoops;
   readonly #ownerOfUnit: (unit: string) => string | undefined;
-  /** The content of the marks that this agent wrote, by unit. */
+  /** The content of the marker files that this agent wrote, by unit. */
   readonly #marked = new Map<string, string>();
 
   readonly name = "Service";
@@ -60,10 +56,7 @@ export class ServiceDriver implements GuestDriver {
       : unitTaken(service.unit, owner, name);
   }
 
-  /**
-   * A unit that still runs here is a stray when its guest is bound to another node or its Guest is gone. Strays must be
-   * found, too.
-   */
+  /** Lists this node's services, and strays: units that ran here although their Guest is now elsewhere or deleted. */
   async suspects(guests: readonly Guest[], namespace: string, node: string): Promise<Suspects> {
     const marked = await markedServices(this.#host);
     const known = new Set(marked);
@@ -81,7 +74,7 @@ export class ServiceDriver implements GuestDriver {
     return this.#running(await markedServices(this.#host));
   }
 
-  /** The guests for which these units were started, if they still run. A mark that names no guest gives empty names. */
+  /** The guests whose units still run, according to the marker files. An empty marker gives empty names. */
   async #running(units: readonly string[]): Promise<GuestProcess[]> {
     const told = await this.#units.statuses(units);
     const running: GuestProcess[] = [];
@@ -107,7 +100,7 @@ export class ServiceDriver implements GuestDriver {
   }
 
   async start(guest: GuestProcess, { disks, launch }: StartOptions): Promise<void> {
-    // Nothing is mounted for a device. The service would write to the host's own disk, of which there is no copy.
+    // A block device is not mounted, so the service would write to the host's own, unreplicated disk.
     const block = disks.find(({ device }) => device !== undefined);
     if (block !== undefined)
       throw invalid(
@@ -133,7 +126,7 @@ export class ServiceDriver implements GuestDriver {
   }
 
   async stop(guest: GuestProcess, { timeoutSeconds }: StopOptions): Promise<void> {
-    // The running unit belongs to the other Guest, which nobody wants to stop.
+    // The unit belongs to another Guest, and must not be stopped on behalf of this one.
     if (this.#owner(guest) !== undefined) return;
     const unit = serviceUnit(guest);
     const gone = async () => hasEnded(await this.#units.status(unit));
@@ -184,8 +177,8 @@ export class ServiceDriver implements GuestDriver {
   }
 
   /**
-   * The mark is written before the start. With it the unit is found at a shutdown without an agent, and when its Guest
-   * is gone.
+   * Writes a marker file, named after the unit and containing the Guest's `namespace/name`. It precedes the start and
+   * lasts until a reboot, so that the unit is found at a shutdown without an agent, or after its Guest is deleted.
    */
   async #mark(guest: GuestProcess): Promise<void> {
     const unit = serviceUnit(guest);
@@ -204,7 +197,7 @@ function faultOf(unit: string, { active, aliasOf, isEnabled, result }: UnitStatu
   return isEnabled ? unitEnabled(unit) : undefined;
 }
 
-/** Under two names, two Guests could have one unit. */
+/** The fault for a unit alias, which is refused because two Guests could then control one unit. */
 function isAlias(unit: string, real: string): GuestFault {
   return { reason: UNIT_IS_ALIAS, message: `${unit} is an alias of ${real}; set spec.service.unit to ${real}` };
 }

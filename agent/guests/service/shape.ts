@@ -6,7 +6,7 @@ export function serviceProcess({ namespace, name }: GuestKey, unit: string): Gue
   return { namespace, name, driver: "Service", unit };
 }
 
-/** Services of the host. Their unit says all. */
+/** Maps a Guest with `spec.service` to the service driver, which needs only the unit name. */
 export const SERVICE: GuestShape<undefined> = {
   process: ({ metadata: { name }, spec: { service } }, namespace) =>
     service && serviceProcess({ namespace, name }, service.unit),

@@ -2,9 +2,9 @@ import { type Host, installDropIn } from "../../host/index.ts";
 import { PATHS, sideBySide } from "../../runtime/index.ts";
 import { UNIT } from "./shape.ts";
 
-/** Lists the units that need the agent. Without it, all start. */
+/** Lists the units that must wait for the agent after a boot. Without this file, none is blocked. */
 const FILE = PATHS.startBar;
-/** Exists from the agent's return until the shutdown or reset of the host. */
+/** A file that unblocks the units. It exists from the agent's return until the host shuts down or resets. */
 const LIFTED = PATHS.startBarLifted;
 const WRITES_AT_ONCE = 16;
 const DROP_IN_NAME = "quorate-waiting-for-agent";
@@ -28,14 +28,14 @@ export class StartBar {
     this.#host = host;
   }
 
-  /** Bars the units from now on. */
+  /** Blocks the start of these units, and of the ones already listed, with immediate effect. */
   async set(units: readonly string[]): Promise<void> {
     this.#lifted = undefined;
     await this.#cover([...(await this.#covered()), ...units]);
     await this.#host.removeFile(LIFTED);
   }
 
-  /** Lets all units start in this boot, and bars the given ones in the next. */
+  /** Lets all units start in this boot, and blocks the given ones after the next. */
   async lift(units: readonly string[]): Promise<void> {
     if (this.#lifted?.join() === units.join()) return;
     const inPlace = this.#lifted;
@@ -54,10 +54,10 @@ export class StartBar {
     const install = async (unit: string) => {
       const present = (await host.readFile(dropInOf(unit)))?.toString();
       if (present === undefined) await host.writeFileAtomic(dropInOf(unit), DROP_IN, { mode: 0o644 });
-      // systemd may have loaded that of an earlier release, which bars the unit for as long as the list exists.
+      // Reload systemd: an earlier release's drop-in blocks the unit for as long as the list exists.
       else if (present !== DROP_IN) await installDropIn(host, unit, DROP_IN_NAME, DROP_IN);
     };
-    // The LRM's round waits for this, and each file takes two syncs.
+    // Write concurrently, because the LRM's round waits for this and each file takes two syncs.
     const added = units.filter((unit) => !inPlace.includes(unit));
     while (added.length > 0) await sideBySide(added.splice(0, WRITES_AT_ONCE), install);
   }

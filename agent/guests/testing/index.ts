@@ -7,8 +7,8 @@ interface Unit {
 }
 
 /**
- * A host whose systemd is played: `systemd-run` starts a plain process, `systemctl` tells of it. Everything else goes
- * to the host behind. The processes end with this one.
+ * A host with a fake systemd: `systemd-run` spawns a plain process, and `systemctl` reports on it. Other commands go to
+ * the wrapped host. The spawned processes exit with this one.
  */
 export function withPlayedSystemd(
   host: Host,
@@ -24,7 +24,7 @@ export function withPlayedSystemd(
         .slice(0, end)
         .find((word) => word.startsWith(`--${name}=`))
         ?.slice(name.length + 3) ?? "";
-    // Nothing is confined here; it is only asked whether it could be.
+    // This is the sandbox test of `HostConfinement`. It passes, although the fake confines nothing.
     if (args.includes("--wait")) return;
     const unit = option("unit");
     if (isActive(units.get(unit))) throw failed(`Unit ${unit} was already loaded`);
@@ -32,7 +32,7 @@ export function withPlayedSystemd(
       .replace("append:", "")
       .replace(/^journal$/, "/run/journal.log");
     const words = args.slice(end + 1).map((word) => word.replaceAll("$$", "$"));
-    // Who becomes another user is forgotten to end with this process.
+    // Changing the user clears the parent-death signal, so set it again.
     const command = words[0] === "setpriv" ? ["setpriv", "--pdeathsig=KILL", ...words.slice(1)] : words;
     const script = 'cd "$1" && log="$2" && shift 2 && exec setpriv --pdeathsig KILL -- "$@" 2>>"$log"';
     const child = host.spawn("sh", ["-c", script, "sh", option("working-directory"), log, ...command], {

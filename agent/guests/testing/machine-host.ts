@@ -36,9 +36,8 @@ export function tinyMachine(spec: Machine["spec"] = {}): Machine {
 }
 
 /**
- * A private host for the machine lab/web1, with the bridges br0 and br1, the storage `pool`, and the files of this
- * folder as images.
- * @param network `Shared`: that of this process, without the bridges
+ * An isolated host for the machine lab/web1, with bridges br0 and br1, storage `pool`, and the files in `images`.
+ * @param network `Shared` uses this process's network namespace, without the bridges
  */
 export async function machineHost(images?: string, network: "Private" | "Shared" = "Private") {
   const [options, setUp] = network === "Private" ? [["--net"], [SETUP, NETWORK]] : [[], [SETUP]];
@@ -59,7 +58,7 @@ export async function machineHost(images?: string, network: "Private" | "Shared"
     host,
     sh,
     guests,
-    /** One that knows only what is on the host. */
+    /** Creates a `Guests` without in-memory state, as after an agent restart. */
     agent,
     async disks(guest: Machine) {
       await guests.provision(guest, new Set(guest.volumes.map(({ volume }) => volume)));
@@ -70,7 +69,7 @@ export async function machineHost(images?: string, network: "Private" | "Shared"
       return await client.command(command, args, WITHIN_MS);
     },
     untilBooted: () => until("the guest's boot", async () => (await consoleText()).includes("READY"), WITHIN_MS),
-    /** What a line prints in the shell of the tiny guest. */
+    /** Runs a shell line in the tiny guest, and returns its output. */
     async inGuest(line: string): Promise<string> {
       const mark = ++lines;
       const printed = async () => new RegExp(`<${mark}<(.*?)>${mark}>`, "s").exec(await consoleText())?.[1];

@@ -2,7 +2,7 @@ import { type Machine, machineProcess } from "../machine/shape.ts";
 
 export const MIB = 1024 * 1024;
 
-/** The machine lab/web1, without disks and devices but for those given. */
+/** The machine lab/web1, with no disks or devices unless `change` adds them. */
 export function testMachine(change: Partial<Machine> = {}): Machine {
   const process = machineProcess({ namespace: "lab", name: change.name ?? "web1" });
   return { ...process, uid: "u1", vmid: 100, cpus: 1, memoryBytes: 128 * MIB, volumes: [], spec: {}, ...change };

@@ -2,7 +2,7 @@ import type { Guest } from "../../../crds/index.ts";
 import type { GuestDriver, GuestProcess, GuestStatus, StartOptions, Suspects } from "../driver.ts";
 import { serviceProcess } from "../service/index.ts";
 
-/** A driver that runs services by remembering that it does. */
+/** A fake service driver that only tracks in memory which guests are started. */
 export class PlayedDriver implements GuestDriver {
   readonly name: string = "Service";
   readonly quiesce = { hold: async () => async () => undefined, resumeForgotten: async () => false };

@@ -21,7 +21,7 @@ export interface PoolNode {
 export const host = localHost();
 const authority = await testAuthority();
 
-/** It receives the copies of this guest, and knows nothing of earlier nodes, as an agent that starts. */
+/** Starts a node that accepts copies of this guest. Like a restarted agent, it has no in-memory state. */
 export async function startNode(name: string, guest: GuestDefinition): Promise<PoolNode> {
   const driver = openStorage(localHost(), { name: "tank", type: "ZFS", dataset: name, volumeFormat: "Block" });
   const storage = () => driver;

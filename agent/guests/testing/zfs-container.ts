@@ -58,7 +58,7 @@ await host.run("sh", ["-ec", IMAGE], { timeoutMs: 120_000 });
 for (const each of [guest, neighbour]) await first.guests.provision(each, new Set(["root", "data"]));
 for (let round = 0; round < 3; round++) {
   await start(here, guest);
-  // Its monitor begins with a copy of the host's mounts, and must not keep those of the other busy.
+  // The neighbour's LXC monitor inherits the host's mounts, and must not keep this guest's volumes busy.
   if (round === 0) await start(first, neighbour);
   const shown = await inside(here, guest, `${WRITE}; ${SHOW}`);
   process.stdout.write(`start on ${here.name}: ${shown}, ${await replicateTo(here, there, guest)}\n`);

@@ -1,9 +1,9 @@
-/** Debian's libvirt for hosts that are containers or namespaces. */
+/** Installs Debian's libvirt on test hosts that are containers or namespaces. */
 export const LIBVIRT_PACKAGES = ["libvirt-daemon", "libvirt-daemon-driver-qemu", "libvirt-clients"];
 
 /**
- * A script that does what the package libvirt-daemon-system would, without its services. Such a host has no control
- * groups to give away, and no polkit.
+ * A script that replaces the package libvirt-daemon-system, without its services. Test hosts can delegate no cgroups,
+ * and have no polkit.
  */
 export const SET_UP_LIBVIRT = `
 id libvirt-qemu >/dev/null 2>&1 || useradd --system --user-group libvirt-qemu

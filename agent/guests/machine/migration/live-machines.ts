@@ -26,11 +26,11 @@ export interface LiveMachinesParts {
   readonly describe: (qmp: MigrationMonitor, key: GuestKey) => Promise<RunningMachine>;
 }
 
-/** The volumes of a machine that are not shared. */
+/** The machine's volumes that a migration must transfer, because they are not on shared storage. */
 export interface Carried {
-  /** A replication run takes them to the target. Then only what was written since is sent. */
+  /** Volumes that a replication run sends first. QEMU then mirrors only the later writes. */
   readonly copied: readonly VolumeRef[];
-  /** They have no copies, and are sent to an empty disk. */
+  /** Unreplicated volumes, which QEMU mirrors in full to an empty disk. */
   readonly whole: readonly VolumeRef[];
 }
 
@@ -45,7 +45,7 @@ export class LiveMachines {
     this.#parts = parts;
   }
 
-  /** From `begin` to the end of the migration. The target is built from the devices that the machine had then. */
+  /** Whether the machine is a migration's source. Its devices must not change, since the target is built from them. */
   isSending(key: GuestKey): boolean {
     return this.#sending.has(guestId(key));
   }
@@ -59,8 +59,8 @@ export class LiveMachines {
   }
 
   /**
-   * Notes all writes from now on. Snapshots are taken after this. Call `abort` after any failure.
-   * @param carried says which of the machine's volumes travel
+   * Starts to track disk writes, ahead of the migration's snapshots. Call `abort` after any failure.
+   * @param carried selects the volumes to transfer
    */
   async begin(
     key: GuestKey,
@@ -85,7 +85,7 @@ export class LiveMachines {
     }
   }
 
-  /** Undoes `begin` during a run. It waits for the run's snapshots, because it would release their held writes. */
+  /** Undoes `begin`. Waits for snapshots in progress, because it would release the writes that they block. */
   stopTracking(key: GuestKey): Promise<void> {
     return this.#parts.holds.afterHolds(key, () => this.abort(key));
   }
@@ -95,12 +95,12 @@ export class LiveMachines {
     return this.#parts.holds.holdWrites(key);
   }
 
-  /** From now on, nothing but `abort` lets the machine go on here. */
+  /** Marks the machine as a migration's source. From then on, only `abort` resumes it on this host. */
   async reserve(key: GuestKey): Promise<void> {
     await this.#parts.holds.afterHolds(key, () => markMigration(this.#parts.host, key, "Source"));
   }
 
-  /** The machine goes on here. Never call it after the hand-over. Dispose of its `MigrationSource` first. */
+  /** Cancels the migration and resumes the machine. Dispose of its `MigrationSource` first. Never after a handover. */
   async abort(key: GuestKey): Promise<void> {
     const { host } = this.#parts;
     this.#sending.delete(guestId(key));
@@ -113,10 +113,7 @@ export class LiveMachines {
     await markMigration(host, key);
   }
 
-  /**
-   * Ends the machine that was handed over. Does nothing if it has been restarted since.
-   * @param then runs when it has ended
-   */
+  /** Kills the source's machine after the handover, then calls `then`. Does nothing if it was restarted since. */
   async finish(key: GuestKey, then: () => Promise<void>): Promise<void> {
     const { host, stop } = this.#parts;
     this.#sending.delete(guestId(key));
@@ -127,8 +124,8 @@ export class LiveMachines {
   }
 
   /**
-   * Starts a machine that waits for the state of this one. Call `discard` after any failure.
-   * @param local see `MigrationTarget.listen`
+   * Starts a machine that waits for the migration of `machine`. Call `discard` after any failure.
+   * @param local the volumes that are not on shared storage
    */
   async receive(machine: RunningMachine, local: readonly VolumeId[], options: LaunchOptions): Promise<MigrationTarget> {
     const { host, start } = this.#parts;
@@ -142,20 +139,17 @@ export class LiveMachines {
     return target;
   }
 
-  /**
-   * Lets the received machine run. Does nothing for any other.
-   * @param target if this agent has it still. It is disposed of
-   */
+  /** Resumes the machine if it is a migration's target. @param target its connection, if still open; this closes it */
   async resume(key: GuestKey, target?: MigrationTarget): Promise<void> {
     const { host } = this.#parts;
     if (target === undefined && ((await migrationEnd(host, key)) !== "Target" || (await this.#isStopped(key)))) return;
     using qmp = target?.qmp ?? (await this.#connect(key));
-    // One that has panicked meanwhile is left to the handling of faults.
+    // A machine that has panicked meanwhile is left to `Faults`.
     if (["paused", "io-error"].includes(await qmp.runState())) await qmp.run("cont");
     await Promise.all([qmp.announce(), markMigration(host, key)]);
   }
 
-  /** Ends a machine that has not been resumed. @returns false if another one runs here */
+  /** Kills a migration's target that was never resumed. @returns false if the guest has another process here */
   async discard(key: GuestKey): Promise<boolean> {
     const { host, stop } = this.#parts;
     if ((await migrationEnd(host, key)) !== "Target") return this.#isStopped(key);

@@ -1,7 +1,7 @@
 /**
- * Held mirrors. A mirror job onto a placeholder is paused before the snapshot, and its bitmap notes what the guest
- * writes. When the snapshot is on the target, the placeholder is swapped for NBD, and the job sends only that. Unlike a
- * backup job, it never makes the guest wait for the link.
+ * Tracks writes with paused ("held") QEMU mirror jobs. A job onto a placeholder is paused before the snapshot, and its
+ * bitmap records the guest's writes. Once the target has the snapshot, NBD replaces the placeholder, and the job sends
+ * only the dirty blocks. Unlike a backup job, it never makes the guest wait for the network.
  */
 
 import { QuorateError } from "../../../../lib/errors.ts";
@@ -9,10 +9,10 @@ import { filesBelow } from "../block-nodes.ts";
 import type { MigrationMonitor } from "./monitor.ts";
 import type { DiskNode } from "./running.ts";
 
-/** With 64 KiB, scattered writes cost ten times as much. The bitmap takes 32 MiB for each TiB. */
+/** The dirty bitmap's block size, costing 32 MiB per TiB. With 64 KiB, scattered writes cost ten times as much. */
 const GRANULARITY = 4096;
 const PREFIX = "move-";
-/** In the order in which they can be deleted. */
+/** The roles of a mirror's block nodes, in the order in which they can be deleted. */
 const NODES = ["out", "link", "null", "old"] as const;
 
 interface Job {
@@ -69,8 +69,8 @@ export async function allAre(qmp: MigrationMonitor, status: "ready" | "standby")
 }
 
 /**
- * @param socket in the machine's folder. It leads to the target's NBD server
- * @param isHeld false: the disk has no mirror yet, and all of it is sent
+ * @param socket a socket in the machine's folder that is relayed to the target's NBD server
+ * @param isHeld whether the disk has a paused mirror job. If not, the whole disk is sent
  */
 export async function connectMirror(
   qmp: MigrationMonitor,
@@ -89,7 +89,7 @@ export function linkOf(node: string): string {
   return named("link", node);
 }
 
-/** As `connectMirror`, when the link exists. */
+/** Mirrors a disk to the existing block node `link`: in full, or with `isHeld` by resuming its paused job. */
 export async function mirrorToLink(
   qmp: MigrationMonitor,
   node: string,
@@ -102,7 +102,10 @@ export async function mirrorToLink(
   await qmp.run("job-resume", { id: named("job", node) });
 }
 
-/** A job is "ready" from its start. Its bitmap omits what is under way, and its progress is old after a pause. */
+/**
+ * The bytes left to mirror. No single figure suffices: a job is "ready" from its start, its bitmap omits writes in
+ * flight, and its progress is stale after a pause.
+ */
 export async function bytesLeft(qmp: MigrationMonitor): Promise<number> {
   const jobs = await soundJobs(qmp);
   if (jobs.length === 0) return 0;
@@ -110,7 +113,7 @@ export async function bytesLeft(qmp: MigrationMonitor): Promise<number> {
   return Math.max(dirty, ...jobs.map((job) => job["total-progress"] - job["current-progress"]));
 }
 
-/** As `bytesLeft`, for each disk. A job that has not begun to count has all of it left. */
+/** The mirror progress of each disk. A job that has no total yet counts as having the whole disk left. */
 export async function progressOf(qmp: MigrationMonitor, disks: readonly DiskNode[]) {
   const [jobs, all] = [await soundJobs(qmp), await nodes(qmp)];
   return disks.map(({ node, size }) => {
@@ -149,8 +152,8 @@ function dirtyBytes(of: readonly BlockNode[]): number {
 }
 
 /**
- * Sends the rest while the guest stands still. The target flushes it. The links stay open until the target has stopped
- * its server: QEMU 7.2 aborts when a client leaves a disk that has an I/O thread.
+ * Sends the remaining blocks while the guest is paused; the target flushes them. The NBD connections stay open until
+ * the target stops its server: QEMU 7.2 aborts when a client leaves a disk that has an I/O thread.
  */
 export async function finishMirrors(
   qmp: MigrationMonitor,
@@ -179,10 +182,7 @@ export async function retainFiles(qmp: MigrationMonitor, disks: readonly DiskNod
     await qmp.run("blockdev-add", { driver: "raw", "node-name": named("old", node), file: files.get(node) });
 }
 
-/**
- * Removes whatever a migration has left. Close its sockets first: a job that waits for a silent target cannot be
- * cancelled.
- */
+/** Removes all mirror jobs and nodes. Close their sockets first: a job blocked on the target cannot be cancelled. */
 export async function dropMirrors(qmp: MigrationMonitor, signal: AbortSignal): Promise<void> {
   // A job may end by itself meanwhile.
   for (const { id } of await ownJobs(qmp))

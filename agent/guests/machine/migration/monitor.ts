@@ -5,7 +5,7 @@ import { pollPauseMs } from "../answer-within.ts";
 import type { Line, OpenLine } from "../monitors.ts";
 import type { QmpEvent } from "../qmp.ts";
 
-/** QEMU answers nothing while it flushes its disks. */
+/** The timeout is long, because QEMU does not respond while it flushes its disks. */
 const TIMEOUT_MS = 60_000;
 
 export interface MigrationInfo {
@@ -14,7 +14,7 @@ export interface MigrationInfo {
   readonly ram?: { readonly remaining: number; readonly "dirty-sync-count": number };
 }
 
-/** The QMP connection of one migration. Events only shorten its waits: the state is always asked for. */
+/** The QMP connection of one migration. It always polls for state; events only shorten the waits. */
 export class MigrationMonitor implements Disposable {
   timeoutMs = TIMEOUT_MS;
   onEvent: (event: QmpEvent) => void = () => {};
@@ -37,7 +37,7 @@ export class MigrationMonitor implements Disposable {
     return monitor;
   }
 
-  /** Of the sockets of the migration, on the host. */
+  /** The host folder with the migration's sockets. */
   get folder(): string {
     return this.#line?.folder ?? runtimeFolder(this.#key);
   }
@@ -60,7 +60,7 @@ export class MigrationMonitor implements Disposable {
     });
   }
 
-  /** Tells the switches where the guest's addresses are. */
+  /** Announces the guest's MAC addresses, so that switches learn its location. */
   async announce(): Promise<void> {
     await this.run("announce-self", { initial: 50, max: 550, rounds: 5, step: 100 });
   }

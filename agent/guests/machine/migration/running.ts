@@ -10,17 +10,17 @@ import type { MigrationMonitor } from "./monitor.ts";
 
 export interface RunningMachine extends Replica {
   readonly definition: Machine;
-  /** Of the process, which may be older than the installed QEMU. */
+  /** The version of the running QEMU, which may be older than the installed one. */
   readonly version: string;
   /** The sizes of the disks and of the loaded CDs, by device: `volume/root`, `cd/installer`. */
   readonly sizes: Readonly<Record<string, number>>;
-  /** The names of its block nodes, by device. Default: those that follow from its hardware. */
+  /** Block node names by device. By default, they are derived from the machine's hardware. */
   readonly nodes?: Readonly<Record<string, string>>;
 }
 
 type WithNodes = Pick<RunningMachine, "definition" | "nodes">;
 
-/** What the process says of itself. `losesPages`: see there. */
+/** Queries a running QEMU's accelerator, memory size, version and machine type. */
 export async function processFacts(qmp: MigrationMonitor) {
   const accelerator = (await qmp.run<{ enabled: boolean }>("query-kvm")).enabled ? "KVM" : "TCG";
   const memoryBytes = (await qmp.run<{ "base-memory": number }>("query-memory-size-summary"))["base-memory"];
@@ -35,7 +35,7 @@ export async function processFacts(qmp: MigrationMonitor) {
   } as const;
 }
 
-/** The block nodes of the machine that QEMU has. */
+/** The machine's block nodes that currently exist in QEMU, with their sizes. */
 export async function presentNodes(
   run: (command: string, args: Readonly<Record<string, unknown>>) => Promise<unknown>,
   machine: WithNodes,
@@ -54,7 +54,7 @@ export function sizesOf(nodes: BlockNodes): Record<string, number> {
   return Object.fromEntries([...nodes].map(([device, { size }]) => [device, size]));
 }
 
-/** The block nodes of these volumes. The TPM's state has none, and travels with the memory. */
+/** The block nodes of these volumes. The TPM state has none, and is sent in the memory stream. */
 export function diskNodes(machine: RunningMachine, volumes: readonly VolumeId[]): DiskNode[] {
   return blockNodes(machine)
     .filter(({ name }) => volumes.some(({ volume }) => name === `volume/${volume}`))
@@ -62,8 +62,8 @@ export function diskNodes(machine: RunningMachine, volumes: readonly VolumeId[])
 }
 
 /**
- * The memory's stream has the UEFI variables too. But the target stores them only when it resumes, and it may have to
- * boot instead.
+ * The node name of each device, including the UEFI variables. The memory stream has them too, but the target stores
+ * them only when it resumes, and it may have to boot instead.
  */
 function blockNodes({ definition: { spec }, nodes }: WithNodes): { name: string; node: string }[] {
   if (nodes !== undefined) return Object.entries(nodes).map(([name, node]) => ({ name, node }));

@@ -9,13 +9,13 @@ import type { MigrationInfo, MigrationMonitor } from "./monitor.ts";
 import type { DiskNode, RunningMachine } from "./running.ts";
 import { type Course, DIVERGES_MS, firstCourse, memoryDowntimeMs, STALL_MS, steer } from "./steering.ts";
 
-/** The relay has the limit of bandwidth: QEMU ignores one for a mirror that is ready. */
+/** The relay enforces the bandwidth limit instead of QEMU, which ignores limits for a ready mirror. */
 const UNLIMITED = 2 ** 40;
 const CLEAN_UP_MS = 60_000;
 
-/** The way to the target's QEMU. */
+/** Forwards the source QEMU's streams to the target's QEMU. */
 export interface Relay {
-  /** @param stream `memory`, or the node of a disk. @returns what takes the socket of the source's QEMU */
+  /** Opens the stream `memory` or a disk node's. @returns a function that attaches the source QEMU's socket */
   open(stream: string): Promise<(socket: Socket) => void>;
   sentBytes(): number;
 }
@@ -25,15 +25,15 @@ export interface CopyOptions {
   readonly downtimeMs: number;
   readonly longestPauseMs: number;
   readonly onProgress: (phase: "Disks" | "Memory", remainingBytes: number) => void;
-  /** The guest stands still from now on. */
+  /** Called when QEMU pauses the guest for the switchover. */
   readonly onStop: () => void;
   readonly signal: AbortSignal;
 }
 
-/** See `Carried`. */
+/** The disks to mirror: `held` ones have a paused job that tracks writes, `whole` ones are sent in full. */
 type Disks = Readonly<Record<"held" | "whole", readonly DiskNode[]>>;
 
-/** A running machine whose writes are being noted. */
+/** The source machine of a migration, whose disk writes are being tracked. */
 export class MigrationSource implements Disposable {
   readonly machine: RunningMachine;
   readonly #host: Host;
@@ -50,10 +50,10 @@ export class MigrationSource implements Disposable {
     this.#disks = disks;
   }
 
-  /** Resolves when the machine stands still, and has sent everything. */
+  /** Resolves when the machine is paused, and has sent all disks and memory. */
   async copy(options: CopyOptions): Promise<void> {
-    // QEMU waits for writes to a silent target with the guest halted, and before it tells of a pause. Only closing the
-    // sockets ends that.
+    // If the target stops responding, QEMU can block with the guest halted, before it emits STOP. Only closing the
+    // sockets unblocks it.
     this.#qmp.timeoutMs = options.longestPauseMs;
     try {
       await this.#copy(options);
@@ -69,7 +69,7 @@ export class MigrationSource implements Disposable {
     const qmp = this.#qmp;
     const { held, whole } = this.#disks;
     const disks = [...held, ...whole];
-    // The target's ends are opened first: QEMU stands still during the handshake of NBD.
+    // Open the target's ends first, because QEMU blocks during the NBD handshake.
     for (const [disk, carry] of await sideBySide(disks, async (each) => [each, await relay.open(each.node)] as const))
       await this.#through(carry, (socket) => connectMirror(qmp, disk.node, socket, held.includes(disk)));
     const { memoryBytes } = this.machine;
@@ -86,14 +86,14 @@ export class MigrationSource implements Disposable {
     let limit = memoryDowntimeMs(downtimeMs, 0);
     await qmp.run("migrate-set-parameters", { "downtime-limit": limit, "max-bandwidth": UNLIMITED });
     await this.#through(await relay.open("memory"), (socket) => {
-      // A small memory may be sent before the first look.
+      // Report the phase at once: a small memory may be sent before the first poll.
       options.onProgress("Memory", memoryBytes);
       return qmp.run("migrate", { uri: `unix:${socket}` });
     });
     await qmp.until(async () => {
       const { status, ram } = await this.#migration();
       if (status === "pre-switchover") return true;
-      // Each further question would add to the downtime.
+      // Further queries would add to the downtime.
       if (isPaused) return false;
       const before = limit;
       limit = memoryDowntimeMs(downtimeMs, ram?.["dirty-sync-count"] ?? 0);
@@ -116,7 +116,7 @@ export class MigrationSource implements Disposable {
     await acceptNoFollow(this.#host.path(this.#qmp.folder), invite, carry);
   }
 
-  /** @returns whether the disks are close enough for the switch-over */
+  /** Checks progress and throttles writes. @returns whether the disk backlog is small enough for the switchover */
   async #steer(phase: "Disks" | "Memory", memoryBytesLeft: number, options: CopyOptions): Promise<boolean> {
     const diskBytesLeft = await bytesLeft(this.#qmp);
     const now = { atMs: this.#clock.elapsedMs(), sentBytes: options.relay.sentBytes(), diskBytesLeft, memoryBytesLeft };
@@ -133,7 +133,7 @@ export class MigrationSource implements Disposable {
         "NotConverging",
         `for ${DIVERGES_MS / 1000} s the guest changed its data faster than they were sent; allow more bandwidth or downtime`,
       );
-    // The snapshots of a job lift the limit.
+    // A replication job's snapshots remove the write limit, so it may need to be set again.
     const isLifted = course.writeLimit > 0 && !(await areWritesLimited(this.#qmp.run));
     if (course.writeLimit !== before.writeLimit || isLifted) await limitWrites(this.#qmp.run, course.writeLimit);
     options.onProgress(phase, diskBytesLeft + memoryBytesLeft);
@@ -147,7 +147,7 @@ export class MigrationSource implements Disposable {
   }
 }
 
-/** The target would run a machine that a person or a fault has paused. */
+/** Refuses a machine that a person or a fault has paused, because the target would resume it. */
 export async function requireRunning(qmp: MigrationMonitor): Promise<void> {
   const state = await qmp.runState();
   if (state !== "running")
@@ -157,7 +157,7 @@ export async function requireRunning(qmp: MigrationMonitor): Promise<void> {
     );
 }
 
-/** Ends whatever a migration does to the machine. @param resumes it goes on if the migration has stopped it */
+/** Cancels a migration, its mirrors and its write limit. @param resumes whether to also undo the migration's pause */
 export async function undoMigration(qmp: MigrationMonitor, resumes: boolean): Promise<void> {
   const signal = AbortSignal.timeout(CLEAN_UP_MS);
   await qmp.run("migrate_cancel");

@@ -1,8 +1,8 @@
-/** Decides from the progress of a migration when to switch over, to slow the guest down, or to give up. Pure. */
+/** Decides from a migration's progress when to switch over, throttle the guest's writes, or abort. Pure. */
 
-/** Nothing has moved for this long, though something is left. */
+/** A migration has stalled if it sends nothing for this long. */
 export const STALL_MS = 30_000;
-/** What is left has not become less for this long, though the guest was slowed down. */
+/** A migration does not converge if its backlog does not shrink for this long, despite throttling. */
 export const DIVERGES_MS = 300_000;
 /** The disks have this long to catch up, before the guest's writes are limited further. */
 const CATCH_UP_MS = 2_000;
@@ -13,7 +13,7 @@ const LOWEST_WRITE_LIMIT = 16 * 1024;
 
 export interface Sample {
   readonly atMs: number;
-  /** Of disks and memory, so far. */
+  /** Bytes of disks and memory sent so far. */
   readonly sentBytes: number;
   readonly diskBytesLeft: number;
   readonly memoryBytesLeft: number;
@@ -21,16 +21,16 @@ export interface Sample {
 
 export interface Course {
   readonly bytesPerSecond: number;
-  /** The rest of the disks fits into their share of the downtime. */
+  /** Whether the disk backlog can be sent within its share of the downtime. */
   readonly disksAreClose: boolean;
-  /** For the guest's writes, in bytes per second. 0: none. */
+  /** The limit on the guest's disk writes in bytes per second, or 0 for none. */
   readonly writeLimit: number;
   readonly failure?: "Stalled" | "NotConverging" | undefined;
   readonly rateFrom: Sample;
   readonly lastMoved: Sample;
-  /** When the least was left. */
+  /** The sample with the smallest backlog. */
   readonly best: Sample;
-  /** Since when the disks are behind without a step against it. */
+  /** The last sample at which the disk backlog was small enough, or throttling was considered. */
   readonly behindFrom: Sample;
 }
 
@@ -39,7 +39,7 @@ export function firstCourse(sample: Sample): Course {
   return { bytesPerSecond: 0, disksAreClose: false, writeLimit: 0, ...since };
 }
 
-/** @param diskDowntimeMs how long the rest of the disks may take */
+/** @param diskDowntimeMs the share of the downtime for sending the disk backlog */
 export function steer(before: Course, now: Sample, diskDowntimeMs: number): Course {
   const left = (sample: Sample) => sample.diskBytesLeft + sample.memoryBytesLeft;
   const rateSince = ({ atMs, sentBytes }: Sample) =>
@@ -68,8 +68,8 @@ export function steer(before: Course, now: Sample, diskDowntimeMs: number): Cour
 }
 
 /**
- * How long the rest of the memory may take. QEMU uses up what it is given, so the first passes get little. Half of the
- * downtime is for the disks and the handover.
+ * QEMU's `downtime-limit` for the memory. QEMU uses all it is given, so the first passes get little. Half of the
+ * downtime is reserved for the disks and the handover.
  */
 export function memoryDowntimeMs(downtimeMs: number, passes: number): number {
   return Math.ceil(passes <= QUICK_PASSES ? downtimeMs / 10 : downtimeMs / 2);

@@ -9,7 +9,7 @@ import { syncLinkOf } from "./graph.ts";
 
 const REST_MS = 100;
 
-/** Lets held mirrors send until the rest fits into a short pause. A guest that outruns them has its writes limited. */
+/** Resumes the mirror jobs until their backlog fits into a short pause. Throttles a guest that writes faster. */
 export async function catchUp(
   qmp: MigrationMonitor,
   clock: Clock,

@@ -68,7 +68,7 @@ export class SyncExports {
     return !hasEnded(await new HostUnits(this.#parts.host).status(unitOf(key)));
   }
 
-  /** Afterwards nothing writes to the disks. The kernel has each write that was acknowledged. */
+  /** Kills the NBD server, so that nothing writes to the disks. The kernel has every acknowledged write. */
   close(key: GuestKey): Promise<void> {
     return killHelpers(this.#parts, [unitOf(key)]);
   }

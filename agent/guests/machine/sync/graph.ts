@@ -1,13 +1,14 @@
 /**
- * The block graph of a joined disk: disk -> both -> (here -> file, link). `both` is a quorum node that fails a write
- * unless both children have it, and the device then pauses the machine. A write-blocking mirror would hide that error.
+ * The block graph of a synchronously replicated disk: disk -> both -> (here -> file, link). `link` is the NBD client.
+ * `both` is a quorum node that fails a write unless both children have it, and the device then pauses the machine. A
+ * write-blocking mirror would hide that error.
  */
 import { QuorateError } from "../../../../lib/errors.ts";
 import { diskNode, filesBelow } from "../block-nodes.ts";
 import type { MigrationMonitor } from "../migration/monitor.ts";
 import type { DiskNode } from "../migration/running.ts";
 
-/** In the order in which they can be deleted. */
+/** The roles of the block nodes, in the order in which they can be deleted. */
 const ROLES = ["root", "both", "here", "null", "link"] as const;
 
 const named = (role: (typeof ROLES)[number] | "job", node: string) => `sync-${role}-${node}`;
@@ -22,7 +23,7 @@ export function syncLinkOf(node: string): string {
   return named("link", node);
 }
 
-/** Each link must have its disk's content, and the machine must be paused. This also flushes the links. */
+/** Sends each disk's writes to its NBD link too, and flushes the link. Requires equal content and a paused machine. */
 export async function insertQuorums(qmp: MigrationMonitor, disks: readonly DiskNode[]): Promise<void> {
   const files = await filesBelow(qmp);
   for (const { node } of disks) {
@@ -72,8 +73,8 @@ export async function removeQuorums(
 }
 
 /**
- * A reopen flushes, which fails on a dead link. So a mirror that copies nothing puts a stand-in in its place.
- * `x-blockdev-change` would abort QEMU 7.2 if the disk is on an I/O thread. The concluded job shows that this is done.
+ * Replaces the NBD link with a null node, by a mirror job that copies nothing and stays concluded as a record. A reopen
+ * would flush, which fails on a dead link. `x-blockdev-change` aborts QEMU 7.2 if the disk has an I/O thread.
  */
 async function replaceLink(qmp: MigrationMonitor, node: string, signal: AbortSignal): Promise<void> {
   const id = named("job", node);

@@ -1,4 +1,4 @@
-/** What relays and exports share. Both are units beside a machine's own, so they outlive the agent. */
+/** Shared code of the socat relays and NBD servers. Both run in their own systemd units, and outlive the agent. */
 import type { Clock } from "../../../../lib/clock.ts";
 import { QuorateError } from "../../../../lib/errors.ts";
 import type { Host } from "../../../host/index.ts";

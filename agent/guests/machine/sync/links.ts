@@ -14,7 +14,7 @@ import { CREDENTIALS, type HelperParts, hasEnded, killHelpers, startHelper, TIME
 import type { SyncDisk, SyncMark } from "./marks.ts";
 
 const STALLED_AFTER_MS = 2_000;
-/** A target that takes this much while it flushes is busy, not hung. */
+/** A target that accepts this many bytes while a probe is unanswered is busy flushing, not hung. */
 const PROGRESS_BYTES = 4 * 1024 * 1024;
 /** With TCP_USER_TIMEOUT, a cut link ends after 15 s. So the machine pauses before its guest resets the disk. */
 const TCP_OPTIONS = "nodelay,connect-timeout=2,keepalive,keepidle=5,keepintvl=2,setsockopt-int=6:18:15000";
@@ -46,7 +46,7 @@ export class Links {
     this.#probes = new Map(mark.disks.map((disk) => [disk, new NbdProbe(endpoint, disk.volume)]));
   }
 
-  /** Checks the exports first, because a machine stands still during its own handshake. Then starts the relays. */
+  /** Starts the relays. Probes the NBD exports first, because the machine blocks during its own handshake. */
   async start(qmp: MigrationMonitor): Promise<void> {
     const [{ host }, mark, { address, port, key }] = [this.#parts, this.#mark, this.#endpoint];
     await sideBySide([...this.#probes], async ([{ volume, size }, probe]) => {
@@ -62,14 +62,14 @@ export class Links {
       startHelper(this.#parts, mark, {
         name: relayOf(mark, disk),
         user,
-        // At a shutdown of the host, it must outlast its machine.
+        // At a host shutdown, the relay must stop after its machine.
         properties: [...network, `Before=${unitOf(mark)}`],
         command: ["socat", "-t0", "-b131072", `UNIX-LISTEN:${disk.node}.sock,unlink-early`, target],
       }),
     );
   }
 
-  /** Adds the block node `syncLinkOf` of each disk. */
+  /** Adds an NBD client node for each disk, connected to its relay. */
   async connect(qmp: MigrationMonitor, signal: AbortSignal): Promise<void> {
     // A mirror reads a discarded range of a zvol as data.
     const options = { discard: "unmap", "detect-zeroes": "unmap", "tls-creds": CREDENTIALS };
@@ -86,7 +86,7 @@ export class Links {
     }
   }
 
-  /** Judges the earlier probes, and sends the next. It does not ask QEMU, whose monitor may wait for the target. */
+  /** Evaluates the earlier probes, and sends new ones. Avoids QEMU, whose monitor may be blocked on the target. */
   async problem(): Promise<LinkProblem | undefined> {
     const [{ host, clock }, mark] = [this.#parts, this.#mark];
     const relays = await new HostUnits(host).statuses(mark.disks.map((disk) => relayOf(mark, disk)));

@@ -15,7 +15,7 @@ export interface SyncDisk extends DiskNode {
 
 export interface SyncMark extends GuestKey {
   readonly id: string;
-  /** Of the machine. A later process is not joined. */
+  /** The pid of the machine's QEMU. The session does not apply to a later process. */
   readonly pid: number;
   readonly disks: readonly SyncDisk[];
   readonly phase: "Joining" | "Joined" | "Leaving";
@@ -33,7 +33,7 @@ export function syncMarkFile(key: GuestKey): string {
   return `${PATHS.syncSources}/${guestId(key)}.json`;
 }
 
-/** A process that stays paused while it is not joined. */
+/** Records a QEMU process that must stay paused until its synchronous copy is in sync. */
 export const SYNC_PAUSE = new StateFile<GuestKey & { readonly pid: number }>(record({ name: text, pid: count }), {
   remedy: "Stop the guest, then remove the file",
 });
@@ -42,7 +42,7 @@ export function syncPauseFile(key: GuestKey): string {
   return `${PATHS.syncPauses}/${guestId(key)}.json`;
 }
 
-/** Meanwhile its disks must stay as they are. */
+/** Whether the machine has a synchronous replication session, during which its disks must not be reconfigured. */
 export async function hasSyncSession(host: Host, key: GuestKey): Promise<boolean> {
   return (await host.readFile(syncMarkFile(key))) !== undefined;
 }
@@ -53,7 +53,7 @@ export async function requireNoSyncSession(host: Host, key: GuestKey): Promise<v
     throw new QuorateError("Locked", `guest "${key.name}" is still joined to its synchronous copy; try again`);
 }
 
-/** A move needs the disks, and may resume the machine. @throws QuorateError Locked */
+/** Refuses a move during a synchronous session or its pause: a move needs the disks, and may resume the machine. */
 export async function requireFreeOfSync(host: Host, key: GuestKey): Promise<void> {
   await requireNoSyncSession(host, key);
   if (await isHeldForSync(host, key))

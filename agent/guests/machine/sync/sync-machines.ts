@@ -57,11 +57,11 @@ export class SyncMachines {
   readonly #parts: Parts;
   readonly #trims: Trims;
   readonly #turns = new KeyedMutex();
-  /** All by guest. */
+  /** This map and the following ones are keyed by guest id. */
   readonly #joins = new Map<string, { readonly id: string; readonly ended: AbortController }>();
   readonly #links = new Map<string, { readonly id: string; readonly links: Links }>();
   readonly #writeErrors = new Map<string, string>();
-  /** A QEMU that exits closes its links first. */
+  /** Machines that are shutting down. QEMU closes its NBD links first, which must not count as a link failure. */
   readonly #exiting = new Set<string>();
 
   constructor(parts: Parts) {
@@ -75,13 +75,13 @@ export class SyncMachines {
     if ((await disksOf(key)).size === 0) return "it does not run as a machine of the driver QEMU with disks";
     const { offer } = await support.require(key.name, {});
     const { stdout } = await host.run(offer.emulator, ["-drive", "format=help"], { timeoutMs: TIMEOUT_MS });
-    // The second line lists those that are allowed read-only.
+    // Only the first line counts: the second lists read-only formats.
     const allowed = stdout.split("\n")[0]?.split(" ") ?? [];
     const lacking = ["quorum", "nbd", "null-co", "copy-on-read"].find((driver) => !allowed.includes(driver));
     return lacking && `the QEMU of this host lacks the block driver ${lacking}`;
   }
 
-  /** Call `leave` after any failure. */
+  /** Starts a session in which every write also goes to the target. Call `leave` after any failure. */
   async join(key: GuestKey, { id, volumes, prepare, signal: outer }: Join): Promise<void> {
     if (this.#turns.isTaken(guestId(key))) throw new QuorateError("Locked", `guest "${key.name}" joins or leaves`);
     const ended = new AbortController();
@@ -108,7 +108,7 @@ export class SyncMachines {
     });
   }
 
-  /** @param hold the machine stays paused until `release` */
+  /** Ends the synchronous session `id`. @param hold whether the machine stays paused until `release` */
   async leave(key: GuestKey, id: string, hold: boolean): Promise<void> {
     const { host, holds } = this.#parts;
     const join = this.#joins.get(guestId(key));
@@ -120,7 +120,7 @@ export class SyncMachines {
       const isSame = (await this.#pidOf(key)) === found.pid;
       if (hold && isSame) await SYNC_PAUSE.write(host, syncPauseFile(key), { ...key, pid: found.pid });
       const mark = await this.#save({ ...found, phase: "Leaving" });
-      // First, because a snapshot's hold and the monitor may wait for the target.
+      // Cut the links first, because a snapshot's hold and the monitor may be blocked on the target.
       await cutLinks(this.#parts, mark);
       if (isSame) await holds.betweenHolds(key, () => this.#switchBack(mark));
       await host.removeFile(syncMarkFile(key));
@@ -142,7 +142,7 @@ export class SyncMachines {
     });
   }
 
-  /** For a machine that was found running. It completes a `hold` that was interrupted. */
+  /** Pauses a running machine that is recorded as paused, which completes an interrupted `hold`. */
   async pauseIfHeld(key: GuestKey): Promise<void> {
     const { holds, monitors } = this.#parts;
     if (!(await this.#isHeld(key))) return;
@@ -162,7 +162,7 @@ export class SyncMachines {
     const { host, holds, monitors } = this.#parts;
     return holds.betweenHolds(key, async () => {
       if (!(await this.#isHeld(key))) return;
-      // It may still have a stand-in.
+      // While leaving, the block graph may still contain a placeholder null node.
       if ((await this.#read(key))?.phase === "Leaving")
         throw new QuorateError("Locked", `guest "${key.name}" has not left its copy yet`);
       await monitors.command(key, "cont");
@@ -170,7 +170,7 @@ export class SyncMachines {
     });
   }
 
-  /** The volumes with UEFI variables and TPM state, if this process has a session. */
+  /** The volumes with UEFI variables and TPM state, if the running machine has a synchronous session. */
   async stateVolumes(key: GuestKey): Promise<{ id: string; volumes: readonly VolumeRef[] } | undefined> {
     const mark = await this.#read(key);
     if (mark === undefined || (await this.#pidOf(key)) !== mark.pid) return undefined;
@@ -184,7 +184,7 @@ export class SyncMachines {
     return Promise.all(marks.map(async (mark) => ({ mark, ...(await this.#health(mark, joins.has(guestId(mark)))) })));
   }
 
-  /** Why the machine's writes wait for its session. Then nothing else may resume it, and it does not count as hung. */
+  /** Why synchronous replication blocks the machine. If it does, nothing else may resume it or treat it as hung. */
   async whyHeld(key: GuestKey): Promise<string | undefined> {
     if (await this.#isHeld(key)) return "its copy is not in sync";
     const wasJoining = this.#joins.has(guestId(key));
@@ -194,7 +194,7 @@ export class SyncMachines {
     return "message" in health && !health.hasEnded ? health.message : undefined;
   }
 
-  /** An agent that has missed the event resumes the machine, whose write then fails again. */
+  /** Notes shutdowns and failed remote writes. If the agent misses a failure, the write fails again after a resume. */
   heard(key: GuestKey, { event, data }: QmpEvent): void {
     if (event === "SHUTDOWN") this.#exiting.add(guestId(key));
     if (event !== "QUORUM_REPORT_BAD") return;
@@ -213,7 +213,7 @@ export class SyncMachines {
     if (phase !== "Joined" || endpoint === undefined)
       return { state: "Broken", message: `${phase.toLowerCase()} has not finished` };
     const problem = await this.#linksOf(mark, endpoint).problem();
-    // Checked after the links, because it also ends them.
+    // Check for an exit after the links, because an exit also breaks them.
     if ((await this.#pidOf(mark)) !== mark.pid || this.#exiting.has(guestId(mark)))
       return { state: "Broken", message: "the machine has ended", hasEnded: true };
     const error = this.#writeErrors.get(guestId(mark));
@@ -221,7 +221,7 @@ export class SyncMachines {
     return problem ?? { state: "Joined" };
   }
 
-  /** Between holds, like a hot-plug, so that the disks cannot change before the mark exists. */
+  /** Records a new session. Shares a mutex with hot-plug, so the disks cannot change before the record exists. */
   #begin(qmp: MigrationMonitor, key: GuestKey, id: string, volumes: readonly string[]): Promise<SyncMark> {
     const { host, holds, disksOf } = this.#parts;
     return holds.betweenHolds(key, async () => {
@@ -239,7 +239,7 @@ export class SyncMachines {
     });
   }
 
-  /** Before the mirrors, which would copy each discarded range. */
+  /** Runs the daily fstrim. It must precede the mirror jobs, which would copy each discarded range. */
   async #trimIfDue(key: GuestKey, pid: number, signal: AbortSignal): Promise<void> {
     const { holds, monitors } = this.#parts;
     if ((await this.#isHeld(key)) || !this.#trims.takeTurn(key, pid)) return;
@@ -247,7 +247,7 @@ export class SyncMachines {
       using agent = await monitors.agent(key);
       await unlessAborted(() => this.#trims.trim(agent), signal);
     };
-    // A guest joins with or without a guest agent.
+    // Errors are ignored, since the join does not require a guest agent.
     await holds.afterHolds(key, work).catch(() => {});
   }
 
@@ -264,7 +264,7 @@ export class SyncMachines {
     const watched = watch().catch(async (error: unknown) => {
       if (done.signal.aborted) return;
       failed.abort(outer.reason ?? error);
-      // `leave` repeats it.
+      // If this fails, `leave` cuts the links again.
       await cutLinks(this.#parts, mark).catch(() => {});
     });
     await work(failed.signal).catch((error: unknown) => failed.abort(error));
@@ -304,7 +304,7 @@ export class SyncMachines {
     });
   }
 
-  /** @returns whether to resume it afterwards: not if a person has paused it */
+  /** Pauses the machine. @returns whether to resume it afterwards: not if a person had paused it */
   async #pause(qmp: MigrationMonitor, mark: SyncMark): Promise<boolean> {
     const resumes = mark.resumes === true || ["running", "io-error"].includes(await qmp.runState());
     await this.#save({ ...mark, resumes });
@@ -344,7 +344,7 @@ export class SyncMachines {
   }
 }
 
-/** Stops waiting for the work, which continues. */
+/** Rejects when the signal aborts, without cancelling the work. */
 function unlessAborted<T>(work: () => Promise<T>, signal: AbortSignal): Promise<T> {
   return new Promise((resolve, reject) => {
     signal.throwIfAborted();

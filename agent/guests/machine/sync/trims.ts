@@ -6,25 +6,25 @@ import type { AgentLine } from "../freezes.ts";
 
 const EVERY_MS = 86_400_000;
 const ANSWER_WITHIN_MS = 3_000;
-/** The guest has no synchronous copy meanwhile. */
+/** Trimming is time-limited, because the guest has no synchronous copy meanwhile. */
 const TRIM_WITHIN_MS = 30_000;
-/** Ext4 skips what it believes to be trimmed, unless the minimum is lower than the last time. */
+/** Two fstrim passes: ext4 skips what it considers trimmed, unless the minimum is lower than last time. */
 const MINIMUM_BYTES = [4 * 1024 * 1024, 0];
 
 /**
- * A quorum node drops discards, so each guest is asked to trim between two sessions, once a day. That does not depend on
- * whether it has sent any: a dirty bitmap misses those of ranges that are also written, and ends with its process.
+ * QEMU's quorum node drops discards, so each guest runs fstrim once a day, between two sessions. This is unconditional:
+ * a dirty bitmap would miss discards of ranges that are also written, and is lost when QEMU exits.
  */
 export class Trims {
   readonly #clock: Clock;
-  /** By guest: the process of its last join, and the start of its day. */
+  /** By guest: the pid at its last join, and the start of its current trim interval. */
   readonly #known = new Map<string, { readonly pid: number; readonly since: number }>();
 
   constructor(clock: Clock) {
     this.#clock = clock;
   }
 
-  /** Call it at each join. The first of a process is never delayed, because its guest may still be booting. */
+  /** Whether to trim at this join. Never at the first join of a process, whose guest may still be booting. */
   takeTurn(key: GuestKey, pid: number): boolean {
     const now = this.#clock.elapsedMs();
     const last = this.#known.get(guestId(key)) ?? { pid, since: now };
