@@ -10,7 +10,7 @@ export interface EndHostParts {
   readonly clock: Clock;
   readonly log: Logger;
   readonly guests: {
-    /** All guests that may have a process on this host, under HA or not. Throws when the host can't say it. */
+    /** All guests that may have a process on this host, under HA or not. Throws if that cannot be determined. */
     running(): Promise<readonly string[]>;
     /** Asks each machine to shut down, and kills it at the time-out. */
     stopMachines(timeoutSeconds: number): Promise<void>;
@@ -22,15 +22,14 @@ export interface EndHostParts {
 const AGENT_LIMIT_MS = 720_000;
 /** How long to wait for an agent that does not answer. It may have crashed or ended. */
 const SILENT_MS = 30_000;
-/** The same, when there is nothing to stop or close. */
+/** How long to wait for an unresponsive agent if no guest runs and the watchdog is disarmed. */
 const SILENT_IDLE_MS = 4_000;
 const POLL_MS = 250;
 const MACHINE_STOP_SECONDS = 60;
 
 /**
- * Delays the shutdown until this host's guests are taken care of. The agent does that, because it knows the cluster and
- * its policy. Guests that are left are stopped here, in order. The watchdog is closed here only if no agent has
- * answered and certainly no guest is left.
+ * Delays the shutdown while the agent applies the cluster's shutdown policy, then stops any remaining guests
+ * gracefully. Disarms the watchdog only if the agent did not finish and certainly no guest is left.
  */
 export async function endHost(parts: EndHostParts): Promise<void> {
   const { host, log, guests } = parts;
@@ -69,7 +68,7 @@ async function agentDone({ host, clock, guests, keeper }: EndHostParts): Promise
   }
 }
 
-/** No guest can start here any more: a systemd that is shutting down starts no units. */
+/** Disarms the watchdog if no guest runs. None can start later, since systemd starts no units during a shutdown. */
 async function closeWatchdog({ guests, keeper, log }: EndHostParts): Promise<void> {
   try {
     if (!(await keeper.status()).armed) return;

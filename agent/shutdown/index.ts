@@ -1,4 +1,7 @@
-/** The shutdown of a host. A systemd unit delays it until the guests are taken care of. */
+/**
+ * Host shutdowns and requested reboots. A systemd unit delays a shutdown until the guests are stopped or moved. It
+ * never disarms the watchdog while a guest may still run.
+ */
 export { endHost } from "./end-host.ts";
 export { removeShutdownUnit } from "./install.ts";
 export { isPreparingForShutdown } from "./kind.ts";

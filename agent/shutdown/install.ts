@@ -28,7 +28,7 @@ export async function installShutdownUnit(host: Host, program: string): Promise<
   if (!(await isUnitActive(host, SHUTDOWN_UNIT))) await startUnit(host, SHUTDOWN_UNIT, { enable: true });
 }
 
-/** The unit was stopped, but the host is fully up. So the shutdown was cancelled. */
+/** Whether a shutdown was cancelled: the shutdown unit has stopped, but the host is fully up. */
 export async function hasShutdownEnded(host: Host): Promise<boolean> {
   const state = await unitState(host, SHUTDOWN_UNIT);
   return (state === "inactive" || state === "failed") && (await isUp(host));

@@ -16,7 +16,7 @@ const TARGETS: Readonly<Record<string, HostShutdownKind>> = {
   "emergency.target": "power-off",
 };
 
-/** @param jobs what `systemctl list-jobs` says. @returns undefined: the host does not go down. */
+/** Finds the kind of shutdown in the output of `systemctl list-jobs`. Undefined if none is in progress. */
 export function kindOfJobs(jobs: string): HostShutdownKind | undefined {
   const wanted = jobs.split("\n").flatMap((line) => {
     const [, unit = "", type] = line.trim().split(/\s+/);
@@ -26,9 +26,8 @@ export function kindOfJobs(jobs: string): HostShutdownKind | undefined {
 }
 
 /**
- * Whether and how the host is going down. If systemd is stopping without a known reason, the guests do not wait for
- * this host.
- * @throws QuorateError when systemd does not answer
+ * Whether and how the host is shutting down. An unknown kind counts as power-off, so no guest waits for its return.
+ * @throws QuorateError if systemd does not respond
  */
 export async function shutdownKind(host: Host): Promise<HostShutdownKind | undefined> {
   const { stdout } = await host.run("systemctl", ["list-jobs", "--no-legend", "--plain", "--full"], {
@@ -58,8 +57,8 @@ async function systemState(host: Host): Promise<string> {
 }
 
 /**
- * A shutdown has been requested, and logind still waits for inhibitors. During this time, before systemd stops
- * anything, a kubelet with graceful shutdown ends its pods. False without logind or an answer of it.
+ * Whether logind is delaying a requested shutdown for inhibitors. A kubelet with graceful shutdown ends its pods in
+ * this phase, before systemd stops anything. False if logind is absent or does not respond.
  */
 export async function isPreparingForShutdown(host: Host): Promise<boolean> {
   const property = ["org.freedesktop.login1", "/org/freedesktop/login1", "org.freedesktop.login1.Manager"];

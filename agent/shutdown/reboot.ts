@@ -15,12 +15,10 @@ export interface RebootParts {
   readonly events: Pick<EventRecorder, "event">;
 }
 
-/** An older request was restored from a backup or applied again, and nobody waits for it. */
+/** Reboot requests expire. An older one was restored from a backup or reapplied, and nobody waits for it. */
 const VALID_MS = 60_000;
 
-/**
- * Reboots the host when its ClusterNode asks for the end of this very boot, and no guest and no quorum depends on it.
- */
+/** Reboots the host if its ClusterNode requests that for the current boot id, unless a guest or quorum needs it. */
 export class Reboots {
   readonly #parts: RebootParts;
   readonly #bootId: string;
@@ -32,7 +30,7 @@ export class Reboots {
     this.#bootId = bootId;
   }
 
-  /** Does no I/O without a new request. */
+  /** Carries out or refuses a new reboot request. Does no I/O otherwise. */
   async reconcile(): Promise<void> {
     const { caches, events, host } = this.#parts;
     const self = caches.self();

@@ -2,17 +2,17 @@ import type { Host } from "../host/index.ts";
 import { boolean, number, PATHS, record, StateFile, textThat } from "../runtime/index.ts";
 import type { HostShutdownKind } from "./kind.ts";
 
-/** In memory of the host: it ends with the boot, and with the start of the unit. */
+/** The folder for the shutdown's request and answer. A reboot or a start of the shutdown unit clears them. */
 const FOLDER = PATHS.shutdown;
 export const REQUEST_PATH = `${FOLDER}/request.json`;
 export const ANSWER_PATH = `${FOLDER}/answer.json`;
 
-/** The host goes down, and waits for its agent. */
+/** Written by the shutdown unit, which then waits for the agent. */
 export interface ShutdownRequest {
   readonly kind: HostShutdownKind;
 }
 
-/** The agent is working, which a changing `beat` shows. Or it is done. */
+/** The agent's reply to a shutdown request. `beat` is a heartbeat that changes while the agent works. */
 export interface ShutdownAnswer {
   readonly beat: number;
   readonly done: boolean;
@@ -31,7 +31,7 @@ export async function writeShutdownRequest(host: Host, request: ShutdownRequest)
   await REQUEST.write(host, REQUEST_PATH, request);
 }
 
-/** @throws QuorateError when there is one that can't be understood */
+/** @throws QuorateError if the request file is invalid */
 export async function readShutdownRequest(host: Host): Promise<ShutdownRequest | undefined> {
   return REQUEST.read(host, REQUEST_PATH);
 }
@@ -40,7 +40,7 @@ export async function answerShutdown(host: Host, answer: ShutdownAnswer): Promis
   await ANSWER.write(host, ANSWER_PATH, answer);
 }
 
-/** @returns undefined for none, and for one that can't be understood. */
+/** @returns undefined if the answer file is missing or invalid */
 export async function readShutdownAnswer(host: Host): Promise<ShutdownAnswer | undefined> {
   return ANSWER.read(host, ANSWER_PATH).catch(() => undefined);
 }

@@ -10,7 +10,7 @@ export interface ShutdownWatchOptions {
   readonly host: Host;
   readonly clock: Clock;
   readonly log: Logger;
-  /** The host goes down: look at once. */
+  /** Called when a shutdown begins, so that the agent reconciles at once. */
   readonly onRequest: () => void;
 }
 
@@ -42,12 +42,12 @@ export class ShutdownWatch {
     return this.#begun.signal;
   }
 
-  /** The shutdown was cancelled. This agent has released everything, so a new one must begin. */
+  /** Whether the shutdown was cancelled. The agent has released everything by then, so it must restart. */
   get withdrawn(): boolean {
     return this.#withdrawn;
   }
 
-  /** For the LRM. @param policy of the cluster, as its spec says */
+  /** The shutdown part of the LRM's input. @param policy the shutdown policy in the Cluster's spec */
   view(policy: "Conditional" | "Freeze" | "Failover" | "Migrate" | undefined): Pick<LrmView, "shutdown"> {
     if (this.#request === undefined) return {};
     return {
@@ -56,15 +56,14 @@ export class ShutdownWatch {
   }
 
   /**
-   * The host goes down, and this process is asked to end before the unit can say so. The kind of shutdown is unknown,
-   * so guests are not kept running for it.
+   * Registers a shutdown that terminates the agent before the unit's request. Its kind is unknown: assume power-off.
    */
   signal(): void {
     this.#signalled = true;
     this.#take({ kind: "power-off" });
   }
 
-  /** Reads the request and answers it. @param lrmEnded the LRM has done all that its end needs */
+  /** Reads and answers the shutdown request. @param lrmEnded whether the LRM has finished its shutdown work */
   async reconcile(lrmEnded: boolean): Promise<void> {
     const { host } = this.#options;
     const request = await readShutdownRequest(host);
@@ -79,7 +78,7 @@ export class ShutdownWatch {
 
   /**
    * Keeps the shutdown unit installed and active, and cleans up after a cancelled shutdown.
-   * @param folder of the installed program on the host, once it is there
+   * @param folder the program's folder on the host; undefined until it is installed
    */
   async keepUnit(folder: string | undefined): Promise<void> {
     const { host, clock, log } = this.#options;

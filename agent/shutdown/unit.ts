@@ -1,7 +1,7 @@
 export const SHUTDOWN_UNIT = "quorate-shutdown.service";
-/** A drop-in for all units whose name begins like this: the virtual machines. */
+/** The name under which a systemd drop-in applies to all units with this prefix: machines and containers. */
 export const MACHINE_UNITS = "quorate-guest-.service";
-/** How long systemd waits for the unit to stop: the agent's time and the last stops. */
+/** How long systemd waits for the shutdown unit: the agent's time limit, plus stopping the remaining guests. */
 export const STOP_LIMIT_SECONDS = 900;
 
 /**
@@ -31,10 +31,9 @@ const NEEDED = [
 ];
 
 /**
- * The unit that delays the shutdown of the host. systemd stops units in the reverse order of their start. This unit
- * starts after everything that guests need, so it is stopped first.
- *
- * @param command absolute words that run the program's part host-shutdown
+ * The unit that delays the host's shutdown. systemd stops units in reverse start order, so this one, which starts after
+ * everything that guests need, stops first.
+ * @param command the `host-shutdown` command line, with absolute paths
  */
 export function shutdownUnit(command: readonly string[]): string {
   return `[Unit]
