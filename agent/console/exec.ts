@@ -15,7 +15,7 @@ export async function serveExec(tunnel: Duplex, start: Start): Promise<void> {
   const ended = once(child, "close") as Promise<[number | null, NodeJS.Signals]>;
   const end = () => {
     child.kill("SIGKILL");
-    // What it started in the guest may hold them open.
+    // Processes that the command started in the guest may keep the pipes open.
     for (const stream of [child.stdin, child.stdout, child.stderr]) stream.destroy();
   };
   tunnel.once("close", end);
@@ -29,7 +29,7 @@ export async function serveExec(tunnel: Duplex, start: Start): Promise<void> {
   await sendPiece(tunnel, "ExitCode", String(code ?? 128 + constants.signals[signal]));
 }
 
-/** Until the tunnel ends, which throws. */
+/** Forwards input and terminal resizes to the command. Throws when the tunnel closes. */
 async function passInput(tunnel: Duplex, { stdin, resize }: Awaited<ReturnType<Start>>): Promise<never> {
   stdin.on("error", () => {});
   for (;;) {

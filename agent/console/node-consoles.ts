@@ -17,7 +17,7 @@ interface Parts {
   readonly storages: Storages;
 }
 
-/** The sessions of this node, served by the other parts of its agent. */
+/** Wires this node's console sessions to the drivers, images and usage history. */
 export function nodeConsoles(
   { client, clock, log, namespace, node, random }: NodeAgentOptions,
   { caches, drivers, images, history, inventory, storages }: Parts,
@@ -34,7 +34,7 @@ export function nodeConsoles(
     namespace,
     node,
     random,
-    // The relay is in the namespace of the release, as the keys are.
+    // The relay runs in the release's namespace, which also holds the keys.
     relayNamespace: () => caches.corosyncConfig()?.data?.[KEYS_NAMESPACE],
     guest: (name) => caches.guest(name),
     console: (guest) => {

@@ -31,14 +31,14 @@ export class ConsoleSessions {
   readonly #options: ConsoleSessionsOptions;
   readonly #events: EventRecorder;
   readonly #targets: Targets;
-  /** By uid, as long as the object exists. */
+  /** The sessions already picked up, by uid. An entry lasts as long as its object. */
   readonly #taken = new Map<string, AbortController>();
   readonly #serving = new Set<Promise<void>>();
 
   constructor(options: ConsoleSessionsOptions) {
     const { client, clock, log, node } = options;
     this.#options = options;
-    // Each opening is an event, however many there are.
+    // No rate limit: every opened session must leave an event.
     const burst = Number.POSITIVE_INFINITY;
     this.#events = new EventRecorder({ client, controller: "quorate.dev/agent", instance: node, clock, log, burst });
     this.#targets = new Targets({ ...options, events: this.#events });
@@ -82,7 +82,7 @@ export class ConsoleSessions {
       () => end.abort(),
       () => {},
     );
-    // One with a status was answered by an earlier agent, whose key is gone.
+    // A session with a status was answered by an earlier agent process, whose key is lost.
     if (session.status === undefined)
       await this.#serve(session, log, end.signal).catch((error: unknown) => end.signal.aborted || warn(error));
     end.abort();
@@ -97,7 +97,7 @@ export class ConsoleSessions {
     } catch (error) {
       sendError(tunnel, classify(error));
     }
-    // The user closes first, so that nothing that is on its way is lost.
+    // Let the client close first, so that no data in flight is lost.
     tunnel.on("data", () => {}).resume();
     await Promise.race([closed(tunnel), clock.sleep(LINGER_MS, signal)]);
   }

@@ -14,7 +14,7 @@ const FOLLOW_MS = 500;
  * A serial port that nobody reads can stall its guest. So a user who falls behind by more than this is disconnected.
  */
 const BACKLOG_BYTES = 1024 * 1024;
-/** So much of the log is shown before the console. */
+/** How much of the log is replayed when a serial console opens. */
 const REPLAY_BYTES = 64 * 1024;
 
 const OPENED = {
@@ -37,21 +37,21 @@ export interface TargetsOptions {
   readonly usage: UsageSources;
 }
 
-/** Connects the tunnel of a session to what it asks for. `relay/messages.ts` describes what is said. */
+/** Connects a session's tunnel to the requested console, log or upload. `relay/messages.ts` has the protocol. */
 export class Targets {
   readonly #options: TargetsOptions;
-  /** Who has the serial console, by guest. QEMU serves one client, and would let a second one wait in silence. */
+  /** The session on each guest's serial console. QEMU serves one client, and would silently block a second. */
   readonly #serial = new Map<string, ConsoleSession>();
 
   constructor(options: TargetsOptions) {
     this.#options = options;
   }
 
-  /** Resolves when all is said. @throws QuorateError for the user */
+  /** Serves a session until it ends. @throws QuorateError to be shown to the user */
   async serve(session: ConsoleSession, tunnel: Duplex, log: Logger, signal: AbortSignal): Promise<void> {
     const { events, namespace, node } = this.#options;
     const { type, targetName: name, user } = session.spec;
-    // It opens nothing of a guest, so it leaves no event.
+    // A usage session gives no access to a guest, so it emits no event.
     if (type === "Usage") {
       sendMessage(tunnel, {});
       return serveUsage(tunnel, this.#options.usage);
@@ -114,7 +114,7 @@ export class Targets {
     const { clock, namespace } = this.#options;
     const name = spec.targetName;
     let sent: Buffer | undefined;
-    // Only a stream that is read notices its end.
+    // The tunnel must be read, or its end goes unnoticed.
     tunnel.resume();
     while (tunnel.writable) {
       if (tunnel.writableLength < BACKLOG_BYTES) {
@@ -140,7 +140,7 @@ export class Targets {
   }
 }
 
-/** From the start of a line, so that no character or escape sequence is cut. */
+/** The tail of a log, from the start of a line, so that no character or escape sequence is cut. */
 function endOf(log: Buffer): Buffer {
   const end = log.subarray(-REPLAY_BYTES);
   return end.length === log.length ? log : end.subarray(end.indexOf("\n") + 1);
@@ -150,7 +150,7 @@ export function closed(stream: Duplex): Promise<void> {
   return new Promise((resolve) => (stream.destroyed ? resolve() : stream.once("close", () => resolve())));
 }
 
-/** Until one of the two closes. */
+/** Forwards data between the tunnel and the console's socket until either closes. */
 async function join(tunnel: Duplex, socket: Duplex, type: "Serial" | "VNC"): Promise<void> {
   socket.on("error", () => {});
   tunnel.pipe(socket);
