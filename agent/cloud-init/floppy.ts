@@ -8,11 +8,11 @@ const ENTRY = 32;
 const MEDIA = 0xf0;
 const ROOT_AT = (1 + 2 * FAT_SECTORS) * SECTOR;
 const DATA_AT = ROOT_AT + ROOT_ENTRIES * ENTRY;
-/** A cluster is one sector. */
+/** FAT numbers its data clusters from 2. On this floppy, a cluster is one sector. */
 const FIRST_CLUSTER = 2;
 const END_OF_CHAIN = 0xfff;
 const ATTRIBUTES = { label: 0x08, longName: 0x0f, file: 0x20 };
-/** Where an entry of a long name has its characters. */
+/** The byte offsets of the characters in a long-name directory entry. */
 const NAME_OFFSETS = [1, 3, 5, 7, 9, 14, 16, 18, 20, 22, 24, 28, 30];
 /** 1 January 1980: the same files give the same image. */
 const DATE = (1 << 5) | 1;
@@ -62,7 +62,7 @@ function bootSector(label: string): Buffer {
   return sector;
 }
 
-/** Two clusters share three bytes. */
+/** Packs the FAT12 table, in which two entries share three bytes. */
 function allocationTable(chain: readonly number[]): Buffer {
   const table = Buffer.alloc(FAT_SECTORS * SECTOR);
   for (let i = 0; i < chain.length; i += 2)
@@ -78,7 +78,7 @@ function shortEntry(name: string, attributes: number): Buffer {
   return entry;
 }
 
-/** They precede the short entry, the end of the name first. */
+/** A file's long-name directory entries. They precede its short entry, last part first. */
 function longEntries(name: string, short: Buffer): Buffer[] {
   const checksum = short.subarray(0, 11).reduce((sum, byte) => (((sum & 1) << 7) + (sum >> 1) + byte) & 0xff, 0);
   const count = Math.ceil(name.length / NAME_OFFSETS.length);

@@ -1,2 +1,2 @@
-/** The NoCloud seed disks from which cloud-init sets a machine up. */
+/** Builds NoCloud seed disks for cloud-init. Seeds stay in memory, and a missing Secret never blocks a failover. */
 export { Seeds } from "./seeds.ts";

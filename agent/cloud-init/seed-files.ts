@@ -25,7 +25,7 @@ export function seedFiles(guest: Guest, namespace: string, inputs: SeedInputs): 
     ["meta-data", Buffer.from(json({ "instance-id": instanceId, "local-hostname": name }))],
     ["user-data", inputs.userData === undefined ? fields : cleaned(inputs.userData)],
   ]);
-  // cloud-init merges the two itself, whatever format the user data have, and lets these win.
+  // cloud-init merges vendor data with user data of any format, and the user data takes precedence.
   if (inputs.userData !== undefined) files.set("vendor-data", fields);
   const { networks = [], cloudInit } = guest.spec.machine ?? {};
   const config = networks.map((network, index) => ({
@@ -53,7 +53,7 @@ function cloudConfig(guest: Guest, password: Buffer | undefined): object {
     .flatMap((text) => text.split(/[\r\n]+/).map((line) => line.trim()))
     .filter((key) => /^[^#]/.test(key));
   return {
-    // Without it sudo cannot resolve the new host name. The other entries of /etc/hosts stay.
+    // Without this setting, sudo cannot resolve the new host name. Other entries of /etc/hosts are kept.
     manage_etc_hosts: "localhost",
     ...(user === undefined ? {} : { user: { name: user } }),
     ...(user === "root" ? { disable_root: false } : {}),
@@ -66,7 +66,7 @@ function passwordOf(guest: Guest, value: Buffer): string {
   const password = cleaned(value).toString().trim();
   if (!/^\P{Cc}+$/u.test(password))
     throw invalid(guest, "the password is empty or has several lines; put one line into its Secret");
-  // cloud-init knows a hash by its prefix, and would set any other as the password itself.
+  // cloud-init recognizes hashes by prefix, and would treat these kinds as plain-text passwords.
   if (/^\$(y|gy|7|2b)\$.+\$./.test(password))
     throw invalid(
       guest,
@@ -85,10 +85,7 @@ function subnetOf({ address, gateway }: GuestNetwork, nameservers: readonly stri
   };
 }
 
-/**
- * Text as an editor on Windows saves it: cloud-init ignores a file that begins with a BOM, and a script with CRLF does
- * not run. Other data stay.
- */
+/** Normalizes Windows text: cloud-init ignores a file with a BOM, and CRLF breaks scripts. Keeps binary data. */
 function cleaned(data: Buffer): Buffer {
   const encoding = data[0] === 0xff && data[1] === 0xfe ? "utf-16le" : "utf-8";
   try {

@@ -7,7 +7,7 @@ import { PATHS } from "../runtime/index.ts";
 import { floppyOf } from "./floppy.ts";
 import { type SeedInputs, seedFiles } from "./seed-files.ts";
 
-/** In memory: a seed holds passwords, and is made again at each start. */
+/** The folder is in memory, because seeds hold passwords. They are rebuilt at each start. */
 const SEEDS = PATHS.seeds;
 const FIELDS = ["password", "userData", "networkData"] as const;
 
@@ -40,11 +40,7 @@ export class Seeds {
     return this.#options.host.readFile(`${this.#folderOf(name)}/seed.raw`);
   }
 
-  /**
-   * Stores a seed. A guest that arrives running brings its own: one that was made here could differ from what it has
-   * read.
-   * @returns its path
-   */
+  /** Stores a seed and returns its path. A migrating guest brings its own, since a rebuilt seed could differ. */
   async put(name: string, seed: Buffer): Promise<string> {
     const { host } = this.#options;
     const folder = this.#folderOf(name);
@@ -63,8 +59,8 @@ export class Seeds {
   }
 
   /**
-   * A guest that has run starts without the data that are gone or unfit. cloud-init applies them once for each instance
-   * id, so they are on its disk already, and a deleted Secret must not hold up a failover.
+   * Builds the seed's files. A guest that has run before starts without missing or invalid inputs: cloud-init has
+   * already applied them for this instance id, and a deleted Secret must not block a failover.
    */
   async #files(guest: Guest): Promise<Map<string, Buffer>> {
     const { namespace, events } = this.#options;
