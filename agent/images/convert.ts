@@ -4,13 +4,13 @@ import { type Compression, compressionOf, type Format, formatOf, refused } from 
 import { Sandbox } from "./sandbox.ts";
 import { type ImageStore, MAX_DISK_BYTES, tooLarge } from "./store.ts";
 
-/** Each replaces `unpacked.ENDING` by `unpacked`. xz and zstd leave holes for zeros. */
+/** Each command replaces `unpacked.ENDING` with `unpacked`. xz and zstd write sparse files. */
 const UNPACKERS: Record<Compression, { readonly ending: string; readonly command: readonly string[] }> = {
   xz: { ending: "xz", command: ["xz", "--decompress", "--memlimit-decompress=256MiB"] },
   gzip: { ending: "gz", command: ["gzip", "--decompress"] },
   zstd: { ending: "zst", command: ["zstd", "--decompress", "--quiet", "--sparse", "--rm"] },
 };
-/** "qemu-img check" found clusters that nothing uses. They do no harm. */
+/** The exit code of `qemu-img check` for leaked clusters, which are harmless. */
 const LEAKS = 3;
 
 /** Makes a raw image of a file in a work folder. */
@@ -25,10 +25,7 @@ export class Converter {
     this.#sandbox = new Sandbox(host);
   }
 
-  /**
-   * @param source is used up
-   * @throws QuorateError ImageRefused, ImageTooLarge, NoSpace, ToolMissing
-   */
+  /** @param source may be renamed or deleted. @throws QuorateError ImageRefused, ImageTooLarge, NoSpace, ToolMissing */
   async toRaw(folder: string, source: string, signal: AbortSignal): Promise<{ file: string; format: string }> {
     const run = (program: readonly string[], exitCodes = [0]) => this.#run(folder, program, exitCodes, signal);
     const compression = compressionOf(await this.#store.headOf(source));
@@ -43,7 +40,7 @@ export class Converter {
     const found = compression === undefined ? format : `${format}+${compression}`;
     if (format === "tar") return { file: unpacked, format: found };
     if (format === "raw" || format === "iso") {
-      // Only saves room, and not every file system can do it.
+      // This only saves space, so it may fail on file systems without hole punching.
       await run(["fallocate", "--dig-holes", "--", unpacked], [0, 1]);
       return { file: unpacked, format: found };
     }

@@ -4,7 +4,7 @@ import { CommandError, type Host, proxyVariables } from "../host/index.ts";
 import { IMAGE_USER, MAX_FILE_BYTES, tooLarge } from "./store.ts";
 
 const MAX_CHECKSUM_BYTES = 1024 * 1024;
-/** A download that stands still ends after a minute. This only ends one that drips. */
+/** The overall limit, for very slow downloads. curl aborts a stalled one after a minute. */
 const DOWNLOAD_TIMEOUT_MS = 48 * 3_600_000;
 const EXIT = { httpError: 22, cannotResume: 33, tooLarge: 63 };
 const NOT_INSTALLED = 127;
@@ -17,10 +17,7 @@ export class Downloads {
     this.#host = host;
   }
 
-  /**
-   * Continues the file, or begins anew if the server cannot resume.
-   * @throws QuorateError DownloadFailed, ImageTooLarge, ToolMissing
-   */
+  /** Resumes a download, or restarts it if the server cannot. @throws DownloadFailed, ImageTooLarge, ToolMissing */
   async file(url: string, path: string, signal: AbortSignal): Promise<void> {
     const args = ["--continue-at", "-", "--max-filesize", String(MAX_FILE_BYTES), "--dump-header", `${path}.headers`];
     let result = await this.#curl(url, path, args, signal);
@@ -29,11 +26,11 @@ export class Downloads {
       result = await this.#curl(url, path, args, signal);
     }
     if (result.exitCode === EXIT.tooLarge) throw tooLarge("file");
-    // 416: the file has all bytes already. Its digest shows whether they are right.
+    // HTTP 416 means that the file is already complete. Its digest is verified later.
     if (result.exitCode !== 0 && result.stdout !== "416") throw failure(url, "spec.url", result);
   }
 
-  /** The whole length of the file that is being downloaded, if the server has told it. */
+  /** The total size of the file being downloaded, if the response headers have it. */
   async lengthOf(path: string): Promise<number | undefined> {
     const all = String((await this.#host.readFile(`${path}.headers`)) ?? "");
     const last = all.split(/^(?=HTTP\/)/m).at(-1) ?? "";
@@ -54,16 +51,16 @@ export class Downloads {
     const [command = "", ...args] = [
       ...asUser(IMAGE_USER),
       ...["curl", "--disable", "--silent", "--show-error", "--fail", "--globoff", "--location", "--max-redirs", "10"],
-      // A checksum file is trusted for its HTTPS, so no redirect may drop that.
+      // A checksum file is authenticated only by HTTPS, so redirects must not downgrade to HTTP.
       ...["--proto", "=http,https", "--proto-redir", url.startsWith("https:") ? "=https" : "=http,https"],
       ...["--connect-timeout", "30", "--speed-limit", "1024", "--speed-time", "60"],
       ...["--write-out", "%{http_code}", "--output", path, ...more, "--config", "-"],
     ];
     const options = {
-      // Not as an argument: the query of a signed URL is a secret.
+      // Pass the URL on stdin, not as an argument: the query of a signed URL is a secret.
       input: `url = "${url.replaceAll(/["\\]/g, "\\$&").replaceAll(/\s/g, encodeURIComponent)}"\n`,
       env: await proxyVariables(this.#host),
-      // All of curl's own. 127 is the answer of setpriv when there is no curl.
+      // Accept all of curl's exit codes. 127 comes from setpriv if curl is not installed.
       exitCodes: Array.from({ length: NOT_INSTALLED }, (_, code) => code),
       timeoutMs: DOWNLOAD_TIMEOUT_MS,
       signal,
@@ -76,7 +73,7 @@ export class Downloads {
   }
 }
 
-/** Without its query, which may be a secret. */
+/** A URL for messages: without its query, which may be a secret. */
 export function shown(url: string): string {
   return url.replace(/[?#].*/, "");
 }

@@ -1,10 +1,10 @@
-/** Tells the format of an image by its first bytes, and refuses what would make qemu-img open other files. Pure. */
+/** Detects an image's format from its first bytes. Refuses images that make qemu-img open other files. Pure. */
 import { QuorateError } from "../../lib/errors.ts";
 
 export type Compression = "xz" | "gzip" | "zstd";
 export type Format = "raw" | "iso" | "qcow2" | "vmdk" | "vhdx" | "tar";
 
-/** Reaches past the volume descriptor of an ISO and the embedded descriptor of a vmdk. */
+/** Enough bytes to include an ISO's volume descriptor and a vmdk's embedded descriptor. */
 export const HEAD_BYTES = 64 * 1024;
 
 const ISO_MARK_AT = 0x8001;
@@ -19,7 +19,7 @@ const COMPRESSIONS: readonly (readonly [string, Compression])[] = [
   ["\x50\x2a\x4d\x18", "zstd"],
 ];
 
-/** What would otherwise pass as raw and boot nothing: offset, mark, what it is, remedy. */
+/** Formats that would otherwise be mistaken for raw: offset, magic bytes, description, remedy. */
 const UNSUPPORTED: readonly (readonly [number, string, string, string])[] = [
   [0, "# Disk DescriptorFile", "a vmdk descriptor, whose data are in other files", FLATTEN],
   [0, "COWD", "a vmdk of ESX", FLATTEN],
@@ -42,7 +42,7 @@ export function formatOf(head: Buffer): Format {
   if (has(head, 0, "QFI\xfb")) return checkedQcow2(head);
   if (has(head, 0, "KDMV")) return checkedVmdk(head);
   if (has(head, 0, "vhdxfile")) return "vhdx";
-  // Before an ISO, whose mark may be anywhere in an archive.
+  // Test for tar first: an archive's content could have the ISO signature at the same offset.
   if (has(head, 257, "ustar")) return checkedTar(head);
   if (has(head, ISO_MARK_AT, "CD001") || has(head, ISO_MARK_AT, "BEA01")) return "iso";
   for (const [at, mark, what, remedy] of UNSUPPORTED)
@@ -56,7 +56,7 @@ export function refused(message: string, options?: ErrorOptions): QuorateError {
   return new QuorateError("ImageRefused", message, options);
 }
 
-/** An OVA begins with its descriptor. */
+/** Refuses an OVA, which is a tar archive that begins with an .ovf file. */
 function checkedTar(head: Buffer): Format {
   if (/^[^\0]*\.ovf\0/i.test(head.toString("latin1", 0, 100)))
     throw refused("it is an OVA; use kubectl quorate import ova");

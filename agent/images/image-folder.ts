@@ -10,19 +10,19 @@ const OTHERS_READ = 0o004;
 
 /** A file that an administrator put into the image folder. */
 export interface FolderFile {
-  /** Without symbolic links. */
+  /** The file's path, with symbolic links resolved. */
   readonly path: string;
-  /** Of its raw form in the store. It changes when the file does. Absent: the file is used as it is. */
+  /** The store key of the converted image, which changes with the file. Absent if the file is used directly. */
   readonly key?: string;
 }
 
-/** What all keys of the file with this name begin with. */
+/** The prefix shared by the store keys of all revisions of an image file. */
 export function keyPrefixOf(name: string): string {
   return `file-${short(name)}-`;
 }
 
 /**
- * Finds NAME or NAME.raw. Commands look at it and not this process: a link may lead to a share that hangs.
+ * Finds NAME or NAME.raw in the image folder. Uses child processes, since a symlink may lead to a hung share.
  * @throws QuorateError ImageRefused, InvalidDefinition
  */
 export async function findFile(host: Host, store: ImageStore, name: string): Promise<FolderFile | undefined> {

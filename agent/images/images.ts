@@ -33,7 +33,7 @@ export interface ImagesOptions {
   readonly log: Logger;
   /** All guests of the cluster. */
   readonly guests: () => readonly Guest[];
-  /** Whether the objects are those of the cluster that this host runs [yes]. */
+  /** Whether the Kubernetes objects belong to the cluster that this host runs. Default: true. */
   readonly hasObjects?: () => boolean;
 }
 
@@ -42,19 +42,16 @@ type State = Omit<GuestImageNode, "name" | "observedGeneration">;
 /** The images of this node. */
 export class Images {
   readonly #options: ImagesOptions;
-  /** Not among the agent's caches: those must all be fresh before any guest starts. */
+  /** Kept apart from the agent's other caches, which must all be fresh before any guest starts. */
   readonly #cache: WatchCache<GuestImage>;
   readonly #store: ImageStore;
   readonly #imports: Imports;
   readonly #jobs: Jobs;
-  /**
-   * By name of the image: when a start asked for it, when its entry was written, and the present key of a file in the
-   * image folder.
-   */
+  /** When a start last requested each image. This map and the next two are keyed by image name. */
   readonly #askedAt = new Map<string, number>();
   readonly #writtenAt = new Map<string, number>();
   readonly #fileKeys = new Map<string, string>();
-  /** By key: what a checksum file said, and since when nothing uses it. */
+  /** The digests read from checksum files, by store key. */
   readonly #digests = new Map<string, string>();
   #unusedSince = new Map<string, number>();
 
@@ -68,10 +65,9 @@ export class Images {
   }
 
   /**
-   * The host's path of the raw file for the GuestImage of this name, or else for the file in the image folder. Begins
-   * what is missing for it.
-   * @throws StartRefused ImageNotReady; QuorateError ImageMissing, a failed start, so that HA tries a node that may
-   * have the file; ImageRefused
+   * The host path of the raw file for this GuestImage, or else for the file of that name in the image folder. Starts a
+   * download or conversion if necessary.
+   * @throws StartRefused ImageNotReady; ImageRefused; ImageMissing, which fails the start so that HA tries another node
    */
   async resolve(name: string, signal: AbortSignal, kind: "Disk" | "Archive" = "Disk"): Promise<string> {
     const path = await this.#resolve(name, signal);
@@ -92,7 +88,7 @@ export class Images {
     throw this.#notReady(`GuestImage "${name}"`, this.#fetch(image));
   }
 
-  /** Fetches what this node needs, writes its entries, and removes what is unused. Waits for no download. */
+  /** Starts needed downloads, updates this node's status entries, and removes unused images. Awaits no download. */
   async reconcile(signal: AbortSignal): Promise<void> {
     const { node, namespace, clock, guests } = this.#options;
     this.#cache.start().catch(() => undefined);
@@ -105,7 +101,7 @@ export class Images {
     await this.#endOutdated(images);
     const stored = await this.#store.list();
     const states = images.map((image) => this.#stateOf(image, stored.get(keyOf(image)), needed));
-    // Objects that were lost may be restored, and an upload cannot be fetched again.
+    // Remove nothing while the objects are lost: they may be restored, and an upload cannot be fetched again.
     if (this.#options.hasObjects?.() === false) this.#unusedSince.clear();
     else await this.#sweep(images, [...stored.keys()]);
     await Promise.all(images.map((image, at) => this.#report(image, states[at], signal)));
@@ -142,14 +138,14 @@ export class Images {
     await Promise.all([this.#cache.stop(), this.#jobs.tasks.cancelAll()]);
   }
 
-  /** Not from the cache: it may lack a GuestImage that was applied together with its guest. */
+  /** Reads from the API server, since the cache may lack a GuestImage that was applied together with its guest. */
   async #read(name: string, signal: AbortSignal): Promise<GuestImage | undefined> {
     const { client, namespace } = this.#options;
     try {
       return await client.get(GUEST_IMAGES, { namespace, name }, { signal });
     } catch (error) {
       const { reason, message } = classify(error);
-      // The agent is newer than the chart. Files keep working.
+      // The agent is newer than the chart, so fall back to the image folder.
       if (reason === "KindNotServed" || reason === "Forbidden") return undefined;
       throw this.#notReady(`GuestImage "${name}"`, { state: "Failed", message });
     }
@@ -180,13 +176,13 @@ export class Images {
     throw this.#notReady(what, stateOfJob(this.#jobs.get(key)));
   }
 
-  /** Only a failure has a cause. Waiting gives no warning. */
+  /** Refuses a start for an image that is not ready. Only a failure gets a `cause`, and so a warning. */
   #notReady(what: string, { state, message: why }: Pick<State, "state" | "message">): StartRefused {
     const options = state === "Failed" ? { cause: why } : {};
     return new StartRefused("ImageNotReady", `${what} is not ready on node ${this.#options.node}: ${why}`, options);
   }
 
-  /** Undefined: this node has nothing to do with the image. */
+  /** The image's state on this node; fetches it if needed. Undefined if the node neither has nor needs it. */
   #stateOf(image: GuestImage, stored: Stored | undefined, needed: ReadonlySet<string>): State | undefined {
     const digest = digestOf(image);
     const own = digest === undefined ? {} : { digest };
@@ -230,11 +226,11 @@ export class Images {
     );
   }
 
-  /** A download from a URL that was corrected must not hold up the one from the new URL. */
+  /** Cancels downloads whose URL or digest has changed, so that they do not block the new ones. */
   async #endOutdated(images: readonly GuestImage[]): Promise<void> {
     const wanted = new Set(images.map((image) => `${keyOf(image)} ${sourceOf(image)}`));
     const known = new Set(images.map(({ metadata }) => metadata.uid));
-    // A download for an object that the cache does not have yet continues. If that is gone, the sweep ends it.
+    // Keep downloads for objects that the cache lacks: they may be new. `#sweep` cancels them if deleted.
     await this.#jobs.tasks.cancelAll(
       (key, source) => known.has(source.split(" ")[0]) && !wanted.has(`${key} ${source}`),
     );

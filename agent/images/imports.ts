@@ -12,7 +12,6 @@ import { IMAGE_USER, type ImageStore, inUnits, LONG_TIMEOUT_MS, MAX_FILE_BYTES, 
 
 const WATCH_MS = 1_000;
 
-/** How far an import is. */
 export interface Progress {
   readonly state: "Downloading" | "Converting";
   readonly progress?: number;
@@ -27,7 +26,7 @@ export interface Import {
 
 const CONVERTING: Progress = { state: "Converting", message: "it is being verified and converted" };
 
-/** The ways of an image into the store. Each leaves a whole image or none. */
+/** Downloads, uploads or copies images into the store. Each import stores a complete image or none. */
 export class Imports {
   readonly #host: Host;
   readonly #clock: Clock;
@@ -64,7 +63,7 @@ export class Imports {
       const isResumed = (await this.#store.sizeOf(path)) > 0;
       let found = await fetch();
       if (found !== digest && isResumed) {
-        // The beginning may be of another version of the file, or lost in a crash.
+        // The resumed part may be from another version of the file, or damaged by a crash.
         await this.#host.folders.remove(path);
         found = await fetch();
       }
@@ -94,7 +93,7 @@ export class Imports {
     });
   }
 
-  /** A file of the image folder. It is copied, because the sandbox may not be able to read it where it is. */
+  /** Imports a file from the image folder. It is copied first, since the sandbox may be unable to read it there. */
   copy(job: Import, file: string): Promise<void> {
     return this.#import(job, "copy", async (path) => {
       const args = ["--remove-destination", "--sparse=always", "--reflink=auto", "--", file, path];
@@ -121,7 +120,7 @@ export class Imports {
       await checkSpace();
       await this.#store.finish(job.key, file, format);
     } catch (error) {
-      // What a broken or aborted download has brought stays, to be resumed.
+      // Keep a failed or aborted download, so that it can be resumed.
       if (way !== "download" || !["DownloadFailed", "CommandAborted"].includes(classify(error).reason))
         for (const part of ["work", "new"]) await this.#host.folders.remove(folder.replace(/work$/, part));
       throw error;
@@ -137,7 +136,7 @@ export class Imports {
     job.onProgress({ state: "Downloading", ...progress, message });
   }
 
-  /** Runs `watch` each second beside the work. What it throws ends the work. */
+  /** Calls `watch` every second while `work` runs, and aborts the work if it throws. */
   async #watched<T>(job: Import, watch: () => Promise<void>, work: (signal: AbortSignal) => Promise<T>): Promise<T> {
     const end = new AbortController();
     let failure: unknown;

@@ -1,4 +1,5 @@
 /**
- * Images of machines on this host: downloaded, uploaded or put into the image folder, verified, and converted to raw.
+ * Downloads or receives guest images, verifies them, and converts disks to raw. Images are untrusted, so they are
+ * converted in a sandbox. The store lists an image only once it is complete and durable.
  */
 export { Images } from "./images.ts";

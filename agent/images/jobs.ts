@@ -6,15 +6,15 @@ import type { Import, Progress } from "./imports.ts";
 
 const AT_A_TIME = 3;
 
-/** A download is resumed, but after any other failure each attempt costs a whole one. */
+/** A failed download is retried soon, as it resumes. After other failures, a retry repeats the whole download. */
 function backoff(error: QuorateError) {
   const baseMs = error.reason === "DownloadFailed" ? 5_000 : error.class === "user" ? 300_000 : 30_000;
   return { baseMs, maxMs: 64 * baseMs };
 }
 
-/** The state of a key's last import. */
+/** The state of an image's latest import. */
 export interface Job {
-  /** Set while it runs. */
+  /** Set while the import runs. */
   readonly progress: Progress | undefined;
   readonly failure: QuorateError | undefined;
 }
@@ -43,14 +43,14 @@ export class Jobs {
   /** Starts the import, unless it runs, backs off after a failure, or must wait for others. */
   want(key: string, source: string, first: Progress, work: (job: Import) => Promise<void>): Job {
     const { tasks } = this;
-    // The caller still lacks the result, so a success, or the failure of another source, is void.
+    // The caller still lacks the image, so forget an earlier success, or a failure with another source.
     const last = tasks.get(key);
     if (last?.isRunning === false && (last.error === undefined || last.fingerprint !== source)) void tasks.cancel(key);
     if (tasks.isDue(key, source) && tasks.running < AT_A_TIME) this.start(key, source, first, work);
     return this.get(key);
   }
 
-  /** Starts the import at once. None of this key may run. */
+  /** Starts the import at once. No other import of this key may be running. */
   start(key: string, source: string, first: Progress, work: (job: Import) => Promise<void>) {
     const onProgress = (progress: Progress) => this.tasks.isRunning(key) && this.#progress.set(key, progress);
     this.#progress.set(key, first);

@@ -10,19 +10,19 @@ export function neededOn(node: string, guests: readonly Guest[]): Set<string> {
   return new Set([...fresh.flatMap(diskImagesOf), ...guests.flatMap(cdsOf)]);
 }
 
-/** The names of the images that stay where they are, so that the next guest needs no download. */
+/** The images that any guest refers to. They are kept, so that the next guest needs no download. */
 export function namedBy(guests: readonly Guest[]): Set<string> {
   return new Set([...guests.flatMap(diskImagesOf), ...guests.flatMap(cdsOf)]);
 }
 
-/** Undefined until the controllers have pinned what a node found in the checksum file. */
+/** The image's digest: from its spec, or as pinned by the controllers from a checksum file. Otherwise undefined. */
 export function digestOf({ metadata, spec, status }: GuestImage): string | undefined {
   return (
     spec.digest?.toLowerCase() ?? (status?.observedGeneration === metadata.generation ? status?.digest : undefined)
   );
 }
 
-/** In the store. Without a digest, it is the key under which the checksum file is read. */
+/** The image's key in the store. Until the digest is known, it is a temporary key for the checksum file. */
 export function keyOf(image: GuestImage): string {
   const key = digestOf(image)?.replace(":", "-") ?? `checksums-${image.metadata.uid}-${image.metadata.generation}`;
   if (/^[a-z0-9-]+$/.test(key)) return key;

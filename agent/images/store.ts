@@ -5,19 +5,19 @@ import { HEAD_BYTES, refused } from "./formats.ts";
 
 const GIB = 1024 ** 3;
 const TIMEOUT_MS = 30_000;
-/** For a command that reads or writes a whole image. */
+/** The timeout of a command that reads or writes a whole image. */
 export const LONG_TIMEOUT_MS = 6 * 3_600_000;
-/** Of a file that is downloaded or uploaded. */
+/** The size limit of a downloaded or uploaded file. */
 export const MAX_FILE_BYTES = 256 * GIB;
-/** Of the disk in an image. */
+/** The limit on an image's virtual disk size. */
 export const MAX_DISK_BYTES = 2048 * GIB;
-/** Runs curl, qemu-img and the unpackers. No account has this id; those of guests begin right after it. */
+/** The uid that runs curl, qemu-img and the unpackers. No account has it; guests' uids begin right after it. */
 export const IMAGE_USER = 2_010_000_000;
 
 /** A complete raw image. */
 export interface Stored {
   readonly path: string;
-  /** What it was made from, such as `qcow2+xz`. */
+  /** The format of the original file, such as `qcow2+xz`. */
   readonly format: string;
   readonly sizeBytes: number;
 }
@@ -33,7 +33,7 @@ export class ImageStore {
     this.#host = host;
   }
 
-  /** By key. Undefined for a key that has only a work folder. */
+  /** The stored images by key. The value is undefined for an unfinished import. */
   async list(): Promise<Map<string, Stored | undefined>> {
     const found = new Map<string, Stored | undefined>();
     for (const name of await this.#host.folders.list(PATHS.imageStore)) {
@@ -49,7 +49,7 @@ export class ImageStore {
       if (name.startsWith(`${key}.`)) await this.#host.folders.remove(`${PATHS.imageStore}/${name}`);
   }
 
-  /** The work folder, with what an earlier try left in it. Only IMAGE_USER can enter it. */
+  /** Creates or reuses an import's work folder, which only IMAGE_USER can enter. @returns its path */
   async begin(key: string): Promise<string> {
     const folder = `${PATHS.imageStore}/${key}.work`;
     await this.#host.folders.make(PATHS.imageStore, 0o755);
@@ -62,14 +62,11 @@ export class ImageStore {
     await this.#run("chown", "-h", "--", `${IMAGE_USER}:${IMAGE_USER}`, path);
   }
 
-  /**
-   * Takes a raw file out of its work folder. It gets its name when it is on stable storage, so an image that is listed
-   * is whole.
-   */
+  /** Moves a raw file into the store. It gets its final name only once synced, so a listed image is complete. */
   async finish(key: string, file: string, format: string): Promise<void> {
     const taken = `${PATHS.imageStore}/${key}.new`;
     await this.#host.folders.rename(file, taken);
-    // The file was in the hands of a program that read untrusted data.
+    // Check the file's type, since it comes from a program that parsed untrusted data.
     const [size, kind] = (await this.#run("stat", "-c", "%s:%F %h", "--", taken)).trim().split(":");
     if (kind !== "regular file 1") throw refused("it holds no disk; use another image");
     await this.#run("chown", "-h", "--", "0:0", taken);
@@ -80,7 +77,7 @@ export class ImageStore {
     await this.#run("sync", "--", PATHS.imageStore);
   }
 
-  /** 0 for a file that is not there. */
+  /** A file's size in bytes, or 0 if it does not exist. */
   async sizeOf(path: string): Promise<number> {
     const options = { timeoutMs: TIMEOUT_MS, exitCodes: [0, 1] };
     return Number((await this.#host.run("stat", ["-c", "%s", "--", path], options)).stdout);
@@ -119,7 +116,7 @@ export class ImageStore {
   }
 }
 
-/** Whether a stored image is a tar archive, and no disk. */
+/** Whether a stored image is a tar archive rather than a disk. */
 export function isArchive(path: string): boolean {
   return path.startsWith(`${PATHS.imageStore}/`) && /\.tar(\+[a-z]+)?\.[0-9]+\.raw$/.test(path);
 }
