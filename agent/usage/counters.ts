@@ -7,21 +7,21 @@ type Files = Pick<Host, "readFile" | "folders">;
 
 /** Bytes read and written, or received and sent. */
 export type Pair = readonly [number, number];
-/** By device. */
+/** Byte counters by device name. */
 export type Counters = ReadonlyMap<string, Pair>;
 
 const SECTOR_BYTES = 512;
-/** Without partitions, RAID, device mapper and zvols, which would count the same bytes again. */
+/** Matches whole disks. Partitions, RAID, device mapper and zvols would count the same bytes again. */
 const WHOLE_DISK = /^((s|v|xv|h)d[a-z]+|dasd[a-z]+|nvme\d+(c\d+)?n\d+|mmcblk\d+)$/;
 const GUEST_PORT = /^(q\d+n|vnet)\d+$/;
 const CONTROL_FILE =
   /^((cgroup|cpu|cpuset|io|memory|pids|hugetlb|rdma|misc|irq|dmem)\.(?!.*(service|slice|scope)$)|tasks$|notify_on_release$)/;
-/** A container chooses how many groups and processes it has. */
+/** Scans are bounded, because a container controls how many cgroups and processes it has. */
 const MAX_GROUPS = 256;
 const MAX_PROCESSES = 1024;
 const MAX_OPEN_FILES = 1024;
 
-/** The sum over the devices that are in both. A device that was replaced counts from 0 again. Undefined without any. */
+/** The total increase over the devices in both samples, ignoring counter resets. Undefined if none is in both. */
 export function growth(before: Counters, now: Counters): Pair | undefined {
   let sum: Pair | undefined;
   for (const [device, [first, second]] of now) {
@@ -40,16 +40,16 @@ export async function diskCounters(host: Files): Promise<Counters> {
   return new Map(disks.map((row) => [row[2] ?? "", [Number(row[5]) * SECTOR_BYTES, Number(row[9]) * SECTOR_BYTES]]));
 }
 
-/** Of all interfaces of the host. */
+/** The bytes received and sent by each network interface of the host. */
 export async function interfaceCounters(host: Files): Promise<Counters> {
-  // /proc/net is that of the reader, which may be a pod.
+  // Use pid 1: /proc/net shows the reader's network namespace, which may be a pod's.
   const lines = (await text(host, "/proc/1/net/dev")).matchAll(/^ *([^\s:]+): *(\d+)(?: +\d+){7} +(\d+)/gm);
   return new Map([...lines].map(([, name = "", received, sent]) => [name, [Number(received), Number(sent)]]));
 }
 
 /**
- * The host's ends of a guest's cards. Quorate names them after the vmid. libvirt numbers them, so they are found among
- * QEMU's open files.
+ * The host-side interfaces of a guest's cards. Quorate's are named after the vmid. libvirt's are only numbered, so they
+ * are found among QEMU's open files.
  */
 export async function guestPorts(
   host: Files,
@@ -82,13 +82,12 @@ export async function hostCards({ folders }: Files, names: readonly string[]): P
 }
 
 /**
- * What the processes have read from and written to storage, with their ended children. A control group's io.stat would
- * miss all files on ZFS, and needs a controller that systemd leaves off. Undefined if no process can be read, or there
- * are too many.
+ * The storage bytes read and written by the processes and their exited children. A cgroup's io.stat would miss files on
+ * ZFS, and needs a controller that systemd leaves off. Undefined if none is readable, or there are too many.
  */
 export async function processCounters(host: Files, { pids, folder }: UnitProcesses): Promise<Pair | undefined> {
   let sum: Pair | undefined;
-  // One after the other, so that a read that hangs takes only one of Node's threads.
+  // Read sequentially, so that a hung read occupies only one of Node's threads.
   for (const pid of folder === undefined ? pids.slice(0, MAX_PROCESSES) : await processesBelow(host, folder)) {
     const [, read, written] =
       /^read_bytes: (\d+)\nwrite_bytes: (\d+)$/m.exec(await text(host, `/proc/${pid}/io`)) ?? [];

@@ -1,12 +1,12 @@
 import type { UsageHistory, UsageRange, UsageValues } from "../../relay/index.ts";
 
 const VALUES = 6;
-/** A slot has the number of its step, then a sum and a count for each value. */
+/** The length of a ring slot: the time step's index, then a sum and a count for each value. */
 const SLOT = 1 + 2 * VALUES;
-/** A sample that is this late still stands for the time since the one before. */
+/** A sample also fills the time steps since the previous one, unless the gap is longer than this. */
 const MAX_SPAN_MS = 60_000;
 
-/** Means over fixed steps, in a fixed amount of memory. */
+/** A ring buffer of averages over fixed time steps. */
 class Ring {
   readonly #stepMs: number;
   readonly #length: number;
@@ -48,7 +48,7 @@ class Ring {
     return { stepSeconds: this.#stepMs / 1000, points };
   }
 
-  /** Samples are due at the multiples of ten seconds, and come a little early or late. */
+  /** Rounds to the nearest step, since samples arrive slightly before or after each multiple of ten seconds. */
   #stepAt(ms: number): number {
     return Math.round(ms / this.#stepMs);
   }

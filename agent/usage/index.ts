@@ -1,6 +1,6 @@
 /**
- * The load of this host and its guests over time, and the space of its pools: for the web page and for metrics. No
- * decision depends on it.
+ * The usage history of this host and its guests, and its pools' space, for the web UI and metrics. It is kept only in
+ * memory, and no decision depends on it.
  */
 export { NodeHistory } from "./node-history.ts";
 export { Pools } from "./pools.ts";

@@ -49,7 +49,7 @@ interface GuestTotals extends Totals {
 interface DiskTotals {
   readonly cpuMilliseconds: number;
   readonly bytes: Pair;
-  /** The higher of the last two. A process that has ended is in no sum until its parent has waited for it. */
+  /** The higher of the last two totals. An exited process is missing from the total until its parent reaps it. */
   readonly counted: Pair;
 }
 
@@ -60,15 +60,15 @@ export interface NodeHistoryOptions {
   readonly log: Pick<Logger, "warn">;
 }
 
-/** Adds disks and networks to each reading of the load, and keeps the result in memory. */
+/** Adds disk and network rates to each CPU and memory reading, and keeps the history in memory. */
 export class NodeHistory {
   readonly #options: NodeHistoryOptions;
   readonly #ofHost = new History();
-  /** By uid, in the order of their last sample. */
+  /** The guests' histories by uid, least recently sampled first. */
   readonly #ofGuests = new Map<string, { readonly history: History; readonly atMs: number }>();
   #host: (Totals & { readonly disks: Counters }) | undefined;
   #guests = new Map<string, GuestTotals>();
-  /** The names of the host's interfaces. Whose they are is found out again when these change. */
+  /** The host's interface names. When they change, they are assigned to the host and its guests again. */
   #interfaces = "";
   #cards: readonly string[] = [];
   #isBusy = false;
@@ -78,7 +78,7 @@ export class NodeHistory {
     this.#options = options;
   }
 
-  /** Never throws. While an earlier call hangs, it does nothing, so the caller need not wait for it. */
+  /** Records a sample. Never throws, and does nothing while an earlier call hangs, so it need not be awaited. */
   async record(reading: Reading, guests: readonly Guest[]): Promise<void> {
     const { host: load, atMs } = reading;
     if (this.#isBusy || load === undefined) return;
@@ -100,7 +100,7 @@ export class NodeHistory {
     }
   }
 
-  /** Of the guest with this uid, or without one of the host. */
+  /** The history of the guest with this uid, or of the host if none is given. */
   read(range: UsageRange, guestUid?: string): UsageHistory {
     const history = guestUid === undefined ? this.#ofHost : this.#ofGuests.get(guestUid)?.history;
     return (history ?? new History()).read(range, this.#options.clock.elapsedMs());
@@ -166,7 +166,7 @@ export class NodeHistory {
   }
 }
 
-/** What the host's end sends, the guest receives. */
+/** A guest's network counters: the host-side counters with sent and received swapped. */
 function cardsAt(ports: readonly string[], interfaces: Counters): Counters {
   const cards = new Map<string, Pair>();
   for (const port of ports) {
@@ -180,7 +180,7 @@ function isSameRun(before: UnitLoad, now: UnitLoad): boolean {
   return before.processes?.mainPid === now.processes?.mainPid && now.cpuMilliseconds >= before.cpuMilliseconds;
 }
 
-/** In the order of `METRICS`. */
+/** Flattens disk and network counts in the order of `METRICS`, with null for unknown ones. */
 function bytesOf(disk: Pair | undefined, network: Pair | undefined): (number | null)[] {
   return [...(disk ?? [null, null]), ...(network ?? [null, null])];
 }

@@ -5,13 +5,13 @@ import type { PoolUsage } from "../../relay/index.ts";
 import type { StorageDriver } from "../storage/index.ts";
 
 const FRESH_MS = 30_000;
-/** A program that waits for a lost file server may never end, so few are started. */
+/** The retry delay after a timeout. It is long, as a command blocked on a lost file server may never exit. */
 const AFTER_FAILURE_MS = 300_000;
 const WAIT_MS = 2_000;
 
 export interface PoolsOptions {
   readonly clock: Clock;
-  /** Those that this node has. */
+  /** The storages of this node. */
   readonly storages: () => readonly Pick<StorageDriver, "name" | "space">[];
   readonly reports: () => readonly StorageReport[];
 }
