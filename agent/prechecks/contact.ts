@@ -1,50 +1,50 @@
-/** What two hosts learn of one link from the packets that they send each other. Pure. */
+/** Tracks the state of one link between two hosts from the probe packets that they exchange. Pure. */
 
 /** The data of one packet. All times are in milliseconds. */
 export interface Probe {
   /** Uids of the ClusterNodes of the sender and of the receiver. */
   readonly from: string;
   readonly to: string;
-  /** On the sender's own clock, which the receiver sends back. */
+  /** The send time on the sender's elapsed-time clock. The receiver echoes it. */
   readonly sentAt: number;
   /** The sender's time of day. */
   readonly wallMs: number;
   /** The packet is as large as the sender's interface allows. */
   readonly isFull: boolean;
-  /** What the sender has heard of the receiver lately. Absent: nothing. */
+  /** Acknowledges the receiver's recent packets. Absent if none has arrived. */
   readonly heard?: {
-    /** `sentAt` of the newest packet that came, and how long ago it came. */
+    /** The `sentAt` of the newest packet received. `agoMs` is the time since it arrived. */
     readonly sentAt: number;
     readonly agoMs: number;
-    /** Full packets come, too. */
+    /** Whether full-size packets arrive too. */
     readonly full: boolean;
   };
 }
 
-/** One link to one host, as far as this host has heard. Times are on this host's own clock. */
+/** The probe results for one link to one host. Times are on this host's elapsed-time clock. */
 export interface Contact {
   readonly since: number;
-  /** When the newest packet came, and what its `sentAt` was. */
+  /** The arrival time and the `sentAt` of the other host's newest packet. */
   readonly heard?: { readonly at: number; readonly sentAt: number };
   readonly fullHeardAt?: number;
-  /** When packets of this host came there, as the other host says. */
+  /** When this host's packets last reached the other host, according to its acknowledgements. */
   readonly arrivedAt?: number;
   readonly fullArrivedAt?: number;
-  /** The newest last. */
+  /** Recent round-trip measurements, newest last. */
   readonly samples: readonly Sample[];
 }
 
 export interface Sample {
   readonly roundTripMs: number;
-  /** By how much the time of day there is ahead of that here. */
+  /** How far the other host's wall clock is ahead of this host's. */
   readonly aheadMs: number;
 }
 
-/** Packets are sent four times a second, so this is a dozen of them. */
+/** How long a received probe counts as recent: twelve probes, at four per second. */
 export const FRESH_MS = 3_000;
 const SAMPLES = 40;
 
-/** @param now on this host's own clock */
+/** Builds the next probe to send. @param now the time on this host's clocks */
 export function probeOf(
   contact: Contact,
   ends: Pick<Probe, "from" | "to">,
@@ -70,7 +70,7 @@ export function probeOf(
   };
 }
 
-/** @param arrival when the packet came, on this host's clocks */
+/** Updates a link's state with a received probe. @param arrival its arrival time on this host's clocks */
 export function afterProbe(
   contact: Contact,
   probe: Probe,
@@ -90,7 +90,7 @@ export function afterProbe(
     ...next,
     arrivedAt: at - agoMs,
     ...(full ? { fullArrivedAt: at } : {}),
-    // An agent that was restarted meanwhile gets back times of the clock before.
+    // After an agent restart, echoed times are from its previous clock, and can give a negative round trip.
     samples: roundTripMs < 0 ? contact.samples : [...contact.samples, { roundTripMs, aheadMs }].slice(-SAMPLES),
   };
 }
@@ -99,10 +99,7 @@ export function isFresh(at: number | undefined, now: number): boolean {
   return at !== undefined && now - at <= FRESH_MS;
 }
 
-/**
- * The quickest round trip of the last seconds. It says most about the network, and is the best one to compare clocks
- * by.
- */
+/** The fastest recent round trip, which gives the best estimates of latency and clock offset. */
 export function bestSample({ samples }: Contact): Sample | undefined {
   return samples.reduce<Sample | undefined>(
     (best, each) => (best !== undefined && best.roundTripMs <= each.roundTripMs ? best : each),
@@ -110,12 +107,12 @@ export function bestSample({ samples }: Contact): Sample | undefined {
   );
 }
 
-/** @param bytes of the result. A shorter text is filled with spaces. */
+/** Encodes a probe, padded with spaces to at least `bytes`. */
 export function writeProbe(probe: Probe, bytes: number): Buffer {
   return Buffer.from(JSON.stringify(probe).padEnd(bytes));
 }
 
-/** @returns undefined for what is no probe. Anything may come from the network. */
+/** Parses an untrusted packet. @returns undefined if it is not a valid probe */
 export function readProbe(data: Buffer): Probe | undefined {
   try {
     const { from, to, sentAt, wallMs, isFull, heard } = JSON.parse(data.toString()) as Partial<Probe>;

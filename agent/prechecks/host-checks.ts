@@ -1,21 +1,21 @@
-/** Judges what a host has, before it joins. Pure. */
+/** Checks a host's corosync, guests and addresses before it joins. Pure. */
 import type { ClusterNode, Precheck } from "../../crds/index.ts";
 import { type CorosyncStatus, judgePresentConf, type PresentConf } from "../corosync/index.ts";
 
 export interface HostFacts {
-  /** Undefined: not known yet. */
+  /** Undefined until corosync has been queried. */
   readonly corosync: CorosyncStatus | undefined;
-  /** Of the program on the disk. */
+  /** The version of the installed corosync binary. */
   readonly version: string | undefined;
   /** Versions of corosync on the members, by node. */
   readonly memberVersions: ReadonlyMap<string, string>;
   /** /etc/corosync/corosync.conf of the host. */
   readonly conf: string | undefined;
-  /** A person gave up the cluster that this host was configured for by others. */
+  /** An administrator has chosen to abandon the foreign cluster that this host was configured for. */
   readonly isGivenUp: boolean;
-  /** How corosync calls the cluster that the host is to join. Undefined: there is no Cluster yet. */
+  /** The corosync name of the cluster to join. Undefined if there is no Cluster yet. */
   readonly clusterName: string | undefined;
-  /** With or without prefix length. */
+  /** The host's IP addresses, with or without prefix length. */
   readonly addresses: readonly string[];
   readonly links: NonNullable<ClusterNode["status"]>["links"];
   /** Guests with a process on this host that are not bound to it, as `web1` or `quorate-guest-other.web1.service`. */

@@ -1,2 +1,2 @@
-/** The checks that a host passes before it joins the corosync cluster. */
+/** The checks of a host and its network before it joins the corosync cluster. They change nothing on the host. */
 export { Prechecks } from "./prechecks.ts";

@@ -1,29 +1,23 @@
-/** Judges the network between this host and the others, before it joins. Pure. */
+/** Evaluates the network between this host and the others, before it joins. Pure. */
 import type { Precheck } from "../../crds/index.ts";
 import { bestSample, isFresh } from "./contact.ts";
 import type { PathContact } from "./probes.ts";
 
-/** Packets go both ways within a second, if the other host is there. A path is bad when none have come for longer. */
+/** The grace period before a silent link fails the check. A working link responds within a second. */
 const PATIENCE_MS = 5_000;
-/** Corosync's own recommendation is below this. */
+/** Corosync recommends a round-trip time below this. */
 const QUICK_MS = 5;
-/** The token goes from node to node. With more than `FEW_NODES`, a slower network makes its round too long. */
+/** The round-trip limit above `FEW_NODES` nodes. Corosync's token visits each node, so latencies add up. */
 const SLOW_MS = 10;
 const FEW_NODES = 3;
-/** On a busy host, single packets take long. So a slow network is judged by at least so many. */
+/** The samples needed before a network counts as slow, since a busy host delays single packets. */
 const ENOUGH_SAMPLES = 8;
-/** A clock that is synchronised is never off by as much. */
+/** The clock offset that causes a warning. Synchronized clocks never differ this much. */
 const CLOCK_OFF_MS = 1_000;
-/**
- * Ages of copies and times in logs of two hosts cannot be compared any more, and schedules run at other times than they
- * say.
- */
+/** The clock offset that fails the check: it distorts ages of copies, log times and schedules. */
 const CLOCK_WRONG_MS = 10_000;
 
-/**
- * @param nodes of the cluster, with this one
- * @param now on this host's own clock
- */
+/** @param nodes the number of nodes, including this one. @param now the time on this host's elapsed-time clock */
 export function networkChecks(contacts: readonly PathContact[], nodes: number, now: number): Precheck[] {
   const working = contacts.filter((one) => isOpen(one, now));
   return [
@@ -32,7 +26,7 @@ export function networkChecks(contacts: readonly PathContact[], nodes: number, n
   ];
 }
 
-/** Said until the first packets can have come. Without it, a host could join before it has been checked. */
+/** A failing placeholder until the port test has a result, so that a host cannot join unchecked. */
 export function notTestedYet(why: string): Precheck {
   return { name: "Ports", passed: false, reason: "Pending", message: why };
 }
@@ -58,7 +52,7 @@ function ports(contacts: readonly PathContact[], now: number): Precheck {
   return { name: "Ports", passed: true, reason: "Open" };
 }
 
-/** One sentence for each way that is closed. */
+/** One message for each blocked direction of a link. */
 function closedOn(link: number, bad: readonly PathContact[], now: number): string[] {
   const here = bad.filter(({ path }) => path.link === link);
   const port = `UDP ${here[0]?.path.port} (link ${link})`;
@@ -89,7 +83,7 @@ function packetSize(working: readonly PathContact[], now: number): Precheck {
 
 function roundTripTime(working: readonly PathContact[], nodes: number): Precheck {
   const name = "RoundTripTime";
-  // In steps, so that not each new measurement is another status.
+  // Round down to steps, so that the status does not change with every measurement.
   const step = (ms = 0) => Math.floor(ms / QUICK_MS) * QUICK_MS;
   const times = working.map((one) => ({ ms: step(bestSample(one.contact)?.roundTripMs), ...one.path }));
   const { ms, peer, link } = times.reduce((worst, each) => (each.ms > worst.ms ? each : worst));
@@ -103,7 +97,7 @@ function roundTripTime(working: readonly PathContact[], nodes: number): Precheck
   return { name, passed: false, reason: "TooSlow", message };
 }
 
-/** Of two clocks that differ, one is wrong. It is this one, unless half of the others agree with it. */
+/** Compares wall clocks. This host's counts as wrong unless at least half of the others agree with it. */
 function timeInSync(working: readonly PathContact[]): Precheck {
   const name = "TimeInSync";
   const clocks = new Map(working.map((one) => [one.path.peer, bestSample(one.contact)?.aheadMs ?? 0]));

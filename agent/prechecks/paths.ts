@@ -4,26 +4,25 @@ import { type ClusterNode, findCondition, isLeaving } from "../../crds/index.ts"
 /** One link between this host and another one. */
 export interface Path {
   readonly peer: string;
-  /** Uids of the ClusterNodes of both hosts. Each packet carries them, so that it counts for nobody else. */
+  /** Each probe carries the uids of both ClusterNodes, so that it cannot be attributed to other nodes. */
   readonly peerUid: string;
   readonly ownUid: string;
   readonly link: number;
   readonly port: number;
   readonly local: string;
-  /** Undefined: the other host has no address on the link yet. */
+  /** The other host's address, or undefined if it has none on this link yet. */
   readonly remote: string | undefined;
-  /** This host cannot join while the path does not work. Any path is waited for at first. */
+  /** Whether a failure of this path blocks the join. Other paths delay it only for the grace period. */
   readonly isNeeded: boolean;
-  /** Nobody hears the agent of the other host, which would have to answer. */
+  /** The other host's agent, which must answer the probes, is unreachable. */
   readonly isSilent: boolean;
 }
 
-/** Of link 0. Each further link has the next one. */
+/** Corosync's UDP port for link 0. Link n uses this port plus n. */
 const FIRST_PORT = 5405;
 
 /**
- * A host that is to join tests its links with the members, and they with it. Before there are members, all hosts that
- * are there test them with each other.
+ * The links to probe: between joining hosts and members, or among all available hosts while there are no members.
  * @param members names of the nodes in the published configuration
  */
 export function pathsOf(self: ClusterNode, nodes: readonly ClusterNode[], members: ReadonlySet<string>): Path[] {
@@ -37,7 +36,7 @@ export function pathsOf(self: ClusterNode, nodes: readonly ClusterNode[], member
     (self.status?.links ?? []).flatMap(({ number, address }) => {
       if (address === undefined) return [];
       const remote = other.status?.links?.find((link) => link.number === number)?.address;
-      // A new host that cannot join itself, for want of an address or an agent, keeps nobody else from it.
+      // A new host that lacks an address or an agent must not block other hosts from joining.
       const isThere = isMember(other) || findCondition(other, "AgentReady")?.status === "True";
       return {
         peer: other.metadata.name,

@@ -21,11 +21,11 @@ export interface PrechecksOptions {
   readonly corosync: CorosyncObserver;
   readonly guests: Pick<Guests, "remaining">;
   readonly addresses: () => readonly { readonly address: string }[];
-  /** The result is another one: the cluster waits for it. */
+  /** Called when the results change, to publish them at once: the join waits for them. */
   readonly onChange: () => Promise<void>;
 }
 
-/** The host itself is looked at again after this. The network is tested all the time. */
+/** The interval of the host checks. The network is probed continuously. */
 const HOST_MS = 5_000;
 const TIMEOUT_MS = 3_000;
 
@@ -133,7 +133,7 @@ export class Prechecks {
   }
 }
 
-/** Names of the nodes in the published configuration. One that cannot be read has none. `Membership` tells of that. */
+/** The node names in the published corosync configuration. Empty if it is unreadable, which `Membership` reports. */
 function membersIn(config: ConfigMap | undefined): ReadonlySet<string> {
   try {
     const members = JSON.parse(config?.data?.members ?? "[]") as readonly { readonly name: string }[];

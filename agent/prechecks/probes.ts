@@ -4,7 +4,7 @@ import type { PortEnds, SharedPort } from "../host/index.ts";
 import { afterProbe, type Contact, probeOf, readProbe, writeProbe } from "./contact.ts";
 import type { Path } from "./paths.ts";
 
-/** A path and what is known of it. */
+/** A link to another host, with its probe results. */
 export interface PathContact {
   readonly path: Path;
   readonly contact: Contact;
@@ -20,10 +20,10 @@ interface Open {
   openedAt: number;
 }
 
-/** A port that could not be opened is tried again after this. */
+/** The retry delay after a port could not be opened. */
 const OPEN_AGAIN_MS = 2_000;
 
-/** Sends packets on the ports of corosync, and reads those of other hosts. */
+/** Exchanges probe packets with other hosts on corosync's ports. */
 export class Probes {
   readonly #clock: Clock;
   readonly #openPort: (ends: PortEnds) => SharedPort;
@@ -34,7 +34,7 @@ export class Probes {
     this.#openPort = openPort;
   }
 
-  /** Reads what has come on these paths, and sends on them. Paths that are not given any more are closed. */
+  /** Receives and sends probes on these paths, and closes the ports of all other paths. */
   exchange(paths: readonly Path[]): PathContact[] {
     const known = new Map(this.#open.map((one) => [endsOf(one.path), one]));
     this.#open = paths.map((path) => Object.assign(known.get(endsOf(path)) ?? this.#begin(path), { path }));

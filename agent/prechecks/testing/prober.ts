@@ -1,6 +1,6 @@
 /**
- * One side of the checks of the network, for tests in namespaces: `prober.ts PATHS NODES` prints what it finds, one
- * line of JSON a look, until its standard input ends.
+ * One side of the network checks, for tests in namespaces. `prober.ts PATHS NODES` prints one line of JSON per poll,
+ * until its standard input closes.
  */
 import { systemClock } from "../../../lib/clock.ts";
 import { localHost } from "../../host/index.ts";
