@@ -1,6 +1,6 @@
 /**
- * Looks at what docs/getting-started/install.md asks of a host. It leaves no change behind, and never opens the
- * watchdog, which would arm it.
+ * Checks the host requirements of docs/getting-started/install.md. Leaves no changes, and never opens the watchdog,
+ * which would arm it.
  */
 import { release } from "node:os";
 import type { Cluster, ClusterStorage } from "../../crds/index.ts";
@@ -24,13 +24,13 @@ export interface Finding {
 
 export interface HostCheck {
   readonly findings: readonly Finding[];
-  /** With prefix length. */
+  /** The host's IP addresses, with prefix length. */
   readonly addresses: readonly string[];
-  /** What a Cluster could use. Earlier releases report none. Datasets: the pools and their children. */
+  /** The ZFS pools and their direct children, which a Cluster could use. Earlier releases omit this. */
   readonly datasets?: readonly string[];
   readonly btrfsMounts?: readonly string[];
   readonly bridges?: readonly string[];
-  /** Only if /dev/watchdog0 is known to be hardware. Older kernels do not show its shortest timeout. */
+  /** Set only if /dev/watchdog0 is known to be hardware. Older kernels do not expose its minimum timeout. */
   readonly hardwareWatchdog?: { readonly minTimeoutSeconds?: number };
   /** The name of the cluster for which Quorate has configured corosync. */
   readonly clusterName?: string;
@@ -41,15 +41,15 @@ type Verdict = readonly [result: Finding["result"], message: string];
 
 const SOFTDOG = "Software Watchdog";
 const BRIEFLY = { timeoutMs: 20_000 };
-/** For a control plane and Quorate's own pods. */
+/** The memory to leave for a control plane and Quorate's own pods. */
 const POD_BYTES = 4 * 2 ** 30;
-/** Just below the smallest default of OpenZFS, which is half of the memory. */
+/** The ARC's share of memory that causes a warning: just below OpenZFS's smallest default, which is half. */
 const LARGE_ARC = 0.45;
-/** Seconds to wait for a trial of the agent, or of another check. */
+/** Seconds to wait for a storage trial that the agent or another check is running. */
 const TRIAL_WAITS = 30;
 const PROGRAM_FOLDERS = ["/usr/sbin", "/usr/bin", "/sbin", "/bin", "/usr/local/sbin", "/usr/local/bin"];
 
-/** @param storages of the planned Cluster. Without them, it is said which file systems there are. */
+/** @param storages the planned Cluster's storages. If empty, the report lists the available file systems */
 export async function checkHost(
   host: Host,
   node: string,
@@ -92,7 +92,7 @@ async function hardwareWatchdog(host: Host): Promise<Pick<HostCheck, "hardwareWa
   return { hardwareWatchdog: minTimeoutSeconds > 0 ? { minTimeoutSeconds } : {} };
 }
 
-/** Empty if the kernel does not show it. */
+/** Reads a sysfs attribute of watchdog0. Empty if the kernel does not expose it. */
 async function watchdogAttribute(host: Host, name: string): Promise<string> {
   const content = await host.readFile(`/sys/class/watchdog/watchdog0/${name}`).catch(() => undefined);
   return content?.toString().trim() ?? "";
@@ -179,7 +179,7 @@ async function memory(host: Host): Promise<Verdict> {
   return ["Warning", `${message}; ${reserve}`];
 }
 
-/** For the guests and the ARC. */
+/** The memory left for guests and the ZFS ARC after the pods' share. */
 function forGuests(totalBytes: number): number {
   return totalBytes - Math.min(POD_BYTES, totalBytes / 2);
 }
@@ -199,7 +199,7 @@ async function guestMemory(host: Host): Promise<Verdict> {
   ];
 }
 
-/** Nothing without ZFS in the kernel. */
+/** The check of the ZFS module's parameters. Empty without kernel ZFS. */
 async function zfsSettings(host: Host): Promise<(readonly [string, () => Promise<Verdict>])[]> {
   const name = "zfs_dmu_offset_next_sync";
   const value = await host.readFile(`/sys/module/zfs/parameters/${name}`).catch(() => undefined);
@@ -213,7 +213,7 @@ async function zfsSettings(host: Host): Promise<(readonly [string, () => Promise
   return [["zfs", async () => verdict]];
 }
 
-/** Nothing where the agent needs no help. */
+/** A warning about conntrack sysctls that an administrator must set. Empty if none is needed. */
 async function connectionTracking(host: Host): Promise<(readonly [string, () => Promise<Verdict>])[]> {
   const settings = await trackingObstacles(host);
   const message = `the host filters bridged packets, and may drop a guest's TCP connections after a live migration; set the sysctl ${settings.join(" and ")}`;

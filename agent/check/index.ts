@@ -1,2 +1,2 @@
-/** What a host lacks for Quorate, before it belongs to a cluster. */
+/** `quorate check`: reports what a host lacks for Quorate, before it joins a cluster. It leaves no changes behind. */
 export type { Finding, HostCheck } from "./findings.ts";
