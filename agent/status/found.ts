@@ -37,26 +37,23 @@ interface Listing {
   readonly missingStorages?: string[];
 }
 
-/** Disks are looked for again after this. */
+/** How long a listing of the disks is cached. */
 const RESCAN_MS = 10_000;
 const MOST_GUESTS = 1024;
 const MOST_DISKS = 4096;
 
-/**
- * Reports what this host has of an earlier cluster, and of Guests whose objects do not say where they are. A new
- * Cluster or Guest object can adopt it.
- */
+/** Reports what this host has from an earlier cluster, or for Guests without a node, so that it can be adopted. */
 export class FoundHere {
   readonly #options: FoundOptions;
   #disks: { readonly atMs: number; readonly storages: string; readonly found: Listing } | undefined;
-  /** Read once for each listing, and only of the disks that are reported. */
+  /** Caches each reported disk's run number and data age, until the next listing. */
   readonly #lineages = new WeakMap<FoundDisk, Partial<FoundDisk>>();
 
   constructor(options: FoundOptions) {
     this.#options = options;
   }
 
-  /** @throws QuorateError when the host can't say it. An incomplete answer must not count as complete. */
+  /** Reports the host's corosync configuration, guests and disks. Throws rather than return a partial result. */
   async observe(): Promise<FoundOnHost> {
     const { host } = this.#options;
     const [conf, key, guests, listing] = await Promise.all([
@@ -74,11 +71,7 @@ export class FoundHere {
     };
   }
 
-  /**
-   * What this host has of these Guests: a process, a memory of their names, and disks of the vmids that they had or ask
-   * for.
-   * @throws QuorateError when the host can't say it
-   */
+  /** Finds these Guests' processes, records and disks on this host. Throws rather than return a partial result. */
   async searchFor(sought: readonly Guest[]): Promise<SoughtOnHost> {
     const [guests, listing] = await Promise.all([this.#findGuests(), this.#findDisks()]);
     const asked = sought.slice(0, MOST_GUESTS);
@@ -97,7 +90,7 @@ export class FoundHere {
   /**
    * Prepares the copies that an administrator chose on this node. Call it before `searchFor`, which must not report a
    * rollback that is half done.
-   * @returns the guests without a node, except those whose rollback is not complete
+   * @returns the guests without a node, except any whose rollback is not complete
    */
   async prepareChosen(guests: readonly Guest[], node: string): Promise<Guest[]> {
     const sought = new Set(guests.filter(({ status }) => status?.nodeName === undefined));
@@ -143,7 +136,7 @@ export class FoundHere {
   async #findDisks(): Promise<Listing> {
     const { clock, cluster, storage, log } = this.#options;
     const known = this.#disks;
-    // An export has the Cluster last, so the first listing may be of no storage at all.
+    // An applied export creates the Cluster last, so the first listing may cover no storage.
     const storages = JSON.stringify(cluster()?.spec.storages ?? []);
     if (known?.storages === storages && clock.elapsedMs() - known.atMs < RESCAN_MS) return known.found;
     const found: FoundDisk[] = [];
@@ -188,7 +181,7 @@ function lineageOf(storageName: string, state: VolumeState | undefined): Partial
   return Object.fromEntries(Object.entries(lineage).filter(([, value]) => value !== undefined));
 }
 
-/** Tells the disk of an imported machine from its replicas. */
+/** A disk's newest snapshot time and whether it was written since, to distinguish an imported disk from replicas. */
 function ageOf(state: VolumeState | undefined): Pick<FoundDisk, "snapshotTime" | "modified"> {
   if (state === undefined) return {};
   const newest = state.versions.at(-1);

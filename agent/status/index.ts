@@ -1,4 +1,7 @@
-/** The agent's part of ClusterNode.status. */
+/**
+ * The agent's part of ClusterNode.status, and events about its changes. Fencing relies on the reported timeouts, so
+ * their last values are kept while the keeper or corosync does not respond.
+ */
 
 export { FoundHere } from "./found.ts";
 export { NodeEvents } from "./node-events.ts";

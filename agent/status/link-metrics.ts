@@ -7,7 +7,7 @@ const peers = gauge(
   ["namespace", "link", "state"],
 );
 
-/** Shows this host's links as metrics, as its status has them. */
+/** Exports this host's link status as metrics. */
 export function showLinks(namespace: string, links: ClusterNodeStatus["linkStatus"] = []): void {
   peers.reset();
   for (const { number: link, peersUp = 0, peersTotal = 0 } of links) {

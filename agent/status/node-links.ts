@@ -1,4 +1,4 @@
-/** What this host's agent says of its links. Pure. */
+/** Computes the status of this host's corosync links. Pure. */
 import type { ClusterNodeStatus, Finding, NodeLinkAddress } from "../../crds/index.ts";
 import type { CorosyncStatus, LinkStatus } from "../corosync/index.ts";
 
@@ -14,7 +14,7 @@ export interface LinkFacts {
   readonly optionalLinks?: ReadonlySet<number>;
 }
 
-/** Corosync is made for networks that are not slower. */
+/** A peer with a higher latency is reported as slow, since corosync is designed for fast networks. */
 const SLOW_MS = 3;
 
 export function linkStatus(corosync: CorosyncStatus | undefined): NonNullable<ClusterNodeStatus["linkStatus"]> {
@@ -35,7 +35,7 @@ export function linkStatus(corosync: CorosyncStatus | undefined): NonNullable<Cl
   });
 }
 
-/** Links that reach every member, of links there are, such as `2/2`. Undefined while corosync names none. */
+/** The links that reach every member, out of all links, such as `2/2`. Undefined if corosync reports none. */
 export function linksUp({ corosync }: LinkFacts): string | undefined {
   const links = corosync?.running?.links ?? [];
   return links.length === 0
@@ -73,7 +73,7 @@ export function linksHealthy(facts: LinkFacts): Finding {
   return { type, status: "True", reason: "AllPeersUp", message: "every link reaches every member" };
 }
 
-/** Such as `n2 does not have 10.6.0.2, its address on link 0`. */
+/** A message for each missing link address, such as `n2 does not have 10.6.0.2, its address on link 0`. */
 function absentAddresses({ assigned, addresses, optionalLinks }: LinkFacts): string[] {
   const present = new Set(addresses.map(({ address }) => address.split("/", 1)[0]));
   return (assigned?.links ?? []).flatMap(({ number, address }) =>
@@ -89,8 +89,8 @@ interface MissedPeers {
 }
 
 /**
- * Lists the links that do not reach all peers, and which peers. A peer that is off is not counted as a link problem;
- * its own ClusterNode shows it. Without quorum, nobody can tell the difference, so all missing peers are listed.
+ * The peers that each link does not reach. A peer that is down is not a link problem, and is left out. Without quorum
+ * the two cases cannot be distinguished, so all unreached peers are listed.
  */
 function missedPeers(links: readonly LinkStatus[], quorum: CorosyncStatus["quorum"] | undefined): MissedPeers[] {
   const members =
@@ -101,7 +101,7 @@ function missedPeers(links: readonly LinkStatus[], quorum: CorosyncStatus["quoru
   });
 }
 
-/** Such as `n3 not by link 0, 1; n4 not by link 1`. */
+/** Formats the unreached peers, such as `n3 not by link 0, 1; n4 not by link 1`. */
 function missedInWords(missed: readonly MissedPeers[], names: ReadonlyMap<number, string> | undefined): string {
   const links = new Map<number, number[]>();
   for (const { link, nodeIds } of missed) for (const id of nodeIds) links.set(id, [...(links.get(id) ?? []), link]);

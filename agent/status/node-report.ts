@@ -32,7 +32,7 @@ export interface NodeReportOptions
   readonly containers?: () => NodeFacts["containers"];
   readonly found: FoundHere;
   readonly qdevice: () => NodeFacts["qdevice"];
-  /** Default: as the kernel says. */
+  /** Overrides the addresses and capacity that are read from the kernel. */
   readonly hardware?: Hardware;
   /** Called after the status was written, with the new status and the one before. */
   readonly onWritten: (before: ClusterNodeStatus | undefined, now: ClusterNodeStatus) => void;
@@ -58,18 +58,18 @@ export class NodeReport {
     this.#hardware = options.hardware ?? { addresses: hostAddresses, capacity: hostCapacity };
   }
 
-  /** Adds the facts of the parts that write this report themselves, and so are built after it. */
+  /** Adds the fencing and precheck results. Their components depend on this one, and so are constructed later. */
   include(answers: Answers): void {
     this.#answers = answers;
   }
 
-  /** The state of the LRM. */
+  /** Sets the LRM's mode and epoch for the next status write. */
   lrmIs(mode: ReportedMode, epoch: number | undefined): void {
     this.#mode = mode;
     this.#epoch = epoch;
   }
 
-  /** @returns when the API server has the state of the moment of the call */
+  /** Resolves once the API server has a status at least as recent as this call. */
   async write(bootId: string): Promise<void> {
     // One write after the other. Otherwise an older status could arrive later and replace a newer one.
     const written = this.#writing.then(() => this.#write(bootId));
@@ -95,7 +95,7 @@ export class NodeReport {
     this.#options.onWritten(before, status);
   }
 
-  /** What the host has that objects do not know of. */
+  /** The guests and disks on this host that no object accounts for, and that can be adopted. */
   async #findings(): Promise<Pick<NodeFacts, "found" | "sought">> {
     const { caches, found, log, node } = this.#options;
     if (!caches.continues()) return { found: await found.observe() };
@@ -104,7 +104,7 @@ export class NodeReport {
     try {
       return { sought: await found.searchFor(await found.prepareChosen(guests, node)) };
     } catch (error) {
-      // All else that this node reports is needed. The guests wait.
+      // The rest of the status must still be written. The guests without a node keep waiting.
       log.warn(
         { reason: classify(error).reason },
         `cannot search for guests without a node: ${classify(error).message}`,
@@ -176,7 +176,7 @@ export class NodeReport {
     };
   }
 
-  /** Read only seldom: to count the processors, the kernel describes each of them in full. */
+  /** The host's capacity. It is cached, because counting CPUs makes the kernel describe each in full. */
   #capacityNow(): NodeFacts["capacity"] {
     const now = this.#options.clock.elapsedMs();
     if (this.#capacity === undefined || now - this.#capacity.at >= CAPACITY_MS)
@@ -185,7 +185,7 @@ export class NodeReport {
   }
 }
 
-/** What the objects say of this host's links. */
+/** This host's configured link addresses and optional links, from its ClusterNode and the Cluster. */
 function assignedLinks(caches: Pick<NodeCaches, "self" | "cluster">): Pick<NodeFacts, "assigned" | "optionalLinks"> {
   const self = caches.self();
   const links = caches.cluster()?.spec.links ?? [];

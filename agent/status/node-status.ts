@@ -32,52 +32,46 @@ export interface NodeFacts extends LinkFacts {
     | {
         readonly device: string;
         readonly identity?: string;
-        /** As read back; absent while the keeper has not opened the device. */
+        /** The timeout read back from the device. Absent until the keeper has opened it. */
         readonly timeoutSeconds?: number;
-        /** The keeper's answer. False is certain. True may come from an earlier keeper. */
+        /** As reported by the keeper. False is certain; true may stem from an earlier keeper process. */
         readonly armed: boolean;
-        /** Arming failed because the device is missing, in use or unsuitable. `message` says why. */
+        /** Arming failed because the device is missing, in use or unsuitable. `message` has the cause. */
         readonly cannotBeArmed?: boolean;
-        /** The host had to be reset in this boot and was not. */
+        /** The watchdog should have reset the host during this boot, but did not. */
         readonly outlived?: boolean;
         readonly message?: string;
       }
-    /** The keeper does not answer. */
+    /** Undefined if the keeper does not respond. */
     | undefined;
-  /** Why the keeper could not be installed. Only told while it does not answer. */
+  /** Why the keeper could not be installed. Reported only while it does not respond. */
   readonly keeperProblem?: string | undefined;
-  /**
-   * See `ClusterNode.status.watchdog.longestTimeoutSeconds`; 0 when it is closed for certain, undefined when that is
-   * not known.
-   */
+  /** See `ClusterNode.status.watchdog`. 0 if the watchdog is certainly closed; undefined if that is unknown. */
   readonly longestWatchdogTimeoutSeconds: number | undefined;
   readonly transfer: { readonly address: string; readonly port: number } | undefined;
   readonly capacity: { readonly cpu: number; readonly memoryBytes: number };
   readonly usage: ClusterNodeStatus["usage"];
-  /** Undefined until the agent has looked. */
+  /** Undefined until the agent has probed QEMU. */
   readonly machines?: ClusterNodeStatus["machines"];
   /** Null: the host has no LXC. Undefined: not known yet. */
   readonly containers?: ClusterNodeStatus["containers"] | null;
   /** Whether machines are confined. Undefined before the first start. */
   readonly confinement?: { readonly problem?: string } | undefined;
-  /** When the agent's client certificate ends. Undefined if it uses none. */
+  /** The expiry status of the agent's client certificate. Undefined if it uses none. */
   readonly signIn?: { readonly reason: string; readonly message: string } | undefined;
-  /** What its agent does with the fence devices of other hosts. */
+  /** The results of this agent's operations on other hosts' fence devices. */
   readonly fencing?: Pick<ClusterNodeStatus, "fenceAnswers" | "fenceDeviceChecks">;
-  /** Of the service corosync-qdevice. Undefined while the Cluster has no QDevice. */
+  /** The state of the corosync-qdevice service. Undefined while the Cluster has no QDevice. */
   readonly qdevice?: QDeviceState | undefined;
-  /** The checks before the host joins. Undefined for a host that is not to join. */
+  /** The results of the checks before a join. Undefined unless the host is about to join. */
   readonly prechecks?: readonly Precheck[] | undefined;
-  /** What the host has of an earlier cluster. Only reported while the Cluster object has no configuration in force. */
+  /** What this host has from an earlier cluster. Reported only while the Cluster has no configuration in force. */
   readonly found?: ClusterNodeStatus["found"];
-  /** What the host has of Guests without a node. Only reported while there are such. */
+  /** This host's processes, records and disks of Guests without a node. Reported only while such Guests exist. */
   readonly sought?: ClusterNodeStatus["sought"];
 }
 
-/**
- * The host's own addresses with their prefix length; the agent shares the host's network. Those that others cannot
- * reach are left out.
- */
+/** The host's IP addresses with prefix length, except loopback and link-local. The agent shares its network. */
 export function hostAddresses(): { interface: string; address: string }[] {
   return Object.entries(networkInterfaces())
     .flatMap(([name, list]) => (list ?? []).map((entry) => ({ name, entry })))
@@ -94,12 +88,11 @@ export function hostAddresses(): { interface: string; address: string }[] {
     .sort((a, b) => a.interface.localeCompare(b.interface) || a.address.localeCompare(b.address));
 }
 
-/** Processors and memory of the host, as its kernel says. */
 export function hostCapacity(): { cpu: number; memoryBytes: number } {
   return { cpu: cpus().length, memoryBytes: totalmem() };
 }
 
-/** The part of ClusterNode.status that the agent owns, whole. `wall` is RFC 3339 for the conditions. */
+/** Builds all fields of ClusterNode.status that the agent owns. `wall` is the current time in RFC 3339. */
 export function nodeStatus(
   facts: NodeFacts,
   before: ClusterNodeStatus | undefined,
@@ -154,7 +147,7 @@ function corosyncStatus(
   before: ClusterNodeStatus | undefined,
 ): NonNullable<ClusterNodeStatus["corosync"]> {
   const { quorum, running, version } = corosync ?? {};
-  // If corosync does not answer, its last values stay: it may still run with them, or again.
+  // If corosync does not respond, keep its last timeouts: it may still use them, or restart with them.
   const token = running?.tokenMilliseconds ?? before?.corosync?.tokenMilliseconds;
   const flags =
     quorum?.state === "Running" ? quorum.members.find(({ nodeId }) => nodeId === quorum.nodeId)?.qdevice : undefined;
@@ -199,14 +192,14 @@ function watchdogStatus(
   { watchdog, keeperProblem, longestWatchdogTimeoutSeconds }: NodeFacts,
   before: ClusterNodeStatus | undefined,
 ): NonNullable<ClusterNodeStatus["watchdog"]> {
-  // Without news of the watchdog, its last time-out stays: it may still be counting, and fencing must wait for it.
+  // If the watchdog's state is unknown, keep its last timeout: it may still be running, and fencing must wait for it.
   const timeoutSeconds =
     watchdog?.timeoutSeconds ?? (watchdog?.armed === false ? undefined : before?.watchdog?.timeoutSeconds);
   const longest =
     longestWatchdogTimeoutSeconds === undefined
       ? before?.watchdog?.longestTimeoutSeconds
       : Math.max(longestWatchdogTimeoutSeconds, timeoutSeconds ?? 0);
-  // The identity stays too, because it decides how often that timeout counts.
+  // Keep the identity too: it determines how many timeouts fencing waits for.
   const identity = (watchdog ?? before?.watchdog)?.identity;
   const times = {
     ...(identity === undefined ? {} : { identity }),

@@ -5,12 +5,12 @@ import { boolean, type Of, optional, record, StateFile, text } from "../runtime/
 
 /** The state file of the previous boot's keeper. If `armed`, nobody has closed the watchdog. */
 const SCHEMA = record({ armed: boolean, bootId: text, expiring: optional(boolean), since: optional(text) });
-/** The keeper reports damage itself. Here it costs only an event. */
+/** A damaged file is ignored: the keeper reports it, and here only an event is lost. */
 const KEEPER_STATE = new StateFile<Of<typeof SCHEMA>>(SCHEMA, { use: undefined });
 
 /**
- * Detects that this boot began with a reset: the previous boot ended with an armed watchdog. An ordered shutdown would
- * have closed it. The first agent of a boot reports this once, when the node's status changes to the new boot.
+ * Detects that the host was reset: the previous boot ended with an armed watchdog, which an orderly shutdown would have
+ * closed. It is reported once, when the node's status changes to the new boot id.
  */
 export class ResetWatch {
   readonly #host: Host;
@@ -27,8 +27,8 @@ export class ResetWatch {
   }
 
   /**
-   * @param before the node's status that the API server had before
-   * @returns the event; undefined in the same boot, or after an ordered shutdown
+   * @param before the node's previous status on the API server
+   * @returns the event's message; undefined within the same boot, or after an orderly shutdown
    */
   resetOf(node: string, before: ClusterNodeStatus | undefined, bootId: string): string | undefined {
     const last = before?.agent?.bootId;
