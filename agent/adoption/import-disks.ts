@@ -11,18 +11,17 @@ export interface ImportParts {
 }
 
 /**
- * Makes the volumes that have an image, and adopts the others in place. Nothing is made or changed until all disks have
- * passed their checks, and none is ever written or destroyed. It can be interrupted and repeated.
+ * Creates the volumes that have an image, and adopts the other disks in place. Changes nothing until all disks have
+ * passed their checks, and never writes or destroys one. Safe to interrupt and repeat.
  * @returns the names of the volumes
- * @throws QuorateError NothingToAdopt, NotSupported, DataMissing, OtherGuest, Locked, InvalidSize, and those of
- * `Guests.provision`
+ * @throws NothingToAdopt, NotSupported, DataMissing, OtherGuest, Locked, InvalidSize, and `Guests.provision`'s errors
  */
 export async function importDisks(
   guest: Guest,
   { node, namespace, storages, drivers }: ImportParts,
 ): Promise<string[]> {
   const { name, uid } = guest.metadata;
-  // Controllers of an earlier release bind a guest without asking.
+  // Controllers of an earlier release bind a guest without waiting for this confirmation.
   if (decidedOf(guest) !== "Adopt")
     throw new QuorateError(
       "NothingToAdopt",
@@ -50,7 +49,7 @@ export async function importDisks(
         "Locked",
         `${volumeName(ref)} is open in process ${pids.slice(0, 5).join(", ")} of ${node}; shut down the guest that uses it`,
       );
-    // Backups, clones and moves make their disks as large as the spec says.
+    // Backups, clones and moves create disks of the size in the spec, so it must not be too small.
     if (sizeBytes > ref.sizeBytes)
       throw new QuorateError(
         "InvalidSize",
@@ -60,7 +59,7 @@ export async function importDisks(
   for (const ref of existing) await requireAdoptable(ref);
   const fromImages = volumes.flatMap(({ volume, image }) => (image === undefined ? [] : volume));
   await drivers.provision(definition, new Set(fromImages));
-  // That may have taken hours.
+  // Check again, because provisioning may have taken hours.
   if (fromImages.length > 0) for (const ref of existing) await requireAdoptable(ref);
   for (const ref of existing) await storages.of(ref.storage)?.activate(ref, uid, ref.fileSystem);
   return volumes.map(({ volume }) => volume);

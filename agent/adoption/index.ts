@@ -1,2 +1,2 @@
-/** The first disks of a machine that other software has run (`spec.source.importedFrom`). */
+/** Adopts the disks of a guest from other software (`spec.source.importedFrom`), without changing their data. */
 export { importDisks } from "./import-disks.ts";
