@@ -1,4 +1,4 @@
-/** Watches the serial consoles of the clones of drills. Their other readiness checks are those of any guest. */
+/** Watches a drill's clone for its expected console text. The log may hold secrets, so only the result is reported. */
 import {
   CONSOLE_PRINTED,
   CONSOLE_TEXT_ANNOTATION,
@@ -18,10 +18,7 @@ export interface DrillParts extends Pick<SnapshotParts, "caches" | "client" | "c
   readonly drivers: Pick<Guests, "console">;
 }
 
-/**
- * Each clone has a new name, so its log has nothing of an earlier drill. The log itself stays on the host: it may hold
- * secrets.
- */
+/** Sets a condition on a clone once the text appears. Clone names are unique, so no earlier drill's log can match. */
 export function watchDrills(parts: DrillParts, signal: AbortSignal): Promise<void> {
   const { caches, clock, drivers, namespace, node } = parts;
   const awaited = (guest: Guest) =>
