@@ -41,7 +41,7 @@ export interface Image {
  * Everything the program needs lies in /opt/quorate of the image, and runs from a copy of that folder on any host with
  * glibc 2.28 or later and libstdc++.
  *
- * @throws QuorateError `environment` where apt-get, dpkg-deb or GNU tar are missing; `user` for a tag that is none.
+ * @throws QuorateError `environment` where apt-get, dpkg-deb or GNU tar are missing; `user` for an invalid tag.
  */
 export async function buildImage(options: ImageOptions = {}): Promise<Image> {
   const name = fullName(options.tag ?? `quorate/quorate:${programVersion()}`);

@@ -85,7 +85,7 @@ export interface Plan {
   readonly takes?: Takeover;
 }
 
-/** An override is honoured for a day at most, whatever its expirationTime says. */
+/** A quorum override is ignored while its expirationTime is more than this far ahead. */
 const LONGEST_OVERRIDE_MS = 86_400_000;
 
 export function planMembership(view: View): Plan {
