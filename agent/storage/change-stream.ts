@@ -3,19 +3,16 @@ import type { Command } from "./replication-storage.ts";
 
 export type ByteRange = readonly [offset: number, length: number];
 
-/**
- * Outside of these ranges, two versions of a disk have the same bytes, as far as both reach. A range may go beyond the
- * end.
- */
+/** Ranges that may differ between two snapshots of a disk, within their common length. They may exceed its end. */
 export interface Changes {
   readonly written: readonly ByteRange[];
-  /** Zeros in the newer version. They may have been zeros before. */
+  /** Ranges that read as zeros in the newer snapshot, and possibly in the older one too. */
   readonly freed: readonly ByteRange[];
 }
 
 /**
- * Yields how many bytes it needs next, negative for those that it passes over.
- * @returns undefined if it does not understand the stream for certain
+ * A parser of send streams. It yields the number of bytes to read next, or a negative number to skip bytes.
+ * @returns undefined unless it fully understands the stream
  */
 export type ChangeParser = Generator<number, Changes | undefined, Buffer>;
 
@@ -39,7 +36,7 @@ export async function parseChanges(parser: ChangeParser, stream: AsyncIterable<B
   return undefined;
 }
 
-/** Parses the stream of a command. Streams have an end mark, so one that was cut gives no answer. */
+/** Runs a send command and parses its output. A truncated stream lacks the end marker, and yields undefined. */
 export async function changesFrom(
   host: Host,
   { command, args }: Command,
@@ -54,7 +51,7 @@ export async function changesFrom(
   return changes ?? undefined;
 }
 
-/** Joins it to the last one where they touch, as most do. */
+/** Appends a range, merging it with the previous one if they are adjacent. */
 export function addRange(ranges: ByteRange[], offset: number, length: number): void {
   const last = ranges.at(-1);
   if (last !== undefined && last[0] + last[1] === offset) ranges[ranges.length - 1] = [last[0], last[1] + length];

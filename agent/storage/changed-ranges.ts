@@ -8,8 +8,8 @@ import { zfsChanges } from "./zfs/index.ts";
 export type { ByteRange, Changes } from "./change-stream.ts";
 
 /**
- * What differs between two versions of a volume, by their ids, as the storage itself knows it. Works on a copy too.
- * @returns undefined where that is not certain, so that everything must be read
+ * The byte ranges that differ between two snapshots (given by id), according to the storage. Also works on a copy.
+ * @returns undefined if they cannot be determined, so the caller must read the whole disk
  */
 export async function changesBetween(
   host: Host,

@@ -1,4 +1,4 @@
-/** Tells of the changes that are made through a driver, so that nobody has to poll a storage. */
+/** Notifies a listener of changes made through a storage driver, so that it need not poll the storage. */
 import type { StorageDriver } from "./driver.ts";
 import type { IncomingCopies } from "./incoming.ts";
 import type { KeptBranches } from "./kept-branches.ts";
@@ -9,19 +9,19 @@ import type { Stamp } from "./stamp.ts";
 
 export interface StorageChange {
   readonly storage: string;
-  /** Absent: a branch has changed, or any volume may have. */
+  /** The affected guest. Absent if a recovery point changed, or any volume may have. */
   readonly vmid?: number | undefined;
-  /** Only snapshots were added, removed or stamped: the stamp is that of the newest, where one is given. */
+  /** Set if only snapshots were added, removed or stamped. `stamp`, if present, belongs to the newest snapshot. */
   readonly snapshots?: { readonly stamp?: Stamp | undefined };
 }
 
 type Change = Omit<StorageChange, "storage">;
 /**
- * What a call with these arguments changes. Null: neither the role of a volume, nor the data that a guest would start
- * from.
+ * Maps a method's arguments to the change to report. Null for members that affect neither a volume's role nor the data
+ * that a guest would start from.
  */
 type Effect<M> = M extends (...args: infer A) => Promise<unknown> ? ((...args: A) => Change) | null : null;
-/** A new member of a driver does not compile until it is listed. */
+/** An effect for every member of T, so that a new driver method does not compile until it is classified. */
 type Effects<T> = { readonly [K in keyof T]-?: Effect<T[K]> };
 
 const all = <K extends string, E>(effect: E, ...names: K[]) =>

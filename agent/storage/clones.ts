@@ -5,24 +5,24 @@ import type { Version } from "./version.ts";
 import type { VolumeState } from "./volume-state.ts";
 
 /**
- * The disks that synchronous replication writes to. A copy has at most one clone, and receives snapshots as without it.
- * Each operation can be interrupted and repeated.
+ * The writable clones that synchronous replication writes to. A copy has at most one, and keeps receiving snapshots
+ * independently of it. Each operation can be interrupted and repeated.
  */
 export interface SyncClones {
   /**
-   * Replaces the clone with a durable one of the copy's newest snapshot. Errors: `StaleData`
-   * @returns it, the id of that snapshot, and the path of a second clone for test writes
+   * Creates a durable clone of the copy's newest snapshot, replacing any previous clone. Errors: `StaleData`
+   * @returns the clone, the snapshot's id, and the path of a second clone for test writes
    */
   create(id: VolumeId): Promise<ActiveVolume & { readonly version: string; readonly scratch: string }>;
   /**
-   * As `IncomingCopies.open`, but the disk durably has the clone's content. Nothing may write to the clone. Errors:
-   * `DataMissing`, `StaleData`
+   * Like `IncomingCopies.open`, but durably fills the disk with the clone's content. Writes to the clone must have
+   * stopped. Errors: `DataMissing`, `StaleData`
    */
   stage(id: VolumeId): Promise<void>;
   remove(id: VolumeId): Promise<void>;
 }
 
-/** @throws QuorateError StaleData */
+/** The newest snapshot of a copy. @throws QuorateError StaleData if the volume is not a copy, or has no snapshot */
 export function newestOfCopy({ id, replicaOf, versions }: VolumeState): Version {
   const newest = versions.at(-1);
   if (replicaOf !== undefined && newest !== undefined) return newest;

@@ -9,8 +9,8 @@ const TIMEOUT_MS = 30_000;
 export const DISK_FILE = "disk.raw";
 
 /**
- * Makes `<directory>/disk.raw` when there is none. It is filled under another name and renamed when it is complete and
- * on stable storage, so that a disk that exists is a whole one. An existing disk is left as it is, whatever its size.
+ * Creates `<directory>/disk.raw` if it is missing. The file is filled and flushed under a temporary name, so an
+ * existing disk is always complete. An existing disk is left unchanged, whatever its size.
  */
 export async function ensureDiskFile(
   host: Host,
@@ -52,7 +52,7 @@ export function requireSize(disk: string, sizeBytes: number): void {
   throw new QuorateError("InvalidSize", `${disk}: a disk of ${sizeBytes} bytes is not a positive multiple of 512`);
 }
 
-/** Checks what a new disk is made from. @throws QuorateError InvalidSize, ImageMissing, ImageTooLarge */
+/** Checks a new disk's size, and that its image fits. @throws QuorateError InvalidSize, ImageMissing, ImageTooLarge */
 export async function requireFit(
   host: Host,
   disk: string,
@@ -76,15 +76,12 @@ export async function requireFit(
   }
 }
 
-/**
- * Gives a disk the content of another file, at once or not at all. No guest may have the disk open: it would write into
- * the old file.
- */
+/** Atomically replaces a disk file with a copy of `source`. A guest that has it open would write to the old file. */
 export async function replaceDiskFile(host: Host, disk: string, source: string): Promise<void> {
   const partial = `${dirname(disk)}/.${DISK_FILE}.partial`;
   const run = (command: string, ...args: string[]) => host.run(command, args, { timeoutMs: COPY_TIMEOUT_MS });
   try {
-    // A device shows no holes, and has the permissions of a device.
+    // A zvol reports no holes, and `cp` would give the copy the device's permissions.
     const sparse = isZvol(source) ? "--sparse=always" : "--sparse=auto";
     await run("cp", "--remove-destination", sparse, "--reflink=auto", "--", source, partial);
     if (isZvol(source)) await run("chmod", "0600", "--", partial);
@@ -97,7 +94,7 @@ export async function replaceDiskFile(host: Host, disk: string, source: string):
   await run("sync", "--", dirname(disk));
 }
 
-/** As `fileSize`, also of a zvol. */
+/** The size of a disk file or zvol in bytes. Undefined if the file does not exist. */
 export async function diskSize(host: Host, path: string): Promise<number | undefined> {
   if (!isZvol(path)) return fileSize(host, path);
   return Number((await host.run("blockdev", ["--getsize64", path], { timeoutMs: TIMEOUT_MS })).stdout);
@@ -108,8 +105,8 @@ export function isZvol(path: string): boolean {
 }
 
 /**
- * Gives a file or zvol the content of another that is no larger, and stores no zeros. Unlike `writeDifferences`, it
- * rewrites all blocks, and can be aborted while a share does not answer.
+ * Sparsely copies a disk onto a file or zvol that is at least as large. Unlike `writeDifferences`, it rewrites all
+ * blocks, and can be aborted while a share hangs.
  */
 export async function overwriteDisk(
   host: Host,
@@ -131,18 +128,15 @@ export async function overwriteDisk(
   });
 }
 
-/**
- * Bytes of a regular file (its apparent size), or nothing when there is no such file. Follows links. Other failures are
- * thrown.
- */
+/** The apparent size of a regular file, following symlinks. Undefined if it does not exist; other errors throw. */
 export async function fileSize(host: Host, path: string): Promise<number | undefined> {
   const [, bytes] = /^(\d+) regular/.exec((await askAboutFile(host, "stat", ["-L", "-c", "%s %F"], path)) ?? "") ?? [];
   return bytes === undefined ? undefined : Number(bytes);
 }
 
 /**
- * What a program prints about a file, or nothing when there is no such file. Unlike a system call, a program can be
- * given up when a share or a suspended pool does not answer. @throws QuorateError FileNotReadable, CommandTimeout
+ * Runs a program on a file and returns its output, or undefined if the file does not exist. Unlike a system call, a
+ * subprocess can time out on a hung share or suspended pool. @throws QuorateError FileNotReadable, CommandTimeout
  */
 export async function askAboutFile(
   host: Host,

@@ -15,43 +15,43 @@ export type { Ability, VolumeState } from "./volume-state.ts";
 /** A volume on the storage, of any guest. */
 export interface FoundVolume {
   readonly id: VolumeId;
-  /** The uid of the Guest object that it says it is of. */
+  /** The uid of the owning Guest, as stored on the volume. */
   readonly guest?: string;
-  /** The job whose copy it is. */
+  /** Set if the volume is a copy: the replication job that maintains it. */
   readonly replicaOf?: JobId;
 }
 
 export interface NewVolume {
-  /** Of a file system: its quota. */
+  /** The size of a disk, or the quota of a file system. */
   readonly sizeBytes: number;
-  /** An absolute path on the host: a raw disk, or for a file system what `fillFileSystem` takes. */
+  /** Absolute host path of the initial content: a raw disk, or for a file system a tar archive or a folder. */
   readonly image?: string;
   /** The volume may be a clone of the image. */
   readonly mayClone?: boolean;
   /** The uid of the Guest object. */
   readonly guest?: string;
-  /** Absent: it is a disk. */
+  /** Creates a container's file system with these settings. If absent, the volume is a disk. */
   readonly fileSystem?: FileSystem | undefined;
 }
 
 export interface ExistingDisk {
   readonly sizeBytes: number;
-  /** The processes of this host that have it open. */
+  /** The processes on this host that have the disk open. */
   readonly pids: readonly number[];
 }
 
 /**
- * How a driver may save the command of `inspect`. `Batched`: concurrent calls share one, which starts after each of
- * them. `Recent`: the caller has just inspected or received the volumes, and needs to see only this agent's changes
- * since then. `writtenBytes` may be out of date.
+ * Lets `inspect` run fewer commands. `Batched`: concurrent calls share one command, which starts after all of them.
+ * `Recent`: a cached listing will do, because the caller has just inspected or received the volumes. It reflects only
+ * this agent's changes since then, and `writtenBytes` may be stale.
  */
 export type Inspection = "Batched" | "Recent";
 
 export type ReplicatingDriver = StorageDriver & { readonly replication: ReplicationStorage };
 
-/** A place inside a storage, with the same settings, that the storage's listings leave out. */
+/** A scratch area for a storage's self-test. It has the storage's settings, and is hidden from its listings. */
 export interface TrialArea {
-  /** @returns the drivers of a source and a target in it */
+  /** Creates the area. @returns drivers for a replication source and target inside it */
   create(): Promise<readonly [ReplicatingDriver, ReplicatingDriver]>;
   /** Destroys the area in whatever state it is. Succeeds if it is missing. */
   remove(): Promise<void>;
@@ -60,26 +60,25 @@ export interface TrialArea {
 export interface StorageDriver {
   readonly name: string;
   readonly type: string;
-  /** True when every node sees the same content, so that nothing is to be replicated. */
+  /** True if all nodes access the same data, so no replication is needed. */
   readonly shared: boolean;
-  /** Absent when the storage has no versions, or cannot send them. */
+  /** Absent if the storage cannot take or send snapshots. */
   readonly replication?: ReplicationStorage;
-  /** Absent: what `replication` keeps is not shown as RecoveryPoints. */
+  /** Manages recovery points. If absent, data that replication sets aside is not shown as RecoveryPoints. */
   readonly branches?: KeptBranches;
-  /** Absent: a running guest cannot take its volumes along, unless the storage is shared. */
+  /** Receives disks during live migration. If absent, live migration requires the storage to be shared. */
   readonly incoming?: IncomingCopies;
-  /** Absent: it holds no synchronous copies. */
+  /** Absent if the storage cannot be a target of synchronous replication. */
   readonly clones?: SyncClones;
-  /** Absent: its guests have no GuestSnapshots, clones and drills. */
+  /** Absent if the storage does not support GuestSnapshots, guest clones and drills. */
   readonly snapshots?: SnapshotAccess;
-  /** Absent: the agent makes no trial of the storage. */
+  /** Absent if the agent runs no self-test on the storage. */
   readonly trialArea?: TrialArea;
 
   /**
-   * Makes the volume when there is none: sparse, and filled at once or not at all.
-   * Existing data is never touched, so that calling it again is harmless. Only for a volume that never had
-   * data: for any other, a missing disk is a loss to be shown, not to be papered over with an empty one. A disk that is
-   * there and does not say that it is of `guest` (the uid of its object) is left over from another: `OtherGuest`.
+   * Creates a sparse volume atomically, unless it exists. Never modifies existing data. Call it only for a volume that
+   * never had data: otherwise an empty disk would conceal a data loss. An existing disk without this guest's uid is
+   * treated as another guest's leftover (`OtherGuest`).
    * Errors: `StorageMissing`, `NoSpace`, `VolumeIsReplica`, `OtherGuest`, `ImageTooLarge`, `ImageMissing`,
    * `ImageRefused`, `NotSupported`.
    */
@@ -89,11 +88,10 @@ export interface StorageDriver {
   requireGuest(id: VolumeId, guest: string | undefined): Promise<void>;
 
   /**
-   * Prepares the volume for its guest on this node: mounted, writable and no longer a replica. A replica first gets the
-   * marks of `marksOfTakeOver` and its `tookOverAt`. Only the node that owns the guest may call this. The volume gets
-   * the uid of the Guest object. Returns the path of the disk on the host. Errors: `DataMissing`, `StorageMissing`,
-   * `OtherGuest`, `NotWritable`, `KeyNotLoaded`.
-   * @param fileSystem the guest takes it for one. A dataset that other software made becomes one by this
+   * Makes the volume usable by its guest on this node: mounted, writable, and labelled with the Guest's uid. A copy
+   * becomes the guest's own disk, after recording `marksOfTakeOver` and `tookOverAt`. Only the node that owns the guest
+   * may call this. Errors: `DataMissing`, `StorageMissing`, `OtherGuest`, `NotWritable`, `KeyNotLoaded`.
+   * @param fileSystem set if the guest expects a file system. An adopted dataset is then labelled as one
    */
   activate(id: VolumeId, guest?: string, fileSystem?: FileSystem): Promise<ActiveVolume>;
 
@@ -108,49 +106,43 @@ export interface StorageDriver {
   /** Removes the quota of an active file system, until `grow`. Absent: the storage has no file systems. */
   liftQuota?(id: VolumeId): Promise<void>;
 
-  /**
-   * Unmounts the volume and makes it read-only; `Locked` while anything has it open. Nothing to do when it is missing.
-   */
+  /** Unmounts the volume and makes it read-only. Succeeds if it is missing. Errors: `Locked` while it is open. */
   deactivate(id: VolumeId): Promise<void>;
 
   /**
-   * Destroys the volume with all its versions, whether it is a copy or not. Succeeds if it is missing. Errors:
-   * `Locked`, while a branch needs it.
+   * Destroys the volume or copy with all its snapshots. Succeeds if it is missing. Errors: `Locked` while a recovery
+   * point depends on it.
    */
   destroy?(id: VolumeId): Promise<void>;
 
   /**
-   * Whether guests can use the storage. It may fail or never return if the storage hangs. Absent: it is available if
-   * `list` succeeds. `noteFree` is told the room that is left.
+   * Whether guests can use the storage. May fail or never return if the storage hangs. `noteFree` receives the free
+   * bytes. Without this method, the storage counts as available if `list` succeeds.
    */
   health?(noteFree?: (bytes: number) => void): Promise<StorageState>;
 
   /**
-   * A value that changes when anyone adds, removes or relabels a volume, version or branch. Repeated calls start no
-   * process. Absent or undefined: only a listing shows such changes.
-   * @param signal the same with each call. It ends what follows the changes
+   * A value that changes whenever anyone adds, removes or relabels a volume, snapshot or recovery point. Repeated calls
+   * start no process. If absent or undefined, such changes can only be found by listing.
+   * @param signal stops the background watcher. Pass the same one in each call
    */
   revision?(signal: AbortSignal): Promise<string | undefined>;
 
-  /** What uses the storage. It starts commands, changes nothing and takes no lock. Absent: it cannot tell. */
+  /** Reports space usage, if the driver can. Runs commands, but changes nothing and takes no lock. */
   space?(): Promise<PoolSpace>;
 
   /** All volumes of the storage that are on this host. Errors: `StorageMissing`. */
   list(): Promise<FoundVolume[]>;
 
   /**
-   * Looks at a volume that other software made, before `activate` adopts it. Changes nothing. Absent: the storage
-   * adopts none.
-   * Errors: `DataMissing`, `NameTaken`.
+   * Checks a volume that other software created, before `activate` adopts it. Read-only. Absent if the storage cannot
+   * adopt volumes. Errors: `DataMissing`, `NameTaken`.
    */
   examine?(id: VolumeId, fileSystem?: FileSystem): Promise<ExistingDisk>;
 
-  /**
-   * Changes the owner of a volume to the Guest object with the uid `to`, if its present owner is one of `from`.
-   * @returns whether it was given
-   */
+  /** Transfers a volume to the Guest uid `to`, if its owner is one of `from`. @returns whether it was transferred */
   giveTo(id: VolumeId, from: readonly string[], to: string): Promise<boolean>;
 
-  /** One state for each id, in that order, by one command in the ordinary case. */
+  /** Returns the state of each volume, in the order of `ids`, normally with a single command. */
   inspect(ids: readonly VolumeId[], how?: Inspection): Promise<VolumeState[]>;
 }

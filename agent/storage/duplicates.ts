@@ -1,6 +1,6 @@
 /**
- * When a guest ends, each of its jobs snapshots the same data. The guest goes on from one of these snapshots. The later
- * ones hold nothing that it lacks, so they are not worth a recovery point.
+ * When a guest stops, each of its replication jobs snapshots the same data, and the guest resumes from one of those
+ * snapshots. The later ones are duplicates, and need no recovery point.
  */
 import type { VolumeState } from "./driver.ts";
 import { isUserId, type JobId } from "./names.ts";
@@ -8,12 +8,12 @@ import type { ReplicationStorage } from "./replication-storage.ts";
 import type { Version, VersionRef } from "./version.ts";
 
 /**
- * Whether the stamps say that the volume has only duplicates after `base`. They do not know of a guest that was started
- * by hand.
+ * Whether the stamps indicate that all snapshots after `base` have its content. This is only a hint: stamps do not
+ * record a guest that was started outside Quorate.
  */
 export function seemsDuplicated(state: VolumeState, base: Version): boolean {
   const later = after(state, base);
-  // Each site counts runs itself, so the other side's stamp of the base may name another run.
+  // Each site numbers the guest's starts separately, so prefer the local stamp of the base to the remote one.
   const own = state.versions.at(-later.length - 1)?.stamp ?? base.stamp;
   const isOfRun = ({ job, stamp }: Version) => job !== undefined && stamp?.run === own?.run;
   return (
@@ -25,8 +25,8 @@ export function seemsDuplicated(state: VolumeState, base: Version): boolean {
 }
 
 /**
- * Destroys the versions after `base`, if the storage confirms that each has its content.
- * @returns whether there were some, and all are gone
+ * Destroys the snapshots after `base`, if the storage confirms that all have the same content as `base`.
+ * @returns whether there were any, and all were destroyed
  */
 export async function discardDuplicates(
   storage: ReplicationStorage,

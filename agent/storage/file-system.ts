@@ -1,7 +1,6 @@
 /**
- * Volumes that are file systems with a quota. A container decides all that is in one, so the host follows none of its
- * links, and keeps nothing of its own there. Owners are stored as the host sees them, and so are the same on every
- * host.
+ * Container volumes, which are file systems with a quota. Their content is untrusted, so the host follows no symlinks
+ * in them and stores none of its own state there. File owners are stored as host ids, the same on every host.
  */
 import { QuorateError } from "../../lib/errors.ts";
 import { type Host, type RunOptions, UntrustedTree } from "../host/index.ts";
@@ -10,26 +9,26 @@ import { askAboutFile, COPY_TIMEOUT_MS } from "./disk-file.ts";
 import { type IdMap, type Root, rangesOf, unpack } from "./unpack.ts";
 
 export interface FileSystem {
-  /** Absent: the container is privileged. */
+  /** The container's uid and gid mapping. Absent for a privileged container. */
   readonly idMap?: IdMap | undefined;
-  /** It is a container's root. This counts only when it is filled from an archive. */
+  /** Set for a container's root volume. Used only when filling it from an archive. */
   readonly root?: Root & { readonly isNewSystem: boolean };
 }
 
-/** The root of a new system has this file until its first start has replaced the image's keys. */
+/** Marker file in a new container's root, present until its first start has replaced the image's keys. */
 export const NEW_ROOT_MARK = "/.quorate-new";
 
-/** Only root can enter it. It is not below a folder that anybody would remove with its content. */
+/** The root-only directory for mounting container volumes. It is outside any tree that is deleted recursively. */
 export const MOUNTS = PATHS.mounts;
 
-/** Of unprivileged containers. A privileged one has all ids, but is taken not to use these. */
+/** The usual host id range of unprivileged containers. Privileged containers are assumed not to use it. */
 const USUAL_RANGE = { hostId: 100_000, count: 65_536 };
-/** For rsync. By checksum, because a file may change and keep its size and time. */
+/** rsync flags for an exact copy. They compare checksums, because a changed file may keep its size and time. */
 const EXACTLY = ["-aHAXSx", "--numeric-ids", "--checksum", "--modify-window=-1"];
 
 /**
- * Fills an empty file system, and returns when that is on the disk.
- * @param image a tar archive with the owners that the container sees, or a folder with those that the host sees
+ * Fills an empty file system from an image, and flushes it to disk.
+ * @param image a tar archive with container ids as owners, or a folder with host ids
  * @throws QuorateError ImageMissing, ImageRefused, ImageTooLarge
  */
 export async function fillFileSystem(
@@ -63,7 +62,7 @@ export async function fillFileSystem(
 }
 
 /**
- * Files of another id map would belong to nobody in the container. Only the top folder is looked at.
+ * Checks that the top folder's owner fits the container's id map. Unmapped files would belong to `nobody` inside it.
  * @throws QuorateError ImageRefused
  */
 export async function requireOwners(host: Host, folder: string, { idMap }: FileSystem): Promise<void> {
@@ -84,7 +83,7 @@ export function copyDifferences(host: Host, source: string, folder: string, sign
   return rsync(host, source, folder, [], signal ? { signal } : {});
 }
 
-/** As `copyDifferences`, to another storage. */
+/** Like `copyDifferences`, but between different storages, and with progress reports. */
 export function copyAcross(
   host: Host,
   source: string,
@@ -95,8 +94,8 @@ export function copyAcross(
   const onOutput = (text: string) => {
     for (const [, bytes] of text.matchAll(/\r +(\d+) +\d+%/g)) onProgress(Number(bytes));
   };
-  // Nested subvolumes become folders. Only btrfs accepts its own attributes, and a filter replaces rsync's default one
-  // for `system`.
+  // Nested subvolumes become plain folders. Exclude btrfs.* attributes, which only btrfs accepts, and system.*, because
+  // any filter disables rsync's default exclusion of them.
   const flags = ["--no-one-file-system", "--filter=-x btrfs.*", "--filter=-x system.*"];
   return rsync(host, source, folder, [...flags, "--info=progress2", "--no-human-readable"], { signal, onOutput });
 }
@@ -110,13 +109,13 @@ async function rsync(
 ): Promise<void> {
   const run = (command: string, ...args: string[]) =>
     host.run(command, args, { timeoutMs: 24 * COPY_TIMEOUT_MS, ...options });
-  // rsync makes hard links, but does not part files that have become one.
+  // rsync creates hard links but never breaks existing ones, so remove all multiply linked files first.
   await run("find", folder, "-xdev", "!", "-type", "d", "-links", "+1", "-exec", "rm", "-f", "--", "{}", "+");
   await run("rsync", ...EXACTLY, ...flags, "--delete-before", "--", `${source}/`, `${folder}/`);
   await run("sync", "--file-system", "--", folder);
 }
 
-/** The size of the files in a folder that another lacks, or has with other content. Takes as long as reading both. */
+/** Total size of the files in `folder` that are missing or different in `base`. Reads both trees in full. */
 export async function differingBytes(host: Host, folder: string, base: string, signal: AbortSignal): Promise<number> {
   const args = [...EXACTLY, "--dry-run", "--stats", "--no-human-readable", "--", `${folder}/`, `${base}/`];
   const { stdout } = await host.run("rsync", args, { timeoutMs: 24 * COPY_TIMEOUT_MS, signal });

@@ -4,30 +4,30 @@ import type { ReplicationStorage, Step } from "./replication-storage.ts";
 import { ANY_NODE, type CopyMark, type Version } from "./version.ts";
 
 /**
- * Decides which versions of a volume are kept, where, and for which node. Runs report their steps here, and drivers
+ * Decides which snapshots of a volume each node must keep. Replication runs report their progress here, and the drivers
  * store the result.
  *
- * The guarantee: any two copies of a volume have a common version. So from whichever copy the guest continues, the
- * others can be updated with a difference. There are three means:
+ * The guarantee: any two copies of a volume have a common snapshot. So whichever copy the guest fails over to, the
+ * others can be updated incrementally. Three mechanisms provide this:
  *
- * - a **mark** on a version names the nodes whose newest copy it is. Every node stores marks, and the source tells them
- *   with each run. A marked version is removed nowhere, and is sent to those that lack it.
- * - a **hold** of a job protects a version while the job needs it.
- * - a **cursor** of a job on the source is the base when somebody has destroyed the version all the same.
+ * - A **mark** on a snapshot lists the nodes whose copy ends with it. Every node stores marks, and the source sends
+ *   them with each run. A marked snapshot is never pruned, and is sent to the nodes that lack it.
+ * - A **hold** protects a snapshot from deletion while a job needs it.
+ * - A **cursor** (ZFS bookmark) on the source serves as a job's base if the snapshot was destroyed anyway.
  */
 
 /** Other nodes that may become targets later. */
 export interface Others {
-  /** Whether a node's mark still counts. The marks of nodes that have left the cluster do not. */
+  /** Whether snapshots must still be kept for this node. False for a node that has left the cluster. */
   readonly counts: (node: string) => boolean;
-  /** The nodes that may have a copy; absent: not known, so any may. */
+  /** The nodes that may have a copy of the volume. If absent, any node may. */
   readonly mayHave?: readonly string[];
 }
 
 /**
- * The bases of other nodes, oldest first. Every copy gets them and keeps them. So any node can become the source and
- * still has a common base with each of the others. There is at most one for each node. In addition, each time the guest
- * changes its node, the last version of each job is kept until all other nodes have been sent to.
+ * The snapshots that other nodes need as incremental bases, oldest first. Every copy receives and keeps them, so that
+ * any node can become the source. Normally there is one for each node. After the guest changes nodes, each job's last
+ * snapshot is also kept until all other nodes have been updated.
  */
 export function neededBy(volume: VolumeState, others: Others): Version[] {
   return volume.versions
@@ -35,7 +35,7 @@ export function neededBy(volume: VolumeState, others: Others): Version[] {
     .filter((version) => version.job !== undefined && isNeeded(version, volume, others));
 }
 
-/** Whether this version is, or may be, the base of another node. */
+/** Whether another node needs, or may need, this snapshot as its incremental base. */
 export function isNeeded(
   { newestOn = [], order }: Version,
   { versions }: VolumeState,
@@ -43,7 +43,7 @@ export function isNeeded(
 ): boolean {
   if (newestOn.some((node) => node !== ANY_NODE && counts(node))) return true;
   if (!newestOn.includes(ANY_NODE)) return false;
-  // A node that has a newer version uses that as its base. Marks from before the take-over are not reliable.
+  // A node known to have a newer snapshot uses that as its base. Marks from before the takeover are unreliable.
   const isSettled = (node: string) =>
     versions.some(
       (other) => other.order > order && other.newestOn?.includes(node) === true && !other.newestOn.includes(ANY_NODE),
@@ -53,22 +53,22 @@ export function isNeeded(
 }
 
 /**
- * The marks for a volume when its guest continues here. Each version may now be any node's newest copy, because this
- * node's knowledge of the others is from before the take-over.
+ * Marks every snapshot as a possible base of any node. Used when a guest starts from this copy, because this node's
+ * knowledge of the other copies may be outdated.
  */
 export function marksOfTakeOver(versions: readonly Version[]): CopyMark[] {
   return versions.map(({ id }) => ({ node: ANY_NODE, id }));
 }
 
-/** A version and the nodes in its new mark. Without nodes, the mark is removed. */
+/** A snapshot, and the new list of nodes whose copy ends with it. An empty list removes the mark. */
 export interface Marking {
   readonly version: Version;
   readonly newestOn: readonly string[];
 }
 
 /**
- * The changes of marks on the versions of a volume. Store them in this order: a node's new mark is set before its old
- * one is removed, so that its base is always marked. Marks for versions that are not here change nothing.
+ * Computes the updates to the snapshots' `newestOn` lists. Store them in the returned order: additions come before
+ * removals, so a node's base is always marked. Marks for snapshots that do not exist here are ignored.
  */
 export function marked(versions: readonly Version[], marks: readonly CopyMark[]): Marking[] {
   const here = new Set(versions.map(({ id }) => id));
@@ -97,15 +97,15 @@ export interface RunOfVolume {
   readonly storage: ReplicationStorage;
   readonly volume: VolumeId;
   readonly job: JobId;
-  /** This node, and the target. */
+  /** The name of this node, which sends the volume. */
   readonly source: string;
   readonly target: string;
   readonly others: Others;
 }
 
 /**
- * Keeps the versions that the target of a run needs. The run reports each of its steps. So the next run finds a base,
- * wherever this one ends.
+ * Maintains the holds, marks and cursor of one volume during a replication run, so that the next run finds an
+ * incremental base wherever this one is interrupted.
  */
 export class Guarantee {
   readonly #run: RunOfVolume;
@@ -114,18 +114,18 @@ export class Guarantee {
     this.#run = run;
   }
 
-  /** The run needs the version with this name: the base, or a version that it sends. */
+  /** Places the job's hold on a snapshot that the run uses as its base or sends. */
   async restsOn(name: string): Promise<void> {
     const { storage, volume, job } = this.#run;
     await storage.hold(volume, job, [name]);
   }
 
   /**
-   * The run has made its version. From now on the target may get it at any time, and the answer may get lost. So it is
-   * marked at once: a run of another job that begins meanwhile then takes it along. Marks of failed runs on versions
-   * after the base end here, as those never arrived.
-   * @param whole the name of the newest version that the target has of all volumes. Runs that fail at a later volume
-   * bring this one further
+   * Marks the snapshots that the target may have after this run. Call it before sending: an acknowledgement may be
+   * lost, and concurrent runs of other jobs must carry these snapshots too. Clears the marks that failed runs left
+   * after `base`, because those snapshots never arrived.
+   * @param whole the name of the newest snapshot that the target has for all volumes. This volume may be ahead of it,
+   * if a run failed at a later volume
    */
   async begins(
     { versions }: VolumeState,
@@ -138,17 +138,17 @@ export class Guarantee {
       ({ order, newestOn }) => base !== undefined && order <= base.order && newestOn?.includes(node),
     );
     const own = steps.filter(({ isForeign }) => !isForeign).map(({ to }) => to);
-    // The first stream stays possible, so that it can be resumed.
+    // Keep the first stream's snapshot, so that the stream can be resumed.
     const mayHave = [
       ...had.filter(({ name }, i) => i === 0 || name === whole),
       ...(base?.job === undefined ? [] : [base]),
-      // A copy that ends with a version of its own job looks like the result of a whole run, and is never taken back.
+      // A copy that ends with a snapshot of its own job appears to have completed a run, and is never rolled back.
       ...own.filter(({ name }, i) => i === 0 || i === own.length - 1 || makerOf(volume, name) === job),
     ];
     await storage.mark(volume, [{ node }, ...mayHave.map(({ id }) => ({ node, id, also: true as const }))], versions);
   }
 
-  /** The marks for the target: the base of each other node, and the new version for this node. */
+  /** The marks to send to the target: the base of each other node, and `newest` as this node's base. */
   marksFor({ versions }: VolumeState, newest: Version): CopyMark[] {
     const { source, others } = this.#run;
     const told = new Set<string>();
@@ -163,7 +163,7 @@ export class Guarantee {
     return [...marks, { node: source, id: newest.id }];
   }
 
-  /** The source as it will be after `arrived`. */
+  /** Predicts the source volume's marks after `arrived`, without storing them. */
   afterArrival(source: VolumeState, { id }: Version): VolumeState {
     const changes = marked(source.versions, [{ node: this.#run.target, id }]);
     const next = new Map(changes.map(({ version, newestOn }) => [version, { ...version, newestOn }]));
@@ -171,9 +171,9 @@ export class Guarantee {
   }
 
   /**
-   * The target's own list contains the version, so its other marks end. Call this after old versions are removed: most
-   * of those marks go with them.
-   * @param versions those that are left
+   * Records that the target has confirmed this snapshot, and clears its other marks. Call it after pruning, which
+   * removes most of those marks with their snapshots.
+   * @param versions the snapshots that remain after pruning
    */
   async arrived(versions: readonly Version[], { id }: Version): Promise<void> {
     const { storage, volume, target } = this.#run;
@@ -181,8 +181,8 @@ export class Guarantee {
   }
 
   /**
-   * The run is complete and recorded. Our hold on versions of other jobs is released. It was only there because the
-   * version was the base of this run, or of a failed one.
+   * Releases this job's holds on other jobs' snapshots, which were bases of this run or a failed one. Call it once the
+   * run is complete and recorded.
    */
   async release({ versions }: VolumeState, base: Version | undefined): Promise<void> {
     const { storage, volume, job } = this.#run;
@@ -198,8 +198,8 @@ export class Guarantee {
   }
 
   /**
-   * Releases the holds of jobs that are gone on these versions, and ours on those of others.
-   * @param jobs those of the guest; absent: not known
+   * On the named snapshots, releases the holds of deleted jobs, and this job's holds on snapshots that it did not take.
+   * @param jobs the guest's existing jobs, if known
    */
   async releaseStale(names: readonly string[], jobs: readonly JobId[] | undefined): Promise<void> {
     const { storage, volume, job: own } = this.#run;
@@ -209,7 +209,7 @@ export class Guarantee {
         await storage.release(volume, job, [name]);
   }
 
-  /** The job's only cursor is at the version that has arrived. Those of jobs that are gone are removed. */
+  /** Moves the job's cursor (bookmark) to the snapshot just delivered, and removes the cursors of deleted jobs. */
   async moveCursor(
     { abilities, cursors = [] }: VolumeState,
     to: Version,

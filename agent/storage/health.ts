@@ -1,11 +1,11 @@
 import type { StorageState } from "../../crds/index.ts";
 import { fileSystemUse, type Host } from "../host/index.ts";
 
-/** With less than this, a guest's next writes fail, and so does a snapshot. */
+/** Free space below which a storage counts as full, because guest writes and snapshots start to fail. */
 export const FULL_BELOW_BYTES = 8 * 1024 * 1024;
 const TIMEOUT_MS = 30_000;
 
-/** `StorageDriver.health` of a folder that is on no share. @param type of statfs(2), if only one will do */
+/** `StorageDriver.health` for a folder on a local file system. @param type the required statfs(2) type, if any */
 export async function localHealth(
   host: Host,
   path: string,
@@ -21,7 +21,7 @@ export async function localHealth(
   return use.freeBytes < FULL_BELOW_BYTES ? "Full" : "Available";
 }
 
-/** `StorageDriver.health` of any folder. Programs ask, because a system call on a hung file system never returns. */
+/** `StorageDriver.health` for any folder. Uses subprocesses, because a system call on a hung share never returns. */
 export async function folderHealth(
   host: Host,
   path: string,

@@ -8,9 +8,9 @@ export async function imageKey(
   host: Host,
   { image, sizeBytes, fileSystem }: NewVolume & { readonly image: string },
 ): Promise<{ key: string; bytes: number }> {
-  // A file in the host's image folder may be replaced under its name.
+  // Include the inode and times in the key, because an image file may be replaced under the same name.
   const identity = (await askAboutFile(host, "stat", ["-L", "-c", "%s %i %y %z"], image)) ?? "";
-  // An archive is unpacked with one id map, and is known to fit one quota.
+  // An unpacked archive is specific to its id map, and is only known to fit the quota it was unpacked with.
   const shape =
     fileSystem === undefined
       ? ""

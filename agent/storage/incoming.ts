@@ -6,33 +6,33 @@ export interface ActiveVolume {
   readonly path: string;
   /** Whether to open it with O_DIRECT. */
   readonly direct: boolean;
-  /** `path` is its top folder. Only root can reach it, and it may be mounted nosuid and nodev. */
+  /** Set if `path` is a file system's top folder. Only root can reach it, and it may be mounted nosuid and nodev. */
   readonly isFileSystem?: true;
 }
 
 /**
- * Copies that a live migration writes to. Until it ends, such a disk is of no one moment, so no guest starts from it: a
- * failover goes on from the snapshot. Each operation can be interrupted and repeated.
+ * Copies that a live migration writes to. Such a disk is inconsistent until the migration completes, so a failover
+ * starts from the last snapshot instead. Each operation can be interrupted and repeated.
  */
 export interface IncomingCopies {
   /**
-   * Makes a writable disk of a copy, which stays a copy.
-   * @param version the id of the snapshot that the copy must end with. Errors: `StaleData`
+   * Opens a writable disk on a copy, which remains a copy.
+   * @param version the id that the copy's newest snapshot must have. Errors: `StaleData`
    */
   open(id: VolumeId, version: string): Promise<ActiveVolume>;
   /**
-   * The migration has succeeded: the disk, which may be in use, becomes this node's own. Does nothing unless it is
-   * still as `open` made it.
+   * After a successful migration, makes the disk the guest's own disk on this node, even while it is in use. Does
+   * nothing unless the copy is still in the state that `open` set up.
    */
   keep(id: VolumeId, stamp: Stamp | undefined): Promise<void>;
-  /** The migration has failed: the copy is its snapshot again. Does nothing to any other volume. */
+  /** After a failed migration, reverts the copy to its snapshot. Does nothing if `open` was not called on it. */
   drop(id: VolumeId): Promise<void>;
   /**
-   * On the source: the guest's own disk goes back to its newest snapshot, and becomes a copy of the job that made
-   * `version`.
+   * On the migration's source, rolls the disk back to its newest snapshot, and turns it into a copy of the job that
+   * took the snapshot `version`.
    */
   leave(id: VolumeId, version: string): Promise<void>;
-  /** What the disk of a running guest takes on the storage. */
+  /** The space that a running guest's disk occupies on the storage. */
   usedBytes(id: VolumeId): Promise<number>;
   freeBytes(): Promise<number>;
 }

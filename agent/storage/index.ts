@@ -1,4 +1,8 @@
-/** Storages of the cluster on this host, and their volumes. A driver is a folder here, and one line in registry.ts. */
+/**
+ * Storage drivers, and the rules for volumes and snapshots that they share. A volume is used only by the Guest whose
+ * uid it stores, and any two copies keep a common snapshot (guarantee.ts). In the code, a `Version` is a snapshot and a
+ * `KeptBranch` is a recovery point. To add a driver, add a folder here and a line in registry.ts.
+ */
 
 export { type ByteRange, type Changes, changesBetween } from "./changed-ranges.ts";
 export type { StorageChange } from "./changes.ts";

@@ -2,60 +2,54 @@ import type { RecoveryPointCause } from "../../crds/index.ts";
 import { QuorateError } from "../../lib/errors.ts";
 import { compactTime, timeInName, type VolumeId, volumeName, volumeOf } from "./names.ts";
 
-/**
- * Data of a volume that its guest did not go on with. It shares its blocks with the volume, as far as they are the
- * same.
- */
+/** A recovery point: data that a guest's volume no longer has. It shares unchanged blocks with the volume. */
 export interface KeptBranch extends BranchName {
   /** The uid of the Guest object. */
   readonly guest?: string | undefined;
   readonly cause: RecoveryPointCause;
-  /** What only the branch uses. */
+  /** The space used exclusively by the recovery point. */
   readonly bytes: number;
-  /** It holds something that Quorate did not make, such as a person's snapshot. */
+  /** The recovery point contains something that Quorate did not create, such as an administrator's snapshot. */
   readonly hasForeignData: boolean;
 }
 
 export interface BranchName {
-  /** `kept-vm-100-root-20261121T000000Z`: no volume's name, so no guest and no job uses it. */
+  /** For example `kept-vm-100-root-20261121T000000Z`. Never a valid volume name, so guests and jobs ignore it. */
   readonly name: string;
   readonly volume: VolumeId;
-  /** Milliseconds since the epoch. */
+  /** When the recovery point was created, in milliseconds since the epoch. */
   readonly keptAt: number;
 }
 
-/** Paths of read-only disks on the host. */
+/** Host paths of an opened recovery point's read-only disks. */
 export interface OpenBranch {
   readonly path: string;
-  /** The disk as it was when the branch parted from the volume. Absent: that is not known any more. */
+  /** The disk's content when the recovery point diverged from the volume, if still available. */
   readonly basePath?: string;
 }
 
 /**
- * The branches that `ReplicationStorage.branchOff` keeps. Each operation can be interrupted and repeated. Any other
- * name is refused (`NotOurs`).
+ * Manages a storage's recovery points. Each operation can be interrupted and repeated. A name that is not a recovery
+ * point's is refused (`NotOurs`).
  */
 export interface KeptBranches {
   /** Errors: `StorageMissing`. */
   list(): Promise<KeptBranch[]>;
   /** The size of the pool, used and free. */
   poolBytes(): Promise<number>;
-  /**
-   * Gives a guest's own, active disk the content at the path `source`, at once or not at all. Its present content
-   * becomes a branch.
-   */
+  /** Atomically replaces an active disk's content with that at `source`. The old content becomes a recovery point. */
   replace(id: VolumeId, source: string, wallMs: number): Promise<void>;
   /**
-   * Turns a volume that has moved to another storage into a branch with the cause `Moved`, be it a disk or a copy.
+   * Turns a disk or copy into a recovery point with the cause `Moved`, after its volume has moved to another storage.
    * Succeeds if it is missing.
    */
   retire(id: VolumeId, wallMs: number): Promise<void>;
-  /** Makes a branch of a copy's version with this name, for a person to look at. The copy stays as it is. */
+  /** Creates a recovery point from the named snapshot of a copy, for inspection. The copy is unchanged. */
   show(id: VolumeId, version: string, wallMs: number): Promise<void>;
   open(name: string): Promise<OpenBranch>;
-  /** Errors: `Locked`, while somebody uses it. */
+  /** Undoes `open`. Errors: `Locked` while the recovery point is in use. */
   close(name: string): Promise<void>;
-  /** Errors: `Locked`, while somebody uses it, holds it, or depends on it. */
+  /** Errors: `Locked` while the recovery point is in use, has a hold, or has dependent clones. */
   destroy(name: string): Promise<void>;
 }
 

@@ -1,10 +1,7 @@
 import type { VolumeState } from "./driver.ts";
 import { ownerId } from "./names.ts";
 
-/**
- * The highest epoch in the snapshots of the volumes' own mirror; 0 without one. Those that a clone inherited do not
- * count.
- */
+/** The highest mirror epoch in the volumes' snapshots, or 0. Ignores snapshots inherited from a cloned guest. */
 export function mirrorEpochOn(volumes: readonly Pick<VolumeState, "id" | "versions">[]): number {
   return volumes
     .flatMap(({ id, versions }) => versions.filter(({ job }) => job === ownerId(id.vmid, "mirror")))

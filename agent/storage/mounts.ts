@@ -7,7 +7,7 @@ interface Mount {
   readonly type: string;
 }
 
-/** In the order in which they were mounted. Empty if the table cannot be read. */
+/** The host's mounts, oldest first. Empty if the mount table cannot be read. */
 export async function mountsOf(host: Host): Promise<Mount[]> {
   const table = String((await host.readFile("/proc/1/mounts").catch(() => undefined)) ?? "");
   return [...table.matchAll(/^(\S+) (\S+) (\S+)/gm)].map(([, source = "", path = "", type = ""]) => ({

@@ -13,8 +13,8 @@ export interface VolumeRef extends VolumeId {
 }
 
 /**
- * A volume by the guest's uid and its name. It is the same on all nodes. The name on a disk contains the vmid, which
- * each node looks up by the uid.
+ * Identifies a volume by its Guest's uid and its name, which are the same on all nodes. The on-disk name contains the
+ * vmid, which each node looks up from the uid.
  */
 export interface GuestVolume extends VolumeRef {
   /** The uid of the Guest object. */
@@ -22,8 +22,8 @@ export interface GuestVolume extends VolumeRef {
 }
 
 /**
- * A replication job's identity, `<vmid>-<id of its target node>`, unique in its cluster. 0: a move without a job. See
- * also `ownerId`.
+ * A replication job's id, `<vmid>-<target node id>`, unique in its cluster. `<vmid>-0` stands for a transfer without a
+ * job. `ownerId` creates the ids for user, backup and mirror snapshots.
  */
 export type JobId = string;
 
@@ -33,10 +33,10 @@ const SNAPSHOT = /^quorate-([1-9][0-9]{0,8}-(?:0|[1-9][0-9]{0,3}|user|backup|mir
 const UID = /^[A-Za-z0-9]([-A-Za-z0-9]{0,62}[A-Za-z0-9])?$/;
 const VMID_MAX = 999_999_999;
 
-/** Directly below a storage. No volume has such a name, and no ZFS storage may have it. */
+/** Name of the self-test area directly below a storage. It is not a valid name for a volume or ZFS storage. */
 export const TRIAL_AREA = ".quorate-trial";
 
-/** `vm-100-root`. Throws `InvalidName` (user) when it could not be one path component of a dataset. */
+/** A volume's on-disk name, such as `vm-100-root`. Throws `InvalidName` (user) for an invalid vmid or name. */
 export function volumeName(id: VolumeId): string {
   if (!Number.isInteger(id.vmid) || id.vmid < 1 || id.vmid > VMID_MAX) {
     throw invalid(`vmid ${id.vmid} is not a whole number from 1 to ${VMID_MAX}`);
@@ -44,7 +44,7 @@ export function volumeName(id: VolumeId): string {
   return `vm-${id.vmid}-${checkedLabel("volume name", id.volume)}`;
 }
 
-/** The reverse of `volumeName`; undefined for a name that is no volume's. */
+/** The inverse of `volumeName`. Undefined if the name is not a volume name. */
 export function volumeOf(name: string): VolumeId | undefined {
   const [, vmid, volume = ""] = /^vm-([1-9][0-9]{0,8})-(.+)$/.exec(name) ?? [];
   return vmid !== undefined && LABEL.test(volume) ? { vmid: Number(vmid), volume } : undefined;
@@ -60,13 +60,13 @@ export function checkedLabel(what: string, name: string): string {
   return name;
 }
 
-/** Returns the uid of a Guest object when it is one, else throws `InvalidName` (user). */
+/** Returns `uid` if it is a well-formed Guest uid, else throws `InvalidName` (user). */
 export function checkedUid(uid: string): string {
   if (!UID.test(uid)) throw invalid(`${JSON.stringify(uid)} is no uid of a Guest object`);
   return uid;
 }
 
-/** Returns the job id when it is one of this guest, else throws `InvalidName` (user). */
+/** Returns `job` if it is a valid job id for this vmid, else throws `InvalidName` (user). */
 export function checkedJob(job: JobId, vmid: number): JobId {
   if (Number(JOB.exec(job)?.[1]) !== vmid) {
     throw invalid(`replication job ${JSON.stringify(job)} is not of the form ${vmid}-<n>`);
@@ -75,8 +75,8 @@ export function checkedJob(job: JobId, vmid: number): JobId {
 }
 
 /**
- * `quorate-<vmid>-<n>-<UTC>`. The time in it is for humans: nothing is ever ordered or chosen by it. A name already in
- * `taken` (two runs within a second, a clock that stepped back) moves on by a second.
+ * Builds the name `quorate-<job>-<UTC>`. A volume's snapshots are not ordered by this time. If the name is taken (two
+ * runs within a second, or a clock that stepped back), the time advances by a second.
  */
 export function snapshotName(job: JobId, wallMs: number, taken: ReadonlySet<string>): string {
   for (let ms = wallMs; ; ms += 1000) {
@@ -85,7 +85,7 @@ export function snapshotName(job: JobId, wallMs: number, taken: ReadonlySet<stri
   }
 }
 
-/** A time in a name: `20261121T000000Z`. */
+/** Formats a time for use in a name: `20261121T000000Z`. */
 export function compactTime(wallMs: number): string {
   return `${new Date(wallMs).toISOString().slice(0, 19).replaceAll(/[-:]/g, "")}Z`;
 }
@@ -101,16 +101,13 @@ export function snapshotJob(name: string): JobId | undefined {
   return SNAPSHOT.exec(name)?.[1];
 }
 
-/**
- * The job of the volume's guest that made the snapshot; undefined for one of a user, of another tool or of another
- * guest.
- */
+/** The job that took the snapshot, from its name. Undefined if it was taken outside Quorate, or for another guest. */
 export function makerOf({ vmid }: VolumeId, name: string): JobId | undefined {
   const job = snapshotJob(name);
   return job !== undefined && jobVmid(job) === vmid ? job : undefined;
 }
 
-/** As `makerOf`. @throws QuorateError NotOurs */
+/** The job that took the snapshot. @throws QuorateError NotOurs if Quorate did not take it for this guest */
 export function checkedMaker(id: VolumeId, name: string): JobId {
   const maker = makerOf(id, name);
   if (maker !== undefined) return maker;
@@ -126,20 +123,20 @@ export function checkedPath(storage: string, path: string): string {
   throw new QuorateError("InvalidPath", `storage "${storage}": path ${JSON.stringify(path)} is not absolute`);
 }
 
-/** Who keeps snapshots, besides replication jobs. */
+/** The features that own snapshots, other than replication jobs. */
 export type SetOwner = "user" | "backup" | "mirror";
 
-/** An owner makes and holds versions as a job does, under this id. */
+/** The pseudo job id under which a guest's user, backup or mirror snapshots are taken and held. */
 export function ownerId(vmid: number, owner: SetOwner): JobId {
   return `${vmid}-${owner}`;
 }
 
-/** Whether it is an `ownerId`. No run removes the versions of an owner from the guest's own disks. */
+/** Whether the id is for user, backup or mirror snapshots, which replication never prunes from a guest's disks. */
 export function isOwnerId(job: JobId | undefined): boolean {
   return job !== undefined && /[a-z]$/.test(job);
 }
 
-/** Whether it made a GuestSnapshot. Only the deletion of that object destroys one, on any node. */
+/** Whether the id is for GuestSnapshots. On every node, only deleting the object destroys such a snapshot. */
 export function isUserId(job: JobId | undefined): boolean {
   return job?.endsWith("-user") === true;
 }

@@ -10,76 +10,70 @@ export interface Command {
   readonly args: readonly string[];
 }
 
-/**
- * One stream of a run. It brings a copy from the version `from` to `to`. Without `from`, it contains the whole volume.
- */
+/** One stream of a replication run: incremental from snapshot `from` to `to`, or a full stream without `from`. */
 export interface Step {
   readonly from?: VersionRef;
   readonly to: VersionRef;
-  /** Both sides have this `Ability`. */
+  /** The stream format, which both source and target must support. */
   readonly form?: "Compressed" | "Raw" | "LargeBlocks";
-  /** Only the rest of the target's `partial` is sent. The token comes from there, so `send` does not trust it. */
+  /** Resumes an interrupted stream. The token comes from the target, so `send` validates it. */
   readonly resumeToken?: string;
-  /** No job made `to`, and the user wants it sent. */
+  /** The snapshot `to` was taken outside Quorate, and the user has asked to replicate such snapshots. */
   readonly isForeign?: true;
-  /** See `StreamOf`. */
+  /** The target first removes empty snapshots that other tools took after `from`. */
   readonly removesEmpty?: true;
 }
 
-/** A step for its receiver. It has only ids, because the names are in the stream. */
+/** Describes the stream that a receiver expects, by snapshot ids. The names are in the stream itself. */
 export interface StreamOf {
   readonly from?: string;
   readonly to: string;
-  /** The version gets this name, not the one in the stream. At another site, the guest has another vmid. */
+  /** Overrides the snapshot name in the stream, because the guest has a different vmid at another site. */
   readonly name?: string;
-  /** It is the rest of the volume's `partial`. Without this, the `partial` is dropped. */
+  /** The stream resumes an interrupted receive. If unset, partially received data is discarded. */
   readonly resumes?: true;
-  /** Versions that others made of a copy after `from` are removed first, if they are known to equal it. */
+  /** First removes snapshots that other tools took of the copy after `from`, if they are known to be empty. */
   readonly removesEmpty?: true;
-  /** The volume is a file system, and may have links and devices. The receiver says so, never the source. */
+  /** The volume is a file system, so symlinks and devices are allowed. Set by the receiver, never by the source. */
   readonly isFileSystem?: true;
 }
 
 /** What a volume must record after a stream has arrived. */
 export interface Arrival {
-  /** The job whose copy it is from now on. */
+  /** The replication job that maintains this copy from now on. */
   readonly job: JobId;
-  /** The uid of the Guest object whose volume it is. Absent: an agent of an earlier version sent it. */
+  /** The uid of the owning Guest. Absent if the sender is an older agent. */
   readonly guest?: string | undefined;
   readonly marks?: readonly CopyMark[] | undefined;
-  /** Of the version that has arrived. */
+  /** The stamp to store on the received snapshot. */
   readonly stamp?: Stamp | undefined;
 }
 
-/** One stream on its way into a volume. It ends with `commit` or `discard`, after the command is dead. */
+/** A receive in progress. Finish it with `commit` or `discard`, after its command has exited. */
 export interface Receiving {
-  /** Reads the stream from its standard input. */
+  /** The receive command, which reads the stream from standard input. */
   readonly command: Command;
-  /** How many first bytes of the stream `check` needs. */
+  /** The number of leading bytes of the stream that `check` needs. */
   readonly headBytes: number;
   /**
-   * Told the first bytes (`headBytes`, or all when there are fewer) before any of it reaches the command. Throws
-   * `StreamRefused` if `send` would not write such a stream, or if it is not the requested one. The source may be
-   * compromised.
+   * Validates the first `headBytes` of the stream (or all, if shorter) before they reach the command, because the
+   * source may be compromised. Throws `StreamRefused` unless `send` could have produced it for the requested snapshot.
    */
   check(head: Buffer): void;
-  /**
-   * Likewise for each later piece, where the first bytes do not tell enough. A piece is overwritten later: copy what
-   * you keep.
-   */
+  /** Validates each later chunk, if the header is not sufficient. The buffer is reused, so copy what you keep. */
   checkMore?(piece: Buffer): void;
   /**
-   * Call this after the command has succeeded. Checks that the version exists (`StreamBroken`), holds it for the job
-   * that made it, and stores the `Arrival`. A whole volume gets its final name only after that.
+   * Call this after the command has succeeded. Verifies that the snapshot exists (`StreamBroken`), holds it for the job
+   * that took it, and stores the `Arrival`. After a full stream, the volume gets its final name only then.
    */
   commit(arrival: Arrival): Promise<void>;
-  /** Removes what has arrived, unless it can be resumed. */
+  /** Removes the received data, unless the stream can be resumed. */
   discard(): Promise<void>;
 }
 
 export interface Observed {
   readonly state: VolumeState;
-  /** The disk is known to have the content of the last of `state.versions`. */
+  /** The disk is known to be unchanged since its newest snapshot. */
   readonly isUnchanged: boolean;
 }
 
@@ -89,69 +83,65 @@ export interface ReplicationStorage {
   atomicSnapshots(): Promise<boolean>;
 
   /**
-   * Makes a version of each volume, all with the same name. With `atomicSnapshots`, they show the same moment.
-   * @param newestOn a node for which `mark` will be called next. The storage may set that mark at once, if it saves a
-   * command
+   * Snapshots all the volumes under one name, at the same instant if `atomicSnapshots` is true.
+   * @param newestOn a node for which `mark` will be called next. The driver may set that mark now, to save a command
    */
   snapshot(ids: readonly VolumeId[], name: string, job: JobId, stamp?: Stamp, newestOn?: string): Promise<void>;
 
   /**
-   * Replaces or removes the stamp of a version, or without one that of the disk. On a copy, the latter takes effect
-   * with `activate`.
+   * Sets or removes a snapshot's stamp, or the disk's if `version` is omitted. On a copy, the disk's stamp takes effect
+   * at `activate`.
    */
   stamp(id: VolumeId, stamp: Stamp | undefined, version?: VersionRef): Promise<void>;
 
-  /**
-   * Turns a guest's own disk into this job's copy. No guest may use it. Errors: `TargetModified`, if it is known to
-   * have more than `newest`.
-   */
+  /** Turns an unused disk into this job's copy. Errors: `TargetModified` if it is known to have data after `newest`. */
   becomeCopy(id: VolumeId, job: JobId, newest: VersionRef): Promise<void>;
 
   /**
-   * One answer for each of the guests' own disks, with all that was written until this call. The number of commands
-   * does not grow with the number of disks. Absent: no disk is ever known to be unchanged.
-   * @param how `Fresh`: no earlier answer is reused, because this one may make a copy final
+   * Reports for each disk whether it is unchanged since its newest snapshot, counting all writes before this call. The
+   * number of commands does not grow with the disks. Without this method, disks always count as changed.
+   * @param how `Fresh` bypasses caches. Use it if the result may declare a copy to have the guest's last writes
    */
   observe?(ids: readonly VolumeId[], how?: "Fresh"): Promise<Observed[]>;
 
-  /** Whether two versions are known to have the same content. `later` was made after `earlier`. Absent: never known. */
+  /** Whether two snapshots are known to have the same content. Without this method, they count as different. */
   isSame?(id: VolumeId, earlier: VersionRef, later: VersionRef): Promise<boolean>;
 
-  /** The command that writes the stream of this step to its standard output. Versions in between are not in it. */
+  /** The command that writes the step's stream to standard output. Intermediate snapshots are not included. */
   send(id: VolumeId, step: Step): Command;
 
   /**
-   * Prepares to receive. A whole volume arrives beside its final name; a difference is applied at once or not at all.
-   * Errors: `NameTaken` (a whole volume onto an existing one), `DataMissing` (a difference onto nothing), `Locked`.
+   * Prepares to receive. A full stream goes to a staging name, and an incremental one is applied atomically. Errors:
+   * `NameTaken` (full stream, but the volume exists), `DataMissing` (incremental, but it does not), `Locked`.
    */
   receive(id: VolumeId, stream: StreamOf): Promise<Receiving>;
 
   /**
-   * Stores these marks, as `marked` (`guarantee.ts`) combines them with the present ones.
-   * @param versions as they are now, if the caller knows. That may save a listing
+   * Records which snapshot each node's copy ends with. `marked` (guarantee.ts) merges these with the existing marks.
+   * @param versions the current snapshots, if known, to save a listing
    */
   mark(id: VolumeId, marks: readonly CopyMark[], versions?: readonly Version[]): Promise<void>;
 
   /**
-   * Makes a cursor at `to`, and only then removes the `old` ones. A cursor takes no space, and is a base for
-   * differences even after somebody has destroyed its version. Only with the ability `Cursors`. Errors: `NameTaken`.
+   * Creates a cursor (ZFS bookmark) at `to`, then removes the `old` ones. A cursor takes no space, and remains a valid
+   * incremental base after its snapshot is destroyed. Requires the ability `Cursors`. Errors: `NameTaken`.
    */
   moveCursor?(id: VolumeId, to: VersionRef | undefined, old: readonly VersionRef[]): Promise<void>;
 
-  /** The holds of jobs on these versions, as far as the storage can say. */
+  /** Lists the jobs' holds on the named snapshots, if the storage can report them. */
   holdsOn?(id: VolumeId, names: readonly string[]): Promise<{ name: string; job: JobId }[]>;
 
-  /** Holds these versions for the job, whoever made them. Repeated holds of one job count once. */
+  /** Places the job's hold on the named snapshots, whoever took them. Idempotent. */
   hold(id: VolumeId, job: JobId, names: readonly string[]): Promise<void>;
 
-  /** Releases the job's hold on these versions. Succeeds also if there is no hold or no version. */
+  /** Releases the job's hold on the named snapshots. A missing hold or snapshot is not an error. */
   release(id: VolumeId, job: JobId, names: readonly string[]): Promise<void>;
 
   /**
-   * Releases this job's and its maker's hold on each version and destroys it. One that no job of the guest made, or
-   * whose name now has another id, is refused (`NotOurs`) before anything is destroyed; one that is gone already is a
-   * success; one that somebody else holds, or that a kept branch depends on, is kept and returned.
-   * @param versions as for `mark`
+   * Destroys the `old` snapshots, after releasing the holds of this job and of the job that took each. Missing ones are
+   * skipped. Returns the ones kept because of another hold or a dependent recovery point. Throws `NotOurs` up front if
+   * a snapshot is not from one of the guest's jobs, and on reaching one whose id does not match.
+   * @param versions the current snapshots, if known, to save a listing
    */
   discard(
     id: VolumeId,
@@ -161,39 +151,34 @@ export interface ReplicationStorage {
   ): Promise<{ kept: readonly string[] }>;
 
   /**
-   * Rolls a copy back to this version and removes the newer ones. Refused (`NotOurs`) when the volume is no copy, or
-   * when no job of the guest made a newer version.
+   * Rolls a copy back to a snapshot, and destroys the newer ones. Throws `NotOurs` if the volume is not a copy, or if a
+   * newer snapshot is not from one of the guest's jobs.
    */
   rollBack(id: VolumeId, job: JobId, to: VersionRef): Promise<void>;
 
   /**
-   * Rolls a copy back to this version, but destroys nothing: all that came later is kept beside it, at the returned
-   * path or dataset. Refused (`NotOurs`) when the volume is no copy.
-   * @param ranElsewhere the guest has run on another node since it ran with this disk. So the disk becomes a copy, too
+   * Rolls a copy back to a snapshot, and keeps all later data as a recovery point, whose path or dataset is returned.
+   * Throws `NotOurs` if the volume is not a copy.
+   * @param ranElsewhere also accept the guest's former disk, and make it a copy: the guest has since run elsewhere
    */
   branchOff(id: VolumeId, job: JobId, to: VersionRef, wallMs: number, ranElsewhere?: boolean): Promise<string>;
 
-  /** Completes an interrupted `branchOff` that left the volume without its name. @returns whether there was one */
+  /** Completes a `branchOff` that was interrupted between its renames. @returns whether there was one */
   finishBranch(id: VolumeId): Promise<boolean>;
 
-  /** Renames a diverged copy, so that it is kept. Returns its new name. */
+  /** Turns a whole diverged copy into a recovery point, and returns its path or dataset. */
   setAside(id: VolumeId, wallMs: number): Promise<string>;
 
   /**
-   * Destroys the volume if it is this job's copy, else throws `NotOurs`. Succeeds if it is missing. Kept branches of it
-   * stay, but lose our holds.
+   * Destroys the volume if it is this job's copy, else throws `NotOurs`. Succeeds if it is missing. Its recovery points
+   * remain, without Quorate's holds.
    */
   remove(id: VolumeId, job: JobId): Promise<void>;
 
-  /**
-   * The room that a volume takes with all its versions, and with a stream that was cut. Absent: it takes no mirrors.
-   */
+  /** Space used by a volume, its snapshots and any partially received stream. Needed to receive mirrors. */
   usedBytes?(id: VolumeId): Promise<number>;
 
-  /**
-   * How far the stream of a resume token has come. Equal for two tokens if no progress lies between them. Absent: the
-   * token itself says so.
-   */
+  /** The stream position in a resume token, for detecting progress. Without this method, tokens are compared. */
   positionOf?(token: string): string;
 
   /** Translates the failure of a sending or receiving command into an error with one of our reasons. */

@@ -6,7 +6,7 @@ import type { VolumeId } from "./names.ts";
 /** Interrupts the readers of a guest's snapshots, until the result is disposed. Undefined if there are none. */
 export type InterruptReaders = (vmid: number) => Promise<Disposable | undefined>;
 
-/** The driver, whose changes that rename a volume are repeated without its readers if it was busy. */
+/** Wraps a driver so that a volume rename that fails as busy is retried after interrupting the snapshot readers. */
 export function withRewind(driver: StorageDriver, interrupt: InterruptReaders): StorageDriver {
   const repeated =
     <A extends unknown[], R>(change: (id: VolumeId, ...args: A) => Promise<R>) =>
@@ -33,7 +33,7 @@ export function withRewind(driver: StorageDriver, interrupt: InterruptReaders): 
   });
 }
 
-/** A spread would lose the methods of a class. */
+/** Overrides members of an object. Uses a proxy, because a spread would lose the methods of a class. */
 function replacing<T extends object>(target: T, members: Partial<T>): T {
   return new Proxy(target, {
     get(_, name) {

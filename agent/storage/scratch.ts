@@ -1,4 +1,4 @@
-/** Room for temporary files that are as large as a disk. Only the storage itself has that much. */
+/** Scratch space for temporary files as large as a disk. It is on the storage, since nothing else is big enough. */
 import type { ClusterStorage } from "../../crds/index.ts";
 import type { Host } from "../host/index.ts";
 import { PATHS } from "../runtime/index.ts";

@@ -1,33 +1,33 @@
 import type { VolumeId } from "./names.ts";
 
-/** Reads the versions of a volume, and goes back to them. Each operation can be interrupted and repeated. */
+/** Reads, restores and clones the snapshots of a volume. Each operation can be interrupted and repeated. */
 export interface SnapshotAccess {
   /**
-   * Shows the disk of a version, also of a copy, until `close`. If `user` has a version of the volume open, that one is
-   * shown.
-   * @returns its path on the host, to be read only. Errors: `DataMissing`, `NotOurs`
+   * Exposes a snapshot of a disk or copy until `close`. If `user` already has a snapshot of this volume open, that one
+   * is returned instead.
+   * @returns a host path, which must not be written to. Errors: `DataMissing`, `NotOurs`
    */
   open(id: VolumeId, version: string, user: string): Promise<string>;
   close(id: VolumeId, user: string): Promise<void>;
-  /** Closes all that `user` has open on this storage, also of volumes that no guest has any more. */
+  /** Closes all snapshots that `user` has open on this storage, including those of orphaned volumes. */
   closeAll(user: string): Promise<void>;
   /**
-   * Gives a guest's own, active disk the content of one of its versions. Only blocks that differ are written. All
-   * versions stay, and the present content becomes a kept branch.
+   * Restores an active disk to one of its snapshots, writing only the blocks that differ. All snapshots remain, and the
+   * previous content becomes a recovery point.
    */
   restore(id: VolumeId, how: RestoreOrder): Promise<void>;
   /**
-   * Makes the volume `to` for this Guest uid, without copying data. The version cannot be destroyed while `to` exists,
-   * on some storages.
+   * Creates the volume `to` for this Guest uid as a linked clone of a snapshot. On some storages, the snapshot cannot
+   * be destroyed while the clone exists.
    */
   link(to: VolumeId, guest: string, id: VolumeId, version: string): Promise<void>;
 }
 
 export interface RestoreOrder {
   readonly version: string;
-  /** As `StorageDriver.activate` returned it. */
+  /** The disk's path, as returned by `StorageDriver.activate`. */
   readonly disk: string;
-  /** Names the branch, so a repeated call makes no second one. Milliseconds since the epoch. */
+  /** The time in the recovery point's name, in epoch milliseconds. Reuse it on retries, to avoid a second one. */
   readonly keptAt: number;
   readonly signal: AbortSignal;
 }

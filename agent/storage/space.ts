@@ -11,8 +11,8 @@ export interface DiskFile {
 }
 
 /**
- * `StorageDriver.space` of a folder: its whole file system, and what each of these files has allocated. A file that is
- * gone is left out. Programs ask, because a system call on a hung file system never returns.
+ * `StorageDriver.space` for a folder: the usage of its file system, and the allocated size of each disk file that
+ * exists. Uses subprocesses, because a system call on a hung file system never returns.
  */
 export async function folderSpace(host: Host, path: string, disks: readonly DiskFile[]): Promise<PoolSpace> {
   const stat = async (args: readonly string[], exitCodes = [0]) =>

@@ -1,27 +1,27 @@
 /**
- * The lineage of data: which run of the guest wrote them, and how far into that run they reach. Drivers store stamps,
- * and never interpret them.
+ * A stamp records how recent the data of a disk or snapshot is: which run of the guest (counted by its starts) wrote
+ * it, and how far into that run it reaches. Drivers store stamps, and never interpret them.
  */
 import { rfc3339 } from "../../kube/index.ts";
 
 export interface Stamp {
-  /** `Guest.status.run.number`. */
+  /** The guest run that wrote the data: `Guest.status.run.number`, which counts the guest's starts. */
   readonly run: number;
-  /** Orders the snapshots of one run, from 1. A disk that the guest runs or ran with has 0. */
+  /** Orders the snapshots within one guest run, from 1. It is 0 on the disk that the guest itself writes to. */
   readonly sequence: number;
-  /** The data have all that the run wrote. */
+  /** The data includes every write of that guest run. */
   readonly final?: true;
-  /** They have all that the guest wrote until this time. With sequence 0, it is the start of the run. */
+  /** The data includes all guest writes up to this time. With sequence 0, this is when the guest run began. */
   readonly dataTime: string;
-  /** Of a disk that arrived by a live migration: it has all that this earlier run wrote. */
+  /** Set on a disk received by live migration: the earlier guest run whose writes it fully includes. */
   readonly continues?: number;
-  /** Of a mirror's snapshot: `GuestMirror.status.epoch` at the site that made it. */
+  /** For a mirror's snapshot: `GuestMirror.status.epoch` at the site that took it. */
   readonly epoch?: number;
-  /** Of a mirror's snapshot: how many volumes have it when its run is complete. */
+  /** For a mirror's snapshot: the number of volumes that have it once the mirror run is complete. */
   readonly volumes?: number;
 }
 
-/** Placement puts the run and the sequence into one safe integer. */
+/** The limit on run numbers, so that placement can pack a run and a sequence into one safe integer. */
 const MAX_RUN = 2 ** 21 - 1;
 const MAX_SEQUENCE = 2 ** 32 - 2;
 
@@ -31,8 +31,8 @@ export function stampOfRun(run: number, wallMs: number, continues?: number): Sta
 }
 
 /**
- * For disks that a live migration has completed, without a handover. Sequences count seconds, so they rank above the
- * snapshots that jobs took while the memory was copied.
+ * The stamp for a disk salvaged from a live migration that never handed over, or from a synchronous copy. Sequences
+ * advance once a second, so adding `secondsSince` ranks the disk above the snapshots taken in that time.
  */
 export function stampOfSalvaged({ run, sequence }: Stamp, dataTime: string, secondsSince = 0): Stamp {
   return { run, sequence: Math.min(sequence + secondsSince + 1, MAX_SEQUENCE), dataTime };
@@ -43,8 +43,8 @@ interface Stamped {
 }
 
 /**
- * The stamp for snapshots that are taken next of a guest's own disks. Undefined if they do not record one run.
- * @param atRest the guest had no process and no start under way at some time after `disks` were read
+ * The stamp for the next snapshot of a guest's disks. Undefined if the disks' stamps are missing or disagree.
+ * @param atRest the guest was neither running nor starting at some time after `disks` were read
  */
 export function nextStamp(
   disks: readonly (Stamped & { readonly versions: readonly Stamped[] })[],
@@ -53,17 +53,17 @@ export function nextStamp(
   const own = disks[0]?.stamp;
   if (own === undefined || disks.some(({ stamp }) => stamp?.run !== own.run || stamp.sequence !== own.sequence))
     return undefined;
-  // The disks were taken over from a copy, and have nothing that it lacked.
+  // The disks were activated from a copy and the guest has not run on them, so the copy's stamp still applies.
   if (own.sequence > 0) return own;
   const { run } = own;
   const taken = disks.flatMap(({ versions }) => versions.map(({ stamp }) => (stamp?.run === run ? stamp.sequence : 0)));
-  // The seconds keep the order when the newest snapshots were removed here with their job, and its copy was kept.
+  // Counting seconds keeps sequences increasing even if a deleted job's newer snapshots survive only on its copy.
   const seconds = Math.floor((wallMs - Date.parse(own.dataTime)) / 1000);
   const sequence = Math.min(Math.max(Math.max(0, ...taken) + 1, seconds), MAX_SEQUENCE);
   return { run, sequence, ...(atRest && { final: true }), dataTime: rfc3339(wallMs) };
 }
 
-/** The stamp in a value from a disk or from another node. Undefined if it is none. */
+/** Validates a stamp read from a disk or received from another node. Undefined if it is malformed. */
 export function asStamp(value: unknown): Stamp | undefined {
   const { run, sequence, final, dataTime, epoch, volumes, continues } = (value ?? {}) as Record<string, unknown>;
   const time = typeof dataTime === "string" && /^\d{4}-/.test(dataTime) ? Date.parse(dataTime) : Number.NaN;

@@ -20,11 +20,11 @@ export interface StoragesOptions {
   readonly node: string;
   readonly cluster: () => Cluster | undefined;
   readonly interruptReaders?: InterruptReaders;
-  /** In place of those that this version has. */
+  /** Replaces the built-in storage drivers. */
   readonly drivers?: Readonly<Record<string, OpenStorage>>;
 }
 
-/** The storages of the cluster as this node has them. */
+/** Provides the drivers for the Cluster's storages that are configured on this node. */
 export class Storages {
   readonly #options: StoragesOptions;
   #listener: ((change: StorageChange) => void) | undefined;
@@ -45,15 +45,15 @@ export class Storages {
     return interruptReaders ? withRewind(watched, interruptReaders) : watched;
   }
 
-  /** Tells the one listener of all changes that are made through the drivers that `of` returns from now on. */
+  /** Sets the single listener for changes. It applies to drivers that `of` returns after this call. */
   onChange(listener: (change: StorageChange) => void): void {
     this.#listener = listener;
   }
 
   /**
-   * The guest's volumes on storages that are not shared. Without those that were added since its last start: they have
-   * no disk yet. And without those that begin empty on each node. Pending ones are sent first, so a copy that has a
-   * snapshot of the others has it of them too.
+   * The guest's volumes on unshared storages, except new ones that have no disk yet and ones with `CreateEmpty`.
+   * Volumes waiting to be hot-plugged come first in the send order, so a copy that has a snapshot of the other volumes
+   * has it for these too.
    */
   localVolumes(guest: Guest): GuestVolume[] {
     const { metadata, status } = guest;
@@ -75,7 +75,7 @@ export class Storages {
       }));
   }
 
-  /** Those of `localVolumes` that jobs copy. */
+  /** The guest's local volumes, except the ones with `replicate: false`. */
   replicatedVolumes(guest: Guest): GuestVolume[] {
     const leftOut = volumesOf(guest).flatMap(({ name, replicate }) => (replicate === false ? name : []));
     return this.localVolumes(guest).filter(({ volume }) => !leftOut.includes(volume));
@@ -95,7 +95,7 @@ export async function inspectVolumes(
   return volumes.map((id, i) => states[i] ?? { id, exists: false, versions: [] });
 }
 
-/** One answer for each volume, in their order. @param ask answers for all volumes of one storage */
+/** Calls `ask` once for each storage with all its volumes, and returns the results in the order of `volumes`. */
 export async function byStorage<T>(
   volumes: readonly VolumeRef[],
   ask: (first: VolumeRef, all: readonly VolumeRef[]) => Promise<readonly T[]> | undefined,

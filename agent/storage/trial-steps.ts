@@ -10,9 +10,9 @@ import type { Command, ReplicationStorage, Step } from "./replication-storage.ts
 import type { Version } from "./version.ts";
 
 export type TrialOutcome =
-  /** `isPartial`: the volumes inherit their encryption, so that nothing was sent. */
+  /** `isPartial`: sending was not tested, because the volumes inherit their encryption. */
   | { readonly result: "Passed"; readonly isPartial?: true }
-  /** `Postponed`: the attempt shows nothing about the driver. */
+  /** `Postponed`: the self-test was inconclusive, for example because the pool is full. */
   | { readonly result: "Failed" | "Postponed"; readonly message: string };
 
 const VMID = 999_999_999;
@@ -20,14 +20,14 @@ const JOB = `${VMID}-0`;
 const SOURCE = { vmid: VMID, volume: "source" };
 const COPY = { vmid: VMID, volume: "copy" };
 const VOLUME_BYTES = 2 ** 20;
-/** A trial must not fill a pool: the guests of a full pool fail over. */
+/** Free space required for a self-test. It must not fill the pool, or the pool's guests would fail over. */
 const LEAST_FREE_BYTES = 64 * 2 ** 20;
 const TIMEOUT_MS = 120_000;
 const LIMIT = { timeoutMs: TIMEOUT_MS };
-/** States of a pool that an administrator or another program has caused. */
+/** Error reasons that stem from the pool's state, and do not indicate a broken driver. */
 const NO_DEFECT: readonly string[] = ["NoSpace", "KeyNotLoaded", "Locked"];
 
-/** Runs one trial, and removes its volumes and those of an interrupted one. The caller excludes other trials. */
+/** Runs a storage's self-test, and removes its volumes and any leftovers. The caller must hold the self-test lock. */
 export async function runTrial(
   host: Host,
   storage: StorageDriver,
@@ -72,7 +72,7 @@ async function requireUsable(storage: StorageDriver, leastFreeBytes: number): Pr
     throw new QuorateError("NoSpace", `the storage has less than ${leastFreeBytes / 2 ** 20} MiB free`);
 }
 
-/** The life of a guest's disk: a first copy, a difference, and a failover to the copy. */
+/** Exercises a full send, an incremental send and the activation of the copy. */
 async function replicate(host: Host, area: TrialArea, begin: (step: string) => void): Promise<TrialOutcome> {
   begin("create");
   const [source, target] = await area.create();
@@ -108,7 +108,7 @@ async function replicate(host: Host, area: TrialArea, begin: (step: string) => v
   return { result: "Passed" };
 }
 
-/** `Host.run` returns text, and a stream is binary. */
+/** Collects a command's binary output. `Host.run` only returns text. */
 async function outputOf(host: Host, { command, args }: Command): Promise<Buffer> {
   const signal = AbortSignal.timeout(TIMEOUT_MS);
   const child = host.spawn(command, args, { stdio: ["ignore", "pipe", "pipe"], signal });

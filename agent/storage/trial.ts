@@ -1,4 +1,4 @@
-/** One trial of a storage, with the host's lock and the record of its result. The agent and `check` share both. */
+/** Runs a storage's self-test (trial) under a host lock, and records the result. Shared by the agent and `check`. */
 import { createHash } from "node:crypto";
 import type { ClusterStorage } from "../../crds/index.ts";
 import { named } from "../../lib/named.ts";
@@ -7,12 +7,12 @@ import { optional, PATHS, record, StateFile, text } from "../runtime/index.ts";
 import { STORAGE_DRIVERS } from "./registry.ts";
 import { runTrial, type TrialOutcome } from "./trial-steps.ts";
 
-/** Written before a trial begins. Without `passedWith`, a trial is due, and scratch volumes may be left. */
+/** Stored state of a storage's self-test. Without `passedWith`, a test is due and scratch volumes may remain. */
 export interface TrialRecord {
   readonly storage: ClusterStorage;
   /** A digest of the versions of the kernel, ZFS and the agent. */
   readonly passedWith?: string | undefined;
-  /** Why the last conclusive trial failed. */
+  /** Why the last conclusive self-test failed. */
   readonly problem?: string | undefined;
 }
 
@@ -28,14 +28,14 @@ export function digest(...values: readonly unknown[]): string {
   return createHash("sha256").update(JSON.stringify(values)).digest("hex").slice(0, 16);
 }
 
-/** A storage with other settings has another record. */
+/** The path of a storage's self-test record. It depends on the settings, so changing them causes a new test. */
 export function recordPath({ type, dataset, path, volumeFormat = "File", keyFile }: ClusterStorage): string {
   return `${PATHS.storageTrials}/${digest(type, dataset, path, volumeFormat, keyFile)}.json`;
 }
 
 /**
- * @param versions recorded if the trial passes. Absent: an earlier pass stays in force, and no new one is recorded
- * @returns undefined if the storage has no trial, and `Busy` while another trial runs on the host
+ * @param versions the software digest to record if the self-test passes. If absent, an earlier one is kept
+ * @returns undefined if the driver has no self-test, or `Busy` while another one runs on the host
  */
 export async function tryStorage(
   host: Host,
@@ -58,7 +58,7 @@ export async function tryStorage(
   return outcome;
 }
 
-/** Removes the record of a storage that the Cluster does not have, and what an interrupted trial has left there. */
+/** Removes the self-test record and leftovers of a storage that was removed from the Cluster. */
 export async function forgetTrial(host: Host, path: string): Promise<void> {
   const lock = await takeLock(host);
   if (typeof lock === "string") return;
@@ -67,7 +67,7 @@ export async function forgetTrial(host: Host, path: string): Promise<void> {
   try {
     if (found !== undefined && found.passedWith === undefined) await open(host, found.storage)?.trialArea?.remove();
   } finally {
-    // The pool may be lost permanently.
+    // Remove the record even if the cleanup fails, because the pool may be permanently lost.
     await host.removeFile(path);
   }
 }
@@ -76,7 +76,7 @@ function takeLock(host: Host) {
   return takeHostLock(host, PATHS.trialLock, "a trial of a storage");
 }
 
-/** Not through `Storages`, whose drivers report their changes to the inventory. */
+/** Opens the driver directly, because drivers from `Storages` would report scratch volumes to the inventory. */
 function open(host: Host, storage: ClusterStorage) {
   return named(STORAGE_DRIVERS, storage.type)?.(host, storage, "");
 }

@@ -9,20 +9,20 @@ export interface StorageTrialsOptions extends Pick<NodeAgentOptions, "node" | "h
   readonly cluster: () => Cluster | undefined;
 }
 
-/** Debian may update a kernel without changing its release, so its build counts too. */
+/** Files that identify the kernel and ZFS. The build is included: Debian may update a kernel within a release. */
 const VERSION_FILES = ["/proc/sys/kernel/osrelease", "/proc/sys/kernel/version", "/sys/module/zfs/version"];
 const FIRST_RETRY_MS = 15_000;
 const LAST_RETRY_MS = 300_000;
 
 /**
- * Tries each storage of this node that has not passed with the present kernel, ZFS module and agent. The result is only
- * reported: it is no part of the DiskInventory, from which starts and failovers are decided.
+ * Self-tests each storage of this node that has not yet passed with the current kernel, ZFS module and agent. Results
+ * are informational: they are not part of the DiskInventory, so they do not affect starts or failovers.
  */
 export class StorageTrials {
-  /** Why trials have failed, by the name of the storage. */
+  /** The failure message of each storage's self-test, by storage name. */
   readonly problems = new Map<string, string | undefined>();
   readonly #options: StorageTrialsOptions;
-  /** By the path of the record. */
+  /** Backoff state of the self-tests that have not passed, by record path. */
   readonly #retries = new Map<string, { readonly at: number; readonly pauseMs: number }>();
   #running: Promise<void> | undefined;
 
@@ -30,7 +30,7 @@ export class StorageTrials {
     this.#options = options;
   }
 
-  /** Runs the trials that are due, one at a time. Never rejects, but may hang with a pool, so the agent does not wait. */
+  /** Runs the due self-tests in turn. Never rejects, but may hang with a pool, so the agent does not await it. */
   reconcile(signal: AbortSignal): Promise<void> {
     this.#running ??= this.#reconcile(signal)
       .catch((error: unknown) => this.#options.log.warn(`storages not tried: ${classify(error).message}`))
@@ -58,7 +58,7 @@ export class StorageTrials {
     }
   }
 
-  /** The record has the result of `check` too, and outlasts a restart. */
+  /** Loads a storage's self-test record into `problems`. It may come from `check`, or from before a restart. */
   async #read(storage: ClusterStorage): Promise<TrialRecord | undefined> {
     const found = await TRIAL.read(this.#options.host, recordPath(storage));
     this.problems.set(storage.name, found?.problem);

@@ -1,6 +1,6 @@
 /**
- * Unpacks an archive that nobody vouches for. GNU tar runs as the container's root: the kernel shifts owners, ACLs and
- * capabilities, and denies the rest.
+ * Unpacks an untrusted archive. GNU tar runs as the container's root in a user namespace, so the kernel maps owners,
+ * ACLs and capabilities, and denies privileged operations.
  */
 import { once } from "node:events";
 import type { GuestIdMapping } from "../../crds/index.ts";
@@ -15,19 +15,19 @@ export function rangesOf(idMap: IdMap, wanted: "User" | "Group"): IdMap {
 }
 
 const ALL_IDS: IdMap = [{ containerId: 0, hostId: 0, count: 2 ** 32 - 1 }];
-/** By the first bytes of the archive. */
+/** Tar's decompression flags, by the archive's magic bytes. */
 const COMPRESSIONS = { "1f8b": "--gzip", fd377a58: "--xz", "28b52ffd": "--zstd" };
 const EXTRACT = [
   ...["--extract", "--same-owner", "--same-permissions", "--xattrs"],
   ...["user.*", "security.capability", "system.posix_acl_*"].map((name) => `--xattrs-include=${name}`),
   ...["--delay-directory-restore", "--warning=no-timestamp", "--warning=no-unknown-keyword"],
 ];
-/** Devices are left out: a container gets its own. ZFS in user space has no ACLs and no extended attributes. */
+/** Tar messages to ignore: containers get their own devices, and userland ZFS lacks ACLs and extended attributes. */
 const HARMLESS =
   /: Cannot mknod: Operation not permitted$|: Operation not supported$|^tar: (Removing leading|Exiting with failure status)/;
 
 export interface Root {
-  /** False if the container's configuration may name another program. */
+  /** Whether the image must contain /sbin/init. False if the container may be configured with another init. */
   readonly needsInit: boolean;
 }
 
@@ -36,7 +36,7 @@ export async function unpack(host: Host, archive: string, folder: string, idMap 
   const head = (await askAboutFile(host, "od", ["-An", "-N4", "-tx1"], archive))?.replaceAll(/\s/g, "") ?? "";
   const compression = Object.entries(COMPRESSIONS).flatMap(([magic, flag]) => (head.startsWith(magic) ? flag : []));
   using namespace = await userNamespace(host, idMap);
-  // Root opens the archive and the folder. The container's root could reach neither.
+  // The host's root opens the archive and the folder, because the container's root can access neither.
   const inside = ["-c", 'exec "$@" <"$0"', archive, "nsenter", `--user=${namespace.path}`, `--wd=${folder}`];
   const tar = (...args: string[]) =>
     host.run("sh", [...inside, "tar", "--file=-", "--numeric-owner", ...compression, ...args], {
@@ -67,8 +67,8 @@ export async function unpack(host: Host, archive: string, folder: string, idMap 
 }
 
 /**
- * LXD and Incus have the root in a folder beside their metadata.
- * @returns tar's arguments that select the content, and its paths
+ * Selects the members to extract. LXD and Incus images keep the root in `rootfs/`, beside their metadata.
+ * @returns tar's selection arguments, and the selected paths
  */
 function contentOf(listing: string, isRoot: boolean): { selection: string[]; names: string[] } {
   const members = [...listing.matchAll(/^(?:\S+ +){5}(.*?)(?: -> .*| link to .*)?$/gm)].map(([, name = ""]) => name);
@@ -82,8 +82,8 @@ function contentOf(listing: string, isRoot: boolean): { selection: string[]; nam
 }
 
 /**
- * A process keeps it until its input ends, so it does not outlive the agent. Root writes the maps itself, and so needs
- * no entry in /etc/subuid.
+ * Creates a user namespace, held by a process that exits when its input closes, so it cannot outlive the agent. Root
+ * writes the id maps directly, so /etc/subuid needs no entry.
  */
 async function userNamespace(host: Host, idMap: IdMap): Promise<Disposable & { path: string }> {
   const holder = host.spawn("unshare", ["--user", "--", "cat", "/proc/self/stat", "-"], {
@@ -102,7 +102,7 @@ async function userNamespace(host: Host, idMap: IdMap): Promise<Disposable & { p
       const lines = rangesOf(idMap, type).map(
         ({ containerId, hostId, count }) => `${containerId} ${hostId} ${count}\n`,
       );
-      // The kernel takes a map in one write.
+      // The kernel requires an id map to be written in a single write.
       const write = [`of=${folder}/${file}`, "bs=4096", "iflag=fullblock", "status=none"];
       await host.run("dd", write, { timeoutMs: 30_000, input: lines.join("") });
     }

@@ -9,29 +9,29 @@ interface WholeSet {
 }
 
 /**
- * The newest snapshot from which the guest can start, with its volumes. All volumes of its run must have it. So one
- * that was added later counts only when a run has completed with it.
- * @param wanted how many volumes the guest has. One of an earlier run may have been taken from it
+ * The newest complete snapshot that the guest can start from, with its volumes. Complete means that all volumes of its
+ * replication run have it, so a newly added volume counts only after a run has completed with it.
+ * @param wanted the guest's current number of volumes, which may be lower than in an earlier run
  */
 export function usableSet(states: readonly VolumeState[], wanted: number): WholeSet | undefined {
   return wholeSets(states, wanted).sort((a, b) => b.volumes.length - a.volumes.length)[0];
 }
 
-/** For one who does not know the guest's volumes: the copy of a removed volume stays behind at an older snapshot. */
+/** The newest complete snapshot, if the guest's volumes are unknown. Stale copies of removed volumes are ignored. */
 export function latestSet(states: readonly VolumeState[]): WholeSet | undefined {
   return wholeSets(states, states.length).sort(
     (a, b) => b.createdAt - a.createdAt || b.volumes.length - a.volumes.length,
   )[0];
 }
 
-/** The newest whole snapshot of each volume. */
+/** For each volume, its newest snapshot that all volumes of the same replication run have. */
 function wholeSets(states: readonly VolumeState[], wanted: number): WholeSet[] {
   const having = Map.groupBy(
     states.flatMap((state) => state.versions.map(({ name }) => ({ name, state }))),
     ({ name }) => name,
   );
   const volumesOf = (name: string) => having.get(name)?.map(({ state }) => state) ?? [];
-  // A snapshot gets its stamp a moment after it has arrived. Those of jobs are of the volumes that were here.
+  // The volume count to assume if the stamp lacks one, as just after a receive. For jobs: all volumes present.
   const unstamped = (job: string) => (isOwnerId(job) ? wanted : states.length);
   const isWhole = ({ name, job, stamp }: Version) =>
     job !== undefined && volumesOf(name).length >= Math.min(stamp?.volumes ?? unstamped(job), wanted);

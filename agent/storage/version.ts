@@ -1,49 +1,47 @@
 import type { JobId } from "./names.ts";
 import type { Stamp } from "./stamp.ts";
 
-/** A version of a volume: a snapshot, however the storage makes it. All copies of the volume share their versions. */
+/** A snapshot of a volume, on any type of storage. It keeps its identity when it is replicated. */
 export interface Version {
   /**
-   * The same on every copy, and unique for ever. The driver chooses it (the GUID of ZFS, the received UUID of btrfs).
-   * Other code only compares it. `isVersionId` holds for it.
+   * A unique id that is the same on every copy: the ZFS GUID, or the btrfs received UUID. It satisfies `isVersionId`,
+   * and is opaque outside the driver.
    */
   readonly id: string;
-  /** Orders the versions of one side. Means nothing on the other. */
+  /** Orders the snapshots of a volume on one node. Not comparable between nodes. */
   readonly order: number;
   readonly name: string;
-  /**
-   * The job of the guest that made the version. Absent: a user or another tool made it, and Quorate never removes it.
-   */
+  /** The job that took the snapshot. Absent for a snapshot taken outside Quorate, which is exempt from pruning. */
   readonly job?: JobId;
-  /** Seconds since the epoch as the source's clock said. For people only. */
+  /** Creation time in seconds since the epoch, by the source's clock. Use `order` to sort a volume's snapshots. */
   readonly createdAt: number;
-  /** How many holds keep it, ours included. */
+  /** The number of holds on the snapshot, including Quorate's. */
   readonly holds: number;
-  /** Bytes written between the version before and this one, where the storage can say. */
+  /** Bytes written between the previous snapshot and this one, if the storage reports it. */
   readonly writtenBytes?: number;
-  /** Only a cursor is left of it: see `ReplicationStorage.moveCursor`. */
+  /** Set if this is a cursor (ZFS bookmark): it has no data, but can be the base of an incremental stream. */
   readonly isCursor?: true;
-  /** The nodes whose newest copy this is, as far as this node knows: see `guarantee.ts`. Absent: none. */
+  /** The nodes whose copy ends with this snapshot, as far as this node knows. See guarantee.ts. */
   readonly newestOn?: readonly string[];
-  /** Absent: a user made it, or an agent of an earlier release made or received it. */
+  /** How recent the data is. Absent if the snapshot was taken outside Quorate, or handled by an older agent. */
   readonly stamp?: Stamp | undefined;
 }
 
-/** Refers to a version. The id decides, and the name must match. */
+/** Identifies a snapshot by its id. The name must match too. */
 export type VersionRef = Pick<Version, "id" | "name" | "isCursor">;
 
-/** Stands for any node. It is never the name of a node. */
+/** Wildcard in a snapshot's `newestOn` list: any node may need the snapshot. Never a valid node name. */
 export const ANY_NODE = "*";
 
-/** The newest version of which a node has a copy. Without an id: the node no longer has a copy. */
+/** States that a node's copy ends with the snapshot `id`. Without `id`, it clears the node's marks. */
 export interface CopyMark {
   readonly node: string;
   readonly id?: string;
-  /** The node may have this version, too, so its other mark stays. Always the case for `ANY_NODE`. */
+  /** Adds to the node's marks instead of replacing them, as it may have either snapshot. Implied for `ANY_NODE`. */
   readonly also?: true;
 }
 
-/** What ids look like, whichever storage made them: one word that is safe in an argument, a path and a message. */
+/** Whether a snapshot id is well-formed: one word that is safe in an argument, a path and a message. */
 export function isVersionId(id: string): boolean {
   return /^[A-Za-z0-9][-A-Za-z0-9]{0,63}$/.test(id);
 }

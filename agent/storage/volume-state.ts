@@ -3,9 +3,9 @@ import type { Stamp } from "./stamp.ts";
 import type { Version } from "./version.ts";
 
 /**
- * What not every storage can do. `Resume`: resume an interrupted stream. `Cursors`: see
- * `ReplicationStorage.moveCursor`. `Compressed`: send and receive blocks as they are stored. `Raw`: the same for
- * encrypted ones. `LargeBlocks`: at least in their size.
+ * Optional storage capabilities. `Resume`: resume an interrupted stream. `Cursors`: use bookmarks as incremental bases.
+ * `Compressed`: transfer blocks without decompressing them. `Raw`: without decrypting them. `LargeBlocks`: without
+ * splitting them.
  */
 export type Ability = "Resume" | "Cursors" | "Compressed" | "Raw" | "LargeBlocks";
 
@@ -19,32 +19,28 @@ export interface VolumeState {
    * the storage has no such value.
    */
   readonly incarnation?: string;
-  /** The uid of the Guest object whose volume this is; absent: an earlier version made it, so it is not known. */
+  /** The uid of the owning Guest. Absent if an older release created the volume. */
   readonly guest?: string;
-  /**
-   * The job whose copy this is. A copy is read-only and not mounted. A guest may start from it only after `activate`.
-   */
+  /** Set on a copy: the job that maintains it. A copy is read-only and unmounted until `activate`. */
   readonly replicaOf?: JobId;
   /**
-   * The `order` of the version from which the guest continued here after the last take-over. Later versions that only
-   * other copies have belong to an ended history.
+   * The `order` of the snapshot at which this copy last became the guest's disk. Later snapshots that exist only on
+   * other copies belong to an abandoned history.
    */
   readonly tookOverAt?: number;
-  /**
-   * Of a disk that is no copy: the run that writes or wrote it, or the stamp of the copy that it was taken over from.
-   */
+  /** The guest run that writes or wrote this disk, or the stamp of the copy it was activated from. Unset on copies. */
   readonly stamp?: Stamp | undefined;
-  /** The volume is a file system, and no disk. */
+  /** The volume is a container's file system rather than a disk. */
   readonly isFileSystem?: true;
   readonly referencedBytes?: number;
   /** The storage encrypts the volume. Only a raw stream of it is encrypted. */
   readonly encrypted?: true;
-  /** Bytes written after the newest version, where the storage can say. */
+  /** Bytes written since the newest snapshot, if the storage reports it. */
   readonly writtenBytes?: number;
-  /** Each is an `Ability`, or one of a later release. Absent: none. */
+  /** The storage's capabilities: `Ability` values, or unknown ones from a newer agent. */
   readonly abilities?: readonly string[];
-  /** Those of the guest's jobs. */
+  /** The cursors (ZFS bookmarks) of the guest's replication jobs. */
   readonly cursors?: readonly Version[];
-  /** A stream that was cut. Nothing of it is visible. With the token, the source can send the rest. */
+  /** An interrupted receive, whose data is not visible yet. The source can resume it with the token. */
   readonly partial?: { readonly from?: string; readonly to: string; readonly token: string };
 }

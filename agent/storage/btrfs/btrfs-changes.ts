@@ -2,13 +2,11 @@ import { addRange, type ByteRange, type ChangeParser } from "../change-stream.ts
 
 const MAGIC = Buffer.from("btrfs-stream\0\x01\0\0\0");
 const [WRITE, CLONE, END, UPDATE_EXTENT] = [15, 16, 21, 22];
-/**
- * Snapshot, set and remove xattr, truncate, chmod, chown, utimes. Any other command makes, renames or removes a file.
- */
+/** Send commands that change no file data or names: snapshot, set and remove xattr, truncate, chmod, chown, utimes. */
 const WITHOUT_DATA = new Set([2, 13, 14, 17, 18, 19, 20]);
 const [SIZE, FILE_OFFSET, DATA, CLONE_LENGTH] = [4, 18, 19, 24];
 
-/** Reads a stream of `btrfs send --no-data -p`. It reports a punched hole like a write. */
+/** Parses the changed ranges from `btrfs send --no-data -p`, which reports a punched hole as a write. */
 export function* btrfsChanges(): ChangeParser {
   if (!(yield MAGIC.length).equals(MAGIC)) return undefined;
   const written: ByteRange[] = [];

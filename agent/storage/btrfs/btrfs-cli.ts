@@ -11,10 +11,10 @@ import {
 } from "../../host/index.ts";
 import { DISK_FILE } from "../disk-file.ts";
 
-/** A snapshot waits until all that was written to its subvolume is on the disk. */
+/** Timeout of btrfs commands. It is long because a snapshot first flushes all writes to its subvolume. */
 const TIMEOUT_MS = 300_000;
 
-/** `btrfs` of one host. All paths are absolute. Every failure is a QuorateError with a reason that says what to do. */
+/** Runs `btrfs` on one host, with absolute paths. Failures become QuorateErrors that name a remedy. */
 export class BtrfsCli {
   readonly host: Host;
 
@@ -23,8 +23,8 @@ export class BtrfsCli {
   }
 
   /**
-   * The size of the file system. An empty mountpoint must not look like an empty storage.
-   * @throws QuorateError StorageMissing
+   * Checks that the path is on btrfs, so that an unmounted storage is not mistaken for an empty one.
+   * @returns the file system's size in bytes. @throws QuorateError StorageMissing
    */
   async requireFileSystem(path: string): Promise<number> {
     const use = await fileSystemUse(this.host, path).catch(() => undefined);
@@ -36,7 +36,7 @@ export class BtrfsCli {
     await this.#run("btrfs", "subvolume", "create", path);
   }
 
-  /** Nothing may be at `to`: btrfs would put the snapshot inside it. */
+  /** Snapshots a subvolume. `to` must not exist, or btrfs would create the snapshot inside it. */
   async snapshot(of: string, to: string, access: "ReadOnly" | "Writable" = "ReadOnly"): Promise<void> {
     await this.host.folders.make(dirname(to), 0o700);
     await this.#run("btrfs", "subvolume", "snapshot", ...(access === "ReadOnly" ? ["-r"] : []), of, to);
@@ -49,28 +49,28 @@ export class BtrfsCli {
       const subvolumes = await this.#subvolumesIn(path, reach);
       if (subvolumes.length > 0) await this.#run("btrfs", "subvolume", "delete", ...subvolumes);
     };
-    // Looking into each takes long in a file system with many files, and one is seldom inside another.
+    // Searching for nested subvolumes is slow with many files, and they are rare, so try without it first.
     await remove("Outermost").catch(() => remove("All"));
     await this.host.folders.remove(path);
   }
 
-  /** With the path itself if it is one, the innermost first. */
+  /** Lists the subvolumes at or below the path, innermost first. */
   async #subvolumesIn(path: string, reach: "Outermost" | "All"): Promise<string[]> {
     if (reach === "Outermost") return outermostSubvolumes(this.host, path);
     const search = ["-depth", "-type", "d", "-inum", String(SUBVOLUME_INODE)];
     return (await this.#run("find", path, ...search, "-print0")).split("\0").filter(Boolean);
   }
 
-  /** What a snapshot of the path would lack: a subvolume in it, or the path itself if it is none. */
+  /** Finds data that a snapshot would omit: a nested subvolume, or the path itself if it is not a subvolume. */
   async strangerIn(path: string): Promise<string | undefined> {
     if ((await this.#subvolumesIn(path, "Outermost"))[0] !== path) return path;
     if ((await this.#run("btrfs", "subvolume", "list", "-o", path)).trim() === "") return undefined;
     return (await this.#subvolumesIn(path, "All")).find((found) => found !== path);
   }
 
-  /** Limits what a subvolume refers to, unless it has a higher limit. @returns whether it had a lower one */
+  /** Raises the subvolume's limit on referenced bytes to at least `bytes`. @returns whether it had a lower limit */
   async raiseQuota(path: string, bytes: number): Promise<boolean> {
-    // This is for the whole file system, and does nothing if they are on.
+    // Enabling quotas affects the whole file system, and is idempotent.
     await this.#run("btrfs", "quota", "enable", path);
     const shown = await this.#run("btrfs", "qgroup", "show", "-rf", "--raw", path);
     const limit = Number(/^0\/\d+\s+\d+\s+\d+\s+(\d+)/m.exec(shown)?.[1] ?? 0);
@@ -86,15 +86,12 @@ export class BtrfsCli {
     return bytes === undefined ? undefined : Number(bytes);
   }
 
-  /** A snapshot inherits the limit of its subvolume. Exit status 1: this file system has no quotas yet. */
+  /** Removes a subvolume's quota, which its snapshots would inherit. Exit status 1 means that quotas are disabled. */
   async liftQuota(path: string): Promise<void> {
     await this.host.run("btrfs", ["qgroup", "limit", "none", path], { timeoutMs: TIMEOUT_MS, exitCodes: [0, 1] });
   }
 
-  /**
-   * Before Linux 6.11, the quota group of a snapshot outlasts it, and each run would leave one. This is no reason to
-   * fail.
-   */
+  /** Best-effort removal of stale quota groups. Before Linux 6.11, each deleted snapshot leaves one behind. */
   async removeStaleQuotas(path: string): Promise<void> {
     await this.#run("btrfs", "qgroup", "clear-stale", path).catch(() => {});
   }
@@ -108,9 +105,9 @@ export class BtrfsCli {
   }
 
   /**
-   * A difference clones unchanged blocks from its base, and `btrfs receive` finds the source of a clone only by its
-   * received UUID. A snapshot that was made here has none. So it gets a twin in `folder`, by an empty difference to
-   * itself.
+   * Makes a locally created snapshot usable as the base of an incremental receive. `btrfs receive` finds clone sources
+   * only by received UUID, which such a snapshot lacks. So this receives a twin of it into `folder`, from an empty
+   * incremental stream.
    */
   async makeCloneable(snapshot: string, folder: string): Promise<void> {
     if ((await this.show(snapshot)).receivedUuid !== undefined) return;
@@ -118,7 +115,7 @@ export class BtrfsCli {
     await this.#run("btrfs", "receive", "-f", `${folder}/nothing`, folder);
   }
 
-  /** Of all files below the path. Blocks that they share count once. */
+  /** Disk usage of all files below the path. Shared blocks count once. */
   async usedBytes(path: string): Promise<number> {
     const text = await this.#run("btrfs", "filesystem", "du", "-s", "--raw", path);
     const [, exclusive, shared] = /^ *\d+ +(\d+) +(\d+) /m.exec(text) ?? [];
@@ -131,8 +128,8 @@ export class BtrfsCli {
   }
 
   /**
-   * Whether the subvolume has a disk, and nothing but plain files and folders. A link or a device could lead a guest to
-   * data of the host.
+   * Whether the subvolume contains a disk file, and only regular files and directories. A symlink or device could
+   * expose host data to a guest.
    */
   async holdsPlainDisk(path: string): Promise<boolean> {
     const entries = (await this.#run("find", path, "-printf", "%y %P\\0")).split("\0").filter(Boolean);
@@ -140,10 +137,10 @@ export class BtrfsCli {
   }
 
   /**
-   * Bytes that were written to a subvolume after a snapshot of it: 0 only if it has the same content, Infinity if the
-   * changes are too many to count. Times of files would not tell: after a power cut they may be older than the data.
-   * @param scratch a folder that is removed before and after
-   * @param isReadOnly `path` is a snapshot
+   * Bytes written to a subvolume since `snapshot`: 0 only if the content is equal, Infinity if there are too many
+   * changes to count. Modification times are not used, because after a power cut they may be older than the data.
+   * @param scratch a temporary directory, which is removed before and after
+   * @param isReadOnly `path` is itself a snapshot
    */
   async writtenBytes(
     path: string,
@@ -151,8 +148,8 @@ export class BtrfsCli {
     scratch: string,
     { isReadOnly = false, isFileSystem = false }: { isReadOnly?: boolean; isFileSystem?: boolean | undefined } = {},
   ): Promise<number> {
-    // The host sets the owner and mode of a disk. In a file system they are data, and so are times, except that reading
-    // `live` changes them.
+    // The host sets a disk file's owner and mode, so they are ignored. In a container's file system they are guest
+    // data. So are timestamps, except in `live`, where reads change them.
     const ignored = [
       "",
       "snapshot",
@@ -177,7 +174,7 @@ export class BtrfsCli {
     }
   }
 
-  /** Returns when all changes of the file system would outlast a power cut. */
+  /** Flushes all changes of the file system to stable storage. */
   async sync(path: string): Promise<void> {
     await this.#run("btrfs", "filesystem", "sync", path);
   }

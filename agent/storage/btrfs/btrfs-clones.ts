@@ -6,7 +6,7 @@ import type { BtrfsCli } from "./btrfs-cli.ts";
 import type { BtrfsIncoming } from "./btrfs-incoming.ts";
 import { BtrfsVolume } from "./btrfs-volume.ts";
 
-/** A clone is outside of its volume's folder, so that no change of the copy moves or removes it. */
+/** Clones for synchronous replication. They live outside the volume's folder, so changes to the copy spare them. */
 export class BtrfsClones implements SyncClones {
   readonly #btrfs: BtrfsCli;
   readonly #path: string;

@@ -1,6 +1,6 @@
 /**
- * Unpacked archives, of which new file systems are snapshots. Each is a subvolume `image-KEY`, and stays while a volume
- * of this host is from it.
+ * Caches unpacked archives as subvolumes `image-KEY`, from which new container file systems are snapshotted. An image
+ * is kept while a volume on this host was created from it.
  */
 import { KeyedMutex } from "../../runtime/index.ts";
 import type { NewVolume } from "../driver.ts";
@@ -9,10 +9,10 @@ import { imageKey } from "../image-key.ts";
 import type { BtrfsCli } from "./btrfs-cli.ts";
 import { type BtrfsVolume, STAGING, volumesIn } from "./btrfs-volume.ts";
 
-/** By storage: no image is removed between its making and its first snapshot. */
+/** A lock for each storage, so that an image is not removed between its creation and its first snapshot. */
 const turns = new KeyedMutex();
 
-/** Gives a volume its first `live`. */
+/** Creates the writable subvolume (`live`) of a new container volume. */
 export async function makeFileSystem(
   btrfs: BtrfsCli,
   storage: string,
@@ -42,12 +42,12 @@ export async function makeFileSystem(
   });
 }
 
-/** Call it after a volume was destroyed. */
+/** Removes cached images that no volume refers to. Call it after destroying a volume. */
 export function removeUnusedImages(btrfs: BtrfsCli, storage: string): Promise<void> {
   return turns.run(storage, () => removeUnused(btrfs, storage));
 }
 
-/** No volume depends on its image, so one that goes too early costs only time. */
+/** Removes unreferenced images. Btrfs snapshots do not depend on their origin, so an early removal is harmless. */
 async function removeUnused(btrfs: BtrfsCli, storage: string): Promise<void> {
   const { host } = btrfs;
   const images = (await host.folders.list(`${storage}/${STAGING}`)).filter((name) => /^image-[0-9a-f]{16}$/.test(name));

@@ -7,7 +7,7 @@ import type { Stamp } from "../stamp.ts";
 import type { BtrfsCli } from "./btrfs-cli.ts";
 import { BtrfsVolume, versionsOf, withMarks } from "./btrfs-volume.ts";
 
-/** A migration writes to a subvolume `incoming` beside the versions. A failover never looks at it. */
+/** Receives a live migration's writes in a separate subvolume, `incoming`, which failovers ignore. */
 export class BtrfsIncoming implements IncomingCopies {
   readonly #btrfs: BtrfsCli;
   readonly #path: string;
@@ -17,7 +17,7 @@ export class BtrfsIncoming implements IncomingCopies {
     this.#path = path;
   }
 
-  /** @param content a subvolume to begin with, in place of that snapshot */
+  /** @param content a subvolume to take the initial content from, instead of the snapshot `version` */
   async open(id: VolumeId, version: string, content?: string): Promise<ActiveVolume> {
     const { volume, incoming } = this.#of(id);
     await volume.change(async (record) => {
@@ -28,14 +28,14 @@ export class BtrfsIncoming implements IncomingCopies {
       await this.#btrfs.snapshot(content ?? volume.version(newest.name), incoming, "Writable");
       return { ...record, incomingFrom: version };
     });
-    // The machine's own user has to pass this folder.
+    // The virtual machine's unprivileged user must be able to traverse this folder.
     await this.#btrfs.host.run("chmod", ["0711", "--", volume.path], { timeoutMs: 30_000 });
     return { path: `${incoming}/${DISK_FILE}`, direct: false };
   }
 
   /**
-   * The record comes first: a copy's `live` is swept away. Between the two steps the volume has no disk, and no guest
-   * starts.
+   * Makes the migrated disk the guest's disk. Updates `volume.json` before the rename, because cleanup removes the
+   * `live` subvolume of a copy. Between the two steps the volume has no disk, so the guest cannot start.
    */
   async keep(id: VolumeId, stamp: Stamp | undefined): Promise<void> {
     const { volume, incoming } = this.#of(id);

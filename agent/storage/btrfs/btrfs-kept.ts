@@ -1,11 +1,11 @@
 /**
- * A kept branch on a btrfs. All its subvolumes are read-only snapshots:
+ * Recovery points on btrfs. All their subvolumes are read-only snapshots:
  *
  *     kept-vm-100-root-20261121T000000Z/
- *       branch.json        whose it is, why it is kept, and its size
+ *       branch.json        the guest, the cause and the size
  *       last/disk.raw      the newest content
- *       base/disk.raw      the content from which the volume went on
- *       versions/NAME/     the versions in between
+ *       base/disk.raw      the last content in common with the volume
+ *       versions/NAME/     the snapshots in between
  */
 
 import { QuorateError } from "../../../lib/errors.ts";
@@ -34,7 +34,7 @@ import {
 
 type BranchRecord = Pick<KeptBranch, "guest" | "cause" | "bytes"> & {
   readonly isFileSystem?: true | undefined;
-  /** Of the volume that it was made of. */
+  /** The `VolumeState.incarnation` of the volume from which the recovery point was made. */
   readonly incarnation?: string;
 };
 
@@ -53,8 +53,8 @@ export class BtrfsKept implements KeptBranches {
   }
 
   /**
-   * Keeps all that the volume has after `base`, and changes nothing of it.
-   * @returns the folder, which is on the disk by then
+   * Creates a recovery point with the volume's data after `base`, without changing the volume.
+   * @returns its folder, already flushed to disk
    */
   async make(
     volume: BtrfsVolume,
@@ -131,7 +131,7 @@ export class BtrfsKept implements KeptBranches {
     if (record === undefined) return;
     if (await holdsForeignData(host, id, volume.path))
       throw new QuorateError("NotOurs", `${volume.path} holds something that Quorate did not make; move that away`);
-    // An interrupted call has made this one. The volume still has all of it, and may have more.
+    // Remove the recovery point of an interrupted call. The volume still has all its data, and possibly more.
     for (const { name, cause, incarnation } of await this.list())
       if (cause === "Moved" && incarnation === record.incarnation) await this.destroy(name);
     await volume.change((same) => same);
@@ -142,7 +142,7 @@ export class BtrfsKept implements KeptBranches {
 
   async show(id: VolumeId, version: string, wallMs: number): Promise<void> {
     const volume = new BtrfsVolume(this.#btrfs, this.#path, id);
-    // As a change, so that no run removes the version meanwhile.
+    // `change` locks the volume, so that no replication run removes the snapshot meanwhile.
     await volume.change(async (record) => {
       const versions = record.versions.filter(({ name }) => name === version);
       await this.make(volume, { ...record, versions }, versions[0], wallMs, "Inspected");
@@ -157,7 +157,7 @@ export class BtrfsKept implements KeptBranches {
     return (await this.#btrfs.host.folders.isThere(basePath)) ? { path, basePath } : { path };
   }
 
-  /** Nothing was mounted. */
+  /** Does nothing, because `open` mounts nothing. */
   async close(): Promise<void> {}
 
   async destroy(name: string): Promise<void> {

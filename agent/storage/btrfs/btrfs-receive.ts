@@ -7,8 +7,8 @@ import { StreamCheck } from "./btrfs-stream.ts";
 import { BtrfsVolume, requireKind, type VolumeRecord, volumesIn, withMarks, withVersion } from "./btrfs-volume.ts";
 
 /**
- * Receives one stream. A broken receive leaves a writable half under the snapshot's name. So every stream arrives in a
- * staging folder, which the command cannot leave, and joins its volume only when it is known to be whole.
+ * Prepares to receive one stream. An interrupted receive leaves a partial, writable subvolume under the snapshot's
+ * name. So the command is confined to a staging folder, and the snapshot joins its volume only once verified complete.
  */
 export async function receive(btrfs: BtrfsCli, storage: string, id: VolumeId, stream: StreamOf): Promise<Receiving> {
   const { folders } = btrfs.host;
@@ -25,7 +25,7 @@ export async function receive(btrfs: BtrfsCli, storage: string, id: VolumeId, st
   const present = await volume.read();
   if (present !== undefined) requireKind(volume, present, stream.isFileSystem);
   const base = present?.versions.at(-1);
-  // The source may have grown.
+  // The source volume may have grown beyond the quota that the new snapshot would inherit.
   if (base !== undefined && stream.isFileSystem) await btrfs.liftQuota(volume.version(base.name));
   if (base !== undefined) await btrfs.makeCloneable(volume.version(base.name), staging);
   const checked = new StreamCheck(id, stream);
@@ -40,8 +40,8 @@ export async function receive(btrfs: BtrfsCli, storage: string, id: VolumeId, st
       if (from !== undefined) await requireEndsWith(btrfs, volume, record, from);
       if (record.versions.some((version) => version.name === name))
         throw new QuorateError("NameTaken", `${volume.version(name)} exists already`);
-      // A read-only subvolume cannot be moved to another folder. Its snapshot has the same received UUID, and is on the
-      // disk with all its data.
+      // A read-only subvolume cannot be moved to another folder, so snapshot it. The snapshot keeps the received UUID,
+      // and is durable once created.
       await btrfs.snapshot(`${inbox}/${checked.name}`, into.version(name));
       return withMarks(
         id,
@@ -72,8 +72,8 @@ findmnt --options nosymfollow --mountpoint "$2" >/dev/null || { echo "mount lack
 exec btrfs receive --chroot -e "$2/$3"`;
 
 /**
- * A file system has devices and links, and a stream could write to a device, or clone through a link from another
- * guest's volume. So the command gets a mount of its own, on which the kernel allows neither.
+ * Builds the receive command for a container's file system. Its stream may contain devices and symlinks, through which
+ * it could write to a device or clone another guest's data. So it runs on a private nodev, nosymfollow mount.
  */
 async function confinedReceive(btrfs: BtrfsCli, inbox: string): Promise<Command> {
   const { mountpoint, below } = await btrfs.mountOf(inbox);
@@ -83,7 +83,7 @@ async function confinedReceive(btrfs: BtrfsCli, inbox: string): Promise<Command>
   return { command: "unshare", args: ["--mount", "--propagation", "slave", "--", ...script] };
 }
 
-/** Btrfs takes a difference to any snapshot. But what the volume has after the base would be lost. */
+/** Throws if the volume has data after the snapshot `base`. Btrfs would accept the stream, and that data be lost. */
 export async function requireEndsWith(
   btrfs: BtrfsCli,
   volume: BtrfsVolume,
@@ -102,8 +102,8 @@ export async function requireEndsWith(
 }
 
 /**
- * Btrfs looks for a base by its UUID in the whole file system. A snapshot with the UUID of another guest's would become
- * the base of that guest.
+ * Rejects a snapshot UUID that already exists in the storage. Btrfs looks up bases by UUID across the file system, so a
+ * forged UUID could replace another guest's base.
  */
 async function requireUnknown(btrfs: BtrfsCli, storage: string, uuid: string): Promise<void> {
   const volumes = await volumesIn(btrfs, storage);

@@ -17,10 +17,7 @@ import {
   withVersion,
 } from "./btrfs-volume.ts";
 
-/**
- * Replication on btrfs. The id of a version is the UUID of the snapshot where it was made. Every copy has it as its
- * received UUID.
- */
+/** Replication on btrfs. A snapshot's id is its UUID on the node that took it, and its received UUID on copies. */
 export class BtrfsReplication implements ReplicationStorage {
   readonly #btrfs: BtrfsCli;
   readonly #path: string;
@@ -158,7 +155,7 @@ export class BtrfsReplication implements ReplicationStorage {
     return kept;
   }
 
-  /** A volume never loses its name here. An interrupted `branchOff` is made again. */
+  /** Always false: on btrfs, an interrupted `branchOff` leaves the volume in place and is simply repeated. */
   async finishBranch(): Promise<boolean> {
     return false;
   }
@@ -179,7 +176,7 @@ export class BtrfsReplication implements ReplicationStorage {
       throw new QuorateError("NotOurs", `${volume.path} is no copy of job ${job}; left alone`);
     if (await holdsForeignData(this.#btrfs.host, id, volume.path))
       throw new QuorateError("NotOurs", `${volume.path} holds something that no job has made; left alone`);
-    // Refuses a disk that the record does not know.
+    // An empty change runs the cleanup, which throws if the copy has an unrecorded disk with newer data.
     await volume.change((same) => same);
     await volume.destroy();
   }

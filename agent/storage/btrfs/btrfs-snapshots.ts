@@ -8,7 +8,7 @@ import type { BtrfsCli } from "./btrfs-cli.ts";
 import type { BtrfsKept } from "./btrfs-kept.ts";
 import { BtrfsVolume, contentOf, STAGING } from "./btrfs-volume.ts";
 
-/** A version is read through a snapshot of it, which outlasts the version. */
+/** Exposes a snapshot through a further snapshot of it, which stays readable if the original is deleted. */
 export class BtrfsSnapshots implements SnapshotAccess {
   readonly #btrfs: BtrfsCli;
   readonly #path: string;
@@ -38,9 +38,7 @@ export class BtrfsSnapshots implements SnapshotAccess {
     }
   }
 
-  /**
-   * A disk is changed in place: most of a new file would be sent again, even if it shares its blocks with the version.
-   */
+  /** Restores a disk file in place. A new file would mostly be replicated again, even if it shared its blocks. */
   async restore(id: VolumeId, { version, disk, keptAt, signal }: RestoreOrder): Promise<void> {
     const { host } = this.#btrfs;
     const volume = this.#volume(id);
@@ -59,8 +57,8 @@ export class BtrfsSnapshots implements SnapshotAccess {
   }
 
   /**
-   * Writable, because a read-only snapshot would have the received UUID of the version, and `btrfs receive` could take
-   * it for its base.
+   * Creates a writable snapshot at `to`. A read-only one would keep the original's received UUID, and `btrfs receive`
+   * could mistake it for its base.
    */
   async #clone(id: VolumeId, version: string, to: string): Promise<void> {
     const { folders } = this.#btrfs.host;

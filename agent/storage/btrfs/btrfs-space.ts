@@ -6,8 +6,8 @@ import type { BtrfsCli } from "./btrfs-cli.ts";
 import { volumesIn } from "./btrfs-volume.ts";
 
 /**
- * `StorageDriver.space`, without the size of snapshots. `btrfs filesystem du` could tell that, but it maps each extent
- * of each snapshot, which takes minutes and can stall a guest's writes.
+ * `StorageDriver.space`, without the size of snapshots. `btrfs filesystem du` could measure that, but it maps each
+ * extent of each snapshot, which takes minutes and can stall a guest's writes.
  */
 export async function btrfsSpace(btrfs: BtrfsCli, path: string, branches: KeptBranches): Promise<PoolSpace> {
   await btrfs.requireFileSystem(path);

@@ -1,20 +1,18 @@
 /**
- * Checks what a source sends, command by command. `btrfs receive` does whatever a stream says, as root: it makes
- * devices and writes to them, and it clones from any file of the file system. Source of the numbers: "Send stream
- * format" in the documentation of btrfs, version 1.
+ * Validates an incoming btrfs stream, command by command. `btrfs receive` executes any stream as root: it creates
+ * devices and writes to them, and clones from any file in the file system. The constants are from "Send stream format"
+ * (version 1) in the btrfs documentation.
  */
 import { QuorateError } from "../../../lib/errors.ts";
 import { makerOf, snapshotJob, timeInName, type VolumeId } from "../names.ts";
 import type { StreamOf } from "../replication-storage.ts";
 
 const MAGIC = Buffer.from("btrfs-stream\0\x01\0\0\0");
-/** Of a command: the length of its attributes, its type, a checksum. */
+/** Size of a stream command's header: attribute length, type and checksum. */
 const HEADER_BYTES = 10;
 const LONGEST_COMMAND = 65_536;
 const [SUBVOL, SNAPSHOT, CLONE] = [1, 2, 16];
-/**
- * What stays among the plain files and folders of the new subvolume: mkfile, mkdir, rename to write, truncate to end.
- */
+/** Commands that affect only plain files and folders of the subvolume: mkfile, mkdir, rename..write, truncate..end. */
 const HARMLESS = new Set([3, 4, 9, 10, 11, 12, 13, 14, 15, 17, 18, 19, 20, 21]);
 /** mknod, mkfifo, mksock, symlink. They are harmless only where no device can be opened and no link is followed. */
 const SPECIAL_FILES = new Set([5, 6, 7, 8]);
@@ -26,7 +24,7 @@ export class StreamCheck {
   readonly #id: VolumeId;
   readonly #stream: StreamOf;
   #name = "";
-  /** The next part of the stream. Without `read`, it is passed over. */
+  /** The size and parser of the stream's next part. A part without `read` is skipped. */
   #next: { bytes: number; read?: (part: Buffer) => void } = { bytes: MAGIC.length, read: (part) => this.#magic(part) };
   #gathered: Buffer[] = [];
 
@@ -35,13 +33,13 @@ export class StreamCheck {
     this.#stream = stream;
   }
 
-  /** Of the snapshot. Empty before its first command. */
+  /** The name of the snapshot in the stream. Empty until the first command is parsed. */
   get name(): string {
     return this.#name;
   }
 
   /**
-   * Takes the next bytes. A command is refused at the latest with its last byte, so it is never carried out.
+   * Validates the next chunk. A forbidden command is rejected before its last byte is forwarded, so it never runs.
    * @throws QuorateError StreamRefused
    */
   take(piece: Buffer): void {
@@ -50,7 +48,7 @@ export class StreamCheck {
       const part = piece.subarray(at, at + bytes);
       at += part.length;
       this.#next.bytes -= part.length;
-      // A copy, because the piece is overwritten by the next ones.
+      // Copy the bytes, because the caller reuses the buffer.
       if (read !== undefined) this.#gathered.push(Buffer.from(part));
       if (this.#next.bytes > 0) return;
       this.#next = { bytes: HEADER_BYTES, read: (header) => this.#command(header) };
@@ -91,7 +89,7 @@ export class StreamCheck {
   }
 }
 
-/** Of two with one type the last counts, as for btrfs. */
+/** Parses a command's attributes. If a type repeats, the last one wins, as in `btrfs receive`. */
 function attributesIn(command: Buffer): Attributes {
   const attributes = new Map<number, Buffer>();
   for (let at = 0; at + 4 <= command.length; at += 4 + command.readUInt16LE(at + 2))

@@ -1,15 +1,15 @@
 /**
- * One volume on a btrfs:
+ * The layout of one volume on btrfs:
  *
  *     vm-100-root/
- *       volume.json        whose it is, and its versions with their holds and marks
- *       live/disk.raw      a subvolume. A copy has none. A file system is `live` itself
- *       next/              a subvolume that is about to become `live`, of a file system
- *       incoming/disk.raw  a subvolume of a copy, while a live migration writes to it
+ *       volume.json        the owning guest, and the snapshots with their holds and marks
+ *       live/disk.raw      the writable subvolume, absent in a copy. A container uses `live` itself
+ *       next/              a subvolume that is about to replace a container's `live`
+ *       incoming/disk.raw  the subvolume that a live migration writes to, in a copy
  *       versions/NAME/     read-only snapshots
  *
- * A change takes effect when `volume.json` is replaced. Subvolumes are made before that, and removed after it. So an
- * interruption leaves at most a subvolume that the file does not name, and the next change removes it.
+ * Replacing `volume.json` commits a change. Subvolumes are created before that, and removed after it. So an
+ * interruption leaves at most an unlisted subvolume, which the next change removes.
  */
 
 import { randomUUID } from "node:crypto";
@@ -23,7 +23,7 @@ import { checkedMaker, type JobId, makerOf, timeInName, type VolumeId, volumeNam
 import type { CopyMark, Version } from "../version.ts";
 import type { BtrfsCli } from "./btrfs-cli.ts";
 
-/** Below the storage's path: what is not complete yet, or not any more. */
+/** The storage's subfolder for data that is being created or deleted. */
 export const STAGING = ".quorate-staging";
 
 export interface StoredVersion extends Pick<Version, "id" | "name" | "order" | "createdAt" | "newestOn" | "stamp"> {
@@ -34,16 +34,13 @@ export interface StoredVersion extends Pick<Version, "id" | "name" | "order" | "
 export interface VolumeRecord
   extends Pick<VolumeState, "guest" | "replicaOf" | "tookOverAt" | "stamp" | "isFileSystem"> {
   readonly incarnation: string;
-  /**
-   * The UUID of the `live` that was given up when the volume became a copy. Its data are in a version or in a kept
-   * branch.
-   */
+  /** UUID of the `live` subvolume when the volume became a copy. A snapshot or recovery point has its data. */
   readonly endedLive?: string | undefined;
-  /** The id of the version from which `incoming` was made. */
+  /** The id of the snapshot from which the subvolume `incoming` was created. */
   readonly incomingFrom?: string;
-  /** The unpacked archive that the file system began as. */
+  /** Name of the cached image from which the container's file system was created. */
   readonly image?: string;
-  /** The `order` of the next version. */
+  /** The `order` to assign to the next snapshot. */
   readonly next: number;
   readonly versions: readonly StoredVersion[];
 }
@@ -55,7 +52,7 @@ export const VOLUME = new StateFile<VolumeRecord>(
 );
 
 export class BtrfsVolume {
-  /** By the path of the volume. */
+  /** Serializes changes, by host and volume path. */
   static readonly #turns = new WeakMap<Host, KeyedMutex>();
   readonly id: VolumeId;
   readonly path: string;
@@ -64,7 +61,7 @@ export class BtrfsVolume {
   readonly #btrfs: BtrfsCli;
   readonly #storage: string;
 
-  /** @param folder where it is, if not in its place yet */
+  /** @param folder overrides the volume's location while it is being staged */
   constructor(btrfs: BtrfsCli, storage: string, id: VolumeId, folder = `${storage}/${volumeName(id)}`) {
     this.#btrfs = btrfs;
     this.#storage = storage;
@@ -74,7 +71,7 @@ export class BtrfsVolume {
     this.recordFile = `${folder}/volume.json`;
   }
 
-  /** @throws QuorateError NotOurs */
+  /** The path of the named snapshot. @throws QuorateError NotOurs if Quorate did not name it for this guest */
   version(name: string): string {
     checkedMaker(this.id, name);
     return `${this.path}/versions/${name}`;
@@ -85,7 +82,7 @@ export class BtrfsVolume {
   }
 
   /**
-   * Without the versions that somebody has deleted. Undefined: there is no such volume.
+   * Reads `volume.json`, omitting snapshots that are missing on disk. Undefined if the volume does not exist.
    * @throws QuorateError StorageMissing, StorageFailed
    */
   async read(): Promise<VolumeRecord | undefined> {
@@ -114,14 +111,14 @@ export class BtrfsVolume {
     throw new QuorateError("DataMissing", `volume ${volumeName(this.id)} is not on this host: no ${this.path}`);
   }
 
-  /** Makes the volume, without a disk and versions. */
+  /** Creates the volume's folder and record, without a disk or snapshots. */
   async make(guest: string | undefined, isFileSystem = false): Promise<void> {
     await this.#btrfs.host.folders.make(this.path, 0o700);
     const says = { ...(guest !== undefined && { guest }), ...(isFileSystem && { isFileSystem }) };
     await this.#write({ incarnation: randomUUID(), next: 1, versions: [], ...says });
   }
 
-  /** Gives a file system a new `live`, at once or not at all. @param make makes a subvolume at this path */
+  /** Atomically replaces a container's `live` subvolume. @param make creates the new subvolume at the given path */
   async replaceLive(make: (path: string) => Promise<void>): Promise<void> {
     const [btrfs, staged] = [this.#btrfs, this.staging("fill")];
     await btrfs.destroy(staged);
@@ -135,7 +132,7 @@ export class BtrfsVolume {
     await this.change((same) => same);
   }
 
-  /** Each change begins with it, so an interrupted `replaceLive` is completed. */
+  /** Completes a pending `replaceLive`. Runs at the start of each change, to recover from an interruption. */
   async #finishReplace(): Promise<void> {
     const [btrfs, next] = [this.#btrfs, `${this.path}/next`];
     if (!(await btrfs.host.folders.isThere(next))) return;
@@ -144,7 +141,7 @@ export class BtrfsVolume {
     await btrfs.sync(this.path);
   }
 
-  /** Replaces the record. Changes of one volume wait for each other. @throws QuorateError DataMissing */
+  /** Updates `volume.json` under the volume's lock, and removes unlisted snapshots. @throws QuorateError DataMissing */
   change(next: (record: VolumeRecord) => VolumeRecord | Promise<VolumeRecord>): Promise<void> {
     const turns = BtrfsVolume.#turns.get(this.#btrfs.host) ?? new KeyedMutex();
     BtrfsVolume.#turns.set(this.#btrfs.host, turns);
@@ -161,8 +158,8 @@ export class BtrfsVolume {
   }
 
   /**
-   * The UUID of `live`, if there is one.
-   * @throws QuorateError UnexpectedChildren: a snapshot would not hold all of it
+   * The UUID of the `live` subvolume, if it exists, after checking that a snapshot would preserve all its data.
+   * @throws QuorateError UnexpectedChildren
    */
   async liveToGiveUp(): Promise<string | undefined> {
     if (!(await this.#btrfs.host.folders.isThere(this.live))) return undefined;
@@ -174,7 +171,7 @@ export class BtrfsVolume {
     );
   }
 
-  /** Removes the volume with all that is in it. It loses its name first, so that nobody finds half of it. */
+  /** Destroys the volume and its contents. Renames it first, so that a half-deleted volume is never visible. */
   async destroy(): Promise<void> {
     await destroyAside(this.#btrfs, this.path, this.staging("remove"));
   }
@@ -193,8 +190,8 @@ export class BtrfsVolume {
   }
 
   /**
-   * The record alone is no reason to destroy a disk: it may come from a backup. An interrupted `activate` leaves one
-   * that nobody wrote to.
+   * Removes a copy's `live` subvolume, but only if it is recorded in `endedLive`, or is unmodified (as after an
+   * interrupted `activate`). `replicaOf` alone does not justify that: `volume.json` may have come from a backup.
    */
   async #removeLive({ versions, endedLive, isFileSystem }: VolumeRecord): Promise<void> {
     const uuid = await this.liveToGiveUp();
@@ -209,12 +206,12 @@ export class BtrfsVolume {
   }
 }
 
-/** What a guest or a reader gets of a subvolume of this volume. */
+/** The path of the guest's data in a subvolume: the disk file, or the subvolume itself for a container. */
 export function contentOf(subvolume: string, { isFileSystem }: { readonly isFileSystem?: true | undefined }): string {
   return isFileSystem ? subvolume : `${subvolume}/${DISK_FILE}`;
 }
 
-/** @throws QuorateError NameTaken */
+/** @throws QuorateError NameTaken if the volume is a disk where a file system is needed, or the reverse */
 export function requireKind({ path }: BtrfsVolume, record: VolumeRecord, isFileSystem = false): void {
   if ((record.isFileSystem === true) === isFileSystem) return;
   const [is, wanted] = isFileSystem ? ["disk", "file system"] : ["file system", "disk"];
@@ -226,7 +223,7 @@ export async function volumesIn(btrfs: BtrfsCli, storage: string): Promise<Btrfs
   return ids.map((id) => new BtrfsVolume(btrfs, storage, id));
 }
 
-/** Moves a folder to `aside`, and destroys it there, with what an interrupted call has left. */
+/** Moves a folder to `aside` and destroys it there, along with leftovers of an interrupted call. */
 export async function destroyAside(btrfs: BtrfsCli, folder: string, aside: string): Promise<void> {
   await btrfs.destroy(aside);
   await btrfs.host.folders.make(aside, 0o700);
@@ -234,7 +231,7 @@ export async function destroyAside(btrfs: BtrfsCli, folder: string, aside: strin
   await btrfs.destroy(aside);
 }
 
-/** Whether a person has put something into the folder of a volume or of a kept branch. */
+/** Whether the folder of a volume or recovery point contains anything that Quorate did not create. */
 export async function holdsForeignData({ folders }: Host, id: VolumeId, folder: string): Promise<boolean> {
   const isOurs = (name: string) => /^(live|next|incoming|last|base|versions)$|^\.?(volume|branch)\.json/.test(name);
   const versions = await folders.list(`${folder}/versions`);
@@ -249,7 +246,7 @@ export function versionsOf(id: VolumeId, { versions }: VolumeRecord): Version[] 
   }));
 }
 
-/** Btrfs does not send the time of a snapshot. So it is taken from the name, on every node. */
+/** Appends a snapshot to the record. Its time is parsed from the name, because btrfs streams do not carry it. */
 export function withVersion(
   record: VolumeRecord,
   version: Pick<StoredVersion, "id" | "name" | "heldBy" | "stamp">,

@@ -51,7 +51,7 @@ export class BtrfsStorage implements StorageDriver {
     this.replication = new BtrfsReplication(this.#btrfs, this.#path, this.branches);
   }
 
-  /** Two storages, because one refuses a snapshot that it has already. */
+  /** The self-test uses separate source and target storages, because a storage rejects a snapshot it already has. */
   readonly trialArea: TrialArea = {
     create: async () => {
       const open = async (side: string) => {
@@ -117,8 +117,8 @@ export class BtrfsStorage implements StorageDriver {
       );
     // The volume's folder stays closed to all but root, so nobody else gets to a device or a setuid program in it.
     if (isFileSystem) return { path, direct: false, isFileSystem };
-    // The machine's own user has to pass this folder. The record, the versions and the disk are closed to others by
-    // their own modes.
+    // The virtual machine's unprivileged user must traverse this folder. The record, snapshots and disk are protected
+    // by their own modes.
     await host.run("chmod", ["0711", "--", volume.path], { timeoutMs: 30_000 });
     // Before Linux 6.15, a buffer that changes during a direct write gets a wrong checksum.
     return { path, direct: false };
@@ -141,7 +141,7 @@ export class BtrfsStorage implements StorageDriver {
     return this.#btrfs.liftQuota(this.#volume(id).live);
   }
 
-  /** A subvolume is not mounted by itself. A receive finds out whether anybody wrote to it. */
+  /** Does nothing: a subvolume has no mount of its own, and the next receive detects any writes to it. */
   async deactivate(): Promise<void> {}
 
   async destroy(id: VolumeId): Promise<void> {
@@ -166,7 +166,7 @@ export class BtrfsStorage implements StorageDriver {
 
   async list(): Promise<FoundVolume[]> {
     await this.#btrfs.requireFileSystem(this.#path);
-    // One with a damaged record is there, too.
+    // List a volume even if its record is damaged.
     const found = ({ id }: BtrfsVolume) => this.inspect([id]).catch(() => [{ id, exists: true }]);
     return (await Promise.all((await volumesIn(this.#btrfs, this.#path)).map(found)))
       .flat()

@@ -1,4 +1,7 @@
-/** Volumes as subvolumes of a btrfs, with the disk of the guest in a file. `btrfs-volume.ts` shows the layout. */
+/**
+ * The btrfs storage driver. A volume is a folder of subvolumes, described in btrfs-volume.ts. Each change commits by
+ * replacing the volume's record, so an interrupted operation is safe to repeat.
+ */
 import type { ClusterStorage } from "../../../crds/index.ts";
 import type { Host } from "../../host/index.ts";
 import type { StorageDriver } from "../driver.ts";

@@ -1,9 +1,9 @@
-/** The folders of volumes and branches. Only programs touch them: see `DirectoryStorage`. */
+/** Accesses the folders of volumes and recovery points through subprocesses, which can time out on a hung share. */
 import { QuorateError } from "../../../lib/errors.ts";
 import type { Host } from "../../host/index.ts";
 import { askAboutFile, COPY_TIMEOUT_MS, DISK_FILE } from "../disk-file.ts";
 
-/** In a volume's directory: the uid of the Guest object whose volume it is. */
+/** The file in a volume's directory that holds the uid of the owning Guest. */
 export const GUEST_FILE = "guest.uid";
 
 /** The names of the folders in a storage that match a pattern of `find`. @throws QuorateError StorageMissing */
@@ -19,7 +19,7 @@ export async function guestIn(host: Host, folder: string): Promise<string | unde
   return (await askAboutFile(host, "head", ["-c", "4096"], `${folder}/${GUEST_FILE}`))?.trim() || undefined;
 }
 
-/** The uid goes last, so that the rest of an interrupted removal still names its guest. */
+/** Removes a volume's folder, disk first, so that an interrupted removal never leaves a disk without its owner. */
 export async function removeFolder(host: Host, folder: string): Promise<void> {
   for (const path of [`${folder}/${DISK_FILE}`, folder])
     await host.run("rm", ["-rf", "--one-file-system", "--", path], { timeoutMs: COPY_TIMEOUT_MS });

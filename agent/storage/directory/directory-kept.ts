@@ -14,14 +14,14 @@ import { folderSpace } from "../space.ts";
 import { foldersIn, GUEST_FILE, guestIn, removeFolder } from "./directory-folders.ts";
 
 /**
- * In a branch: a link to the name of the node that retired it. Unlike a written file, it never recreates a folder that
- * another node has renamed.
+ * A symlink in a recovery point, whose target is the name of the node that created it. Unlike writing a file, creating
+ * a symlink never recreates a folder that another node has renamed.
  */
 const NODE_LINK = "retired-by";
 
 /**
- * A branch is the renamed folder of a volume that has moved away. On a shared storage, only the node that retired it
- * lists it.
+ * Recovery points on a Directory storage: the renamed folders of volumes that moved to another storage. On a shared
+ * storage, only the node that created a recovery point lists it.
  */
 export class DirectoryKept implements KeptBranches {
   readonly #host: Host;
@@ -69,11 +69,11 @@ export class DirectoryKept implements KeptBranches {
     while (await isThere(branchName(id, keptAt))) keptAt += 1000;
     try {
       await run("ln", "-sfT", "--", this.#node, `${folder}/${NODE_LINK}`);
-      // The guest's user had access, and may still run its machine.
+      // Revoke access from the guest's user, whose virtual machine may still be running.
       await run("chmod", "0700", "--", folder);
       await run("mv", "-T", "--", folder, this.#of(branchName(id, keptAt)));
     } catch (error) {
-      // Another node may have been faster.
+      // Another node may have renamed the folder first.
       if (await isThere(volumeName(id))) throw error;
     }
     await run("sync", "--", this.#path);
@@ -85,7 +85,7 @@ export class DirectoryKept implements KeptBranches {
     throw new QuorateError("DataMissing", `${path} is not on this host`);
   }
 
-  /** Nothing was mounted. */
+  /** Does nothing, because `open` mounts nothing. */
   async close(): Promise<void> {}
 
   async destroy(name: string): Promise<void> {
@@ -104,7 +104,7 @@ export class DirectoryKept implements KeptBranches {
     throw new QuorateError("NotSupported", `${this.#path} is a Directory, which has no snapshots; use ZFS or Btrfs`);
   }
 
-  /** Exit code 1: another node has destroyed the folder. */
+  /** Lists a folder's entries. Tolerates exit code 1, because another node may have removed the folder. */
   async #filesIn(folder: string): Promise<{ name: string; bytes: number; target: string }[]> {
     const args = [folder, "-mindepth", "1", "-maxdepth", "1", "-printf", "%f/%k/%l\\0"];
     const { stdout } = await this.#host.run("find", args, { timeoutMs: 30_000, exitCodes: [0, 1] });

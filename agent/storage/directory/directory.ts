@@ -14,11 +14,11 @@ import { DirectoryKept } from "./directory-kept.ts";
 const TIMEOUT_MS = 30_000;
 
 /**
- * Volumes as directories below a path. It has no snapshots and is not replicated: it is for a file system that all
- * nodes share, or for guests that may stay where they are.
+ * Stores volumes as directories below a path, without snapshots or replication. Meant for a file system that all nodes
+ * share, or for guests that never move.
  *
- * A system call on a share whose server is gone never returns, and would stop the agent. So each operation begins with
- * a program, which can be ended at a timeout. The agent itself touches only what such a program has just reached.
+ * A system call on a share whose server is down never returns, and would block the agent. So each operation starts with
+ * a subprocess, which can time out. The agent itself accesses only paths that a subprocess has just reached.
  */
 export class DirectoryStorage implements StorageDriver {
   readonly type = "Directory";
@@ -131,7 +131,7 @@ export class DirectoryStorage implements StorageDriver {
     return found.length > 0 && (await fileSize(this.#host, `${this.#directory(id)}/${DISK_FILE}`)) !== undefined;
   }
 
-  /** @returns the uid in the volume, which is this guest's, or undefined. */
+  /** Checks the volume's owner. @returns the stored Guest uid, or undefined if none is stored */
   async #requireGuest(id: VolumeId, guest: string | undefined): Promise<string | undefined> {
     const said = await this.#said(id);
     requireGuest(this.#directory(id), said, guest, this.#adopt(id, guest));

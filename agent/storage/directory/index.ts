@@ -1,4 +1,7 @@
-/** Volumes as files in a folder, which may be one that all hosts share. */
+/**
+ * The Directory storage driver: disks as files in a folder, which hosts may share. It never creates that folder, so an
+ * unmounted share is not mistaken for an empty storage.
+ */
 import type { ClusterStorage } from "../../../crds/index.ts";
 import type { Host } from "../../host/index.ts";
 import type { StorageDriver } from "../driver.ts";

@@ -18,23 +18,21 @@ export const MIB = 1024 * 1024;
 const TIMEOUT_MS = 60_000;
 
 export interface StoragesUnderTest {
-  /** On which both of them are. */
+  /** The host that has both storages. */
   readonly host: Host;
-  /** Two storages of the kind that have nothing in common, as on two nodes. Both are empty. */
+  /** Two empty, independent storages of the same type, which stand for two nodes. */
   readonly here: StorageDriver;
   readonly there: StorageDriver;
-  /** Makes a version as a user would, past the driver; absent where there is no such way. */
+  /** Takes a snapshot without the driver, as an administrator would. Absent if the storage has no such tool. */
   readonly userSnapshot?: (volume: GuestVolume, name: string) => Promise<unknown>;
   readonly close: () => Promise<void>;
 }
 
-/**
- * What every storage driver has to do, and every one that can be replicated. To be called in a test file of the driver.
- */
+/** The contract tests for every storage driver. Call this from the driver's test file. */
 export const storageConformance = suite("a storage", volumes);
-/** For what drivers with `replication` do beyond that. */
+/** Additional contract tests for drivers that support replication. */
 export const replicationConformance = suite("replication of a storage", copies, keeping, lineage);
-/** For drivers with `branches`. */
+/** Additional contract tests for drivers that support recovery points. */
 export const branchConformance = suite("kept branches of a storage", branches);
 
 export function suite(what: string, ...parts: readonly ((on: () => StoragesUnderTest) => void)[]) {
@@ -55,7 +53,7 @@ const scribble = (host: Host, path: string, text: string) =>
   sh(host, `printf %s '${text}' | dd of='${path}' conv=notrunc,fsync status=none`);
 export const read = (host: Host, path: string, bytes: number) => sh(host, `head -c ${bytes} '${path}'`);
 const sizeOf = async (host: Host, path: string) => Number(await sh(host, `wc -c <'${path}'`));
-/** Writes behind the first MiB, where only a disk that has grown has room. */
+/** Writes beyond the first MiB, which is within a test disk only after it has grown. */
 const scribbleBehind = (host: Host, path: string) =>
   sh(host, `printf grown | dd of='${path}' bs=${MIB} seek=1 conv=notrunc,fsync status=none`);
 const readBehind = (host: Host, path: string) => sh(host, `tail -c +${MIB + 1} '${path}' | head -c 5`);
@@ -132,7 +130,7 @@ function volumes(on: () => StoragesUnderTest): void {
   });
 }
 
-/** A volume with some data on the one side. */
+/** Creates a volume with some data on the storage `here`. */
 export async function made(
   { here, host }: StoragesUnderTest,
   vmid: number,
@@ -146,7 +144,7 @@ export async function made(
 const replicationOf = ({ replication }: StorageDriver): ReplicationStorage => replication ?? assert.fail("it has none");
 export const job = (vmid: number) => `${vmid}-0`;
 
-/** A new version with this number. */
+/** Takes a snapshot whose name contains this single-digit number. */
 export async function snapshot(driver: StorageDriver, volume: GuestVolume, number: number): Promise<Version> {
   const name = `quorate-${job(volume.vmid)}-2026112${number}T000000Z`;
   await replicationOf(driver).snapshot([volume], name, job(volume.vmid));
@@ -159,7 +157,7 @@ async function versionsOf(driver: StorageDriver, volume: GuestVolume): Promise<r
 
 const ids = (versions: readonly Version[]) => versions.map(({ id }) => id);
 
-/** What two agents do, without them. @param cutAt so many bytes of the stream arrive */
+/** Replicates one step from `here` to `there`, without agents. @param cutAt truncates the stream to this length */
 export async function carry(
   on: StoragesUnderTest,
   volume: GuestVolume,
@@ -233,7 +231,7 @@ function copies(on: () => StoragesUnderTest): void {
     await scribbleBehind(host, path);
     const second = await snapshot(here, root, 2);
     await carry(on(), root, { from: first, to: second });
-    // Growth alone, without a write, is a difference too.
+    // A size change without writes must be replicated too.
     await here.grow(root, 3 * MIB);
     await carry(on(), root, { from: second, to: await snapshot(here, root, 3) });
     const taken = (await there.activate(root, root.guest)).path;

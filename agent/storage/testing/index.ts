@@ -5,16 +5,16 @@ import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { type Host, podHost } from "../../host/index.ts";
 
-/** A host of its own as far as its storage goes. The storage is empty, and mounted at /run/pool/guests. */
+/** A test host with a private, empty storage, mounted at /run/pool/guests. */
 export interface StorageHost extends AsyncDisposable {
   readonly host: Host;
-  /** How another process reaches it: see `hostAt`. */
+  /** The pid or ssh arguments with which another process reaches this host through `hostAt`. */
   readonly reach: number | readonly string[];
   /** `zfs …` on this host; returns what it printed. */
   zfs(...args: string[]): Promise<string>;
-  /** Ends the storage without warning. */
+  /** Stops the storage abruptly. */
   crash(): Promise<void>;
-  /** Brings it back after a crash, and mounts what was mounted. */
+  /** Restarts the storage after `crash`, and restores its mounts. */
   recover(): Promise<void>;
 }
 
@@ -30,7 +30,7 @@ export function zfsFuseMissing(): string | false {
  * does the death of this process.
  */
 export async function startZfsFuseHost(options: { poolBytes?: number } = {}): Promise<StorageHost> {
-  // In memory where there is room: what is tested waits for the disk at every step.
+  // Prefer a pool in memory, because the code under test flushes at every step.
   const folder = mkdtempSync(join(existsSync("/dev/shm") ? "/dev/shm" : tmpdir(), "quorate-zfs-"));
   mkdirSync(join(folder, "var-lib-zfs"));
   const image = join(folder, "pool.img");
@@ -109,7 +109,7 @@ export async function startBtrfsHost(...names: readonly string[]): Promise<Async
   return { host: podHost(holder.pid), [Symbol.asyncDispose]: () => end(holder) };
 }
 
-/** A host with one btrfs. Its crash is that the file system is gone: the kernel is this machine's. */
+/** A host with one btrfs. `crash` only unmounts it, because the host shares this machine's kernel. */
 export async function startBtrfsNode(bytes: number): Promise<StorageHost> {
   const mount = "mount -m -o loop /run/pool.img /run/pool/guests";
   const holder = await holdMounts(`truncate -s ${bytes} /run/pool.img; mkfs.btrfs -q --mixed /run/pool.img; ${mount}`);
@@ -135,7 +135,7 @@ async function holdMounts(script: string): Promise<ChildProcess & { pid: number 
   return Object.assign(holder, { pid });
 }
 
-/** Userland ZFS hears of the end of a use some moments late, and says until then that the dataset is busy. */
+/** Retries while a dataset is busy. Userland ZFS notices late that a process has closed it. */
 async function whenNotBusy(command: () => Promise<string>): Promise<string> {
   for (const deadline = Date.now() + 5_000; ; await delay(100)) {
     try {
@@ -146,7 +146,7 @@ async function whenNotBusy(command: () => Promise<string>): Promise<string> {
   }
 }
 
-/** A process that ends with this one, whatever ends it. */
+/** Spawns a process that is killed when this process exits for any reason. */
 function startDying(command: string, args: readonly string[]): ChildProcess {
   return spawn("setpriv", ["--pdeathsig", "KILL", "--", command, ...args], { stdio: "ignore" });
 }
@@ -158,7 +158,7 @@ async function end(child: ChildProcess | undefined): Promise<void> {
   await closed;
 }
 
-/** Polls until it holds. */
+/** Polls until the condition is true, or throws after `withinMs`. */
 export async function until(what: string, holds: () => boolean | Promise<boolean>, withinMs = 60_000): Promise<void> {
   const deadline = Date.now() + withinMs;
   while (!(await holds())) {

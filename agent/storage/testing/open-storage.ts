@@ -4,7 +4,7 @@ import type { Host } from "../../host/index.ts";
 import type { StorageDriver } from "../index.ts";
 import { STORAGE_DRIVERS } from "../registry.ts";
 
-/** The driver of a storage that is described well. */
+/** Opens a storage's driver, and asserts that the configuration is complete. */
 export function openStorage(
   host: Host,
   storage: Pick<ClusterStorage, "name" | "type"> & Partial<ClusterStorage>,

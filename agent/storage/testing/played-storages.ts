@@ -1,7 +1,7 @@
 import type { StorageDriver } from "../index.ts";
 import { Storages } from "../index.ts";
 
-/** Storages of which each is what the test says that it is. */
+/** A `Storages` whose drivers are stubs that the test supplies. */
 export class PlayedStorages extends Storages {
   played: (name: string) => object | undefined;
 

@@ -9,7 +9,7 @@ interface Recorded {
   readonly stderr: string;
 }
 
-/** For each file in `testdata` of the folder, a host that answers as that release of the tools has done. */
+/** For each file in the folder's `testdata`, a fake host that replays the recorded output of that tool release. */
 export function recordings(folder: string): { release: string; play: () => FakeHost }[] {
   return readdirSync(join(folder, "testdata")).map((file) => ({
     release: file.replace(".json", ""),

@@ -4,11 +4,11 @@ import { it } from "node:test";
 import type { GuestVolume, StorageDriver } from "../index.ts";
 import { carry, job, MIB, made, read, type StoragesUnderTest, snapshot, suite } from "./conformance.ts";
 
-/** For drivers with `branches`, also those without versions. */
+/** Contract tests of `retire`, for all drivers with recovery points, even without snapshots. */
 export const retirementConformance = suite("retired volumes of a storage", retirement);
 
 function retirement(on: () => StoragesUnderTest): void {
-  /** Retires the volume twice, and checks and destroys the one branch. */
+  /** Retires the volume twice, then checks and destroys the single resulting recovery point. */
   const retire = async (driver: StorageDriver, root: GuestVolume) => {
     const kept = driver.branches ?? assert.fail("it has none");
     const keptOf = async () => (await kept.list()).filter(({ volume }) => volume.vmid === root.vmid);
@@ -44,9 +44,9 @@ function retirement(on: () => StoragesUnderTest): void {
   it("retires a disk that a confined machine has closed, but still has mounted", async (t) => {
     const { here, host } = on();
     const { root, path } = await made(on(), 153);
-    // These have no mount of their own.
+    // Zvols and Directory volumes have no mount of their own.
     if (path.startsWith("/dev/") || here.type === "Directory") return retire(here, root);
-    // Of the storage, only the disk stays mounted there. A test host does not propagate its unmounts.
+    // Leave only the disk mounted in the machine's namespace, because a test host does not propagate unmounts.
     const view = `mounts=$(findmnt -rno TARGET -t zfs,fuse.zfs,btrfs | grep ^/run/ | sort -r); touch /run/bound; mount --bind $0 /run/bound
 umount -l $mounts; mount -m -t tmpfs tmpfs $(echo "$mounts" | grep -Fx -e /run/pool -e /run/here)
 mkdir -p $(dirname $0); touch $0; mount --move /run/bound $0; echo; read _`;

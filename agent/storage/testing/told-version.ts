@@ -1,6 +1,6 @@
 import { makerOf, type Version, type VolumeId } from "../index.ts";
 
-/** A version as a driver tells of it: which job made it follows from its name. */
+/** Builds a snapshot as a driver would report it, with the job derived from its name. */
 export function toldVersion(
   volume: VolumeId,
   { createdAt = 0, holds = 0, ...version }: Pick<Version, "id" | "name" | "order"> & Partial<Version>,

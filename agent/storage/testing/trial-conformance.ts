@@ -6,7 +6,7 @@ import { runTrial } from "../trial-steps.ts";
 import { made, read, suite } from "./conformance.ts";
 import { openStorage } from "./open-storage.ts";
 
-/** The host of an agent whose commands fail from the first one for which `ends` holds. */
+/** Simulates an agent's crash: all commands fail, starting with the first that matches `ends`. */
 export function endingAt(host: Host, ends: (command: string, args: readonly string[]) => boolean): Host {
   let hasEnded = false;
   return {
@@ -18,7 +18,7 @@ export function endingAt(host: Host, ends: (command: string, args: readonly stri
   };
 }
 
-/** @param storage the settings of `here` @param listing a shell line that prints all that is on it */
+/** Contract tests of a storage's self-test. @param listing a shell command that lists the storage's contents */
 export function trialConformance(storage: Parameters<typeof openStorage>[1], listing: string) {
   const trial = (host: Host) => {
     const driver = openStorage(host, storage);

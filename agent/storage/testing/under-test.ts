@@ -30,7 +30,7 @@ const name = (process.env.QUORATE_STORAGE ?? "zfs-fuse") as keyof typeof STORAGE
 assert.ok(name in STORAGES, `QUORATE_STORAGE is one of ${Object.keys(STORAGES).join(", ")}`);
 export const underTest = { name, ...STORAGES[name] };
 
-/** Options of tests, by what they need. */
+/** Options that skip a test unless the required kind of storage is available. */
 export const anyStorage = { skip: underTest.missing };
 export const anyZfs = { skip: underTest.missing || (name === "btrfs" && "not applicable: only ZFS can show this") };
 export const zfsFiles = { skip: anyZfs.skip || (name === "zvol" && "not applicable: a zvol is not mounted") };

@@ -1,6 +1,6 @@
 import { sharedCall } from "../../runtime/index.ts";
 
-/** As `sharedCall`, but each call of the work gets the items of all callers that share it. Keys are independent. */
+/** Merges the items of concurrent calls with the same key into one call of `work`, using `sharedCall`. */
 export function batched<I, T>(work: (items: I[]) => Promise<T>): (key: string, items: readonly I[]) => Promise<T> {
   const batches = new Map<string, { readonly waiting: I[]; readonly call: () => Promise<T> }>();
   return (key, items) => {

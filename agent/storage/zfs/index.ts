@@ -1,4 +1,7 @@
-/** Volumes as datasets of a ZFS pool. */
+/**
+ * The ZFS storage driver, for kernel OpenZFS and userland ZFS (zfs-fuse). Each volume is a dataset. It never uses
+ * `receive -F` or `destroy -R`, so ZFS itself refuses to overwrite diverged data or destroy dependent clones.
+ */
 import type { ClusterStorage } from "../../../crds/index.ts";
 import type { Host } from "../../host/index.ts";
 import type { StorageDriver } from "../driver.ts";

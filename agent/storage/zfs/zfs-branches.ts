@@ -9,7 +9,7 @@ import type { ZfsParts } from "./zfs-parts.ts";
 import { dropPartial } from "./zfs-resume.ts";
 import type { ZfsStaging } from "./zfs-staging.ts";
 
-/** Rolls copies back to an earlier snapshot, and keeps the later snapshots beside them. */
+/** Rolls copies back to an earlier snapshot, and keeps the later data as recovery points. */
 export class ZfsBranches {
   readonly #zfs: ZfsCli;
   readonly #holds: ZfsHolds;
@@ -40,16 +40,16 @@ export class ZfsBranches {
     const local = asOptions({ ...this.#formatOf(undefined, state.isFileSystem).atRest, [REPLICA_PROPERTY]: job });
     if (state.guest !== undefined) local.push("-o", `${GUEST_PROPERTY}=${checkedUid(state.guest)}`);
     await this.#zfs.change("clone", ...local, `${dataset}@${base.name}`, staged);
-    // An administrator must be able to remove the old copy, so it must have none of our holds. They are released before
-    // it is set aside, because nothing revisits it later.
+    // Release Quorate's holds, so that an administrator can destroy the recovery point. Do it before the rename,
+    // because nothing revisits the dataset later.
     const beyond = state.versions.filter(({ order }) => order > base.order);
     await this.#holds.releaseAll(beyond.map(({ name, holds }) => ({ snapshot: `${dataset}@${name}`, holds })));
     return this.swap(id, wallMs);
   }
 
   /**
-   * Puts the staged clone of a volume in its place, with its history.
-   * @returns the name under which the volume is kept
+   * Replaces a volume with its staged clone, which takes over the snapshots up to its origin.
+   * @returns the dataset of the recovery point that the old volume becomes
    */
   async swap(id: VolumeId, wallMs: number): Promise<string> {
     const [dataset, staged] = [datasetOf(this.#dataset, id), stagedOf(this.#dataset, id)];
@@ -69,7 +69,7 @@ export class ZfsBranches {
     return kept;
   }
 
-  /** Completes an interrupted `branchOff` that left the copy without its name. @returns whether there was one */
+  /** Completes a `branchOff` that was interrupted between its renames. @returns whether there was one */
   async finish(id: VolumeId): Promise<boolean> {
     const staged = await this.#nameless(id);
     if (staged === undefined) return false;
@@ -79,7 +79,7 @@ export class ZfsBranches {
     return this.finishRename(id);
   }
 
-  /** The same as `finish`, when only the last step is missing. */
+  /** Gives a staged clone that is already promoted its volume's name. @returns whether there was one */
   async finishRename(id: VolumeId): Promise<boolean> {
     const staged = await this.#nameless(id);
     if (staged === undefined) return false;
@@ -88,7 +88,7 @@ export class ZfsBranches {
     return promoted;
   }
 
-  /** Call this before the copy is destroyed. The kept branches take over the common history. */
+  /** Promotes a copy's recovery points, so that they keep the shared snapshots. Call it before destroying the copy. */
   async outlive(id: VolumeId): Promise<void> {
     const dataset = datasetOf(this.#dataset, id);
     for (const [branch, origin] of await this.#zfs.origins(this.#dataset)) {
@@ -113,10 +113,7 @@ export class ZfsBranches {
     await this.#zfs.change("destroy", "-r", dataset);
   }
 
-  /**
-   * Releases our holds on copies that were set aside. They have some after an interrupted `branchOff`, or after they
-   * took over the copy's history.
-   */
+  /** Releases Quorate's holds on the volume's recovery points, left by an interrupted `branchOff` or a promotion. */
   async releaseHolds(id: VolumeId): Promise<void> {
     const here = await this.#zfs.datasets(this.#dataset, 1);
     const known = await this.#zfs.properties([...here].filter((dataset) => isKept(this.#dataset, id, dataset)));

@@ -3,12 +3,12 @@ import { addRange, type ByteRange, type ChangeParser } from "../change-stream.ts
 const RECORD_BYTES = 312;
 const MAGIC = 0x2f5bacbacn;
 const [OBJECT, FREE_OBJECTS, WRITE, FREE, END, SPILL] = [1, 2, 3, 4, 5, 7];
-/** Types of objects. */
+/** ZFS object types, as numbered in a send stream. */
 const [FILE, FOLDER, ZVOL] = [19, 20, 23];
 
 /**
- * Reads a plain stream of `zfs send -i`. The ranges of all files count, which is too much at worst: a volume has one
- * file.
+ * Parses the changed ranges from a plain `zfs send -i` stream. It merges the ranges of all files: a volume normally has
+ * one, and further files only cause an overestimate.
  */
 export function* zfsChanges(): ChangeParser {
   const begin = yield RECORD_BYTES;
@@ -26,7 +26,7 @@ export function* zfsChanges(): ChangeParser {
       if (!isDisk) noDisks.add(object);
       yield -Math.ceil(record.readUInt32LE(28) / 8) * 8;
     } else if (kind === WRITE) {
-      // A name has changed, so the disk may be another file.
+      // A directory entry changed, so the disk file may have been replaced.
       if (type === FOLDER) return undefined;
       if (isDisk) addRange(written, long(24), long(32));
       yield -long(32);

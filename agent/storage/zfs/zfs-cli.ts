@@ -14,36 +14,33 @@ export type { Properties };
 
 const QUERY_TIMEOUT_MS = 30_000;
 const CHANGE_TIMEOUT_MS = 60_000;
-/** Without `-r`, these change only the datasets that they name. */
+/** The `zfs` subcommands that change only the named datasets, unless `-r` is given. */
 const LOCAL_CHANGES = ["snapshot", "hold", "release", "set", "inherit", "bookmark", "destroy"];
 const MOUNTING = ["mount", "create", "clone", "rename"];
 const BUSY_ATTEMPTS = 6;
 const BUSY_PAUSE_MS = 250;
-/** Some 800 bytes a snapshot, and a dataset may have 65,000 of them. */
+/** Output limit for `zfs`. A listing takes about 800 bytes a snapshot, and a dataset may have 65,000. */
 const MAX_OUTPUT = 256 * 1024 * 1024;
 
 /** The property that marks a dataset as the target of a job: its local value is the job's id. */
 export const REPLICA_PROPERTY = "dev.quorate:replica";
 /** On a dataset: the uid of the Guest object whose volume it is. */
 export const GUEST_PROPERTY = "dev.quorate:guest";
-/** On a snapshot: the nodes whose newest copy it is, joined by commas. */
+/** On a snapshot: the comma-separated nodes whose copy ends with it. */
 export const NEWEST_ON_PROPERTY = "dev.quorate:newest-on";
-/** On a dataset: the transaction of the snapshot from which a guest went on here. */
+/** On a dataset: the `createtxg` of the snapshot at which this copy became the guest's disk. */
 export const TOOK_OVER_PROPERTY = "dev.quorate:took-over-at";
 /** On a dataset or a snapshot: its `Stamp`, as JSON. */
 export const STAMP_PROPERTY = "dev.quorate:stamp";
 /** On a dataset: it is the file system of a container, and holds no disk. */
 export const FILE_SYSTEM_PROPERTY = "dev.quorate:file-system";
 
-/** On a kept branch: it was the guest's disk until a person put another branch in its place. */
+/** On a recovery point: it was the guest's disk until a user restored other content. */
 export const REPLACED_PROPERTY = "dev.quorate:replaced";
 
-/** On a kept branch: it was made for a person to look at a copy. */
+/** On a recovery point: it was created so that a user can inspect a copy. */
 export const INSPECTED_PROPERTY = "dev.quorate:inspected";
-/**
- * On a kept branch: its own name, if its volume has moved to another storage. It is set before the dataset gets that
- * name.
- */
+/** On a recovery point whose volume moved to another storage: its own name, which is set before the rename. */
 export const MOVED_PROPERTY = "dev.quorate:moved";
 /** `false` asks snapshot tools to leave a dataset alone. */
 export const AUTO_SNAPSHOT_PROPERTY = "com.sun:auto-snapshot";
@@ -70,7 +67,7 @@ export interface ZfsFeatures {
 /** Values for properties, by their names. */
 export type Settings = Readonly<Record<string, string>>;
 
-/** As arguments of `zfs create`, `clone` and `receive`. */
+/** Formats properties as `-o` arguments for `zfs create`, `clone` and `receive`. */
 export function asOptions(settings: Settings): string[] {
   return Object.entries(settings).flatMap(([name, value]) => ["-o", `${name}=${value}`]);
 }
@@ -79,12 +76,12 @@ export function poolOf(dataset: string): string {
   return dataset.split("/")[0] ?? "";
 }
 
-/** `zfs` of one host. Every failure is a QuorateError with a reason that says what to do. */
+/** Runs `zfs` on one host. Failures become QuorateErrors that name a remedy. */
 export class ZfsCli {
   static readonly #all = new WeakMap<Host, ZfsCli>();
   readonly listings = new ZfsListings(systemClock);
   readonly #host: Host;
-  /** By pool. */
+  /** Cached capabilities, by pool name. */
   readonly #abilities = new Map<string, readonly Ability[]>();
   readonly #listBatched = batched((datasets: string[]) => this.list([...new Set(datasets)]));
   readonly #mounts = new KeyedMutex();
@@ -106,8 +103,8 @@ export class ZfsCli {
   }
 
   /**
-   * ZFS mounts the dataset's open clones again, and fails after the rename if the agent was quicker. A swap must not
-   * end there, or the volume would be sent in full.
+   * Renames a dataset. ZFS then remounts its clones, and reports an error if the agent mounted one first. That error is
+   * ignored, because aborting a swap at this point would force a full send of the volume.
    */
   async rename(from: string, to: string): Promise<void> {
     try {
@@ -119,7 +116,7 @@ export class ZfsCli {
     }
   }
 
-  /** Changes the snapshot that is the last argument. @param apply see `ZfsListings.change` */
+  /** Runs a command on the snapshot in its last argument. `apply` updates the cached listing, which stays valid. */
   changeListed(args: string[], apply: (listing: Listing) => void): Promise<void> {
     return this.listings.change(args.slice(-1), () => this.#change(args), apply);
   }
@@ -131,8 +128,8 @@ export class ZfsCli {
   }
 
   /**
-   * Userland ZFS notices the end of a use only some moments after its process has ended, so there a busy dataset is
-   * tried again. So is an unmount everywhere, and the end of a dataset: udev opens each new device for a moment.
+   * Runs a modifying command, with retries if the dataset is busy. Userland ZFS notices closes late, so there all
+   * commands are retried. On OpenZFS, only unmount and `destroy -r` are: udev briefly opens each new device.
    */
   async #change(args: string[]): Promise<void> {
     const run = () => this.#run(args, CHANGE_TIMEOUT_MS);
@@ -156,17 +153,17 @@ export class ZfsCli {
       await this.change("rollback", snapshot);
     } catch (error) {
       const { message } = classify(error);
-      // After the rollback, userland ZFS drops the kernel's caches, which a container may not. They hold nothing of a
-      // dataset that is not mounted.
+      // After a rollback, userland ZFS drops the kernel's caches, which is denied in a container. That is harmless,
+      // because an unmounted dataset has nothing cached.
       if (message.includes("drop_caches failed")) return;
-      // It also ends an unmount some moments late.
+      // Userland ZFS completes an unmount late, and reports an I/O error until then.
       if (attempt === BUSY_ATTEMPTS || !message.includes("I/O error")) throw error;
       await delay(BUSY_PAUSE_MS * attempt);
       await this.rollBack(snapshot, attempt + 1);
     }
   }
 
-  /** Sets those of the properties that the dataset does not have as its own yet. */
+  /** Sets the `wanted` properties, skipping any that are already set according to `has`. */
   async set(dataset: string, has: Properties | undefined, wanted: Settings): Promise<void> {
     const words = Object.entries(wanted)
       .filter(([name, value]) => {
@@ -178,7 +175,7 @@ export class ZfsCli {
     else for (const word of words) await this.change("set", word, dataset);
   }
 
-  /** What the pool of this dataset can do. Asked once: a pool never loses a feature. */
+  /** The capabilities of the dataset's pool. Cached, because a pool never loses a feature. */
   async abilities(dataset: string): Promise<readonly Ability[]> {
     if (!(await this.features()).openZfs) return [];
     const pool = poolOf(dataset);
@@ -198,7 +195,7 @@ export class ZfsCli {
     return found;
   }
 
-  /** The holds on these snapshots. Userland ZFS lacks the program that tells them. */
+  /** The holds on these snapshots. Empty on userland ZFS, which lacks `zfs holds`. */
   async holds(snapshots: readonly string[]): Promise<{ snapshot: string; tag: string }[]> {
     if (snapshots.length === 0 || !(await this.features()).openZfs) return [];
     const { stdout } = await this.#run(["holds", "-H", ...snapshots], QUERY_TIMEOUT_MS);
@@ -226,7 +223,7 @@ export class ZfsCli {
     return new Set(stdout.split("\n").filter((line) => line !== ""));
   }
 
-  /** Which of the datasets right below `dataset` were branched off which snapshot. */
+  /** Maps each clone directly below `dataset` to its origin snapshot. */
   async origins(dataset: string): Promise<Map<string, string>> {
     const { stdout } = await this.#run(
       ["list", "-H", "-r", "-d", "1", "-t", "filesystem,volume", "-o", "name,origin", dataset],
@@ -237,14 +234,14 @@ export class ZfsCli {
   }
 
   /**
-   * Exact properties of those of these datasets that exist, and of their snapshots, in one command. Not `zfs list`:
-   * pool version 23 prints GUIDs there rounded to three digits.
+   * Reads the properties of the datasets and their snapshots in one command, omitting missing datasets. Avoids `zfs
+   * list`, which rounds GUIDs to three digits on pool version 23.
    */
   properties(datasets: readonly string[], more: readonly string[] = []): Promise<Map<string, Properties>> {
     return this.#get(["-r", "-d", "1"], datasets, more);
   }
 
-  /** As `properties`, for volumes of one storage. The result is kept in `listings`, and may have other volumes too. */
+  /** Like `properties` for volumes of one storage, but caches the result. It may include other volumes too. */
   async list(datasets: readonly string[], how?: Inspection): Promise<Listing> {
     const recent = how === "Recent" ? datasets.flatMap((dataset) => this.listings.recent(dataset) ?? []) : [];
     if (recent.length === datasets.length) return new Map(recent.flatMap((listing) => [...listing]));
@@ -254,12 +251,12 @@ export class ZfsCli {
     return this.listings.record(datasets, () => this.properties(datasets));
   }
 
-  /** As `properties`, of these datasets or snapshots alone. That costs the same however many snapshots there are. */
+  /** Reads the properties of only the named datasets or snapshots, at a cost independent of the snapshot count. */
   propertiesOnlyOf(names: readonly string[], more: readonly string[] = []): Promise<Map<string, Properties>> {
     return this.#get([], names, more);
   }
 
-  /** Of one dataset. Undefined: there is none. */
+  /** The properties of one dataset or snapshot. Undefined if it does not exist. */
   async own(dataset: string): Promise<Properties | undefined> {
     return (await this.propertiesOnlyOf([dataset])).get(dataset);
   }
@@ -286,8 +283,7 @@ export class ZfsCli {
     const args = ["get", "-H", "-p", ...depth, "-o", "name,property,value,source", wanted, ...datasets];
     const { stdout, stderr, exitCode } = await this.#run(args, QUERY_TIMEOUT_MS, [0, 1]);
     const complaints = stderr.split("\n").filter((line) => line.trim() !== "");
-    // Exit code 1 may mean that ZFS did not look at all. Then a missing answer does not mean that the dataset is
-    // missing.
+    // Exit code 1 may also mean that the query failed entirely, which must not be mistaken for missing datasets.
     const allMissing =
       complaints.length > 0 &&
       complaints.every((line) => /^cannot open '.*': dataset does not exist$/.test(line.trim()));

@@ -10,8 +10,8 @@ import type { ZfsParts } from "./zfs-parts.ts";
 import { stateOf } from "./zfs-state.ts";
 
 /**
- * A clone never takes its copy's place: the volume would lose all later snapshots, with those of users and the bases
- * for other nodes. Instead, the ranges that changed in either are written to the copy.
+ * Clones for synchronous replication. A clone never replaces its copy, which would lose all later snapshots, including
+ * user snapshots and other nodes' bases. Instead, `stage` writes the ranges that changed in either back to the copy.
  */
 export class ZfsClones implements SyncClones {
   readonly #parts: ZfsParts;
@@ -58,7 +58,7 @@ export class ZfsClones implements SyncClones {
       if (present.has(clone)) await zfs.change("destroy", "-r", clone);
   }
 
-  /** Undefined if they are not known. */
+  /** The ranges that changed between `origin` and any of the snapshots. Undefined if they cannot be determined. */
   async #changed(origin: string, snapshots: readonly string[], signal: AbortSignal): Promise<ByteRange[] | undefined> {
     let ranges: ByteRange[] = [];
     for (const snapshot of snapshots.filter((each) => each !== origin)) {
@@ -70,7 +70,7 @@ export class ZfsClones implements SyncClones {
     return ranges;
   }
 
-  /** After a crash, this replays the intent log. */
+  /** Opens the clone for writing, which replays its intent log after a crash. @returns the disk's path */
   async #open(clone: string): Promise<string> {
     const { zfs, format, keys } = this.#parts;
     const own = await zfs.own(clone);

@@ -4,7 +4,7 @@
  */
 import type { Host } from "../../host/index.ts";
 
-/** By the signal that ends them, then by pool. */
+/** The state of the running `zpool events` processes, by abort signal and pool. */
 const followers = new WeakMap<AbortSignal, Map<string, { revision: number }>>();
 let revisions = 0;
 
@@ -13,7 +13,7 @@ export function poolRevision(host: Host, pool: string, signal: AbortSignal): num
   const pools = followers.get(signal) ?? new Map<string, { revision: number }>();
   const running = pools.get(pool);
   if (running !== undefined) return running.revision;
-  // It begins with the events that the kernel has buffered, so none is lost while it starts.
+  // `zpool events` first prints the kernel's buffered events, so none is lost during its startup.
   const child = host.spawn("zpool", ["events", "-H", "-f", pool], { stdio: ["ignore", "pipe", "ignore"], signal });
   const follower = { revision: ++revisions };
   followers.set(signal, pools.set(pool, follower));

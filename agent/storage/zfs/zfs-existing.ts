@@ -49,7 +49,7 @@ async function examineFileSystem(
   const [quota = 0, referenced = 0] = await zfs.numbers(dataset, "refquota", "referenced");
   const sizeBytes = quota || referenced;
   const folder = own.get("mountpoint")?.value ?? "";
-  // An adoption that was interrupted has come past the other checks.
+  // The dataset is already labelled, so an interrupted adoption has passed the remaining checks.
   if (isFileSystem(own)) return { sizeBytes, pids: [] };
   if (own.get("mounted")?.value !== "yes")
     throw new QuorateError("DataMissing", `${dataset} is not mounted; mount it: zfs mount ${dataset}`);
@@ -61,23 +61,23 @@ async function examineFileSystem(
 }
 
 /**
- * A container has the dataset at another place than the host has, in mounts of its own. Unmounting it on the host
- * succeeds all the same. Other users make that fail.
+ * Finds the processes of containers that have the dataset mounted in their own namespace. They need this check because,
+ * unlike other users, they do not make an unmount on the host fail.
  */
 async function containersOn(host: Host, dataset: string, folder: string): Promise<number[]> {
   const search = ["/proc", "-maxdepth", "2", "-path", "/proc/[0-9]*/mounts", "-exec"];
   const grep = ["grep", "-sHF", "--", `${dataset} /`, "{}", "+"];
-  // Exit status 1: none has it, or a process has ended meanwhile.
+  // Exit status 1 means no match, or that a process exited during the search.
   const { stdout } = await host.run("find", [...search, ...grep], { timeoutMs: 60_000, exitCodes: [0, 1] });
   const mounts = [...stdout.matchAll(/^\/proc\/(\d+)\/mounts:(\S+) (\S+)/gm)].filter((mount) => mount[2] === dataset);
-  // A service with private mounts has a copy of the host's.
+  // Ignore processes that have it at the host's path, such as services with a private copy of the host's mounts.
   const isLikeHost = new Set(
     mounts.filter((mount) => mount[3] === folder.replaceAll(" ", "\\040")).map(([, pid]) => pid),
   );
   return [...new Set(mounts.filter(([, pid]) => !isLikeHost.has(pid)).map(([, pid]) => Number(pid)))];
 }
 
-/** Compares the links in /proc by their text. Following them could hang on another process's dead share. */
+/** Finds the processes that have the file open. Matches /proc links as text: following one could hang on a share. */
 async function usersOf(host: Host, path: string): Promise<number[]> {
   if ((await askAboutFile(host, "stat", ["-L"], path)) === undefined) return [];
   const options = { timeoutMs: 60_000 };

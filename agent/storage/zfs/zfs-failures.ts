@@ -73,7 +73,7 @@ const FAILURES: readonly Failure[] = [
     next: "the pool has lost disks; see zpool status, and run zpool clear when they are back",
   },
   {
-    // The second is how the C library words a checksum error of ZFS.
+    // "Invalid exchange" is the C library's message for a ZFS checksum error.
     printed: /input\/output error|invalid exchange|I\/O error/i,
     reason: "StorageFailed",
     next: "the pool cannot read or write some data; zpool status -v names them",

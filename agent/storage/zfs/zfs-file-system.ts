@@ -16,7 +16,7 @@ import {
 } from "./zfs-cli.ts";
 import type { ZfsFormat } from "./zfs-formats.ts";
 
-/** OpenZFS drops ACLs unless it is told to keep them. */
+/** Properties for storing ACLs and extended attributes. OpenZFS drops ACLs by default. */
 export const ATTRIBUTES: Settings = { acltype: "posixacl", xattr: "sa" };
 
 const growing = new KeyedMutex();
@@ -30,8 +30,8 @@ export function mountpointOf(dataset: string): string {
 }
 
 /**
- * What was written through a mapping is only in the page cache, which neither a snapshot nor `zpool sync` looks at.
- * Does nothing to a disk.
+ * Flushes mounted container file systems, and ignores other datasets. Writes through mmap stay in the page cache, which
+ * neither a snapshot nor `zpool sync` flushes.
  */
 export async function flushPages(host: Host, ...datasets: readonly string[]): Promise<void> {
   const mounted: string[] = [];
@@ -40,15 +40,15 @@ export async function flushPages(host: Host, ...datasets: readonly string[]): Pr
 }
 
 /**
- * @throws QuorateError NameTaken, if the dataset is the disk of a guest. One that other software made, or a copy, may
- * not say what it is.
+ * @throws QuorateError NameTaken if the dataset is a guest's disk. Copies and datasets of other software pass, because
+ * they may lack the file system label.
  */
 export function requireNoDisk(dataset: string, own: Properties): void {
   if (isFileSystem(own) || own.get(GUEST_PROPERTY)?.local !== true || own.get(REPLICA_PROPERTY)?.local === true) return;
   throw new QuorateError("NameTaken", `${dataset} is a disk, and its guest needs a file system; rename the dataset`);
 }
 
-/** It is mounted only while it is open, and where only root gets to it. */
+/** The format of container volumes. They are mounted only while open, below a directory that only root can enter. */
 export function fileSystemFormat(zfs: ZfsCli, host: Host): ZfsFormat {
   const always = { [FILE_SYSTEM_PROPERTY]: "yes", canmount: "noauto" };
   const atRest = { ...always, readonly: "on", mountpoint: "none" };
@@ -66,13 +66,13 @@ export function fileSystemFormat(zfs: ZfsCli, host: Host): ZfsFormat {
       const isOpen = own.get("mountpoint")?.value === mountpoint && own.get("readonly")?.value === readonly;
       if (isOpen && own.get("mounted")?.value === "yes") return mountpoint;
       await unmount(dataset, own);
-      // ZFS itself would make the folder open to all.
+      // Create the parent directory first, because ZFS would make it world-readable.
       await host.run("install", ["-d", "-m", "0700", MOUNTS], { timeoutMs: 30_000 });
       await settle(zfs, dataset, { ...always, readonly, mountpoint });
-      // Userland ZFS mounts a dataset that gets a mountpoint, and does not heed the property readonly.
+      // Userland ZFS mounts a dataset as soon as it gets a mountpoint, and ignores the property readonly.
       await unmount(dataset, await zfs.own(dataset));
       await zfs.change("mount", ...(readonly === "on" ? ["-o", "ro"] : []), dataset);
-      // Nor does it heed setuid and devices.
+      // Userland ZFS also ignores the properties setuid and devices.
       if (!(await zfs.features()).openZfs)
         await host.run("mount", ["-i", "-o", "remount,bind,nosuid,nodev", mountpoint], { timeoutMs: 30_000 });
       return mountpoint;
@@ -87,8 +87,8 @@ export function fileSystemFormat(zfs: ZfsCli, host: Host): ZfsFormat {
 }
 
 /**
- * Makes the dataset, fills it within its quota, and closes it. A failure leaves nothing.
- * @param options more for `zfs create`
+ * Creates a container's dataset, fills it within its quota, and unmounts it. Destroys it if filling fails.
+ * @param options additional arguments for `zfs create`
  */
 export async function makeFileSystem(
   { zfs, host }: { readonly zfs: ZfsCli; readonly host: Host },
@@ -110,7 +110,7 @@ export async function makeFileSystem(
   await format.close(dataset, await own());
 }
 
-/** @throws QuorateError NotSupported */
+/** @throws QuorateError NotSupported for an unprivileged container on userland ZFS */
 export async function requireIdMaps(zfs: ZfsCli, { idMap }: FileSystem): Promise<void> {
   if (idMap === undefined || (await zfs.features()).openZfs) return;
   throw new QuorateError(
@@ -120,8 +120,8 @@ export async function requireIdMaps(zfs: ZfsCli, { idMap }: FileSystem): Promise
 }
 
 /**
- * Streams and clones carry no properties, and inherited ones change with a rename. So each host sets all of them on the
- * dataset itself.
+ * Sets all properties of a container volume locally on its dataset, because streams and clones carry no properties, and
+ * inherited ones can change with a rename.
  */
 async function settle(zfs: ZfsCli, dataset: string, state: Settings): Promise<void> {
   const { openZfs } = await zfs.features();
@@ -136,24 +136,24 @@ async function settle(zfs: ZfsCli, dataset: string, state: Settings): Promise<vo
   const has = (await zfs.propertiesOnlyOf([dataset], Object.keys(switches))).get(dataset);
   if (has === undefined) throw new QuorateError("DataMissing", `${dataset} is not on this host`);
   const local = new Map([...has].filter(([, { local }]) => local));
-  // The releases have several words for "on".
+  // Compare only against "off", because ZFS releases spell the enabled values differently.
   const lacking = Object.entries(switches).filter(
     ([name, value]) => !local.has(name) || (local.get(name)?.value === "off") !== (value === "off"),
   );
   await zfs.set(dataset, local, { ...Object.fromEntries(lacking), ...state });
 }
 
-/** @returns whether there was a smaller one */
+/** Raises the dataset's refquota to at least `sizeBytes`. @returns whether it had a lower quota */
 async function raiseQuota(zfs: ZfsCli, dataset: string, sizeBytes: number): Promise<boolean> {
   requireSize(dataset, sizeBytes);
   const [quota = 0, referenced = 0] = await zfs.numbers(dataset, "refquota", "referenced");
   if (quota >= sizeBytes) return false;
-  // ZFS refuses a quota below what is there, and the same files may take more room in this pool than in the last.
+  // ZFS refuses a quota below the current usage, and the same files may need more space here than on the source.
   await zfs.change("set", `refquota=${Math.max(sizeBytes, referenced + 2 ** 20)}`, dataset);
   return quota > 0;
 }
 
-/** A copy has none: its source may have grown. @returns the one that it had, or 0 */
+/** Removes the refquota. A copy must have none, as its source may grow. @returns the previous quota, or 0 */
 export async function liftQuota(zfs: ZfsCli, dataset: string): Promise<number> {
   const [quota = 0] = await zfs.numbers(dataset, "refquota");
   if (quota > 0) await zfs.change("set", "refquota=none", dataset);

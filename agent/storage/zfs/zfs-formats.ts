@@ -7,24 +7,22 @@ import { askAboutFile, COPY_TIMEOUT_MS, DISK_FILE, diskSize, growDiskFile, requi
 import type { Properties, Settings, ZfsCli } from "./zfs-cli.ts";
 import { mount, mountParents } from "./zfs-mounts.ts";
 
-/** The default since OpenZFS 2.2. Smaller blocks waste room on RAIDZ. */
+/** The volblocksize of new zvols, and the default since OpenZFS 2.2. Smaller blocks waste space on RAIDZ. */
 export const ZVOL_BLOCK_BYTES = 16_384;
 
 export interface ZfsFormat {
   readonly type: "filesystem" | "volume";
-  /** The dataset holds no disk, but is the volume itself. */
+  /** Set if the dataset is a container's file system rather than a disk. */
   readonly isFileSystem?: true;
-  /**
-   * Of a dataset that nobody is to touch. Even reading could change it, and a receive refuses a target that changed.
-   */
+  /** Properties of an inactive dataset. They prevent access: even a read could modify it and fail the next receive. */
   readonly atRest: Settings;
-  /** Of the disk of a guest that runs here. */
+  /** Properties of a dataset whose guest runs on this host. */
   readonly inUse: Settings;
-  /** Makes the disk appear on the host. @returns its path */
+  /** Mounts the dataset or exposes its device. @returns the host path of the disk or file system */
   open(dataset: string, own: Properties, access: "ReadOnly" | "Writable"): Promise<string>;
   /** See `StorageDriver.grow`. */
   grow(dataset: string, own: Properties, sizeBytes: number): Promise<boolean>;
-  /** Takes it away again, and leaves it read-only. */
+  /** Unmounts the dataset or hides its device, and makes it read-only. */
   close(dataset: string, own: Properties): Promise<void>;
 }
 
@@ -45,12 +43,11 @@ export function fileFormat(zfs: ZfsCli, host: Host): ZfsFormat {
       const isMounted = own.get("mounted")?.value === "yes";
       if (!isMounted) await mountParents(zfs, host, dataset);
       if (access === "Writable") await zfs.set(dataset, own, { ...inUse, ...(await tuning(zfs, dataset)) });
-      // Userland ZFS does not heed the property readonly when it mounts.
+      // Userland ZFS ignores the property readonly when it mounts.
       const toRead = (await zfs.features()).openZfs ? "ro,nosuid,nodev" : "ro";
       if (!isMounted) await (access === "ReadOnly" ? zfs.change("mount", "-o", toRead, dataset) : mount(zfs, dataset));
       const disk = `${mountpoint}/${DISK_FILE}`;
-      // The dataset may come from another site. A link or a device would give its guest, or a backup, data of this
-      // host.
+      // The dataset may come from another site. A symlink or device would expose host data to the guest or a backup.
       if ((await askAboutFile(host, "stat", ["-c", "%F"], disk))?.includes("regular") === false)
         throw new QuorateError(
           "StreamRefused",
@@ -67,11 +64,11 @@ export function fileFormat(zfs: ZfsCli, host: Host): ZfsFormat {
 }
 
 /**
- * What a dataset still lacks to hold a disk file. Streams and clones carry no properties, so this is asked whenever a
- * disk is opened. A write of a guest makes a whole record to store and to replicate, 128 KiB by default. A file keeps
- * the record size that it was made with. Direct I/O bypasses the ARC, and fails when the guest changes a buffer during
- * the write.
- * The source decides what else is in the dataset, so the host trusts no devices and no setuid programs there.
+ * The properties still to be set on a dataset with a disk file. Checked at each writable open, because streams and
+ * clones carry no properties.
+ * - recordsize: each guest write stores and replicates a whole record (default 128 KiB). Existing files keep theirs.
+ * - direct: direct I/O bypasses the ARC, and fails if the guest changes a buffer during the write.
+ * - setuid, devices: the dataset's content comes from the replication source, and is untrusted.
  */
 async function tuning(zfs: ZfsCli, dataset: string): Promise<Settings> {
   const { directIo, openZfs } = await zfs.features();
@@ -88,8 +85,8 @@ async function tuning(zfs: ZfsCli, dataset: string): Promise<Settings> {
 }
 
 /**
- * A copy has no device, and a disk has none for its partitions. So the host does not take the guest's volume groups or
- * arrays for its own.
+ * The zvol format. A copy exposes no device, and an active disk exposes no partitions, so that the host does not
+ * activate the guest's volume groups or RAID arrays.
  */
 export function blockFormat(zfs: ZfsCli, host: Host): ZfsFormat {
   const atRest = { readonly: "on", volmode: "none" };
@@ -118,7 +115,7 @@ async function growZvol(zfs: ZfsCli, dataset: string, sizeBytes: number): Promis
   return true;
 }
 
-/** As `fillZvol`, from another disk. That may be the larger one: a disk can grow on one branch alone. */
+/** Copies a disk onto a zvol. Grows the zvol first, because a recovery point can be larger than its volume. */
 export async function copyZvol(zfs: ZfsCli, host: Host, dataset: string, source: string): Promise<void> {
   const bytes = (await diskSize(host, source)) ?? 0;
   await deviceOf(host, dataset);
@@ -126,7 +123,7 @@ export async function copyZvol(zfs: ZfsCli, host: Host, dataset: string, source:
   await fillZvol(host, dataset, source);
 }
 
-/** Gives a zvol the content at the path `source`, and stores no zeros for that. */
+/** Overwrites a zvol with the content at `source`, leaving zeros unallocated. */
 export async function fillZvol(host: Host, dataset: string, source: string): Promise<void> {
   const device = await deviceOf(host, dataset);
   await host.run("blkdiscard", ["--force", device], { timeoutMs: COPY_TIMEOUT_MS });
@@ -139,8 +136,8 @@ const DEVICE_ATTEMPTS = 300;
 const DEVICE_PAUSE_MS = 100;
 
 /**
- * udev makes and removes the link some time after the device. Until then it may lead to another zvol, so the device is
- * asked for its name.
+ * Waits for a zvol's link in /dev/zvol, and returns it. udev updates links late, so a link may briefly point to another
+ * zvol. The device's own name is therefore verified.
  */
 async function deviceOf(host: Host, dataset: string): Promise<string> {
   const link = `/dev/zvol/${dataset}`;

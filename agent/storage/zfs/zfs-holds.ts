@@ -3,10 +3,7 @@ import { type JobId, snapshotJob } from "../names.ts";
 import type { ZfsCli } from "./zfs-cli.ts";
 import { editListing, type Listing } from "./zfs-listings.ts";
 
-/**
- * The holds of replication jobs on snapshots, by the snapshots' full names. Holds of different jobs on one snapshot are
- * different holds.
- */
+/** Manages the holds of replication jobs on snapshots, given by full name. Each job has its own hold tag. */
 export class ZfsHolds {
   readonly #zfs: ZfsCli;
 
@@ -24,7 +21,7 @@ export class ZfsHolds {
     await unless("no such tag", this.#zfs.change("release", tagOf(job), snapshot));
   }
 
-  /** The holds of jobs on these snapshots, where ZFS can say. */
+  /** Lists the jobs' holds on these snapshots. Empty on userland ZFS. */
   async on(snapshots: readonly string[]): Promise<{ snapshot: string; job: JobId }[]> {
     const all = await this.#zfs.holds(snapshots);
     return all.flatMap(({ snapshot, tag }) =>
@@ -53,7 +50,7 @@ function tagOf(job: JobId): string {
   return `quorate:${job}`;
 }
 
-/** Makes the change. ZFS reports a failure if the wanted state already exists, and that is ignored. */
+/** Awaits a change, and ignores the error text `already`, with which ZFS reports that nothing needed changing. */
 async function unless(already: string, change: Promise<void>): Promise<void> {
   try {
     await change;

@@ -1,7 +1,4 @@
-/**
- * Images as snapshots, of which new volumes are clones. Each is a dataset `image-KEY` beside the volumes, and stays
- * while one of them needs it.
- */
+/** Caches images as datasets `image-KEY`, from which new volumes are cloned. An image is kept while it has clones. */
 import { dirname } from "node:path";
 import { classify } from "../../../lib/errors.ts";
 import { KeyedMutex } from "../../runtime/index.ts";
@@ -13,14 +10,14 @@ import { makeFileSystem } from "./zfs-file-system.ts";
 import { fillZvol, ZVOL_BLOCK_BYTES } from "./zfs-formats.ts";
 import type { ZfsParts } from "./zfs-parts.ts";
 
-/** It is taken last, so an image that has it is whole. */
+/** The name of an image's snapshot. It is taken last, so its presence shows that the image is complete. */
 const SNAPSHOT = "whole";
 const NO_AUTO_SNAPSHOTS = asOptions({ [AUTO_SNAPSHOT_PROPERTY]: "false" });
 
-/** By storage: no image is removed between its making and its first clone. */
+/** A lock for each storage, so that an image is not removed between its creation and its first clone. */
 const turns = new KeyedMutex();
 
-/** Makes the dataset as a clone of the image, which is a file of the host. A disk has the size of the image. */
+/** Creates the dataset as a clone of an image file, importing that if needed. A disk starts at the image's size. */
 export async function cloneImage(
   parts: ZfsParts,
   dataset: string,
@@ -48,7 +45,7 @@ export async function cloneImage(
   });
 }
 
-/** Call it after a volume was destroyed. */
+/** Removes cached images that have no clones. Call it after destroying a volume. */
 export function removeUnusedImages(parts: ZfsParts): Promise<void> {
   return turns.run(parts.dataset, () => removeUnused(parts));
 }
@@ -65,7 +62,7 @@ async function makeImage({ host, zfs, format }: ZfsParts, base: string, image: s
   await format.close(base, await own());
 }
 
-/** Never -R, so ZFS itself refuses for an image that has a clone. */
+/** Destroys unused images. Without -R, ZFS itself protects an image that still has a clone. */
 async function removeUnused({ zfs, dataset }: ZfsParts): Promise<void> {
   const images = [...(await zfs.datasets(dataset, 1))].filter((name) =>
     /^\/image-[0-9a-f]{16}$/.test(name.slice(dataset.length)),

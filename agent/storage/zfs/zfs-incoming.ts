@@ -11,15 +11,15 @@ import type { ZfsParts } from "./zfs-parts.ts";
 import { localOf, stateOf } from "./zfs-state.ts";
 import { requireNothingOfItsOwn } from "./zfs-stream.ts";
 
-/** On a copy: the GUID of the snapshot after which its content counts for nothing. */
+/** Set on a copy during live migration: the GUID of its last valid snapshot. Later writes are provisional. */
 const INCOMING_PROPERTY = "dev.quorate:incoming";
 
-/** Makes a copy this node's own, with the data that it has. */
+/** Turns a copy into the guest's own disk, keeping its current content. */
 type TakeOver = (id: VolumeId, guest: string | undefined) => Promise<unknown>;
 
 /**
- * A migration writes to the copy itself: a clone could not take its name while the guest has it open. So the copy is
- * marked first.
+ * Receives a live migration's writes directly in the copy, after labelling it with INCOMING_PROPERTY. A clone would not
+ * work, because it could not be renamed while the guest has it open.
  */
 export class ZfsIncoming implements IncomingCopies {
   readonly #parts: ZfsParts;
@@ -58,9 +58,9 @@ export class ZfsIncoming implements IncomingCopies {
     const { dataset, own, base } = await this.#read(id);
     if (own === undefined || base === undefined) return;
     if (own.get("mounted")?.value === "yes") await zfs.change("unmount", dataset);
-    // It fails rather than destroy a snapshot that somebody has taken since. The next run keeps that as a branch.
+    // The rollback fails rather than destroy a newer snapshot. The next run keeps that as a recovery point.
     await zfs.rollBack(`${dataset}@${base.name}`);
-    // Only now: `activate` looks for the mark on writable copies alone.
+    // Make the copy read-only last, because `activate` checks INCOMING_PROPERTY only on writable copies.
     await format.close(dataset, (await zfs.own(dataset)) ?? own);
     await zfs.change("inherit", INCOMING_PROPERTY, dataset);
   }
@@ -88,8 +88,8 @@ export class ZfsIncoming implements IncomingCopies {
   }
 
   /**
-   * Before a guest starts from a copy. Nobody has said how the migration ended, so what it wrote is kept as a branch.
-   * @returns whether the copy was marked
+   * Before a guest starts from a copy, moves the writes of a migration with unknown outcome into a recovery point.
+   * @returns whether there was such a migration
    */
   async setAsideUnsettled(id: VolumeId): Promise<boolean> {
     const { state, base } = await this.#read(id);
@@ -98,7 +98,7 @@ export class ZfsIncoming implements IncomingCopies {
     return true;
   }
 
-  /** `base`: the snapshot to go back to, if it is a marked copy. */
+  /** Reads the volume's state. If a migration is writing to the copy, `base` is the snapshot to roll back to. */
   async #read(id: VolumeId) {
     const dataset = datasetOf(this.#parts.dataset, id);
     const known = await this.#parts.zfs.properties([dataset], [INCOMING_PROPERTY]);

@@ -32,9 +32,7 @@ import type { ZfsParts } from "./zfs-parts.ts";
 import { localOf, stateOf } from "./zfs-state.ts";
 import { requireNothingOfItsOwn } from "./zfs-stream.ts";
 
-/**
- * A kept branch is a read-only clone of a snapshot of its volume. While it is open, a second clone shows that snapshot.
- */
+/** Recovery points on ZFS: read-only clones of a volume's snapshot. While open, a second clone exposes that base. */
 export class ZfsKept implements KeptBranches {
   readonly #zfs: ZfsCli;
   readonly #dataset: string;
@@ -64,7 +62,7 @@ export class ZfsKept implements KeptBranches {
       );
       const foreign = below.filter((name) => makerOf(branch.volume, name.split("@")[1] ?? "") === undefined);
       const cause = causeOf(branch.name, own, foreign.length < below.length);
-      // The data of a replaced disk are those of its snapshot, and the volume has none of them any more.
+      // A replaced disk's blocks are charged to its origin snapshot, although the volume no longer uses them.
       const bytes = Number(own.get(cause === "Replaced" ? "referenced" : "used")?.value ?? 0);
       return { ...branch, guest: localOf(own, GUEST_PROPERTY), cause, bytes, hasForeignData: foreign.length > 0 };
     });
@@ -80,7 +78,7 @@ export class ZfsKept implements KeptBranches {
     const known = await this.#zfs.properties([dataset]);
     const { versions, guest, tookOverAt, stamp } = stateOf(id, dataset, known);
     const format = formatOf(known.get(dataset));
-    // No job has this id. So the next run after the end of the branch removes the snapshot.
+    // No job has the id <vmid>-0, so replication prunes this snapshot once the recovery point is deleted.
     const snapshot = `${dataset}@${snapshotName(`${id.vmid}-0`, wallMs, new Set(versions.map(({ name }) => name)))}`;
     await this.#zfs.change("snapshot", snapshot);
     if (format.type === "filesystem" && !format.isFileSystem) {
@@ -118,7 +116,7 @@ export class ZfsKept implements KeptBranches {
       await unbindElsewhere(host, own.get("mountpoint")?.value ?? "", DISK_FILE);
     let keptAt = wallMs;
     while ((await this.#zfs.own(keptOf(this.#dataset, id, keptAt))) !== undefined) keptAt += 1000;
-    // A snapshot of another tool would keep the branch from expiring.
+    // Disable automatic snapshots: another tool's snapshot would keep the recovery point from expiring.
     await this.#zfs.set(dataset, own, { [MOVED_PROPERTY]: branchName(id, keptAt), [AUTO_SNAPSHOT_PROPERTY]: "false" });
     await this.#branches.setAside(id, keptAt);
     await this.#branches.releaseHolds(id);
@@ -145,7 +143,7 @@ export class ZfsKept implements KeptBranches {
     const origins = await this.#zfs.origins(this.#dataset);
     const origin = origins.get(this.#of(name));
     const own = (await this.#zfs.properties([this.#of(name)], [REPLACED_PROPERTY, MOVED_PROPERTY])).get(this.#of(name));
-    // A replaced disk equals its origin. That of a moved one is its image.
+    // There is no useful base for a replaced disk (it equals its origin) or a moved one (its origin is an image).
     if (origin === undefined || own === undefined || ["Replaced", "Moved"].includes(causeOf(name, own)))
       return { path };
     if (!origins.has(this.#baseOf(name)))
@@ -162,20 +160,20 @@ export class ZfsKept implements KeptBranches {
 
   async destroy(name: string): Promise<void> {
     await this.close(name);
-    // After an interrupted `branchOff`, only the branch tells that the staged dataset is the volume. Or the volume
-    // still depends on it, so never -R.
+    // After an interrupted `branchOff`, only this recovery point's origin identifies the staged dataset as the volume.
+    // The volume may also still be a clone of it, so never destroy with -R.
     if ((await this.#zfs.origins(this.#dataset)).get(this.#of(name))?.includes(`/${STAGING}/`) === true)
       throw new QuorateError(
         "Locked",
         `${this.#of(name)} is needed until the next run has given its volume its name back`,
       );
-    // An interrupted `retire` has left our holds.
+    // An interrupted `retire` may have left Quorate's holds.
     const moved = (await this.list()).find((branch) => branch.name === name && branch.cause === "Moved");
     if (moved !== undefined) await this.#branches.releaseHolds(moved.volume);
     await this.#zfs.change("destroy", "-r", this.#of(name));
   }
 
-  /** @returns the path of its disk */
+  /** Opens the dataset read-only. @returns the path of its disk */
   async #mount(dataset: string): Promise<string> {
     const known = await this.#zfs.properties([dataset]);
     requireNothingOfItsOwn(dataset, known);
@@ -194,7 +192,7 @@ export class ZfsKept implements KeptBranches {
   }
 }
 
-/** @param wasSentTo it has snapshots of jobs */
+/** Derives why a recovery point exists from its properties. @param wasSentTo it has replication snapshots */
 function causeOf(name: string, properties: Properties, wasSentTo = false): KeptBranch["cause"] {
   if (localOf(properties, MOVED_PROPERTY) === name) return "Moved";
   if (localOf(properties, REPLACED_PROPERTY) !== undefined) return "Replaced";

@@ -2,9 +2,9 @@ import { QuorateError } from "../../../lib/errors.ts";
 import type { Properties, Settings, ZfsCli } from "./zfs-cli.ts";
 
 /**
- * The encryption of a storage's volumes. Each is an encryption root of its own. A raw stream carries its wrapped key,
- * and would make a dataset unreadable whose parent has got another passphrase meanwhile (OpenZFS issue 12614). Only
- * `zfs` reads the file.
+ * Manages the encryption of a storage's volumes. Each volume is its own encryption root: a raw stream carries its
+ * wrapped key, and would make a dataset unreadable if its parent's passphrase had changed (OpenZFS issue 12614). Only
+ * `zfs` reads the key file.
  */
 export class ZfsKeys {
   readonly #zfs: ZfsCli;
@@ -17,8 +17,8 @@ export class ZfsKeys {
   }
 
   /**
-   * The settings of a new volume below this dataset.
-   * @throws QuorateError StorageMissing: it is never made in the clear instead
+   * The encryption properties for a new volume below `parent`.
+   * @throws QuorateError StorageMissing if the pool cannot encrypt. There is no fallback to plaintext
    */
   async ofNewVolume(parent: string): Promise<Settings> {
     if (this.#location === undefined) return {};
@@ -30,7 +30,7 @@ export class ZfsKeys {
     );
   }
 
-  /** Whether the dataset may send and receive raw streams. @param own undefined: it is not there yet */
+  /** Whether the dataset may send and receive raw streams. @param own its properties, if it exists */
   allowRaw(dataset: string, own: Properties | undefined): boolean {
     return this.#location !== undefined && (own === undefined || own.get("encryptionroot")?.value === dataset);
   }

@@ -2,12 +2,12 @@
 import type { Host } from "../../host/index.ts";
 
 interface TransactionGroup {
-  /** Its number and the time of its birth, which differs after an import. */
+  /** The group's number and birth time. The time distinguishes groups from before and after a pool import. */
   readonly id: string;
   readonly isEmpty: boolean;
 }
 
-/** Empty if it cannot be read. */
+/** Reads one of a pool's kstat files. Returns "" if it cannot be read. */
 export async function readKstat(host: Host, pool: string, name: "state" | "txgs"): Promise<string> {
   return String((await host.readFile(`/proc/spl/kstat/zfs/${pool}/${name}`).catch(() => undefined)) ?? "").trim();
 }

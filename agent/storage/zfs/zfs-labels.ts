@@ -11,7 +11,7 @@ export interface Label {
   readonly value?: string | undefined;
 }
 
-/** See zfs-program(8). The arguments are triples of snapshot, property and value. It stops at the first failure. */
+/** A channel program (zfs-program(8)) that sets triples of snapshot, property and value, up to the first failure. */
 const PROGRAM = `local argv = (...).argv
 for i = 1, #argv, 3 do
   local snapshot, property, value = argv[i], argv[i + 1], argv[i + 2]
@@ -21,7 +21,7 @@ for i = 1, #argv, 3 do
 end
 return "stored"`;
 
-/** Stores labels of one pool in their order. OpenZFS does that with one command and in one transaction group. */
+/** Sets snapshot properties in one pool, in order. On OpenZFS this takes one command and one transaction group. */
 export async function storeLabels(zfs: ZfsCli, labels: readonly Label[]): Promise<void> {
   if (await storedByProgram(zfs, labels)) return;
   for (const label of labels) {
@@ -33,7 +33,7 @@ export async function storeLabels(zfs: ZfsCli, labels: readonly Label[]): Promis
 
 const batches = new WeakMap<ZfsCli, (pool: string, labels: readonly Label[]) => Promise<boolean>>();
 
-/** Concurrent callers share one command. If that fails, each runs its own, and gets its own error. */
+/** Sets a snapshot property, batched with concurrent calls. If the batch fails, each caller retries alone. */
 export async function storeLabelBatched(zfs: ZfsCli, label: Label): Promise<void> {
   if (!(await zfs.features()).openZfs) return storeLabels(zfs, [label]);
   const store =
@@ -45,7 +45,7 @@ export async function storeLabelBatched(zfs: ZfsCli, label: Label): Promise<void
   if (!(await store(poolOf(label.snapshot), [label]))) await storeLabels(zfs, [label]);
 }
 
-/** Containers may not run channel programs. Plain commands also explain a failure better. */
+/** Tries a channel program, which containers may not run. If false, use plain commands, whose errors are clearer. */
 async function storedByProgram(zfs: ZfsCli, labels: readonly Label[]): Promise<boolean> {
   if (labels.length < 2 || !(await zfs.features()).openZfs) return false;
   const snapshots = labels.map(({ snapshot }) => snapshot);

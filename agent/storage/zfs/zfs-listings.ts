@@ -1,14 +1,14 @@
 /**
- * The last listing of each dataset with its snapshots, for the next step of the same run. A change by this agent drops
- * the listing, or is applied to it. Changes by others are not seen, so the first step of a run always queries ZFS.
+ * Caches each dataset's last listing for the next step of the same replication run. This agent's changes update or
+ * invalidate the cache. Outside changes are not detected, so the first step of a run always queries ZFS.
  */
 import type { Clock } from "../../../lib/clock.ts";
 import type { Properties } from "./zfs-properties.ts";
 
-/** By the full names of a dataset and of what is directly below it. */
+/** The properties of a dataset and its snapshots, bookmarks and direct children, by full name. */
 export type Listing = Map<string, Properties>;
 
-/** Without `listing`, the query is under way. */
+/** A cache entry. `listing` is absent while its query is running. */
 interface Entry {
   readonly sinceMs: number;
   listing?: Listing;
@@ -31,7 +31,7 @@ export class ZfsListings {
     return isRecent && entry.listing?.has(dataset) && !this.#isChanging(dataset) ? entry.listing : undefined;
   }
 
-  /** Keeps the result for each dataset that no change touches during the query. */
+  /** Runs the query, and caches the result for each dataset that was not changed meanwhile. */
   async record(datasets: readonly string[], query: () => Promise<Listing>): Promise<Listing> {
     const sinceMs = this.#clock.elapsedMs();
     for (const [dataset, entry] of this.#entries) if (sinceMs - entry.sinceMs >= RECENT_MS) this.forget(dataset);
@@ -46,8 +46,8 @@ export class ZfsListings {
   }
 
   /**
-   * @param names of the datasets, snapshots or bookmarks that the work changes
-   * @param apply its effect on a listing from before it. Absent: the listing is dropped
+   * Runs `work`, which changes the named datasets, snapshots or bookmarks, and keeps the cache consistent.
+   * @param apply updates a listing cached before the change. If absent, the listing is invalidated
    */
   async change(names: readonly string[] | "All", work: () => Promise<void>, apply?: (listing: Listing) => void) {
     const change = { datasets: names === "All" ? names : names.map((name) => name.replace(/[@#].*/, "")) };
@@ -77,7 +77,7 @@ export class ZfsListings {
   }
 }
 
-/** @param value absent: the property is removed */
+/** Sets a property in a cached listing, or clears it if `value` is absent. */
 export function editListing(listing: Listing, name: string, property: string, value?: string): void {
   const properties = listing.get(name);
   if (properties === undefined) return;

@@ -4,7 +4,7 @@ import type { CopyMark, Version } from "../version.ts";
 import { NEWEST_ON_PROPERTY, type Properties, type Settings, STAMP_PROPERTY } from "./zfs-cli.ts";
 import type { Label } from "./zfs-labels.ts";
 
-/** The nodes whose newest copy the snapshot with these properties is. */
+/** The nodes whose copy ends with this snapshot, read from its properties. */
 export function markedNodes(properties: Properties): string[] {
   const mark = properties.get(NEWEST_ON_PROPERTY);
   return mark?.local === true ? mark.value.split(",").filter((node) => node !== "") : [];
@@ -22,7 +22,7 @@ export function stampLabel(snapshot: string, stamp: Stamp | undefined): Label {
   return { snapshot, property: STAMP_PROPERTY, value: stampSetting(stamp)[STAMP_PROPERTY] };
 }
 
-/** The labels, in their order, that make the marks true on the snapshots of a dataset. */
+/** The ordered property updates that store these marks on a dataset's snapshots. */
 export function markLabels(dataset: string, versions: readonly Version[], marks: readonly CopyMark[]): Label[] {
   return marked(versions, marks).map(({ version: { name }, newestOn }) => ({
     snapshot: `${dataset}@${name}`,

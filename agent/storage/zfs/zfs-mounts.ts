@@ -2,7 +2,7 @@ import type { Host } from "../../host/index.ts";
 import { isWithin, mountsOf } from "../mounts.ts";
 import type { ZfsCli } from "./zfs-cli.ts";
 
-/** Succeeds also if `zfs mount -a` was quicker. */
+/** Mounts a dataset. Also succeeds if a concurrent `zfs mount -a` mounted it first. */
 export async function mount(zfs: ZfsCli, dataset: string): Promise<void> {
   await zfs.change("mount", dataset).catch(async (error: unknown) => {
     if ((await zfs.own(dataset))?.get("mounted")?.value !== "yes") throw error;
@@ -10,8 +10,8 @@ export async function mount(zfs: ZfsCli, dataset: string): Promise<void> {
 }
 
 /**
- * Call this before a dataset is mounted at an inherited mountpoint. The import units of ZFS mount nothing, so the
- * parents in a pool that was imported late may be mounted later still. They would then hide the dataset.
+ * Mounts a dataset's ancestors, which would hide it if they were mounted after it. That can happen when a pool is
+ * imported late, because the ZFS import units mount nothing. Call this before using an inherited mountpoint.
  */
 export async function mountParents(zfs: ZfsCli, host: Host, dataset: string): Promise<void> {
   const parents = [...dataset.matchAll(/\//g)].map(({ index }) => dataset.slice(0, index));

@@ -2,7 +2,7 @@ import { QuorateError } from "../../../lib/errors.ts";
 import { branchName } from "../kept-branches.ts";
 import { type VolumeId, volumeName } from "../names.ts";
 
-/** Below the storage's dataset: where whole volumes arrive. Never mounted, never a guest's. */
+/** The child of a storage's dataset in which full streams are received. It is never mounted or used by a guest. */
 export const STAGING = ".quorate-recv";
 
 /** A dataset and its snapshot together may have this many characters. */
@@ -20,18 +20,18 @@ export function datasetOf(parent: string, id: VolumeId): string {
   return dataset;
 }
 
-/** Where the volume arrives before it takes its final name. */
+/** The staging dataset in which a volume is built before it gets its final name. */
 export function stagedOf(parent: string, id: VolumeId): string {
   datasetOf(parent, id);
   return stagedUnchecked(parent, id);
 }
 
-/** What a copy is called that was set aside. */
+/** The dataset name of the volume's recovery point created at `wallMs`. */
 export function keptOf(parent: string, id: VolumeId, wallMs: number): string {
   return `${parent}/${branchName(id, wallMs)}`;
 }
 
-/** Whether the dataset is a copy of this volume that was set aside. */
+/** Whether the dataset is a recovery point of this volume. */
 export function isKept(parent: string, id: VolumeId, dataset: string): boolean {
   const prefix = `${parent}/kept-${volumeName(id)}-`;
   return dataset.startsWith(prefix) && /^[0-9]{8}T[0-9]{6}Z$/.test(dataset.slice(prefix.length));

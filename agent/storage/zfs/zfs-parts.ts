@@ -6,15 +6,15 @@ import type { ZfsHolds } from "./zfs-holds.ts";
 import type { ZfsKeys } from "./zfs-keys.ts";
 import type { ZfsStaging } from "./zfs-staging.ts";
 
-/** What all parts of one storage share. */
+/** The collaborators shared by all components of one ZFS storage. */
 export interface ZfsParts {
   readonly host: Host;
   readonly zfs: ZfsCli;
-  /** The volumes are right below it. */
+  /** The storage's dataset, whose direct children are the volumes. */
   readonly dataset: string;
-  /** Of its disks. */
+  /** The format of this storage's disks: files or zvols. */
   readonly format: ZfsFormat;
-  /** Of the dataset with these properties. @param asFileSystem it is one, even if it does not say so yet */
+  /** The format of a dataset, from its properties. `asFileSystem` forces the container format if it is unlabelled. */
   readonly formatOf: (own: Properties | undefined, asFileSystem?: boolean) => ZfsFormat;
   readonly keys: ZfsKeys;
   readonly holds: ZfsHolds;

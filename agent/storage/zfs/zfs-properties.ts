@@ -2,11 +2,11 @@
 
 interface Property {
   readonly value: string;
-  /** It was set right there. */
+  /** The value is set on the dataset itself, not inherited. */
   readonly local: boolean;
-  /** It came there with a stream. */
+  /** The value was set by a received stream. */
   readonly received?: boolean;
-  /** It is an option of the mount, and hides the stored value. Userland ZFS mounts a read-only clone this way. */
+  /** The value is a mount option that overrides the stored one. Userland ZFS mounts read-only clones this way. */
   readonly temporary?: boolean;
 }
 

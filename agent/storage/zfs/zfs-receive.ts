@@ -14,8 +14,8 @@ import { localOf, versionsOf } from "./zfs-state.ts";
 import { requireNothingOfItsOwn, requireStreamOf, requireType, STREAM_HEAD_BYTES } from "./zfs-stream.ts";
 
 /**
- * This host decides where a copy is mounted and what it may do, not the stream. Userland ZFS does not have these
- * options. There only `requireStreamOf` protects the host.
+ * Properties that a stream must not set, excluded with `zfs receive -x`. Userland ZFS lacks that option, so there only
+ * `requireStreamOf` protects the host.
  */
 const LOCAL_ONLY = ["mountpoint", "sharenfs", "sharesmb", "exec", "setuid", "devices"];
 
@@ -23,7 +23,7 @@ interface ZfsReceiverParts extends ZfsParts {
   readonly branches: ZfsBranches;
 }
 
-/** The receiving end: whole volumes arrive in the staging dataset, differences in the volume itself. */
+/** Receives full streams into the staging dataset, and incremental streams into the volume itself. */
 export class ZfsReceiver {
   readonly #parts: ZfsReceiverParts;
 
@@ -48,7 +48,7 @@ export class ZfsReceiver {
         if (!isWhole) return;
         // The rename comes last. A volume with its final name is complete, held, read-only and marked.
         await zfs.change("rename", into, this.#of(id));
-        // A wrong key must show now, and not at the failover.
+        // Load the key now, so that a wrong key is detected before a failover needs it.
         await keys.load(await zfs.own(this.#of(id)));
       },
       discard: async () => {
@@ -58,7 +58,7 @@ export class ZfsReceiver {
     };
   }
 
-  /** Each property costs a transaction, so a difference sets none. */
+  /** Flags for `zfs receive`. Only a full receive sets properties, because each costs a transaction. */
   async #flags(isWhole: boolean, format: ZfsFormat): Promise<string[]> {
     const { zfs, dataset } = this.#parts;
     if (!(await zfs.features()).openZfs) return [];
@@ -68,7 +68,7 @@ export class ZfsReceiver {
     return ["-u", ...resumable, ...(isWhole ? local : [])];
   }
 
-  /** Removes the remains of whole volumes that were not received completely. */
+  /** Removes the leftovers of an incomplete full receive. */
   discard(id: VolumeId): Promise<void> {
     return this.#parts.staging.discard(id);
   }
@@ -76,7 +76,7 @@ export class ZfsReceiver {
   async #prepareDifference(id: VolumeId, stream: StreamOf, format: ZfsFormat): Promise<string> {
     const { zfs, keys } = this.#parts;
     const dataset = this.#of(id);
-    // Only this agent changes a copy. If somebody else has, `zfs receive` refuses the stream.
+    // A cached listing suffices for a copy: if anyone but this agent changed it, `zfs receive` refuses the stream.
     const listed = zfs.listings.recent(dataset)?.get(dataset);
     const own = listed && localOf(listed, REPLICA_PROPERTY) !== undefined ? listed : await zfs.own(dataset);
     if (own === undefined)
@@ -93,8 +93,8 @@ export class ZfsReceiver {
   }
 
   /**
-   * A snapshot without data of its own may still show those of the one before it. So this ends at the first that has
-   * any.
+   * Destroys the empty snapshots that other tools took of a copy after the base. Stops at the first non-empty one,
+   * because later empty snapshots still reference its data.
    */
   async #removeEmpty(id: VolumeId, { from }: StreamOf): Promise<void> {
     const [state] = await this.#parts.volumes.inspect([id]);
@@ -139,7 +139,7 @@ export class ZfsReceiver {
     const own = properties.get(dataset);
     requireType(dataset, own, format.type);
     const snapshot = `${dataset}@${received.name}`;
-    // Side by side, they can share a transaction group.
+    // Run both concurrently, so that they can share a transaction group.
     const outcomes = await Promise.allSettled([
       storeLabels(zfs, [...(stamp ? [stampLabel(snapshot, stamp)] : []), ...markLabels(dataset, versions, marks)]),
       // Uses the hold of the job that made the snapshot. Any job that later removes the snapshot also releases that
@@ -147,7 +147,7 @@ export class ZfsReceiver {
       received.job !== undefined && holds.hold(received.job, snapshot),
     ]);
     for (const outcome of outcomes) if (outcome.status === "rejected") throw outcome.reason;
-    // A difference has found its file system closed.
+    // Only a full receive needs this: before an incremental one, the file system was already closed.
     if (format.isFileSystem && own !== undefined && dataset !== this.#of(id)) await format.close(dataset, own);
     await zfs.set(dataset, own, {
       ...format.atRest,

@@ -26,12 +26,10 @@ import { checkedToken, dropPartial, positionOf } from "./zfs-resume.ts";
 import { localOf, stateOf, versionsOf } from "./zfs-state.ts";
 import { isEmptyStream, readChanges } from "./zfs-unchanged.ts";
 
-/**
- * Without `-L`, large blocks are split. The volume that they came from would then refuse a difference on the way back.
- */
+/** Flags by stream format. Without `-L`, large blocks are split, and the source would refuse reverse replication. */
 const SEND_FLAGS = { Compressed: ["-c", "-L"], Raw: ["-w"], LargeBlocks: ["-L"] };
 
-/** By host: the datasets whose intent log holds nothing from before this process. */
+/** For each host, the datasets whose intent log this process has already replayed, or found not to need it. */
 const replayedOn = new WeakMap<object, Set<string>>();
 
 /** Replication on ZFS. Never uses `-F`, so a receive fails rather than destroy anything. */
@@ -91,7 +89,7 @@ export class ZfsReplication implements ReplicationStorage {
     });
   }
 
-  /** `written` would not do: a received snapshot may have blocks of its own, even if its stream was empty. */
+  /** Tests for an empty incremental stream. `written` can be nonzero for a snapshot received from an empty stream. */
   isSame(id: VolumeId, from: VersionRef, to: VersionRef): Promise<boolean> {
     const snapshot = ({ name }: VersionRef) => `${this.#of(id)}@${checkedSnapshot(name)}`;
     return isEmptyStream(this.#host, ["send", "-i", snapshot(from), snapshot(to)]);
@@ -173,7 +171,7 @@ export class ZfsReplication implements ReplicationStorage {
     known?: readonly Version[],
   ): Promise<{ kept: string[] }> {
     checkedJob(job, id.vmid);
-    // All names before the first change: a refusal leaves everything as it was.
+    // Validate all names before the first change, so that an invalid name destroys nothing.
     const makers = refs.map((ref) => ({ ...ref, maker: checkedMaker(id, ref.name) }));
     const versions =
       known ??
@@ -253,7 +251,7 @@ export class ZfsReplication implements ReplicationStorage {
     return zfsFailure(error);
   }
 
-  /** Brings all confirmed writes into the next snapshot. */
+  /** Flushes all acknowledged guest writes, so that the next snapshot includes them. */
   async #flush(ids: readonly VolumeId[]): Promise<void> {
     const datasets = ids.map((id) => this.#of(id));
     for (const dataset of datasets) await this.#replay(dataset);
@@ -266,8 +264,8 @@ export class ZfsReplication implements ReplicationStorage {
   }
 
   /**
-   * After a crash, the last writes are only in the intent log, which ZFS replays when the dataset is opened. A boot
-   * does not open the file system of a container, or what is encrypted.
+   * Opens the dataset to replay its intent log, which holds the last writes after a crash. A boot does not do that for
+   * container file systems or encrypted datasets.
    */
   async #replay(dataset: string): Promise<void> {
     const replayed = replayedOn.get(this.#host) ?? new Set();
@@ -285,7 +283,7 @@ export class ZfsReplication implements ReplicationStorage {
     await dropPartial(this.#zfs, this.#of(id), await this.#zfs.own(this.#of(id)));
   }
 
-  /** Those of the versions that are there. */
+  /** Looks up the named snapshots, omitting any that do not exist. */
   async #named(id: VolumeId, names: readonly string[]): Promise<Version[]> {
     const dataset = this.#of(id);
     // A held snapshot cannot be destroyed, so its name still has the GUID that was just listed.
@@ -301,7 +299,7 @@ export class ZfsReplication implements ReplicationStorage {
     return state ?? { id, exists: false, versions: [] };
   }
 
-  /** @throws QuorateError NotOurs when it is there and no copy */
+  /** Inspects a copy. @throws QuorateError NotOurs if the volume exists and is not a copy */
   async #copy(id: VolumeId, so: string): Promise<VolumeState> {
     const state = await this.#inspect(id);
     if (!state.exists || state.replicaOf !== undefined) return state;

@@ -17,7 +17,7 @@ const FIELDS = new Map([
   ["toname", TEXT],
 ]);
 
-/** What the dataset has of a stream that was cut. */
+/** Describes the dataset's interrupted receive, if it has one. */
 export function partialOf(properties: Properties | undefined): VolumeState["partial"] {
   const token = tokenOf(properties) ?? "";
   const fields = fieldsOf(token);
@@ -25,14 +25,14 @@ export function partialOf(properties: Properties | undefined): VolumeState["part
   return to === undefined ? undefined : { ...(from === undefined ? {} : { from }), to, token };
 }
 
-/** Drops that, if there is any. It keeps its base alive, and is in the way of any other stream. */
+/** Aborts the dataset's interrupted receive, if any. It would pin its base snapshot and block other streams. */
 export async function dropPartial(zfs: ZfsCli, dataset: string, properties: Properties | undefined): Promise<void> {
   if (tokenOf(properties) !== undefined) await zfs.change("receive", "-A", dataset);
 }
 
 /**
- * `zfs send -t` sends whatever a token names: any dataset of the host, and decrypted if it says so.
- * @param snapshot the full name of the step's end
+ * Checks that a resume token matches the step. A forged one could make `zfs send -t` send any dataset, decrypted.
+ * @param snapshot the full name of the snapshot to send
  * @throws QuorateError StreamRefused
  */
 export function checkedToken(token: string, snapshot: string, { from, to, form }: Step): string {
@@ -43,7 +43,7 @@ export function checkedToken(token: string, snapshot: string, { from, to, form }
   throw new QuorateError("StreamRefused", `the target's resume token is not one of this stream of ${snapshot}`);
 }
 
-/** See `ReplicationStorage.positionOf`. The token also counts the bytes that came, and those grow with each attempt. */
+/** The stream position in a resume token. Omits its byte count, which grows with each attempt. */
 export function positionOf(token: string): string {
   const fields = fieldsOf(token);
   return fields === undefined ? token : ["toguid", "object", "offset"].map((name) => fields.get(name)).join();
@@ -54,7 +54,7 @@ function tokenOf(properties: Properties | undefined): string | undefined {
   return token === "-" ? undefined : token;
 }
 
-/** Undefined unless all of it is understood. Then the stream begins anew. */
+/** Parses a resume token. Undefined unless every field is understood; the stream then restarts from scratch. */
 function fieldsOf(token: string): ReadonlyMap<string, string> | undefined {
   const [, hex] = /^1-[0-9a-f]{1,16}-[0-9a-f]{1,4}-([0-9a-f]{2,4096})$/.exec(token) ?? [];
   if (hex === undefined) return undefined;

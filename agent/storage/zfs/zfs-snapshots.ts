@@ -11,7 +11,7 @@ import { localOf } from "./zfs-state.ts";
 
 const RESTORE = "restore";
 
-/** A version is read through a clone. Userland ZFS has no `.zfs` folder, and a copy is never mounted. */
+/** Exposes snapshots through clones, because userland ZFS has no `.zfs` folder and copies are never mounted. */
 export class ZfsSnapshots implements SnapshotAccess {
   readonly #parts: ZfsParts;
 
@@ -43,13 +43,13 @@ export class ZfsSnapshots implements SnapshotAccess {
   }
 
   /**
-   * A rollback would destroy the newer snapshots. Only the blocks that differ are written, so that the next stream has
-   * only those.
+   * Restores by writing only the blocks that differ, which keeps the next incremental stream small. A ZFS rollback
+   * would destroy the newer snapshots.
    */
   async restore(id: VolumeId, { version, disk, keptAt, signal }: RestoreOrder): Promise<void> {
     const { host, zfs, formatOf, dataset: parent } = this.#parts;
     const [dataset, kept] = [datasetOf(parent, id), keptOf(parent, id, keptAt)];
-    // No job has this id. So the next run after the end of the branch removes the snapshot.
+    // No job has the id <vmid>-0, so replication prunes this snapshot once the recovery point is deleted.
     const present = snapshotName(`${id.vmid}-0`, keptAt, new Set());
     if ((await zfs.own(`${dataset}@${present}`)) === undefined) await zfs.change("snapshot", `${dataset}@${present}`);
     const own = (await zfs.own(dataset)) ?? new Map();
@@ -58,9 +58,9 @@ export class ZfsSnapshots implements SnapshotAccess {
     await this.#clone(id, present, kept, marks);
     // Userland ZFS mounts every new clone.
     await format.close(kept, (await zfs.own(kept)) ?? new Map());
-    // What an abandoned restore left open may be another version.
+    // An abandoned restore may have left a different snapshot open.
     await this.close(id, RESTORE);
-    // A file is there twice while it is replaced.
+    // Lift the quota, because a file needs space twice while it is replaced.
     const quota = format.isFileSystem ? await liftQuota(zfs, dataset) : 0;
     try {
       const write = format.isFileSystem ? copyDifferences : writeDifferences;

@@ -29,7 +29,7 @@ export async function zfsSpace(zfs: ZfsCli, dataset: string): Promise<PoolSpace>
   return { used: bytes(dataset, "used"), free: bytes(dataset, "available"), volumes, snapshots, recoveryPoints };
 }
 
-/** The property `available`, without a command where kernel ZFS has the dataset mounted. Not for a suspended pool. */
+/** The dataset's free bytes, by statfs if kernel ZFS has it mounted. Do not call this on a suspended pool. */
 export async function availableBytes(host: Host, zfs: ZfsCli, dataset: string): Promise<number> {
   const mounts = await mountsOf(host);
   const at = mounts.findIndex(({ source, type }) => source === dataset && type === "zfs");

@@ -4,10 +4,7 @@ import { AUTO_SNAPSHOT_PROPERTY, asOptions, type ZfsCli } from "./zfs-cli.ts";
 import type { ZfsHolds } from "./zfs-holds.ts";
 import { STAGING, stagedOf } from "./zfs-names.ts";
 
-/**
- * The staging dataset. Whole volumes arrive here, and copies that are rolled back are prepared here. It is beside the
- * volumes and never mounted.
- */
+/** Manages the unmounted staging dataset, in which full streams are received and replacement volumes are prepared. */
 export class ZfsStaging {
   readonly #zfs: ZfsCli;
   readonly #holds: ZfsHolds;
@@ -26,13 +23,13 @@ export class ZfsStaging {
     const settings = { mountpoint: "none", canmount: "off", [AUTO_SNAPSHOT_PROPERTY]: "false" };
     if ((await this.#zfs.own(staging)) === undefined)
       await this.#zfs.change("create", ...asOptions(settings), staging).catch((error: unknown) => {
-        // The first copies of several guests may come at once.
+        // Another guest's concurrent first replication may have just created it.
         if (classify(error).reason !== "NameTaken") throw error;
       });
     return stagedOf(this.#dataset, id);
   }
 
-  /** Removes what is there of the volume. */
+  /** Destroys the volume's staged dataset, if it exists. */
   async discard(id: VolumeId): Promise<void> {
     const staged = stagedOf(this.#dataset, id);
     const known = await this.#zfs.properties([staged]);

@@ -39,7 +39,7 @@ export function stateOf(id: VolumeId, dataset: string, known: ReadonlyMap<string
   };
 }
 
-/** The snapshots (@) or bookmarks (#) of a dataset as versions, in the order of their transactions. */
+/** The snapshots (@) or bookmarks (#) of a dataset, in creation order. */
 export function versionsOf(
   id: VolumeId,
   dataset: string,

@@ -9,12 +9,9 @@ export const STREAM_HEAD_BYTES = 56;
 const BEGIN = 0;
 const MAGIC = 0x2f5bacbacn;
 const KIND_MASK = 3n;
-/**
- * Of one snapshot, as `zfs send` and `zfs send -i` write it. Whatever has properties or children (`-p`, `-R`, `-I`) is
- * of kind 2.
- */
+/** The stream kind of a single snapshot, from `zfs send [-i]`. Compound streams (`-p`, `-R`, `-I`) are kind 2. */
 const PLAIN = 1n;
-/** The base is a snapshot of another dataset: `zfs receive` would make a clone of it. */
+/** Header flag: the base belongs to another dataset, so `zfs receive` would create a clone of it. */
 const CLONE = 1;
 
 /**
@@ -65,7 +62,7 @@ export function requireNothingOfItsOwn(dataset: string, known: ReadonlyMap<strin
   );
 }
 
-/** @throws QuorateError `MountpointNotInherited` when a stream brought where the dataset is mounted. */
+/** @throws QuorateError `MountpointNotInherited` if the dataset's mountpoint was set by a received stream */
 export function requireMountpointOfThisHost(dataset: string, properties: Properties): void {
   const mountpoint = properties.get("mountpoint");
   if (mountpoint?.received === true) throw notInherited(dataset, mountpoint);

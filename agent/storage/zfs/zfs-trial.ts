@@ -5,13 +5,13 @@ import { snapshotsIn } from "./zfs-branches.ts";
 import { AUTO_SNAPSHOT_PROPERTY, asOptions } from "./zfs-cli.ts";
 import type { ZfsParts } from "./zfs-parts.ts";
 
-/** The staged volumes are the deepest. */
+/** Maximum depth of datasets below the self-test area, reached by staged volumes. */
 const DEPTH = 2;
 
-/** @param open the driver of the area's dataset */
+/** The self-test area of a ZFS storage. @param open creates a driver for the area's dataset */
 export function zfsTrialArea({ host, zfs, holds, dataset }: ZfsParts, open: () => ReplicatingDriver): TrialArea {
   const area = `${dataset}/${TRIAL_AREA}`;
-  // Not below the storage's mountpoint: a pool that was just imported may have yet to mount there.
+  // Mount outside the storage's mountpoint, where a newly imported pool may still be mounted later.
   const mountpoint = `${PATHS.scratch}/trial.${dataset.replaceAll("/", "+")}`;
   return {
     async create() {

@@ -1,15 +1,15 @@
-/** Finds out that nothing was written. Any doubt or failure counts as a change. */
+/** Detects datasets that are unchanged since their newest snapshot. Any doubt or failure counts as a change. */
 import type { Host } from "../../host/index.ts";
 import { type Properties, poolOf, type ZfsCli } from "./zfs-cli.ts";
 import { areEmptyAfter, committedGroups } from "./zfs-kstat.ts";
 
-/** Any size would do. A snapshot needs as much free space. */
+/** The refreservation used to detect writes on userland ZFS. Small, because a snapshot needs that much free space. */
 const RESERVED_BYTES = 1024;
 
 interface Changes {
-  /** Of the datasets and their snapshots. */
+  /** The properties of the datasets and their snapshots. */
   readonly known: ReadonlyMap<string, Properties>;
-  /** The datasets that have nothing that their newest snapshot lacks. */
+  /** The datasets with no writes since their newest snapshot. */
   readonly unchanged: ReadonlySet<string>;
 }
 
@@ -17,8 +17,8 @@ interface Changes {
 const lastRead = new WeakMap<Host, Map<string, Pick<Changes, "known"> & { readonly group: string | undefined }>>();
 
 /**
- * For any number of datasets below `storage`. One command writes the open transaction group, which ZFS does not count
- * yet. A second reads the datasets, unless the pool has written nothing since they were last read.
+ * Finds which of a storage's datasets are unchanged. One command commits the open transaction group, which `written`
+ * does not include yet. A second reads the datasets, unless the pool has written nothing since the last read.
  */
 export async function readChanges(
   host: Host,
@@ -49,8 +49,7 @@ async function readReservations(zfs: ZfsCli, storage: string, datasets: readonly
       () => true,
       () => false,
     );
-  // There is no `zpool sync` either. This removes a property that is never set, and returns when the transaction group
-  // is written.
+  // Userland ZFS lacks `zpool sync`. Clearing an unused property also waits for the transaction group to commit.
   const isSynced = await change("inherit", "dev.quorate:sync", storage);
   let known = await read();
   const bytes = (name: string, property: string) => Number(known.get(name)?.get(property)?.value);
@@ -66,11 +65,12 @@ const RECORD_BYTES = 312;
 const MOST_BYTES = 64 * 1024;
 const TIMEOUT_MS = 30_000;
 /**
- * BEGIN, any FREEOBJECTS, END. The second repeat which objects do not exist; removing a file also changes its folder.
+ * The record types of an empty stream: BEGIN, any FREEOBJECTS, END. FREEOBJECTS alone only restates which objects do
+ * not exist, because deleting a file would also write to its directory.
  */
 const EMPTY = /^0(,2)*,5$/;
 
-/** Whether this `zfs send` writes a difference that changes nothing. Only its beginning is read. */
+/** Whether this `zfs send` produces an incremental stream without changes. Reads only the start of the stream. */
 export async function isEmptyStream(host: Host, args: readonly string[]): Promise<boolean> {
   const child = host.spawn("zfs", args, {
     stdio: ["ignore", "pipe", "ignore"],

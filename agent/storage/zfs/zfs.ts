@@ -57,10 +57,7 @@ import { localOf, stateOf, versionsOf } from "./zfs-state.ts";
 import { requireMountpointOfThisHost, requireNothingOfItsOwn, requireType } from "./zfs-stream.ts";
 import { zfsTrialArea } from "./zfs-trial.ts";
 
-/**
- * Volumes on kernel ZFS and on userland ZFS. A copy is at rest (see `ZfsFormat`). `activate` ends that when its node
- * becomes the guest's owner.
- */
+/** The driver for kernel and userland ZFS. A copy stays read-only and closed until `activate` gives it to its guest. */
 export class ZfsStorage implements StorageDriver {
   readonly type = "ZFS";
   readonly shared = false;
@@ -167,7 +164,7 @@ export class ZfsStorage implements StorageDriver {
     return (await this.#zfs.own(this.#of(id))) ?? new Map();
   }
 
-  /** It is filled under another name, so that a disk that exists is a whole one. */
+  /** Creates and fills a zvol under a staging name, so that a disk with its final name is always complete. */
   async #createZvol(id: VolumeId, { sizeBytes, image }: NewVolume, options: readonly string[]): Promise<void> {
     if (!(await this.#zfs.features()).openZfs)
       throw new QuorateError(
@@ -198,7 +195,7 @@ export class ZfsStorage implements StorageDriver {
     return this.#activate(id, guest, false, fileSystem);
   }
 
-  /** @param keepsIncoming what a live migration has written to the copy is the guest's data */
+  /** @param keepsIncoming keep a live migration's writes to the copy, instead of moving them to a recovery point */
   async #activate(
     id: VolumeId,
     guest: string | undefined,
@@ -225,11 +222,11 @@ export class ZfsStorage implements StorageDriver {
     if (fileSystem !== undefined) {
       requireType(dataset, properties, "filesystem");
       requireNoDisk(dataset, properties);
-      // Before the uid, with which it would count as a disk.
+      // Set this label before the Guest uid, because a dataset with a uid and no label counts as a disk.
       await this.#zfs.set(dataset, properties, { [FILE_SYSTEM_PROPERTY]: "yes" });
     }
     if (whose === undefined) await this.#say(dataset, guest);
-    // A promotion that was killed has left half a disk there.
+    // An interrupted `branches.replace` may have left a partial disk in the staging dataset.
     const format = this.#parts.formatOf(properties, fileSystem !== undefined);
     if (!holdsDiskFile(format)) await this.#parts.staging.discard(id);
     await dropPartial(this.#zfs, dataset, properties);
@@ -365,14 +362,14 @@ export class ZfsStorage implements StorageDriver {
     if (guest !== undefined) await this.#zfs.change("set", `${GUEST_PROPERTY}=${checkedUid(guest)}`, dataset);
   }
 
-  /** @returns the path of its disk */
+  /** Opens the dataset for writing. @returns the path of its disk */
   async #open(dataset: string, own: Properties, format: ZfsFormat): Promise<string> {
     requireType(dataset, own, format.type);
     await this.#parts.keys.load(own);
     return format.open(dataset, own, "Writable");
   }
 
-  /** @returns the datasets at most `depth` below that of the storage */
+  /** Throws unless the storage's dataset exists. @returns it and its descendants down to `depth` */
   async #requireStorage(depth = 0): Promise<Set<string>> {
     try {
       return await this.#zfs.datasets(this.#dataset, depth);

@@ -1,7 +1,4 @@
-/**
- * Volumes as folders of plain files, and versions as whole copies of the disk: the smallest storage that can be
- * replicated.
- */
+/** A minimal replicating storage for tests. Volumes are folders, and snapshots are full copies of the disk file. */
 import type { ClusterStorage } from "../../../../crds/index.ts";
 import type { Host } from "../../../host/index.ts";
 import type { StorageDriver } from "../../index.ts";

@@ -12,30 +12,30 @@ import {
   volumeName,
 } from "../../index.ts";
 
-/** What a volume says of itself: `about.json` in its folder. */
+/** A volume's metadata, stored as `about.json` in its folder. */
 export interface About {
   readonly incarnation: string;
   guest?: string | undefined;
   replicaOf?: JobId | undefined;
   tookOverAt?: number | undefined;
   stamp?: Stamp | undefined;
-  /** The order of the next version. */
+  /** The `order` to assign to the next snapshot. */
   next: number;
   versions: (Omit<Version, "holds" | "job"> & { readonly heldBy: JobId[] })[];
 }
 
 export const HEAD_BYTES = 256;
 
-/** The first bytes of a version's file, and so of a stream. */
+/** The header of a snapshot file, which is also the header of its stream. */
 export interface Head extends Pick<Version, "id" | "name" | "createdAt"> {
   readonly bytes: number;
 }
 
-/** The folder of one volume: `disk.raw`, a file for each version, and what it says of itself. */
+/** The folder of one volume: `disk.raw`, a file for each snapshot, and `about.json`. */
 export class ToyFolder {
   readonly path: string;
 
-  /** @param parent the storage's folder, or where volumes arrive */
+  /** @param parent the storage's folder, or its staging folder */
   constructor(parent: string, id: VolumeId) {
     this.path = join(parent, volumeName(id));
   }
@@ -67,12 +67,12 @@ export class ToyFolder {
     return join(this.path, `${version.id}.version`);
   }
 
-  /** The disk as it was. */
+  /** The disk's content in this snapshot. */
   contentOf(version: Pick<Version, "id">): Buffer {
     return readFileSync(this.fileOf(version)).subarray(HEAD_BYTES);
   }
 
-  /** Removes files of versions that the volume does not name. */
+  /** Removes the snapshot files that the metadata does not list. */
   sweep({ versions }: About): void {
     const named = new Set(versions.map((version) => this.fileOf(version)));
     for (const file of readdirSync(this.path).map((name) => join(this.path, name)))
@@ -96,7 +96,7 @@ export function headOf(of: Head): Buffer {
   return Buffer.from(JSON.stringify(of).padEnd(HEAD_BYTES, "\n"));
 }
 
-/** Undefined for bytes that no version begins with. */
+/** Parses a snapshot file's header. Undefined if it is malformed. */
 export function readHead(bytes: Buffer): Head | undefined {
   try {
     return JSON.parse(bytes.subarray(0, HEAD_BYTES).toString("utf8")) as Head;

@@ -20,10 +20,7 @@ import {
 } from "../../index.ts";
 import { type About, HEAD_BYTES, headOf, mark, readHead, sizeOf, ToyFolder } from "./toy-folder.ts";
 
-/**
- * A stream is the file of a version, whole: there are no differences, but what ends with the base is asked for and
- * checked as one.
- */
+/** Replication for the toy storage. An incremental stream is requested as usual, but contains the whole snapshot. */
 export class ToyReplication implements ReplicationStorage {
   readonly #path: string;
 
@@ -147,7 +144,7 @@ export class ToyReplication implements ReplicationStorage {
     return kept;
   }
 
-  /** A copy never loses its name here. */
+  /** Always false: this driver's `branchOff` never renames the copy. */
   async finishBranch(): Promise<boolean> {
     return false;
   }
@@ -199,7 +196,7 @@ export class ToyReplication implements ReplicationStorage {
     return [folder, about];
   }
 
-  /** The volume, when it is a copy and has this version. */
+  /** Returns the volume, or throws unless it is a copy that has the snapshot `to`. */
   #copy(id: VolumeId, to: VersionRef): [ToyFolder, About] {
     const [folder, about] = this.#volume(id);
     if (about.replicaOf === undefined) throw new QuorateError("NotOurs", `${folder.path} is a guest's own data`);

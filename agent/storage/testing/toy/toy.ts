@@ -132,7 +132,7 @@ export class ToyStorage implements StorageDriver {
   }
 }
 
-/** After the newest version; a copy has no disk of its own. */
+/** The disk's size if it changed after the newest snapshot, otherwise 0. Always 0 for a copy. */
 function written(folder: ToyFolder, { replicaOf, versions }: About): number {
   const newest = versions.at(-1);
   if (replicaOf !== undefined || !existsSync(folder.disk)) return 0;
