@@ -35,7 +35,7 @@ const REPEAT_LOG_MS = 10_000;
  *    the device counts as a pet. Exiting does not pet while systemd holds the device.
  * 2. The armed and expiring states are on disk before they are confirmed, and survive restarts of the keeper.
  * 3. After `expire`, or if the host survived a deadline for its reset, nothing pets again in this boot.
- * 4. The device's timeout never exceeds the one requested at arming.
+ * 4. Arming is refused if the device's timeout exceeds the configured one.
  *
  * Arming requires a request and a proof of quorum. A disarmed keeper does not touch the device.
  */

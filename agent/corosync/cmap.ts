@@ -1,7 +1,7 @@
 /** The keys and values that corosync-cmapctl prints. */
 export type Cmap = ReadonlyMap<string, string>;
 
-/** Reads lines as `totem.config_version (u64) = 3`. Other lines (binary values, messages) are left out. */
+/** Parses lines such as `totem.config_version (u64) = 3`. Ignores other lines (binary values, messages). */
 export function parseCmap(output: string): Cmap {
   const map = new Map<string, string>();
   for (const line of output.split("\n")) {
@@ -11,7 +11,7 @@ export function parseCmap(output: string): Cmap {
   return map;
 }
 
-/** The number under a key; undefined when it is absent or no number. */
+/** A key's numeric value. Undefined if it is missing or not a number. */
 export function cmapNumber(map: Cmap, key: string): number | undefined {
   const value = map.get(key);
   if (value === undefined || value.trim() === "") return undefined;

@@ -11,9 +11,9 @@ interface Shape {
   readonly repeats?: true;
 }
 
-/** Corosync reads at most 511 bytes of a line. It takes the rest for a new line. */
+/** Maximum line length. Corosync reads at most 511 bytes of a line, and would parse the rest as a new line. */
 const LINE_LIMIT = 256;
-/** Enough for more than 100 nodes with 8 links. */
+/** Maximum size of corosync.conf, enough for more than 100 nodes with 8 links. */
 const TEXT_LIMIT = 256 * 1024;
 
 const is =
@@ -27,9 +27,9 @@ const address = (text: string) => isIP(text) !== 0 && !text.includes("%");
 const RINGS = Object.fromEntries([0, 1, 2, 3, 4, 5, 6, 7].map((link) => [`ring${link}_addr`, address]));
 
 /**
- * All that the membership controller writes. What corosync knows beyond it can run programs (`heuristics`), write files
- * (`logfile`), let users of the host in (`uidgid`), leave the ring open (`crypto_cipher: none`) or make both halves of
- * a cut pair quorate (`two_node`): A person who can write the ConfigMap must not gain control of a host.
+ * The allowlist for corosync.conf: only settings that the membership controller writes, so that write access to the
+ * ConfigMap does not give control of a host. Other settings can run programs (`heuristics`), write files (`logfile`),
+ * admit local users (`uidgid`), disable encryption or make both halves of a split pair quorate (`two_node`).
  */
 const ROOT: Shape = {
   values: {},

@@ -11,8 +11,8 @@ export interface ConfSummary {
 }
 
 /**
- * Corosync does not check this in time: a reload of an empty or truncated file ends the node's quorum service for
- * good. @throws QuorateError ConfigInvalid
+ * Checks that a corosync.conf is complete, and extracts its key values. Corosync checks too late: reloading an empty or
+ * truncated file permanently breaks its quorum service. @throws QuorateError ConfigInvalid
  */
 export function summarizeConf(text: string): ConfSummary {
   if (text.trim() === "") throw invalid("it is empty");

@@ -20,40 +20,36 @@ const COMMAND_TIMEOUT_MS = 5000;
 const VERIFY_LIMIT_MS = 5000;
 
 export interface WantedConfig {
-  /** The text, rendered by the membership controller. */
+  /** The text of corosync.conf, rendered by the membership controller. */
   conf: string;
-  /** The config_version that must stand in it. */
+  /** The config_version that the text must contain. */
   version: number;
-  /** This node's id, which must stand in its nodelist. */
+  /** This node's id, which must be in the configuration's nodelist. */
   nodeId: number;
   /** The corosync key. It is written when it differs, and only while corosync does not run. Never part of a message. */
   authkey?: Uint8Array;
   permit?: WritePermit;
-  /**
-   * Stops corosync, writes, and starts it again. With this, a host that has missed changes (`needsRestart`) needs no
-   * permit.
-   */
+  /** Stops corosync, calls `write`, and restarts it. Used instead of `permit` if the host missed earlier changes. */
   restart?: (write: () => Promise<void>) => Promise<void>;
-  /** A person gave up the cluster that this host was configured for by others. */
+  /** An administrator has allowed replacing a corosync.conf that Quorate did not write. */
   replacesForeign?: boolean;
 }
 
 /**
- * When a host's configuration may change. A partition without quorum changes nothing.
+ * The corosync states in which a host's configuration may change. By default, a minority partition changes nothing.
  *
- * - `Quorate` (default): corosync runs and is quorate or among a majority (`isMajorityOf`), or the host has no
- *   configuration yet.
- * - `Stopped`: also when corosync does not run. A node that missed changes while it was down needs this: corosync
- *   leaves the ring again if its config_version is lower than that of the members.
- * - `OldKey`: also when corosync runs without quorum, because it has a key from before a rotation and nobody hears it.
- * - `Override`: in any state of corosync. Only while a quorum override is active.
+ * - `Quorate` (default): corosync is quorate or in a majority (`isMajorityOf`), or the host has no configuration yet.
+ * - `Stopped`: also while corosync is stopped. A node that missed changes while it was down needs this, because
+ *   corosync leaves the ring if its config_version is lower than the members'.
+ * - `OldKey`: also without quorum, when corosync is cut off because it missed a key rotation.
+ * - `Override`: in any state. Used only while a quorum override is active.
  */
 export type WritePermit = "Quorate" | "Stopped" | "OldKey" | "Override";
 
 export interface AppliedConfig {
   /**
-   * `Unchanged`: written and running already. `Written`: corosync does not run (or answer) and reads it when it starts.
-   * `Loaded`, `Restarted`: it runs.
+   * `Unchanged`: the configuration was already active. `Written`: corosync is stopped or unresponsive, and reads it at
+   * its next start. `Loaded`, `Restarted`: a reload or restart activated it.
    */
   outcome: "Unchanged" | "Written" | "Loaded" | "Restarted";
   version: number;
@@ -62,16 +58,14 @@ export interface AppliedConfig {
 /**
  * Writes corosync.conf and the key on the host, and loads them into the running corosync.
  *
- * The file always holds either the old or the new text. If corosync refuses the new configuration, the previous one is
- * restored and loaded again. `corosync-cfgtool -R` makes every node of the ring read its own file again; those without
- * a new one go on unchanged.
+ * The file is replaced atomically. If corosync refuses the new configuration, the previous one is restored and
+ * reloaded. `corosync-cfgtool -R` makes every member reread its own file, which is harmless where that is unchanged.
  *
- * A file that Quorate did not write stays, and its key too, unless a person gave that cluster up, or this one continues
- * it: it has its name and its key. What is replaced then is kept (`keepForeignFile`).
+ * A configuration that Quorate did not write, and its key, are replaced only if an administrator allowed it, or if the
+ * new one has the same cluster name and key. The replaced files are backed up (`keepForeignFile`).
  *
  * @throws QuorateError ConfigInvalid, HostNameTaken, ConfigVersionNotNewer, OtherCluster, AuthKeyInUse, NodeNotQuorate:
- * nothing was written. ConfigNotLoaded:
- * the message says what is running and on the disk now.
+ * nothing was written. ConfigNotLoaded: the message describes what is running and what is on disk.
  */
 export async function applyConfig(
   host: Host,
@@ -83,7 +77,7 @@ export async function applyConfig(
   const quorum = await readQuorum(host, { timeoutMs: COMMAND_TIMEOUT_MS });
   const isRunning = quorum.state === "Running";
   const isWritten = oldText === wanted.conf;
-  // Corosync looks for its node when it starts, and when it loads a configuration.
+  // Corosync identifies its own node by host name, both at startup and at each reload.
   if (!isRunning || !isWritten) await checkHostName(host, next.named, wanted.nodeId, COMMAND_TIMEOUT_MS);
   const keyDiffers = await differs(host, wanted.authkey);
   if (isWritten && !keyDiffers) {
@@ -97,8 +91,7 @@ export async function applyConfig(
   if (restart === undefined) checkPermit(wanted.permit ?? "Quorate", quorum, oldText);
   if (keyDiffers && quorum.state !== "Stopped") throw keyInUse();
   if (!isWritten) checkSuccession(next, old);
-  // The members use the key that this host has. With another key, the host would be alone after the next start of
-  // corosync.
+  // The members use this host's current key. A different one would isolate the host at corosync's next start.
   if (keyDiffers && present.kind === "Own" && (await host.readFile(AUTHKEY_PATH)) !== undefined) throw keyOfMember();
 
   if (present.kind === "Foreign") {
@@ -169,9 +162,8 @@ function checkPermit(permit: WritePermit, quorum: Quorum, conf: string | undefin
 }
 
 /**
- * Whether the members have the majority of the votes in this configuration. Corosync may still deny them quorum while a
- * vote changes: some already expect it, and its host does not give it yet. That ends only when all have loaded the
- * change.
+ * Whether the members have a majority of this configuration's votes. Corosync may still deny them quorum while a vote
+ * is being added: some members already expect it, but its host casts it only after loading the change.
  */
 function isMajorityOf(conf: string | undefined, members: readonly { readonly nodeId: number }[]): boolean {
   const present = judgePresentConf(conf);
@@ -185,8 +177,8 @@ function isMajorityOf(conf: string | undefined, members: readonly { readonly nod
 type Continued = Pick<ConfSummary, "clusterName" | "configVersion">;
 
 /**
- * The configuration that the next one continues. Undefined: there is none, it is damaged, or it was given up.
- * @throws QuorateError OtherCluster, for a configuration of others
+ * The existing configuration that the new one must succeed. Undefined if it is missing, damaged or may be discarded.
+ * @throws QuorateError OtherCluster if it belongs to a cluster that Quorate does not manage
  */
 function continued(
   present: PresentConf,
@@ -198,7 +190,7 @@ function continued(
   if (present.kind === "None") return undefined;
   if (present.kind === "Own") return present.summary;
   const { clusterName, configVersion, says } = present;
-  // Nobody has the key of a cluster by chance.
+  // A matching name and key prove that this is the same cluster.
   if (clusterName === next.clusterName && authkey !== undefined && !keyDiffers) return { clusterName, configVersion };
   if (replacesForeign && quorum.state === "Stopped") return undefined;
   const todo = replacesForeign
@@ -247,7 +239,7 @@ function keyOfMember(): QuorateError {
 }
 
 async function load(host: Host, version: number, nodeId: number, clock: Clock): Promise<void> {
-  // The exit code only says that the text could be parsed, not that corosync now runs with it.
+  // A zero exit code only means that the file was parsed, so verify that corosync has applied it.
   await host.run("corosync-cfgtool", ["-R"], { timeoutMs: COMMAND_TIMEOUT_MS });
   const until = clock.elapsedMs() + VERIFY_LIMIT_MS;
   for (;;) {
@@ -261,7 +253,7 @@ async function load(host: Host, version: number, nodeId: number, clock: Clock): 
 /** Undefined when corosync runs this version with this node in it. Else the problem. */
 async function loaded(host: Host, version: number, nodeId: number): Promise<string | undefined> {
   const map = parseCmap((await host.run("corosync-cmapctl", [], { timeoutMs: COMMAND_TIMEOUT_MS })).stdout);
-  // A configuration of others may have none.
+  // A configuration that Quorate did not write may have no config_version.
   const running = cmapNumber(map, "totem.config_version") ?? 0;
   if (running !== version) return `corosync runs config_version ${running}`;
   const own = cmapNumber(map, "runtime.votequorum.this_node_id");

@@ -41,12 +41,12 @@ export class CorosyncObserver {
     this.#roundTrips.forget(0);
   }
 
-  /** The last answer of corosync, however old. */
+  /** Corosync's last reported quorum state, regardless of its age. */
   get quorum(): Quorum | undefined {
     return this.#watch.last?.quorum;
   }
 
-  /** How long ago corosync was asked for its last answer. Undefined before the first one. */
+  /** Time since the query that produced `quorum`. Undefined before the first answer. */
   get quorumAgeMs(): number | undefined {
     const report = this.#watch.last;
     return report === undefined ? undefined : this.#clock.elapsedMs() - report.askedAtMs;
@@ -57,7 +57,7 @@ export class CorosyncObserver {
     return this.#status?.running?.nodeNames?.find((node) => node.nodeId === nodeId)?.name;
   }
 
-  /** Whether a fresh answer says that the host is quorate, and members with enough votes hear it. */
+  /** Whether corosync recently reported quorum, and the keeper reports no loss of ping contact with the majority. */
   quorate(): boolean {
     const report = this.#watch.last;
     return (
@@ -81,7 +81,7 @@ export class CorosyncObserver {
     );
   }
 
-  /** As last refreshed. */
+  /** Corosync's full status as of the last `refresh`. */
   get status(): CorosyncStatus | undefined {
     return this.#status;
   }
@@ -99,7 +99,7 @@ export class CorosyncObserver {
     this.#statusAt = now;
   }
 
-  /** A new version of the program shows only after a restart of corosync, which makes a new ring. */
+  /** Reads the status. The version is reread only if `changed`, since an upgrade needs a restart and so a new ring. */
   async #read(quorum: Quorum, changed: boolean): Promise<CorosyncStatus> {
     const options = { timeoutMs: TIMEOUT_MS };
     if (quorum.state === "NotInstalled") return { quorum };

@@ -7,25 +7,19 @@ import { type CorosyncMaps, readMaps } from "./status.ts";
 
 /** After a failure, the keeper is not asked again for this long. */
 const KEEPER_PAUSE_MS = 5_000;
-/** The keeper answers from memory. */
+/** Timeout of a quorum query to the keeper, which answers from its cache. */
 const KEEPER_TIMEOUT_MS = 1_000;
-/** The keeper reads corosync's maps for this. */
+/** Timeout of a cmap query to the keeper, which has to query corosync for it. */
 const MAPS_TIMEOUT_MS = 3_000;
 
-/**
- * The agent's source of corosync's answers. It asks the keeper, which asks corosync all the time. Without an answer of
- * the keeper, it runs corosync's commands.
- */
+/** Reads corosync's state from the keeper, which polls it anyway. Falls back to corosync's command-line tools. */
 export class CorosyncSource {
   readonly #host: Host;
   readonly #clock: Clock;
   readonly #quorum: KeeperClient;
   readonly #maps: KeeperClient;
   #keeperFailedAt = Number.NEGATIVE_INFINITY;
-  /**
-   * The keeper's rule of contact, as it last said. It holds for a keeper that does not answer, and for the one that
-   * systemd starts after it.
-   */
+  /** The maximum ping age that the keeper last reported. It still applies while the keeper is down or restarting. */
   #contactMaxAgeMs: number | undefined;
 
   constructor(host: Host, clock: Clock) {
@@ -73,7 +67,7 @@ export class CorosyncSource {
   }
 }
 
-/** @returns undefined when the keeper does not know */
+/** Converts the keeper's reply. Undefined if the keeper could not determine corosync's state. */
 function quorumOf({ state, message = "", quorum, contact, vacant }: QuorumReply): Quorum | undefined {
   if (state === "Unknown") return undefined;
   if (state !== "Running") return { state, message };

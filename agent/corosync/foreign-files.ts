@@ -4,8 +4,8 @@ import type { Host } from "../host/index.ts";
 import { parseCmap } from "./cmap.ts";
 
 /**
- * Keeps a file that Quorate did not write, before it is replaced: as `corosync.conf.before-quorate`, or with a number
- * after it if another one is there. Nothing is ever written to these names again, and nothing removes them.
+ * Backs up a file that Quorate did not write as `<path>.before-quorate`, with a numeric suffix if that name is taken.
+ * These backups are never overwritten or removed.
  */
 export async function keepForeignFile(host: Host, path: string): Promise<void> {
   const content = await host.readFile(path);
@@ -14,7 +14,7 @@ export async function keepForeignFile(host: Host, path: string): Promise<void> {
     const kept = `${path}.before-quorate${number === 1 ? "" : `-${number}`}`;
     const present = await host.readFile(kept);
     if (present?.equals(content)) return;
-    // For root alone: it may hold a key.
+    // Only root may read the backup, because it may contain a key.
     if (present === undefined) return host.writeFileAtomic(kept, content, { mode: 0o400 });
   }
 }
@@ -22,9 +22,8 @@ export async function keepForeignFile(host: Host, path: string): Promise<void> {
 const USERS_PATH = "/etc/corosync/uidgid.d/before-quorate";
 
 /**
- * Programs that run under other users than root, such as Pacemaker, talk to corosync because its configuration names
- * these users. Ours names none. So those of a cluster that is taken over move to a file of their own, which corosync
- * reads too.
+ * Moves the `uidgid` entries of an imported configuration into a separate file that corosync also reads. Non-root
+ * programs such as Pacemaker need them to connect, and Quorate's own configuration has none.
  */
 export async function keepForeignUsers(host: Host, conf: string): Promise<void> {
   const users = [...readConf(conf).settings.keys()].flatMap((name): Entry[] => {
@@ -36,13 +35,12 @@ export async function keepForeignUsers(host: Host, conf: string): Promise<void> 
 }
 
 /**
- * A file that was edited and not loaded says nothing of the corosync that runs. What follows from it could part this
- * host from the others.
- * @throws QuorateError OtherCluster
+ * Checks that corosync runs the configuration in its file. One derived from a file that was edited but never loaded
+ * could split this host from the others. @throws QuorateError OtherCluster
  */
 export async function requireLoadedConf(host: Host, conf: string, timeoutMs: number): Promise<void> {
   const { stdout } = await host.run("corosync-cmapctl", [], { timeoutMs });
-  // Corosync keeps its settings under the names that the reader gives them.
+  // cmap uses the same setting names as `readConf`.
   const [running, file] = [describeConf({ settings: parseCmap(stdout) }), describeConf(readConf(conf))];
   const part = ({ transport, crypto, nodes }: ConfDescription) => JSON.stringify([transport, crypto, nodes]);
   if (part(running) === part(file)) return;

@@ -7,8 +7,8 @@ export interface NamedNode {
 }
 
 /**
- * Corosync finds its own node first by the name of the host, and only then by its addresses. A host that is called like
- * another node would run as that one, with its id and its votes.
+ * Rejects a host whose name matches another node. Corosync identifies its own node by host name before addresses, so
+ * the host would run with that node's id and votes.
  * @throws QuorateError HostNameTaken
  */
 export async function checkHostName(
@@ -28,10 +28,10 @@ export async function checkHostName(
   );
 }
 
-/** The node for which corosync takes a host of this name. Undefined: its addresses decide. Capitals count. */
+/** The node that corosync matches to this host name (case-sensitive). If undefined, it matches by address. */
 export function nodeCalled(hostName: string, nodes: readonly NamedNode[]): NamedNode | undefined {
   const words = hostName.split(".");
-  // The whole name first, then without its last word, and so on.
+  // Try the full name first, then drop domain labels from the right.
   for (let length = words.length; length > 0; length -= 1) {
     const found = nodes.find(({ name }) => name === words.slice(0, length).join("."));
     if (found !== undefined) return found;

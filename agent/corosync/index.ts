@@ -1,4 +1,7 @@
-/** The host's corosync: what it says, and its configuration. */
+/**
+ * Observes, configures and starts the host's corosync. Only allowlisted settings are written, a configuration that
+ * fails to load is rolled back, and another cluster's files are never replaced without consent.
+ */
 export {
   AUTHKEY_PATH,
   applyConfig,

@@ -10,12 +10,12 @@ export interface ReportFacts {
   readonly ageMilliseconds?: number;
 }
 
-/** Shorter silences of a peer are not reported: between two pings there is always one. */
+/** The shortest gap in a peer's pings that is reported. Shorter gaps are normal between pings. */
 const SHORTEST_SILENCE_MS = 3_000;
 
 /**
- * The membership report for this node's Lease. Without an answer of corosync it reports no membership. Names are
- * included only if every member has one. They tell a node from an earlier one with the same id.
+ * The membership report for this node's Lease, with no members if corosync did not answer. Names are included only if
+ * every member has one. They distinguish a node from an earlier one with the same id.
  */
 export function membershipReport(quorum: Quorum | undefined, facts: ReportFacts): NodeMembership {
   if (quorum?.state !== "Running") return { ringId: "", quorate: false, members: [], nodeId: facts.nodeId };

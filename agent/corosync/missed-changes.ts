@@ -2,10 +2,9 @@ import { type ConfDescription, describeConf, readConf } from "../../corosync/con
 import { judgePresentConf } from "./present-conf.ts";
 
 /**
- * Whether corosync has to restart to get from its present configuration to the published one. Members go there in
- * steps that each can be loaded. A host that was away has missed those steps. Corosync cannot load another address for
- * a link. And with other links, other voters or another encryption, the host may never get the quorum that a load
- * needs. That also happens to the first hosts of a cluster that is being formed.
+ * Whether corosync must restart to reach the published configuration. Members get there in reloadable steps, which an
+ * offline host misses. A reload cannot change a link's address, and with outdated links, voters or encryption the host
+ * may never gain the quorum that a reload requires. The first hosts of a new cluster can be in that state too.
  */
 export function needsRestart(present: string | undefined, published: string, quorate: boolean): boolean {
   const judged = judgePresentConf(present);
@@ -19,12 +18,12 @@ export function needsRestart(present: string | undefined, published: string, quo
   return !quorate && (!isHeard || hasUnknownVoter(old, next) || hasUnknownVoter(next, old));
 }
 
-/** Never so for two versions of a running cluster that follow each other: nodes come and go without a vote. */
+/** Whether `one` has a voter that `other` lacks. Consecutive versions never do: nodes join and leave voteless. */
 function hasUnknownVoter(one: ConfDescription, other: ConfDescription): boolean {
   return one.nodes.some(({ nodeId, votes }) => votes > 0 && !other.nodes.some((node) => node.nodeId === nodeId));
 }
 
-/** By node and link. */
+/** All link addresses, keyed by `<node id>/<link>`. */
 function addressesOf({ nodes }: ConfDescription): Map<string, string> {
   return new Map(
     nodes.flatMap(({ nodeId, addresses }) => addresses.map(({ link, address }) => [`${nodeId}/${link}`, address])),

@@ -8,18 +8,18 @@ import {
 import { classify } from "../../lib/errors.ts";
 import { type ConfSummary, summarizeConf } from "./conf-text.ts";
 
-/** What a host's corosync.conf is to Quorate. */
+/** Classifies a host's existing corosync.conf by who wrote it. */
 export type PresentConf =
-  /** There is no cluster in it: it is absent or empty, or the example that comes with corosync. */
+  /** The file defines no cluster: it is missing, empty, or the packaged example. */
   | { readonly kind: "None" }
-  /** Quorate wrote it. Without a summary, it is damaged. */
+  /** Quorate wrote the file. `summary` is absent if it is damaged. */
   | { readonly kind: "Own"; readonly summary?: ConfSummary }
-  /** Anybody else did. */
+  /** The file was written outside Quorate. */
   | {
       readonly kind: "Foreign";
       readonly clusterName?: string;
       readonly configVersion: number;
-      /** All that can be said of the cluster, for a message. */
+      /** A description of the configured cluster, for error messages. */
       readonly says: string;
     };
 

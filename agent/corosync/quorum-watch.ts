@@ -5,14 +5,11 @@ import type { Quorum } from "./quorum.ts";
 
 export interface QuorumReport {
   quorum: Quorum;
-  /** On the clock's elapsedMs: when corosync was asked. The answer is at least as old as this. */
+  /** The clock's `elapsedMs` when corosync was queried. The answer's age counts from this time. */
   askedAtMs: number;
 }
 
-/**
- * Returns corosync's answer and its age: how long ago the question was asked, 0 for a new question. Takes only a moment
- * longer than the time-out.
- */
+/** Returns corosync's quorum state and its age (0 unless cached). Overruns the timeout only slightly. */
 export type AskQuorum = (options: {
   timeoutMs: number;
   signal: AbortSignal;
@@ -26,13 +23,13 @@ export interface QuorumWatchOptions {
   onChange: (report: QuorumReport, before: QuorumReport | undefined) => void;
   log: Logger;
   clock?: Clock;
-  /** From the end of one question to the next. Default 500. */
+  /** Pause between the end of one query and the next. Default 500. */
   intervalMs?: number;
-  /** After it corosync counts as Unresponsive. Default 2000. */
+  /** Query timeout, after which corosync counts as Unresponsive. Default 2000. */
   timeoutMs?: number;
 }
 
-/** Polls the host's corosync, one question at a time. */
+/** Polls the quorum state of the host's corosync, one query at a time. */
 export class QuorumWatch {
   readonly #options: Required<QuorumWatchOptions>;
   #last: QuorumReport | undefined;
@@ -55,7 +52,7 @@ export class QuorumWatch {
     this.#stop = undefined;
   }
 
-  /** The last answer. Check its age before you act on it: when corosync falls silent, the last answer stays here. */
+  /** The last quorum report. Check its age before acting on it, because it is kept while queries hang or fail. */
   get last(): QuorumReport | undefined {
     return this.#last;
   }

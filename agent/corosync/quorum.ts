@@ -14,40 +14,40 @@ export type Quorum =
 
 export interface QuorumAnswer {
   nodeId: number;
-  /** As corosync writes it, e.g. `1.9`: changes with every membership. */
+  /** Corosync's ring id, e.g. `1.9`. Changes with each membership. */
   ringId: string;
   quorate: boolean;
-  /** In the order of node ids. */
+  /** The current members, sorted by node id. */
   members: Member[];
   votes: { expected: number; highestExpected: number; total: number; needed: number };
-  /** E.g. Quorate, 2Node, WaitForAll, Qdevice. */
+  /** Votequorum flags, e.g. Quorate, 2Node, WaitForAll, Qdevice. */
   flags: string[];
   /** The vote of the quorum device as this node sees it; absent when the cluster has none. */
   qdeviceVotes?: number;
-  /** Absent: the keeper pets by corosync's word alone, or the keeper did not answer. */
+  /** Ping contact with the peers. Absent if the keeper relies only on corosync's quorum, or has never answered. */
   contact?: Contact;
   /** Ids of the members that have had no agent since they booted. Only the keeper knows them. */
   vacant?: number[];
 }
 
-/** By the pings of corosync's links. */
+/** This host's contact with its peers, derived from the pings on corosync's links. */
 export interface Contact {
-  /** The host's watchdog is petted only while members with enough votes answer pings that are at most this old. */
+  /** The keeper trusts quorum only while members with enough votes have answered pings at most this old. */
   maxAgeMs: number;
-  /** Whether they answer now. Undefined: the keeper did not say. */
+  /** Whether members with enough votes currently answer pings. Undefined if the keeper did not respond. */
   inTouch?: boolean;
-  /** For how long each peer has sent no ping, up to this answer. */
+  /** Time since each peer's last ping, as of this answer. */
   silences: [nodeId: number, milliseconds: number][];
 }
 
 export interface Member {
   nodeId: number;
   votes: number;
-  /** Of the member's registration with the quorum device, e.g. `A,V,NMW`, or `NR`; absent in a cluster without one. */
+  /** The member's QDevice flags, e.g. `A,V,NMW`, or `NR` if not registered. Absent without a QDevice. */
   qdevice?: string;
 }
 
-/** Exit codes: 0 quorate, 2 not quorate, 1 no service to ask. */
+/** Exit codes of corosync-quorumtool that carry an answer: 0 is quorate, 2 is not. 1 means corosync is unreachable. */
 const ANSWERS = [0, 2];
 
 /** Runs corosync-quorumtool once. Takes only a moment longer than the time-out. */
@@ -102,7 +102,7 @@ export function parseQuorum(output: string): QuorumAnswer {
   };
 }
 
-/** The table at the end: node id, votes, with a quorum device its registration, then a name. */
+/** Parses corosync-quorumtool's membership table: node id, votes, optional QDevice flags, and name. */
 function parseMembers(output: string): { members: Member[]; qdeviceVotes: number | undefined } {
   const lines = output.split("\n");
   const header = lines.findIndex((line) => /^\s+Nodeid\s+Votes\s/.test(line));
@@ -114,7 +114,7 @@ function parseMembers(output: string): { members: Member[]; qdeviceVotes: number
     const row = /^\s+(\d+)\s+(\d+)\s+(\S+)/.exec(line);
     if (row === null) continue;
     const [nodeId, votes, third] = [Number(row[1]), Number(row[2]), row[3] ?? ""];
-    // The device itself stands in the table as node 0.
+    // The QDevice appears in the table as node 0.
     if (nodeId === 0) qdeviceVotes = votes;
     else members.push({ nodeId, votes, ...(hasQdevice ? { qdevice: third } : {}) });
   }

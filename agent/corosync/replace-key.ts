@@ -17,14 +17,13 @@ export interface KeyToReplace {
 }
 
 /**
- * Replaces the host's key when that of the cluster is rotated. Corosync reads the file when it starts, and at each
- * reload. So while all hosts replace it, nothing is reloaded: the members change to the new key together, with the next
- * configuration.
+ * Replaces the host's key file during a key rotation. Corosync reads it at startup and at each reload, so reloads pause
+ * until all hosts have the file. The members then switch together, with the next configuration.
  *
- * A host that was away meanwhile has the old key in its file, or in its running corosync. Then no member hears it. It
- * takes the new key when it has no quorum. Any other key is left as it is: `applyConfig` refuses to change it.
+ * A host that missed the rotation still has the old key, on disk or in corosync, and is cut off. It takes the new key
+ * once it has no quorum. Any other mismatch is left for `applyConfig` to refuse.
  *
- * @returns whether corosync runs with an old key, alone. It may then load the configuration without quorum.
+ * @returns whether corosync is cut off by an old key, and so may load the configuration without quorum
  */
 export async function replaceKey(host: Host, change: KeyToReplace, log: Logger): Promise<boolean> {
   const { conf, authkey, wanted, quorum } = change;
@@ -42,10 +41,7 @@ export async function replaceKey(host: Host, change: KeyToReplace, log: Logger):
   return isAlone && wasAway;
 }
 
-/**
- * Whether the host has an older configuration than `version`, of the same cluster. That of others is no older one,
- * whatever its name.
- */
+/** Whether the host has a configuration that Quorate wrote for this cluster, and that is older than `version`. */
 async function isOlder(host: Host, published: string, version: number): Promise<boolean> {
   const present = judgePresentConf((await host.readFile(CONF_PATH))?.toString());
   if (present.kind !== "Own" || present.summary === undefined) return false;
@@ -53,7 +49,7 @@ async function isOlder(host: Host, published: string, version: number): Promise<
   try {
     return clusterName === summarizeConf(published).clusterName && configVersion < version;
   } catch {
-    // `applyConfig` says what is wrong.
+    // `applyConfig` reports the invalid configuration.
     return false;
   }
 }

@@ -3,19 +3,19 @@ import type { Clock } from "../../lib/clock.ts";
 import type { Echo, Host } from "../host/index.ts";
 
 const PING_EVERY_MS = 15_000;
-/** A minute of pings. The quickest counts: a few slow ones say nothing of the network. */
+/** The number of pings kept, covering a minute. Their minimum is reported, to ignore occasional slow ones. */
 const SAMPLES = 4;
 
 interface Path {
   echo: Echo | undefined;
   pingedAt: number;
-  /** Milliseconds, the newest last. Undefined: not answered. */
+  /** Round-trip times in milliseconds, newest last. Undefined marks an unanswered ping. */
   samples: (number | undefined)[];
 }
 
 /**
- * The present round trips to the other hosts. Knet's own mean cannot tell: the keeper needs it to count all answers,
- * and a mean in whole microseconds over so many rounds each slower answer away.
+ * Measures current round-trip times to the other hosts with ICMP. Knet's mean is unsuitable: the keeper needs its
+ * window to be unlimited, and an integer mean over so many samples stops responding to slower replies.
  */
 export class RoundTrips {
   readonly #host: Pick<Host, "openEcho">;
@@ -28,7 +28,7 @@ export class RoundTrips {
   }
 
   /**
-   * Pings if that is due, and never waits.
+   * The round-trip time to `remote`. Sends a ping if one is due, but never waits.
    * @returns undefined while too few pings are answered, as behind a firewall that drops them
    */
   microseconds(local: string, remote: string): number | undefined {
@@ -49,7 +49,7 @@ export class RoundTrips {
     return answered.length < SAMPLES - 1 ? undefined : Math.round(Math.min(...answered) * 1000);
   }
 
-  /** Forgets the paths that nobody has asked about for so long. */
+  /** Closes the sockets and drops the samples of address pairs that have not been pinged for `unusedMs`. */
   forget(unusedMs = SAMPLES * PING_EVERY_MS): void {
     for (const [key, { echo, pingedAt }] of this.#paths) {
       if (this.#clock.elapsedMs() - pingedAt < unusedMs) continue;

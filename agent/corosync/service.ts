@@ -2,16 +2,16 @@ import { type Host, installDropIn, removeDropIn, startUnit, stopUnit, unitState 
 import { AUTHKEY_PATH, BACKUP_PATH, CONF_PATH } from "./config-file.ts";
 
 const UNIT = "corosync.service";
-/** Fetches the vote of the QDevice. Starting it starts corosync too. */
+/** The unit that obtains the QDevice's vote. Starting it also starts corosync. */
 export const QDEVICE_UNIT = "corosync-qdevice.service";
 const DROP_IN = "quorate";
 const STATE_FOLDER = "/var/lib/corosync";
 
 /**
- * A crash or a restart of corosync must not cost the host: corosync must be back before the others declare the host
- * lost. There is no start limit, because five crashes in ten seconds would otherwise keep corosync down. Until corosync
- * has its own real-time priority, it competes with everything else on a busy host while the watchdog counts. So its
- * unit gets the highest ordinary priority, and the OOM killer spares it.
+ * Unit settings that bring a crashed corosync back before the other hosts declare this one lost. There is no start
+ * limit, because five crashes in ten seconds would otherwise keep it down. Until corosync gives itself real-time
+ * priority, it competes with other processes while the watchdog runs. So the unit gets the highest ordinary priority,
+ * and the OOM killer spares it.
  */
 const DROP_IN_TEXT = `[Unit]
 StartLimitIntervalSec=0
@@ -31,10 +31,7 @@ export async function startCorosync(host: Host): Promise<void> {
   await startUnit(host, UNIT, { enable: true });
 }
 
-/**
- * Gives a corosync that runs the same care as one that Quorate started: others may have started it. Does nothing where
- * it has that.
- */
+/** Installs Quorate's unit settings for a running corosync, which may have been started outside Quorate. Idempotent. */
 export async function superviseCorosync(host: Host): Promise<void> {
   if (await installDropIn(host, UNIT, DROP_IN, DROP_IN_TEXT)) await startUnit(host, UNIT, { enable: true });
 }
@@ -44,7 +41,7 @@ export async function stopCorosync(host: Host): Promise<void> {
   await stopUnit(host, UNIT, { disable: true });
 }
 
-/** Stops corosync for the work, and starts it again whatever came of that. */
+/** Stops corosync during `work`, and restarts it even if `work` fails. */
 export async function whileCorosyncIsStopped(host: Host, work: () => Promise<void>): Promise<void> {
   try {
     await stopUnit(host, UNIT, { disable: false });

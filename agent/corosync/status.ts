@@ -2,12 +2,12 @@ import { CommandError, type Host } from "../host/index.ts";
 import { type Cmap, cmapNodeIds, cmapNodeNames, cmapNumber, parseCmap } from "./cmap.ts";
 import { type Quorum, readQuorum } from "./quorum.ts";
 
-/** All that the agent reports of its host's corosync. What could not be read is absent. */
+/** The status that the agent reports for its host's corosync. Fields that could not be read are absent. */
 export interface CorosyncStatus {
   quorum: Quorum;
-  /** Of the program, e.g. 3.1.7. */
+  /** The installed corosync version, e.g. 3.1.7. */
   version?: string;
-  /** Only while it runs and answers. */
+  /** The runtime configuration and links. Present only while corosync runs and responds. */
   running?: {
     clusterName?: string;
     configVersion?: number;
@@ -19,9 +19,9 @@ export interface CorosyncStatus {
     consensusMilliseconds?: number;
     /** Node ids of the loaded nodelist, whether they are members now or not. */
     configuredNodes: number[];
-    /** Names of these nodes in the loaded nodelist; absent where it has none. */
+    /** The node names in the loaded nodelist, if it has any. */
     nodeNames?: { nodeId: number; name: string }[];
-    /** The config_version each member said it runs. */
+    /** The config_version that each member reports. */
     memberConfigVersions: { nodeId: number; configVersion: number }[];
     links: LinkStatus[];
   };
@@ -43,7 +43,7 @@ export interface PeerLink {
   downCount: number;
 }
 
-/** Its configuration and statistics, as corosync-cmapctl names them. */
+/** Corosync's configuration and statistics maps, with the keys that corosync-cmapctl shows. */
 export interface CorosyncMaps {
   config: Cmap;
   statistics: Cmap;
@@ -52,10 +52,10 @@ export interface CorosyncMaps {
 /** The round trip between two addresses in microseconds, if it is known. */
 type Measure = (local: string, remote: string) => number | undefined;
 
-/** About half a minute of pings: a few slow ones say nothing of the network. */
+/** Pings required before knet's mean latency is reported (about half a minute), so that outliers do not dominate. */
 const LEAST_SAMPLES = 100;
 
-/** Reads everything by commands. Takes at most about three times the time-out. A frozen corosync is asked only once. */
+/** Reads the status with corosync's tools, in at most about three timeouts. A frozen corosync is queried once. */
 export async function readStatus(
   host: Host,
   options: { timeoutMs: number; signal?: AbortSignal },
@@ -107,7 +107,7 @@ export function statusOf(
   };
 }
 
-/** From the two maps of corosync: its configuration and its statistics. */
+/** Builds the status of a running corosync from its configuration and statistics maps. */
 export function describeRunning(
   config: Cmap,
   statistics: Cmap,
@@ -148,7 +148,7 @@ function memberConfigVersions(config: Cmap): { nodeId: number; configVersion: nu
   for (const [key, value] of config) {
     const id = /^runtime\.members\.(\d+)\.status$/.exec(key)?.[1];
     const configVersion = cmapNumber(config, `runtime.members.${id}.config_version`);
-    // Who has left keeps its last entry.
+    // Nodes that have left keep their entries, so filter by status.
     if (id !== undefined && value === "joined" && configVersion !== undefined)
       versions.push({ nodeId: Number(id), configVersion });
   }

@@ -2,7 +2,7 @@ import { classify, QuorateError } from "../../lib/errors.ts";
 import type { Host } from "./host.ts";
 
 const TIMEOUT_MS = 30_000;
-/** One process of each mount namespace is enough, and the next finds the mount gone. */
+/** Unmounts the file $1/$2 in every mount namespace. It rechecks each process, since several can share a namespace. */
 const UNBIND = `device=$(findmnt --noheadings --raw --output MAJ:MIN --mountpoint "$1") || exit 0
 for table in $(grep -lsF " $device /$2 " /proc/[0-9]*/mountinfo); do
   process=\${table%/*}

@@ -9,9 +9,9 @@ import { classify, QuorateError } from "../../lib/errors.ts";
 import { lastError } from "./errno.ts";
 import type { Host } from "./host.ts";
 
-/** Of the top folder of every subvolume. */
+/** The inode number of every btrfs subvolume's root directory. */
 export const SUBVOLUME_INODE = 256;
-/** From linux/btrfs.h. The first fails on a folder that is no subvolume. */
+/** Ioctls from linux/btrfs.h. SUBVOL_GETFLAGS fails on a directory that is not a subvolume. */
 const GET_FLAGS = { name: "SUBVOL_GETFLAGS", request: 0x8008_9419, bytes: 8 };
 const GET_INFO = { name: "GET_SUBVOL_INFO", request: 0x81f8_943c, bytes: 504 };
 const OFFSET = { generation: 280, uuid: 296, receivedUuid: 328, otransid: 352 };
@@ -32,12 +32,12 @@ function query(fd: number, { name, request, bytes }: typeof GET_INFO): Promise<B
 
 export interface Subvolume {
   readonly uuid: string;
-  /** The uuid of the snapshot that it was received from. Only a receive that came to its end sets it. */
+  /** The UUID of the snapshot from which this subvolume was received. Only a completed receive sets it. */
   readonly receivedUuid: string | undefined;
   readonly isReadOnly: boolean;
-  /** The transaction in which it was created. */
+  /** The transaction in which the subvolume was created. */
   readonly created: bigint;
-  /** The last committed transaction that changed it. A snapshot of it may count as a change. */
+  /** The last committed transaction that changed the subvolume. Taking a snapshot may count as a change. */
   readonly changed: bigint;
 }
 

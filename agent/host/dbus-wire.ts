@@ -5,7 +5,7 @@
 export type DbusValue = string | number | bigint | boolean | readonly DbusValue[];
 
 export interface DbusMessage {
-  /** 2: a reply, 3: an error, 4: a signal, others are of no interest. */
+  /** The D-Bus message type: 2 is a reply, 3 an error, 4 a signal. Others are ignored. */
   readonly type: number;
   readonly replyTo: number | undefined;
   /** The object that a signal is about, and the signal's name. */
@@ -28,7 +28,7 @@ const CALL = 1;
 export const SIGNAL = 4;
 export const JOB_REMOVED = "JobRemoved";
 const MAX_BYTES = 128 * 1024 * 1024;
-/** Bytes of the fixed part, with the length of the header's fields at its end. */
+/** Size of a message's fixed header, which ends with the length of the header fields. */
 const FIXED = 16;
 const FIELD = { path: 1, interface: 2, member: 3, error: 4, reply: 5, destination: 6, signature: 8 };
 
@@ -51,10 +51,7 @@ export function writeCall(call: DbusCall): Buffer {
   return Buffer.concat([head.uint32(fields.length).done(), fields.align(8).done(), body.done()]);
 }
 
-/**
- * Takes the first message off the bytes; undefined while it is not whole.
- * @throws Error for what is no D-Bus message
- */
+/** Parses the first message in the buffer. Undefined if it is incomplete. @throws Error if it is malformed */
 export function readMessage(bytes: Buffer): { message: DbusMessage; length: number } | undefined {
   if (bytes.length < FIXED) return undefined;
   if (bytes[0] !== "l".charCodeAt(0) || bytes[3] !== 1) throw new Error("no D-Bus message");
@@ -81,14 +78,14 @@ export function readMessage(bytes: Buffer): { message: DbusMessage; length: numb
       path: text(FIELD.path),
       member: text(FIELD.member),
       errorName: text(FIELD.error),
-      // Systemd sends large signals for each change of any unit, and only their subject matters.
+      // Systemd sends large signals for every unit change. Only their object path is needed, so skip the body.
       body: isSkipped ? [] : typesOf(signature).map((type) => body.value(type)),
     },
   };
 }
 
 class Writer {
-  /** One character for each byte. */
+  /** The bytes written so far, as a Latin-1 string. */
   #text = "";
 
   get length(): number {
@@ -141,7 +138,7 @@ class Reader {
     this.#at = at;
   }
 
-  /** @param type one complete type */
+  /** Reads the next value. @param type the signature of a single complete D-Bus type */
   value(type: string): DbusValue {
     switch (type[0]) {
       case "y":
@@ -194,7 +191,7 @@ class Reader {
     this.#at = aligned(this.#at, to);
   }
 
-  /** A number of n bytes is aligned to n bytes. @returns its offset */
+  /** Advances past a naturally aligned number of `size` bytes. @returns its offset */
   #take(size: number): number {
     this.#align(size);
     if (this.#at + size > this.#bytes.length) throw new Error("a D-Bus message that ends too early");

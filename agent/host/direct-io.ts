@@ -2,7 +2,7 @@ import { constants, open, statfs } from "node:fs/promises";
 import { FILE_SYSTEM_TYPES } from "./file-system-use.ts";
 import type { Host } from "./host.ts";
 
-/** Both checksum a buffer that the guest may still change during a direct write, and ZFS bypasses its cache. */
+/** File systems unfit for O_DIRECT: they checksum buffers that a guest may still modify, and ZFS skips its cache. */
 const UNSAFE = [FILE_SYSTEM_TYPES.btrfs, FILE_SYSTEM_TYPES.zfs];
 
 /** Whether O_DIRECT works on this file and is safe there. */

@@ -1,7 +1,7 @@
 import { access, constants, statfs } from "node:fs/promises";
 import type { Host } from "./host.ts";
 
-/** Types of statfs(2). */
+/** File system magic numbers, as statfs(2) reports them. */
 export const FILE_SYSTEM_TYPES = { btrfs: 0x9123683e, zfs: 0x2fc12fc1 };
 
 export interface FileSystemUse {
@@ -12,9 +12,9 @@ export interface FileSystemUse {
 }
 
 /**
- * The file system of a path, without starting a process. Not for a path that may be on a share: a call on one that
- * hangs never returns.
- * @returns undefined if there is no such path
+ * The type and usage of a path's file system, read without starting a process. Do not use it on a network share, where
+ * the system call can hang indefinitely.
+ * @returns undefined if the path does not exist
  */
 export async function fileSystemUse(host: Host, hostPath: string): Promise<FileSystemUse | undefined> {
   const path = host.path(hostPath);

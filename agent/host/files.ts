@@ -15,14 +15,14 @@ import { QuorateError } from "../../lib/errors.ts";
 import type { WriteOptions } from "./host.ts";
 
 /**
- * Where `hostPath` lies when the host's root is reached at `root`. Symbolic links are followed here and not left to the
- * kernel: it would resolve an absolute one (/var/lib/quorate -> /data/quorate) from this process's own root.
+ * Translates a host path for a process that sees the host's root at `root`. Symlinks are resolved here, because the
+ * kernel would resolve an absolute one (/var/lib/quorate -> /data/quorate) against this process's own root.
  */
 export function resolveInRoot(root: string, hostPath: string): string {
   if (!hostPath.startsWith("/") || hostPath.includes("\0")) {
     throw new QuorateError("PathNotAbsolute", `path ${JSON.stringify(hostPath)} of a host must be absolute`);
   }
-  // Links in /proc are not names (self, fd/3); they must not be taken apart.
+  // Links in /proc (self, fd/3) are magic links, which only the kernel can resolve.
   if (hostPath.startsWith("/proc/")) return root + hostPath;
   const pending = hostPath.split("/");
   let resolved: string[] = [];
@@ -54,12 +54,12 @@ function readLink(path: string): string | undefined {
   }
 }
 
-/** The same, with the backup's path as this process reaches it. */
+/** Returns the write options with the backup's host path translated by `path`. */
 export function backupAt(options: WriteOptions, path: (hostPath: string) => string): WriteOptions {
   return options.backup === undefined ? options : { ...options, backup: path(options.backup) };
 }
 
-/** See Host.writeFileAtomic; `path` and `options.backup` as this process reaches them. */
+/** Implements `Host.writeFileAtomic`. `path` and `options.backup` must already be translated by `Host.path`. */
 export async function writeFileAtomic(path: string, data: string | Uint8Array, options: WriteOptions): Promise<void> {
   if (options.untilReset === true && options.backup === undefined) return replaceInMemory(path, data, options.mode);
   const folder = dirname(path);
@@ -83,10 +83,7 @@ export async function writeFileAtomic(path: string, data: string | Uint8Array, o
   await syncFolder(folder);
 }
 
-/**
- * Synchronous on a file system in memory: each asynchronous step would wake two threads, and there is nothing to wait
- * for.
- */
+/** Atomically replaces a file on a tmpfs. Synchronous, since nothing blocks and each async step wakes two threads. */
 function replaceInMemory(path: string, data: string | Uint8Array, mode: number): void {
   const temporary = temporaryName(path);
   try {
@@ -106,7 +103,7 @@ function notWritten(path: string, cause: unknown): QuorateError {
   });
 }
 
-/** A second name for the current content: nothing is copied, and the old backup is replaced in one step. */
+/** Atomically replaces the backup with a hard link to the file's current content. */
 async function keepBackup(path: string, backup: string): Promise<void> {
   const temporary = temporaryName(backup);
   try {
@@ -119,7 +116,7 @@ async function keepBackup(path: string, backup: string): Promise<void> {
   await syncFolder(dirname(backup));
 }
 
-/** Small files of the kernel that are read for each guest. An asynchronous read wakes a thread six times. */
+/** Small kernel files that are polled for each guest. Read synchronously: an async read wakes a thread six times. */
 const NEVER_BLOCKS = /^(\/proc\/\d+\/root)?\/(proc\/\d+\/status|sys\/fs\/cgroup\/.*\/cgroup\.procs)$/;
 
 /** See Host.readFile. */
@@ -153,7 +150,7 @@ export async function removeFile(path: string): Promise<void> {
   });
 }
 
-/** A rename lasts only when the folder is on the disk. */
+/** Flushes a directory, which makes the renames and removals in it durable. */
 async function syncFolder(folder: string): Promise<void> {
   const handle = await open(folder, "r");
   try {

@@ -3,10 +3,10 @@ import { cp, mkdir, readdir, readlink, rename, rm, stat, symlink } from "node:fs
 import { basename, dirname, join } from "node:path";
 import type { Folders } from "./host.ts";
 
-/** Folders that are polled. Most are missing or in memory, and then no thread needs to be woken. */
+/** Frequently polled folders. Most are missing or on a tmpfs, so synchronous calls save waking a thread. */
 const POLLED = /^\/(run\/libvirt|run\/quorate|var\/lib\/quorate)\/[^/]+$/;
 
-/** The real folders of a host. @param path where this process reaches a path of the host, see `Host.path` */
+/** Implements `Folders` on a real file system. @param path translates host paths, like `Host.path` */
 export function foldersBehind(path: (hostPath: string) => string): Folders {
   /**
    * The path of the entry itself. `path` would follow a link, and then its target would be removed or renamed instead

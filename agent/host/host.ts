@@ -43,20 +43,20 @@ export interface Host {
    */
   readonly systemd?: SystemdBus | undefined;
   readonly folders: Folders;
-  /** Its addresses and capacity, where they are not those of this machine. */
+  /** Overrides the addresses and capacity of the machine that this process runs on, for simulated hosts. */
   readonly hardware?: Hardware | undefined;
-  /** Uses a UDP port of the host beside its holder. @throws QuorateError PortNotOpened */
+  /** Shares a UDP port of the host with the program that has it bound. @throws QuorateError PortNotOpened */
   openPort(ends: PortEnds): SharedPort;
   /**
    * Pings another host from an address of this one. Absent where the network is simulated.
    * @throws QuorateError PortNotOpened
    */
   readonly openEcho?: ((ends: Omit<PortEnds, "port">) => Echo) | undefined;
-  /** The host's keeper, if it is not reached over a socket. */
+  /** An in-process transport to the keeper, which replaces its socket in simulations. */
   readonly keeper?: KeeperLine | undefined;
-  /** How backups read and write disks, where these are not files of this machine. */
+  /** Replaces the disk I/O of backups, for a host whose disks are simulated. */
   readonly pieces?: Pieces | undefined;
-  /** Differs after every reset of the host, for a host that is a container too (where the kernel's boot id stays). */
+  /** An id that changes with every boot, even if the host is a container, where the kernel's boot id does not. */
   bootId(): Promise<string>;
 }
 
@@ -70,7 +70,7 @@ export interface Folders {
    * Removes a file, a folder with its content, or a link, never the link's target. It is no error if nothing is there.
    */
   remove(path: string): Promise<void>;
-  /** @param own a folder as this process reaches it, which need not be on the host */
+  /** Copies a folder to the host. @param own the source, as a path in this process's own file system */
   copyIn(own: string, folder: string): Promise<void>;
   /** Renames a link itself, never its target. */
   rename(from: string, to: string): Promise<void>;
@@ -80,7 +80,7 @@ export interface Folders {
   changedAt(path: string): Promise<number | undefined>;
   /** Undefined if there is no symbolic link. */
   linkTarget(path: string): Promise<string | undefined>;
-  /** Makes a symbolic link. @returns false if there is something already */
+  /** Creates a symbolic link. @returns false if the path already exists */
   addLink(path: string, target: string): Promise<boolean>;
   /**
    * Makes a symbolic link, or replaces it in one step.
@@ -96,15 +96,15 @@ export interface Hardware {
 
 export interface RunOptions {
   timeoutMs: number;
-  /** Given on standard input, which is empty otherwise. The way for secrets: arguments can be read by others. */
+  /** Data for standard input, which is otherwise empty. Use it for secrets, since other users can read arguments. */
   input?: string | Uint8Array;
   signal?: AbortSignal;
   env?: Readonly<Record<string, string>>;
   /** Exit codes that count as success. Default: 0 only. */
   exitCodes?: readonly number[];
-  /** Of standard output and of standard error, each. Default 8 Mi characters; more ends the command. */
+  /** Limit for each of stdout and stderr, by default 8 Mi characters. Exceeding it kills the command. */
   maxOutput?: number;
-  /** Gets both outputs as they arrive, to follow progress. The result then has only their ends. */
+  /** Receives stdout and stderr as they arrive, for progress. The result then contains only their tails. */
   onOutput?: (text: string) => void;
 }
 
@@ -124,7 +124,7 @@ export interface WriteOptions {
   /** Permission bits, independent of the process's umask. */
   mode: number;
   backup?: string;
-  /** The file is on a file system in memory (/run). So no write to a disk is waited for. */
+  /** The file is on a tmpfs (/run), so it is not flushed to disk. */
   untilReset?: boolean;
 }
 

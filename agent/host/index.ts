@@ -1,4 +1,7 @@
-/** Runs commands and writes files on the host the agent serves. */
+/**
+ * The agent's access to its host: commands, files, sockets and systemd. `Host` hides whether the agent runs in a pod or
+ * directly on the host. Commands take argument lists, and never inherit the agent's environment.
+ */
 
 export { unbindElsewhere } from "./bind-mounts.ts";
 export { outermostSubvolumes, readSubvolume, SUBVOLUME_INODE, type Subvolume } from "./btrfs-subvolumes.ts";

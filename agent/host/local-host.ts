@@ -13,7 +13,7 @@ export function localHost(): Host {
   return hostBehind([], "");
 }
 
-/** A host whose commands are reached by `prefix` and whose files lie below `root`. */
+/** A host whose commands run with `prefix` prepended, and whose root directory is visible at `root`. */
 export function hostBehind(prefix: Prefix, root: string): Host {
   const path = (hostPath: string) => resolveInRoot(root, hostPath);
   const text = async (hostPath: string) => String((await readWholeFile(path(hostPath), MAX_FILE_BYTES)) ?? "");

@@ -2,7 +2,7 @@ import type { Host } from "./host.ts";
 
 export interface HostMemoryUse {
   readonly totalBytes: number;
-  /** What a new guest can get. The ZFS cache shrinks on demand, but the kernel does not count it as available. */
+  /** Memory available to new guests: MemAvailable plus the shrinkable ZFS cache, which the kernel does not count. */
   readonly availableBytes: number;
   /** How large the ZFS cache may grow. Undefined without ZFS in the kernel. */
   readonly arcLimitBytes: number | undefined;

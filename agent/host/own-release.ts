@@ -3,22 +3,19 @@ import { readFileSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
 import { QuorateError } from "../../lib/errors.ts";
 
-/** A program of this image that can be copied to the host. */
+/** An installed release of Quorate that can be copied to the host. */
 export interface Release {
-  /** The path for this process. */
+  /** The release's directory, as this process sees it. */
   readonly folder: string;
-  /** Depends on the content. */
+  /** The package version, followed by a digest of the program. */
   readonly version: string;
-  /** Of Node, relative to the folder. */
+  /** Path of the Node binary, relative to `folder`. */
   readonly node: string;
-  /** Of the program, relative to the folder. */
+  /** Path of the bundled program, relative to `folder`. */
   readonly script: string;
 }
 
-/**
- * The program folder of this process's image, named after its content.
- * @throws QuorateError NotInstalled in a checkout
- */
+/** The release that this process runs from. @throws QuorateError NotInstalled in a source checkout */
 export function ownRelease(): Release {
   const script = process.argv[1] ?? "";
   if (basename(script) !== "quorate.mjs") {

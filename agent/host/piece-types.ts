@@ -1,4 +1,4 @@
-/** An empty file of this length and time, which nobody may read. */
+/** Describes a sparse, unreadable file that stands in for a piece of a disk in a backup. */
 export type Placeholder = readonly [name: string, bytes: number, mtimeSeconds: number];
 
 export interface Piece {

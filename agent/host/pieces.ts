@@ -1,4 +1,4 @@
-/** A disk as a folder of files, which is how a backup holds it. Names are relative to that folder. */
+/** Splits a disk into a folder of files (pieces) for a backup, and reassembles it. Names are relative to the folder. */
 import { once } from "node:events";
 import { type FileHandle, lstat, mkdir, open, readFile, rm } from "node:fs/promises";
 import { dirname } from "node:path";
@@ -7,7 +7,9 @@ import { QuorateError } from "../../lib/errors.ts";
 import type { Host } from "./host.ts";
 import type { DiskReader, Piece, Placeholder } from "./piece-types.ts";
 
-/** Synchronous calls are four times cheaper for many small files, and in a thread of their own they hold up nothing. */
+/**
+ * Worker script that creates placeholder files. Synchronous calls are four times cheaper, and block only the worker.
+ */
 const PLACEHOLDERS = `
 const fs = process.getBuiltinModule("node:fs");
 const { folder, files } = process.getBuiltinModule("node:worker_threads").workerData;
@@ -46,7 +48,7 @@ export class PieceReader implements DiskReader {
     return new PieceReader(await open(host.path(disk)).catch(failed(disk)), host.path(folder), pieceBytes);
   }
 
-  /** @returns whether it was written. One with only zeros is not, unless `evenZeros` */
+  /** Copies a piece of the disk to its file. Skips an all-zero piece unless `evenZeros`. @returns whether it wrote */
   async copy({ name, offset, bytes }: Piece, mtimeSeconds: number, evenZeros: boolean): Promise<boolean> {
     for (let at = 0; at < bytes; ) {
       const { bytesRead } = await this.#disk.read(this.#buffer, at, bytes - at, offset + at).catch(failed(name));
@@ -73,8 +75,8 @@ export class PieceReader implements DiskReader {
 }
 
 /**
- * Moves the pieces into a disk that has only zeros elsewhere.
- * @throws QuorateError StoreDamaged: one is missing or has another length
+ * Writes restored pieces into a zero-filled disk, and deletes their files.
+ * @throws QuorateError StoreDamaged if a piece is missing or has the wrong length
  */
 export async function pourPieces(
   host: Host,
@@ -87,7 +89,7 @@ export async function pourPieces(
   let checked = "";
   for (const { name, offset, bytes } of pieces) {
     signal.throwIfAborted();
-    // A repository can hold links and pipes too.
+    // Accept only regular files, because a backup repository can also contain symlinks and pipes.
     const path = `${from}/${name}`;
     if (dirname(path) !== checked && !(await isPlainFolder(from, dirname(name)))) throw lacks(name);
     checked = dirname(path);

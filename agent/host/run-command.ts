@@ -1,7 +1,7 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import { CommandError, type RunOptions, type RunResult, type SpawnOptions } from "./host.ts";
 
-/** The words before each command, e.g. `nsenter …`. Empty on the host itself. */
+/** The arguments prepended to each command, e.g. `nsenter …`. Empty if the agent runs directly on the host. */
 export type Prefix = readonly string[];
 
 export const PATH = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
@@ -28,7 +28,7 @@ export async function runCommand(
     child = spawn(file ?? command, rest, {
       cwd: "/",
       env: environment(options.env),
-      // A group of its own, so that the end reaches what the command itself started.
+      // Use a new process group, so that termination also reaches the command's children.
       detached: true,
       stdio: [options.input === undefined ? "ignore" : "pipe", "pipe", "pipe"],
     });
@@ -58,7 +58,7 @@ export async function runCommand(
       output,
     );
   }
-  // 127 is what env and nsenter answer when they cannot find the command.
+  // env and nsenter exit with 127 if they cannot find the command.
   if (result.error?.code === "ENOENT" || (prefix.length > 0 && result.exitCode === 127)) {
     throw new CommandError(
       "CommandNotFound",
@@ -137,7 +137,7 @@ function environment(extra: Readonly<Record<string, string>> | undefined): Recor
   return { PATH, LC_ALL: "C", HOME: "/root", ...extra };
 }
 
-/** Ends the group at the time-out or abort. `overdue` resolves when not even the kernel's kill was obeyed. */
+/** Terminates the process group on timeout or abort. `overdue` resolves if it survives even SIGKILL. */
 function endAfter(pid: number | undefined, options: RunOptions) {
   const timers: NodeJS.Timeout[] = [];
   let cause: "timeout" | "abort" | undefined;
@@ -153,7 +153,7 @@ function endAfter(pid: number | undefined, options: RunOptions) {
     timers.push(setTimeout(giveUp, TERMINATE_GRACE_MS + KILL_GRACE_MS));
   };
   const onAbort = () => end("abort");
-  // After a stall of this process, timers run before it notices that the command has ended.
+  // After this process stalls, timers fire before the command's exit is seen. So allow a few more loop turns.
   let poll: NodeJS.Immediate | undefined;
   const timeOut = (turns: number) => {
     if (turns === 0) end("timeout");
@@ -187,7 +187,7 @@ function describe(command: string, args: readonly string[]): string {
 }
 
 function lastLines(text: string): string {
-  // A progress line overwrites itself.
+  // Keep only the last state of progress lines, which overwrite themselves with carriage returns.
   const lines = text.split("\n").map((line) => line.trim().split("\r").at(-1) ?? "");
   return lines
     .filter((line) => line !== "")

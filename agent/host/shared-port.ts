@@ -17,7 +17,7 @@ const REAL_TIME = 0;
 const UDP_HEADER = 8;
 const CHECKSUM_AT = 6;
 const LARGEST_PACKET = 65_535;
-/** More than ever come between two calls. What else came is read by the next one. */
+/** Maximum packets read in one call, well above normal traffic. The next call reads any remainder. */
 const MOST_AT_ONCE = 256;
 
 const libc = koffi.load("libc.so.6");
@@ -43,33 +43,28 @@ export interface PortEnds {
 
 export interface Arrival {
   readonly data: Buffer;
-  /** How long ago it arrived, in milliseconds. */
+  /** Time since the kernel received the packet, in milliseconds. */
   readonly ageMs: number;
 }
 
-/** A UDP port of the host, used beside the program that holds it. */
+/** A UDP port of the host, shared with the program that has it bound. */
 export interface SharedPort {
-  /**
-   * The most data that one packet to the other host can hold, as far as this host knows the way.
-   * @throws QuorateError PortNotOpened
-   */
+  /** The largest payload that fits the known path MTU to the other host. @throws QuorateError PortNotOpened */
   readonly mostBytes: number;
-  /**
-   * Sends from the port to the same port of the other host. What cannot be sent is lost, as it may be on the network.
-   */
+  /** Sends a packet to the same port on the other host. Send errors are ignored, like packet loss. */
   send(data: Uint8Array): void;
-  /** All that came since the last call, from the other host only. Does not wait. */
+  /** Returns the packets from the other host since the last call, without blocking. */
   receive(): Arrival[];
   close(): void;
 }
 
 /**
- * Opens a port that corosync may hold. Corosync allows no second socket on its ports, so this is a raw one: it gets a
- * copy of each packet that the firewall let in, and what it sends has to pass the firewall, too.
+ * Opens a UDP port that corosync may have bound. Corosync allows no second socket there, so this uses a raw socket,
+ * which gets a copy of each packet and is subject to the firewall in both directions.
  *
- * Corosync gets the same packets, and must not be disturbed. So each holds an empty datagram, which corosync ignores
- * without a word, and the data come after its end (as the options of RFC 9868 do).
- * @throws QuorateError PortNotOpened, also later when the way to the other host is gone
+ * Corosync receives the same packets. So each is an empty datagram, which corosync silently ignores, with the payload
+ * after its end (like the UDP options of RFC 9868).
+ * @throws QuorateError PortNotOpened, also from `mostBytes` if the route to the other host disappears
  */
 export function openSharedPort({ local, remote, port }: PortEnds): SharedPort {
   const ip = isIPv6(local) ? IPV6 : IPV4;
@@ -77,7 +72,7 @@ export function openSharedPort({ local, remote, port }: PortEnds): SharedPort {
   const header = udpHeader(port);
   return {
     get mostBytes() {
-      // The kernel looks for the way again. The interface may have changed.
+      // Reconnect to repeat the route lookup, because the interface may have changed.
       connect();
       const mtu = int32(0);
       check("getsockopt", call.getsockopt(fd, ip.level, ip.mtu, mtu, int32(mtu.length)));
@@ -97,7 +92,7 @@ export function openSharedPort({ local, remote, port }: PortEnds): SharedPort {
   };
 }
 
-/** Pings of one other host. Its kernel answers, and this one notes when. So neither agent has to be quick. */
+/** ICMP pings to one host. The kernels reply and take the timestamps, so a slow agent does not skew the result. */
 export interface Echo {
   /** Sends a ping. @returns the round trip of the one before in milliseconds, if it was answered */
   ping(): number | undefined;
@@ -150,18 +145,18 @@ function openRaw(name: string, protocol: number, { local, remote }: Omit<PortEnd
     call.close(fd);
     throw error;
   }
-  // The first question has no answer. It makes the kernel note the times from now on.
+  // The first SIOCGSTAMP returns nothing, but enables timestamping on the socket.
   call.ioctl(fd, READ_TIMESTAMP, Buffer.alloc(16));
   return { fd, connect, check };
 }
 
-/** The packets that came, without their IP headers. */
+/** Yields the pending packets, without their IP headers. */
 function* arrivals(fd: number, ip: typeof IPV4): Generator<Arrival> {
   const buffer = Buffer.allocUnsafe(LARGEST_PACKET);
   for (let read = 0; read < MOST_AT_ONCE; read++) {
     const length = Number(call.recv(fd, buffer, buffer.length, 0));
     if (length < 0 && koffi.errno() === koffi.os.errno.EAGAIN) return;
-    // Another error is about an earlier packet that this host sent. It is told once, in place of an arrival.
+    // Any other error refers to a packet sent earlier, and is reported only once.
     if (length < 0) continue;
     const ageMs = ageOfLast(fd);
     // With IPv4 the header of the packet comes first. Its length is counted in words of four bytes.
@@ -176,11 +171,11 @@ function ageOfLast(fd: number): number {
   if (call.ioctl(fd, READ_TIMESTAMP, arrived) < 0) return 0;
   call.clock(REAL_TIME, now);
   const seconds = Number(now.readBigInt64LE(0) - arrived.readBigInt64LE(0));
-  // One is in microseconds, the other in nanoseconds.
+  // The packet's timestamp has microseconds, and the clock has nanoseconds.
   return Math.max(0, seconds * 1e3 + Number(now.readBigInt64LE(8)) / 1e6 - Number(arrived.readBigInt64LE(8)) / 1e3);
 }
 
-/** Of an empty datagram. With IPv4, a checksum of zero means that there is none. With IPv6, the kernel writes it. */
+/** The header of an empty datagram. A zero checksum means none in IPv4; in IPv6, the kernel fills it in. */
 function udpHeader(port: number): Buffer {
   const header = Buffer.alloc(UDP_HEADER);
   header.writeUInt16BE(port, 0);
@@ -200,7 +195,7 @@ function socketAddress(address: string): Buffer {
 }
 
 function bytesOfIPv6(address: string): Buffer {
-  // As a URL, each address is written in one way, without a dotted end.
+  // The URL parser normalizes the address, and converts a dotted IPv4 suffix to hexadecimal.
   const [head = "", tail = ""] = new URL(`http://[${address}]`).hostname.slice(1, -1).split("::");
   const [before, after] = [head, tail].map((part) => part.split(":").filter((word) => word !== "")) as [
     string[],

@@ -1,9 +1,9 @@
 import { open } from "node:fs/promises";
 
 /**
- * The path of a socket may have 107 bytes. Through a descriptor of its folder it always has few.
- * @param folder as this process reaches it
- * @param use gets a path that holds until its promise settles
+ * Provides a short alias for a socket path, which is limited to 107 bytes, through a descriptor of its folder.
+ * @param folder the path as this process sees it
+ * @param use receives the alias, which is valid until its promise settles
  */
 export async function withShortPath<T>(folder: string, name: string, use: (path: string) => Promise<T>): Promise<T> {
   const directory = await open(folder, "r");

@@ -5,11 +5,11 @@ import { type DbusMessage, type DbusValue, JOB_REMOVED, readMessage, SIGNAL, wri
 export const SYSTEMD_SOCKET = "/run/systemd/private";
 const TIMEOUT_MS = 10_000;
 const ERROR = 3;
-/** The job may have run. Another start must pass the start gate again. */
+/** The job result if the connection is lost. The job may have run, so a retry must repeat the checks for a start. */
 const DISCONNECTED = "disconnected";
 const NAME = "org.freedesktop.systemd1";
 const ROOT = "/org/freedesktop/systemd1";
-/** A number that is not set. */
+/** The value with which systemd reports an unset 64-bit number. */
 const UNSET = 2n ** 64n - 1n;
 
 /** A unit as `systemctl list-units` shows it. */
@@ -33,10 +33,7 @@ export class SystemdBus {
     this.#timeoutMs = options.timeoutMs ?? TIMEOUT_MS;
   }
 
-  /**
-   * Properties of each of the units as `systemctl show --timestamp=unix` writes them, all of one unit from one moment;
-   * lists are left out.
-   */
+  /** Reads each unit's properties atomically, formatted as by `systemctl show --timestamp=unix`. Omits lists. */
   async show(units: readonly string[], properties: readonly string[]): Promise<Map<string, string>[] | undefined> {
     return this.#tried((connection) => Promise.all(units.map((unit) => propertiesOf(connection, unit, properties))));
   }
@@ -67,7 +64,7 @@ export class SystemdBus {
           if (unit.endsWith(".service")) return new Map([...known, ...(await countersOf(connection, path, counters))]);
         }
         const fresh = propertiesOf(connection, unit, [...properties, ...counters, "ActiveState", "SubState"]);
-        // Before the answer, so that no signal after it is missed.
+        // Cache the promise before the reply arrives, so that any later signal invalidates it.
         unchanged.set(properties, fresh);
         return fresh;
       };
@@ -76,9 +73,9 @@ export class SystemdBus {
   }
 
   /**
-   * As `systemctl start`, over a connection that a query has opened.
-   * @returns the result of the job, such as `done`, `failed` or `timeout`. Undefined if systemd has refused it or was
-   * not reached: then `systemctl` can try, and says why.
+   * Like `systemctl start`, over a connection that an earlier query opened.
+   * @returns the job's result, such as `done`, `failed` or `timeout`. Undefined if systemd refused the job or was not
+   * reached; the caller can then fall back to `systemctl`, which reports the cause.
    */
   async start(unit: string, timeoutMs: number): Promise<string | undefined> {
     const connection = this.#connection;
@@ -143,11 +140,11 @@ async function countersOf(connection: Connection, path: string, names: readonly 
 
 class Connection {
   /**
-   * By object path and list of names: properties of units that systemd has signalled no change of. On its own socket it
-   * signals without being asked.
+   * Cached unit properties, by object path and property list. Systemd's change signals invalidate them, and need no
+   * subscription on its private socket.
    */
   readonly unchanged = new Map<string, WeakMap<object, Promise<Map<string, string>>>>();
-  /** Each gets the body of every `JobRemoved`, and nothing when the connection ends. */
+  /** Listeners of pending jobs. Called with each `JobRemoved` body, or without arguments on disconnect. */
   readonly #jobs = new Set<(removed?: readonly DbusValue[]) => Promise<void>>();
   readonly #socket: Socket;
   readonly #timeoutMs: number;
@@ -221,7 +218,7 @@ class Connection {
     this.#waiting.set(this.#serial, answer);
     const timer = setTimeout(() => this.close(new Error("systemd does not answer")), this.#timeoutMs);
     this.#socket.ref();
-    // The calls of one moment take one system call.
+    // Batch the calls of one tick into a single write.
     this.#socket.cork();
     process.nextTick(() => this.#socket.uncork());
     try {
@@ -248,7 +245,7 @@ class Connection {
     }
   }
 
-  /** @returns true once the other side takes messages. @throws Error when it refuses */
+  /** Consumes the authentication reply. @returns whether it has arrived. @throws Error if systemd refuses */
   #greeting(): boolean {
     const end = this.#bytes.indexOf("\r\n");
     if (end === -1) return false;
@@ -280,7 +277,7 @@ function pathOf(unit: string): string {
   return `${ROOT}/unit/${bytes.replace(/^[0-9]|[^A-Za-z0-9]/g, (one) => `_${one.charCodeAt(0).toString(16).padStart(2, "0")}`)}`;
 }
 
-/** As `systemctl show` writes it; nothing for lists. */
+/** Formats a property as `systemctl show` does. Returns no entry for a list or a missing value. */
 function written(name: string, value: DbusValue | undefined): [string, string][] {
   if (value === undefined || Array.isArray(value)) return [];
   if (name.endsWith("Timestamp") && typeof value === "bigint")

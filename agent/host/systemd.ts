@@ -4,7 +4,7 @@ import type { Host } from "./host.ts";
 const UNITS = "/etc/systemd/system";
 const JOB_TIMEOUT_MS = 60_000;
 
-/** As systemd says it in ActiveState. */
+/** A unit's ActiveState in systemd, or `unknown`. */
 export type UnitState =
   | "active"
   | "reloading"
@@ -56,7 +56,7 @@ export async function restartUnit(host: Host, name: string, timeoutMs?: number):
   await systemctl(host, ["restart", unitName(name)], timeoutMs);
 }
 
-/** `unknown` is a unit that systemd has no file of. */
+/** The unit's ActiveState, or `unknown` if systemd has no such unit. */
 export async function unitState(host: Host, name: string): Promise<UnitState> {
   const unit = unitName(name);
   const [told] =
@@ -108,7 +108,7 @@ function dropInPath(unit: string, dropIn: string): string {
   return `${UNITS}/${unitName(unit)}.d/${dropIn}.conf`;
 }
 
-/** The name becomes a file name and an argument of a command that runs as root. */
+/** Validates a unit name, because it becomes a file name and an argument of a command that runs as root. */
 function unitName(name: string): string {
   if (
     name.length <= 255 &&

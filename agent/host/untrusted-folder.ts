@@ -9,12 +9,12 @@ import { chmod, open } from "node:fs/promises";
 import { connect, createServer, type Socket } from "node:net";
 import { withShortPath } from "./short-path.ts";
 
-/** Of Linux; Node has no constant for it. */
+/** A Linux open(2) flag for which Node has no constant. */
 const O_PATH = 0o10000000;
 
 /**
- * @param folder as this process reaches it.
- * @returns undefined if the name is missing, or is no socket on which somebody listens
+ * Connects to a Unix socket without following a symlink. `folder` is the path as this process sees it.
+ * @returns undefined if the name is missing, or is not a listening socket
  */
 export function connectNoFollow(folder: string, name: string): Promise<Socket | undefined> {
   return withEntry(`${folder}/${name}`, "isSocket", async (path) => {
@@ -40,7 +40,7 @@ export function acceptNoFollow(
     const server = createServer().once("connection", take);
     try {
       await once(server.listen(path), "listening");
-      // The folder's mode keeps all others out.
+      // The socket can be world-writable, because the folder's mode keeps other users out.
       await withEntry(path, "isSocket", (socket) => chmod(socket, 0o666));
       await Promise.all([once(server, "connection", { signal: AbortSignal.timeout(ACCEPT_WITHIN_MS) }), invite(name)]);
     } finally {
@@ -50,9 +50,8 @@ export function acceptNoFollow(
 }
 
 /**
- * The last `maxBytes` of a file.
- * @param folder as this process reaches it.
- * @returns undefined if the name is missing, or is no regular file
+ * Reads the last `maxBytes` of a file without following a symlink. `folder` is the path as this process sees it.
+ * @returns undefined if the name is missing, or is not a regular file
  */
 export function readEndNoFollow(folder: string, name: string, maxBytes: number): Promise<Buffer | undefined> {
   return withEntry(`${folder}/${name}`, "isFile", async (path, size) => {

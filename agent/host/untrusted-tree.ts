@@ -3,7 +3,7 @@ import { type FileHandle, mkdir, open, readdir, rename, rm } from "node:fs/promi
 import { basename, dirname } from "node:path";
 
 const { O_RDONLY, O_DIRECTORY, O_NOFOLLOW } = constants;
-/** Of Linux; Node has no constant for it. */
+/** A Linux open(2) flag for which Node has no constant. */
 const O_PATH = 0o10000000;
 const MAX_FILE_BYTES = 16 * 1024 * 1024;
 
@@ -16,22 +16,19 @@ export class UntrustedTree {
   readonly #top: string;
   readonly #owner: { readonly uid: number; readonly gid: number };
 
-  /** @param top as this process reaches it. @param owner of what is made */
+  /** @param top the tree's root, as this process sees it. @param owner the owner of new files and folders */
   constructor(top: string, owner: { readonly uid: number; readonly gid: number }) {
     this.#top = top;
     this.#owner = owner;
   }
 
-  /** Whether there is anything of this name, be it a link. False behind a link. */
+  /** Whether the path exists, even as a symlink. False if a parent folder is a symlink. */
   async has(path: string): Promise<boolean> {
     await using entry = await this.#entry(path).catch(() => undefined);
     return entry !== undefined;
   }
 
-  /**
-   * Each byte is one character. Undefined if there is no such file.
-   * @throws for a link, and whatever is no small regular file
-   */
+  /** Reads a file as Latin-1. Undefined if it is missing. @throws unless it is a small regular file */
   async read(path: string): Promise<string | undefined> {
     await using entry = await this.#entry(path).catch((error: NodeJS.ErrnoException) => {
       if (error.code !== "ENOENT") throw error;
@@ -44,7 +41,7 @@ export class UntrustedTree {
     return await file.readFile("latin1");
   }
 
-  /** Replaces a file or a link in one step. Missing folders are made. @param text as `read` gives it */
+  /** Atomically replaces a file or symlink with Latin-1 text, creating missing folders. */
   async write(path: string, text: string, mode: number): Promise<void> {
     await using folder = await this.#folder(dirname(path), mode === 0o600 ? 0o700 : 0o755);
     const temporary = inside(folder, `.${basename(path)}.quorate`);
@@ -57,7 +54,7 @@ export class UntrustedTree {
     await rename(temporary, inside(folder, basename(path)));
   }
 
-  /** The names in a folder. None if it is missing, or behind a link. */
+  /** The names in a folder. Empty if it is missing, or its path contains a symlink. */
   async list(path: string): Promise<string[]> {
     await using folder = await this.#folder(path).catch(() => undefined);
     return folder === undefined ? [] : await readdir(inside(folder, "."));
@@ -78,7 +75,7 @@ export class UntrustedTree {
     return await open(inside(folder, basename(path)), O_PATH | O_NOFOLLOW);
   }
 
-  /** @param mode with it, missing folders are made */
+  /** Opens a folder without following symlinks. @param mode if given, missing folders are created with it */
   async #folder(path: string, mode?: number): Promise<FileHandle> {
     if (path === "/") return open(this.#top, O_RDONLY | O_DIRECTORY);
     if (!path.startsWith("/") || basename(path) === "..") throw new TypeError(`${path} leaves its tree`);

@@ -9,9 +9,9 @@ const READ_BYTES = 1024 * 1024;
 type Range = readonly [offset: number, length: number];
 
 /**
- * Gives a file or device of the host the content of another, and writes only the blocks that differ. It keeps its size:
- * what lies beyond the end of the source becomes zeros. Errors: `NoSpace`, `FileNotWritten`.
- * @param ranges the two are known to be equal outside of these
+ * Copies a host file or device onto another, writing only the blocks that differ. The target never shrinks: any part
+ * beyond the source's end is zeroed. Errors: `NoSpace`, `FileNotWritten`.
+ * @param ranges compare only these ranges, because the rest is known to be equal
  */
 export async function writeDifferences(
   host: Host,
@@ -49,7 +49,7 @@ export async function writeDifferences(
   }
 }
 
-/** In ascending order, and without overlaps. */
+/** Splits ranges into read-sized chunks, in ascending order and without overlaps. */
 function* piecesOf(ranges: readonly Range[]): Generator<{ position: number; length: number }> {
   let position = 0;
   for (const [offset, bytes] of ranges.toSorted(([a], [b]) => a - b))

@@ -20,7 +20,7 @@ export interface IdentityOptions {
 const SIGN_WITHIN_MS = 20_000;
 const ASK_EVERY_MS = 300;
 
-/** The certificate is renewed when a third of its time is left. */
+/** The fraction of its lifetime after which the certificate is renewed. */
 const RENEW_AT = 2 / 3;
 
 interface Held {
@@ -30,23 +30,23 @@ interface Held {
   readonly authority: string;
 }
 
-/** A request that was made and has no answer yet. */
+/** A CertificateSigningRequest that awaits signing, with its private key. */
 interface Pending {
   readonly name: string;
   readonly keyPem: string;
 }
 
-/** A damaged identity is replaced by a new certificate. */
+/** The file with the node's key and certificate. If it is damaged, a new certificate is requested. */
 const IDENTITY = new StateFile<{ key: string; cert: string; authority: string }>(
   record({ key: text, cert: text, authority: text }),
   { use: undefined },
 );
 
-/** One at a time; kept on the host, so that a restarted agent needs no new one. */
+/** Obtains and renews the node's TLS certificate. It is stored on the host, so it survives agent restarts. */
 export class Identity {
   readonly #options: IdentityOptions;
   #held: Held | undefined;
-  /** The request that is still open. It is used again, so that requests do not pile up while no controller is there. */
+  /** The open signing request. It is reused, so that requests do not pile up while the controllers are down. */
   #pending: Pending | undefined;
   #turn: Promise<unknown> = Promise.resolve();
 
@@ -112,7 +112,7 @@ export class Identity {
     return `${PATHS.identity}/${this.#options.namespace}`;
   }
 
-  /** @param authority absent: any */
+  /** Loads the stored identity. If `authority` is given, an identity from another CA is ignored. */
   async #load(authority?: string): Promise<Held | undefined> {
     const stored = await IDENTITY.read(this.#options.host, `${this.#folder}/identity.json`);
     if (stored === undefined) return undefined;
@@ -125,7 +125,7 @@ export class Identity {
     }
   }
 
-  /** Makes a key and asks for a certificate of it. The key stays here. */
+  /** Generates a key and submits a CertificateSigningRequest. The private key never leaves the host. */
   async #ask(addresses: readonly string[]): Promise<Pending> {
     const { client, clock, node, namespace } = this.#options;
     const { certificateRequest } = await import("./request.ts");

@@ -10,11 +10,11 @@ const CURVE = { name: "ECDSA", namedCurve: "P-256", hash: "SHA-256" } as const;
 
 export interface CertificateRequest {
   readonly pem: string;
-  /** Of the private key, PKCS #8. */
+  /** The private key, as PKCS #8 PEM. */
   readonly keyPem: string;
 }
 
-/** @param addresses IP addresses that the certificate is to be good for, beside the node's name */
+/** @param addresses IP addresses to include as subject alternative names, besides the node's name */
 export async function certificateRequest(
   node: string,
   namespace: string,

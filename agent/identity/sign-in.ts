@@ -12,8 +12,8 @@ export interface SignIn {
 }
 
 /**
- * Watches the client certificate of an agent on a host outside of Kubernetes. Such a certificate is not renewed
- * automatically. "Ends soon" means the last third of its time, at most 30 days.
+ * Checks the expiry of the API client certificate of an agent outside Kubernetes, which is not renewed automatically.
+ * `EndsSoon` covers the last third of its lifetime, at most 30 days.
  */
 export function signInBy({ file, beginsAtMs, endsAtMs }: ClientCertificate, wallMs: number): SignIn {
   const ends = rfc3339(endsAtMs);
@@ -30,8 +30,8 @@ export function signInBy({ file, beginsAtMs, endsAtMs }: ClientCertificate, wall
 }
 
 /**
- * Logs at the start and once a day that the certificate ends soon or has ended. An agent with an expired certificate
- * can only log.
+ * Logs at startup and daily if the API client certificate expires soon or has expired. After expiry, the log is the
+ * agent's only way to report it.
  */
 export class SignInWatch {
   readonly #clock: Clock;
@@ -44,7 +44,7 @@ export class SignInWatch {
     this.#log = log;
   }
 
-  /** To be called often. */
+  /** Logs the certificate's expiry if a message is due. Call it periodically. */
   check(certificate: ClientCertificate | undefined): void {
     if (certificate === undefined) return;
     const { reason, message } = signInBy(certificate, this.#clock.wallMs());

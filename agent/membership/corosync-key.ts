@@ -6,11 +6,11 @@ import type { Clock } from "../../lib/clock.ts";
 export interface CorosyncKeyOptions {
   readonly client: Pick<KubeApi, "get">;
   readonly clock: Clock;
-  /** The cluster's. */
+  /** The cluster's namespace. */
   readonly namespace: string;
 }
 
-/** A key that is not there is asked for again after this time. */
+/** Retry interval while the corosync key is missing from its Secret. */
 const ASK_AGAIN_MS = 10_000;
 
 /**
@@ -28,9 +28,9 @@ export class CorosyncKey {
   }
 
   /**
-   * @param config what the membership controller published; it says where the key is
-   * @param wanted which of the cluster's keys
-   * @returns undefined when it is not there, or when older controllers published no place for it
+   * @param config the published corosync ConfigMap, which names the namespace of the key's Secret
+   * @param wanted selects one of the cluster's keys by fingerprint
+   * @returns undefined if the key is missing, or if older controllers published no namespace
    */
   async read(config: ConfigMap, wanted: WantedKey | undefined): Promise<Uint8Array | undefined> {
     const { client, clock, namespace } = this.#options;
@@ -46,7 +46,7 @@ export class CorosyncKey {
   }
 }
 
-/** While a key is rotated, the Secret has two of the cluster. */
+/** Finds the wanted key in the Secret, which has two keys for the cluster during a rotation. */
 function keyIn(secret: Secret | undefined, namespace: string, wanted: WantedKey | undefined): Uint8Array | undefined {
   const keys = [namespace, nextKeyOf(namespace)].flatMap((entry) => {
     const encoded = secret?.data?.[entry];

@@ -23,10 +23,10 @@ import type { Host } from "../host/index.ts";
 export interface Published {
   readonly conf: string;
   readonly version: number;
-  /** This node may run corosync. Before that, the members must know it. */
+  /** Whether this node may run corosync, which requires the members to know it first. */
   readonly admitted: boolean;
   readonly overrideActive: boolean;
-  /** Undefined when older controllers published it. */
+  /** Identifies the corosync key to use. Absent if older controllers published the configuration. */
   readonly key?: WantedKey;
 }
 
@@ -66,11 +66,11 @@ export interface FollowInput {
   readonly authkey: Uint8Array | undefined;
   readonly nodeId: number | undefined;
   readonly quorum: Quorum;
-  /** The last known configuration version of the running corosync. Undefined: not known. */
+  /** The last known runtime configuration of corosync, if any. */
   readonly running: CorosyncStatus["running"];
-  /** The ClusterNode is being deleted or separated, and is no longer in the configuration. */
+  /** The ClusterNode is being deleted or detached, and has been removed from the configuration. */
   readonly leave: boolean;
-  /** A person gave up the cluster that this host was configured for by others. */
+  /** An administrator has allowed replacing a corosync.conf that Quorate did not write. */
   readonly replacesForeign: boolean;
 }
 
@@ -89,7 +89,7 @@ export async function followConfig(
   const { published, authkey, nodeId, quorum } = input;
   if (quorum.state === "NotInstalled") return undefined;
   if (input.leave) {
-    // This host never was a member: its own cluster is none of ours.
+    // The host never joined, and its corosync belongs to another cluster, so leave it alone.
     if (await hasForeignConf(host)) return undefined;
     if (quorum.state !== "Stopped" || (await host.readFile(AUTHKEY_PATH)) !== undefined) {
       log.warn("this node has left the cluster: corosync is stopped and its files are removed");
@@ -108,7 +108,7 @@ export async function followConfig(
   }
   try {
     const hasOldKey = await replaceKey(host, { conf: published.conf, authkey, wanted: published.key, quorum }, log);
-    // A reload now would part the members that have the new file from the others.
+    // During a key rotation, a reload would split the members that have the new key file from the others.
     if (published.key?.replaces !== undefined && quorum.state !== "Stopped" && !published.overrideActive)
       return runsAlready(input, published.version) ? loaded : undefined;
     const stopped = quorum.state === "Stopped" ? "Stopped" : "Quorate";
@@ -142,7 +142,7 @@ export async function followConfig(
   }
 }
 
-/** Uses the state that is already known, so no program has to be started. */
+/** Whether corosync already runs this version as this node, judged from cached state without running a command. */
 function runsAlready({ quorum, running, nodeId }: FollowInput, version: number): boolean {
   if (quorum.state !== "Running" || quorum.nodeId !== nodeId || running?.configVersion !== version) return false;
   return running.configuredNodes.includes(quorum.nodeId);

@@ -1,4 +1,7 @@
-/** The host's corosync follows what the membership controller publishes. */
+/**
+ * Applies the membership controller's published configuration and key to the host's corosync. A host leaves its cluster
+ * only after its guests are gone and its watchdog is disarmed.
+ */
 
 export { CorosyncKey } from "./corosync-key.ts";
 export { KeyReport, type KeyStatus } from "./key-report.ts";

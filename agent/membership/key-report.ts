@@ -5,24 +5,24 @@ import type { Logger } from "../../lib/log.ts";
 import { AUTHKEY_PATH } from "../corosync/index.ts";
 import type { Host } from "../host/index.ts";
 
-/** What `ClusterNode.status.corosync` says of the key. */
+/** The fields of `ClusterNode.status.corosync` that describe the host's corosync key. */
 export type KeyStatus = Pick<CorosyncStatus, "keyFingerprint" | "keyRevision" | "sealedKey">;
 
 export interface KeyReportOptions {
   readonly host: Host;
   readonly log: Logger;
-  /** The cluster's. */
+  /** The cluster's namespace. */
   readonly namespace: string;
   /** `Cluster.status.keyRecipient`: set while the controllers have lost the key. */
   readonly recipient: () => string | undefined;
-  /** Of the published key that the host has followed. */
+  /** The revision of the published corosync key that this host last processed. */
   readonly revision: () => number | undefined;
 }
 
 /** Reports which key the host has. If the controllers have lost it, it is reported too, encrypted to them. */
 export class KeyReport {
   readonly #options: KeyReportOptions;
-  /** Each encryption gives another text. It is kept, so that the status stays the same. */
+  /** The cached encrypted key. Encryption is randomized, so repeating it would change the status each time. */
   #sealed: { readonly of: string; readonly text: string } | undefined;
 
   constructor(options: KeyReportOptions) {
@@ -31,7 +31,7 @@ export class KeyReport {
 
   async observe(): Promise<KeyStatus> {
     const { host, namespace, recipient, revision, log } = this.#options;
-    // Asked before the file is read: it says which order the file follows.
+    // Read the revision first, so that the reported key file is at least as new as that revision.
     const keyRevision = revision();
     const key = await host.readFile(AUTHKEY_PATH);
     if (key === undefined) return {};
@@ -44,7 +44,7 @@ export class KeyReport {
       if (this.#sealed?.of !== of) this.#sealed = { of, text: await sealKey(key, namespace, to) };
       return { ...news, sealedKey: this.#sealed.text };
     } catch (error) {
-      // The rest of the status is needed all the same.
+      // Report the fingerprint even if encryption fails.
       log.warn({ reason: classify(error).reason }, `the key can't be encrypted to "${to}": ${classify(error).message}`);
       return news;
     }

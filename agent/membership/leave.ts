@@ -1,10 +1,9 @@
 import { type Cluster, type ClusterNode, isLeaving } from "../../crds/index.ts";
 
 /**
- * Whether this host must leave its cluster: its ClusterNode is being deleted or detached, it is no longer in the
- * configuration, and the cluster continues without it. If the whole Cluster or namespace is being deleted, the host
- * stays as it is.
- * @param admitted as the published configuration says; undefined when there is none
+ * Whether this host must leave its cluster: its ClusterNode is being deleted or detached, and it has been removed from
+ * the configuration. If the whole Cluster or namespace is being deleted, the host stays as it is.
+ * @param admitted whether the published configuration admits this node; undefined if none is published
  */
 export function isToLeave(
   node: ClusterNode,

@@ -24,10 +24,7 @@ export interface MembershipOptions {
   readonly key: CorosyncKey;
 }
 
-/**
- * After corosync's files were found to be right, they are checked only this often. Only somebody else could change
- * them.
- */
+/** How often corosync's files are checked for outside changes, once they are correct. */
 const FILES_MS = 10_000;
 
 /**
@@ -51,7 +48,7 @@ export class Membership {
     return this.#lastLoad;
   }
 
-  /** Of the published key that this host has followed. From then on, nothing older is written. */
+  /** The revision of the published corosync key that this host last processed. No older key is written afterwards. */
   get keyRevision(): number | undefined {
     return this.#keyRevision;
   }

@@ -1,10 +1,10 @@
-/** The database of certificates that corosync-qdevice reads: that of NSS, which only NSS's own tools write. */
+/** Maintains corosync-qdevice's NSS certificate database, which only the NSS tools can write. */
 import { createHash } from "node:crypto";
 import { IDENTITY_PASSWORD } from "../../crds/index.ts";
 import type { Host } from "../host/index.ts";
 
 const FOLDER = "/etc/corosync/qdevice/net/nssdb";
-/** Says what the database was made of. */
+/** A file with the digest of the credentials from which the database was built. */
 const MADE_OF = `${FOLDER}/quorate`;
 const KEPT = `${FOLDER}.before-quorate`;
 const COMMAND_TIMEOUT_MS = 20_000;
@@ -12,20 +12,20 @@ const COMMAND_TIMEOUT_MS = 20_000;
 export interface Credentials {
   /** The certificate of the cluster with its key, PKCS #12. */
   readonly identity: Uint8Array;
-  /** Whom the qnetd server must have its certificate from, PEM. */
+  /** The CA certificate that must have signed the qnetd server's certificate, as PEM. */
   readonly authority: string;
 }
 
 /**
- * Makes the database, if it is not there with these certificates. corosync-qdevice must be started again afterwards.
- * @returns whether it was made
+ * Rebuilds the NSS database unless it already has these certificates.
+ * @returns whether it was rebuilt, in which case corosync-qdevice must be restarted
  * @throws CommandError
  */
 export async function ensureDatabase(host: Host, { identity, authority }: Credentials): Promise<boolean> {
   const wanted = createHash("sha256").update(identity).update(authority).digest("hex");
   const madeOf = (await host.readFile(MADE_OF))?.toString();
   if (madeOf === wanted) return false;
-  // The database of an imported cluster is its way back.
+  // Keep an imported cluster's original database, so that the import can be undone.
   const isForeign = madeOf === undefined && (await host.folders.isThere(FOLDER)) && !(await host.folders.isThere(KEPT));
   if (isForeign) await host.folders.rename(FOLDER, KEPT);
   await host.folders.remove(FOLDER);

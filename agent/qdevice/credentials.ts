@@ -3,9 +3,9 @@ import { type ConfigMap, type KubeApi, SECRETS } from "../../kube/index.ts";
 import type { Credentials } from "./certificate-database.ts";
 
 /**
- * With what this cluster signs in at its qnetd server, and whom that is known by.
- * @param config what the membership controller published; it says where the keys are
- * @returns undefined while the controllers have not made the certificate
+ * Reads the cluster's client certificate for its qnetd server, and the CA that verifies the server.
+ * @param config the published corosync ConfigMap, which names the namespace of the Secret
+ * @returns undefined until the controllers have issued the certificate
  */
 export async function readCredentials(
   client: Pick<KubeApi, "get">,

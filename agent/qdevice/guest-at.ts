@@ -6,13 +6,13 @@ import { macAddressOf } from "../guests/index.ts";
 import type { Host } from "../host/index.ts";
 
 const DISCARD_PORT = 9;
-/** A neighbour answers within this time. */
+/** How long to wait for an ARP or neighbour discovery reply. */
 const ANSWER_MS = 300;
 
 /**
- * The guest that answers at this address or name. Guests choose their IP addresses themselves, so one is known by its
- * hardware address.
- * @returns undefined also for a guest that does not run, or is behind a router
+ * Finds the guest that has this IP address or host name. Guests choose their own IP addresses, so it is identified by
+ * its MAC address.
+ * @returns undefined also if the guest is stopped, or behind a router
  */
 export async function guestAt(
   server: string,
@@ -30,7 +30,7 @@ export async function guestAt(
   );
   const found = owners.size === 0 ? undefined : await lookup(server).catch(() => undefined);
   if (found === undefined) return undefined;
-  // Any packet makes the kernel ask who has the address.
+  // Sending any packet makes the kernel resolve the MAC address.
   await using socket = createSocket(found.family === 6 ? "udp6" : "udp4").on("error", () => {});
   socket.send("", DISCARD_PORT, found.address);
   await clock.sleep(ANSWER_MS);

@@ -17,7 +17,7 @@ export interface QDeviceOptions {
   readonly log: Logger;
   readonly cluster: () => Cluster | undefined;
   readonly guests: () => readonly Guest[];
-  /** What the membership controller published. */
+  /** The corosync ConfigMap that the membership controller published. */
   readonly config: () => ConfigMap | undefined;
 }
 
@@ -26,12 +26,12 @@ export interface QDeviceState {
   readonly message?: string;
 }
 
-/** What was found right is checked again only this often. */
+/** How often a correctly configured corosync-qdevice is checked again. */
 const POLL_MS = 10_000;
-/** The settings that the running service was started with. It reads them only then. */
+/** A file with the settings that corosync-qdevice was started with. The service reads them only at startup. */
 const STARTED_WITH = "/etc/corosync/qdevice/net/quorate-started-with";
 
-/** It ends when corosync does, and when its connection to corosync breaks. The vote must come back by itself. */
+/** Always restarts corosync-qdevice, which exits whenever corosync stops or their connection breaks. */
 const DROP_IN = `[Unit]
 StartLimitIntervalSec=0
 
@@ -40,10 +40,7 @@ Restart=always
 RestartSec=1s
 `;
 
-/**
- * Keeps the host's corosync-qdevice in step with the configuration that its corosync has: it fetches the vote from the
- * qnetd server.
- */
+/** Keeps corosync-qdevice, which obtains the qnetd server's vote, consistent with the host's corosync.conf. */
 export class QDevice {
   readonly #options: QDeviceOptions;
   readonly #found: Recheck;
@@ -56,7 +53,7 @@ export class QDevice {
     this.#found = new Recheck(options.clock, POLL_MS);
   }
 
-  /** Undefined while the Cluster has no QDevice, and until its server was looked at. */
+  /** The service's state. Undefined if the Cluster has no QDevice, or its server has not been checked yet. */
   get state(): QDeviceState | undefined {
     const wanted = this.#options.cluster()?.spec.qdevice;
     return wanted === undefined || wanted.host !== this.#server ? undefined : this.#state;
@@ -68,7 +65,7 @@ export class QDevice {
     const what = JSON.stringify([settings, cluster()?.spec.qdevice, config()?.metadata.resourceVersion]);
     if (!this.#found.isDue(what)) return;
     const server = cluster()?.spec.qdevice?.host;
-    // The vote of a cluster that others made is theirs, until that cluster is imported.
+    // Leave another cluster's QDevice alone until that cluster is imported.
     if (await hasForeignConf(host)) return this.#found.confirm(what);
     try {
       const state = await this.#align(settings);
@@ -82,7 +79,7 @@ export class QDevice {
     this.#server = server;
   }
 
-  /** A server whose vote counts already is not looked at again. */
+  /** Returns `Refused` if the qnetd server is a guest of this cluster. A server already in use is not rechecked. */
   async #refusal(server: string | undefined): Promise<QDeviceState | undefined> {
     const { host, clock, guests } = this.#options;
     if (server === undefined || (server === this.#server && this.#state?.service === "Running")) return undefined;

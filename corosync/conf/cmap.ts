@@ -1,7 +1,7 @@
-/** What corosync makes of the settings of its file, as its own parser does it (`exec/coroparse.c` of corosync 3.1). */
+/** Converts the settings of corosync.conf to cmap keys, like corosync 3.1's own parser (`exec/coroparse.c`). */
 import { CONTENT, type Kind, kindOf, own, problemOfNumber, type Range } from "./content.ts";
 
-/** The numbers of an `interface` section. Corosync keeps them in order of the links, not of the sections. */
+/** The numeric settings of an `interface` section. Corosync stores them by link number, not by section order. */
 const OF_LINK: Readonly<Record<string, Range>> = {
   linknumber: "u8",
   mcastport: "u16",
@@ -23,7 +23,7 @@ interface Open {
   readonly members: string[];
 }
 
-/** Each method returns the problem for which corosync refuses the file at this line. */
+/** Builds the cmap from parsed lines. Each method returns why corosync would reject the line, or undefined. */
 export class Cmap {
   readonly settings = new Map<string, string>();
   readonly #open: Open[] = [];
@@ -52,7 +52,7 @@ export class Cmap {
         return undefined;
       case "logger_subsys":
       case "logging_daemon":
-        // Of two equal keys, the first counts, but of those that name the section, the last.
+        // For a repeated key the first value wins, except for the keys that name the section, where the last does.
         if (!own.has(key) || key === "subsys" || (key === "name" && kind === "logging_daemon")) own.set(key, value);
         return undefined;
       case "uidgid":
@@ -109,7 +109,7 @@ export class Cmap {
   #endLink({ own, members }: Open): string | undefined {
     const link = `totem.interface.${own.get("linknumber") ?? "0"}`;
     for (const [key, value] of own) {
-      // Corosync holds these in signed numbers, and forgets those that do not fit.
+      // Corosync stores these settings as signed integers, and drops values that overflow.
       const isForgotten = OF_LINK[key] === "u32" && Number(value) >= 2 ** 31;
       if (key !== "linknumber" && !isForgotten) this.#store(`${link}.${key}`, value);
     }
@@ -147,7 +147,7 @@ export class Cmap {
   #store(path: string, value: string): string | undefined {
     if (!/^[A-Za-z0-9._/:-]{3,}$/.test(path))
       return `${JSON.stringify(path)} is no name of a setting: it has 3 or more letters, digits, or . _ - / :`;
-    // Corosync cuts off what is longer.
+    // Corosync truncates longer key names.
     this.settings.set(path.slice(0, LONGEST_NAME), value);
     return undefined;
   }

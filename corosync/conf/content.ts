@@ -1,4 +1,4 @@
-/** The settings whose values corosync checks when it reads its file. All others are texts to it. */
+/** The settings whose values corosync validates while parsing its file. It treats all others as strings. */
 export type Kind =
   | "other"
   | "totem"
@@ -38,7 +38,7 @@ export function kindOf(path: string): Kind | undefined {
   return own(KINDS, path);
 }
 
-/** Names come from a file, so inherited ones as `constructor` must not be found. */
+/** Looks up own properties only, because a name from a file could be an inherited one such as `constructor`. */
 export function own<T>(table: Readonly<Record<string, T>> | undefined, name: string): T | undefined {
   return table !== undefined && Object.hasOwn(table, name) ? table[name] : undefined;
 }
@@ -110,13 +110,13 @@ export const CONTENT: Partial<Readonly<Record<Kind, Content>>> = {
   "resources.system": { numbers: { poll_period: "u64" } },
 };
 
-/** @returns the number as corosync shows it, or why it takes none from the text */
+/** Parses a number as corosync does. @returns its normalized text, or why corosync rejects it */
 export function problemOfNumber(path: string, text: string, range: Range): { text: string } | { problem: string } {
   const [least, most] = RANGES[range];
   const [, sign, digits] = /^[\v\f\r]*([+-]?)(\d+)$/.exec(text) ?? [];
   const size = BigInt(digits ?? "-1");
   const isBack = sign === "-" && range === "u64" && size > 0n && size <= most;
-  // Corosync counts back from the end of its largest numbers.
+  // In corosync, a negative value wraps around for unsigned 64-bit settings.
   const number = isBack ? most + 1n - size : sign === "-" ? -size : size;
   if (digits !== undefined && number >= least && number <= most) return { text: String(number) };
   return { problem: `${path} is ${JSON.stringify(text)}, not a whole number from ${least} to ${most}` };

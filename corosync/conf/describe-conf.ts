@@ -1,9 +1,6 @@
 import type { Conf } from "./read-conf.ts";
 
-/**
- * What a corosync.conf says. Where it is silent, there is the value that corosync 3.1 takes; what it has none for is
- * absent.
- */
+/** A structured view of a corosync.conf. Omitted settings have corosync 3.1's default, or are absent if it has none. */
 export interface ConfDescription {
   readonly clusterName?: string;
   readonly configVersion?: number;
@@ -17,15 +14,15 @@ export interface ConfDescription {
   readonly tokenCoefficientMilliseconds: number;
   /** Corosync runs with real-time scheduling. */
   readonly realtime: boolean;
-  /** In order of their number. */
+  /** The links, sorted by number. */
   readonly links: readonly ConfLink[];
-  /** In the order of the file. */
+  /** The nodes, in the order of the file. */
   readonly nodes: readonly ConfNode[];
   readonly quorum: ConfQuorum;
   readonly qdevice?: ConfQDevice;
-  /** Settings of `logging`, by their names there. */
+  /** The settings of the section `logging`, without its prefix. */
   readonly logging: Readonly<Record<string, string>>;
-  /** All other settings, by the names that `corosync-cmapctl` shows. Quorate has no meaning for them. */
+  /** The settings that Quorate does not interpret, by the names that `corosync-cmapctl` shows. */
   readonly unknown: Readonly<Record<string, string>>;
 }
 
@@ -35,16 +32,16 @@ export interface ConfCrypto {
   readonly hash: string;
   /** Where the key is, if not in /etc/corosync/authkey. */
   readonly keyFile?: string;
-  /** The key is in the configuration itself. It is not shown. */
+  /** The key is embedded in the configuration (`totem.key`). Its value is omitted from this description. */
   readonly keyInConf?: true;
 }
 
 export interface ConfLink {
   readonly number: number;
   readonly priority: number;
-  /** UDP. */
+  /** The link's UDP port. */
   readonly port: number;
-  /** The address or network that corosync binds to, of configurations without a node list. */
+  /** The address or network that corosync binds to (`bindnetaddr`), in configurations without a node list. */
   readonly network?: string;
   readonly multicastAddress?: string;
   readonly pingIntervalMilliseconds?: number;
@@ -61,7 +58,7 @@ export interface ConfNode {
 }
 
 export interface ConfQuorum {
-  /** Without one, every host acts as if it were alone. */
+  /** The quorum provider. Without one, every host acts as if it were alone. */
   readonly provider?: string;
   readonly expectedVotes?: number;
   readonly twoNode: boolean;
@@ -95,7 +92,7 @@ export function describeConf({ settings }: Pick<Conf, "settings">): ConfDescript
     transport: text("totem.transport") ?? "knet",
     linkMode: text("totem.link_mode") ?? "passive",
     crypto: cryptoOf(reading),
-    // Corosync takes 0 for "not set".
+    // Corosync treats a token timeout of 0 as unset.
     tokenMilliseconds: number("totem.token") || 3000,
     tokenCoefficientMilliseconds: number("totem.token_coefficient") ?? 650,
     realtime: text("system.sched_rr") !== "no",
@@ -110,8 +107,8 @@ export function describeConf({ settings }: Pick<Conf, "settings">): ConfDescript
 }
 
 /**
- * Packages install an example, and Debian starts corosync with it. It has a name that nobody chose, and no address of
- * another host.
+ * Whether this is the packaged example configuration, with which Debian starts corosync. It has a stock cluster name,
+ * no version and only loopback addresses.
  */
 export function isExample({ clusterName = "", configVersion, nodes, links }: ConfDescription): boolean {
   const addresses = [
@@ -125,7 +122,7 @@ export function isExample({ clusterName = "", configVersion, nodes, links }: Con
   );
 }
 
-/** Notes which settings were read, so that none is forgotten. */
+/** Tracks which settings have been read, so that the rest can be reported as unknown. */
 class Reading {
   readonly #settings: ReadonlyMap<string, string>;
   readonly #left: Map<string, string>;
@@ -142,13 +139,13 @@ class Reading {
 
   readonly number = (path: string): number | undefined => {
     const value = this.#settings.get(path);
-    // A setting that is a number to corosync may have been written where it is none.
+    // The parser does not validate every numeric setting. A non-numeric value is reported as unknown.
     if (value === undefined || !/^\d+$/.test(value)) return undefined;
     this.#left.delete(path);
     return Number(value);
   };
 
-  /** @param pattern its first group is the name */
+  /** Reads all settings whose path matches. The pattern's first group becomes `name`. */
   all(pattern: RegExp): { name: string; value: string }[] {
     return [...this.#settings].flatMap(([path, value]) => {
       const name = pattern.exec(path)?.[1];
@@ -162,7 +159,7 @@ class Reading {
     return [...this.#settings.keys()].some((path) => path.startsWith(prefix));
   }
 
-  /** The numbers that follow this path, each once and in order. */
+  /** The distinct indexes N in the keys `<path>.N.*`, in ascending order. */
   numbersAfter(path: string): number[] {
     const numbers = [...this.#settings.keys()].flatMap((each) => {
       const [, number] = each.startsWith(`${path}.`) ? (/^\.(\d+)\./.exec(each.slice(path.length)) ?? []) : [];
@@ -204,12 +201,12 @@ function nodesOf(reading: Reading): ConfNode[] {
     };
   });
   if (nodes.length > 0) return nodes;
-  // Corosync numbers them from the last.
+  // Corosync numbers `member` entries in reverse file order.
   const members = reading.all(/^totem\.interface\.0\.member\.(\d+)$/).sort((a, b) => Number(b.name) - Number(a.name));
   return members.map(({ value }) => ({ votes: 1, addresses: [{ link: 0, address: value }] }));
 }
 
-/** The links that have a section of their own, and those that nodes have addresses for. */
+/** The links that have an `interface` section, or for which a node has an address. */
 function linksOf(reading: Reading, nodes: readonly ConfNode[]): ConfLink[] {
   const { text, number } = reading;
   const withAddress = nodes.flatMap(({ addresses }) => addresses.map(({ link }) => link));
@@ -237,7 +234,7 @@ function quorumOf({ text, number }: Reading): ConfQuorum {
     ...present("provider", text("quorum.provider")),
     ...present("expectedVotes", number("quorum.expected_votes")),
     twoNode,
-    // Two nodes wait for each other unless they are told not to.
+    // `two_node` enables `wait_for_all` by default.
     waitForAll: (number("quorum.wait_for_all") ?? Number(twoNode)) === 1,
     autoTieBreaker: isOn("auto_tie_breaker"),
     lastManStanding: isOn("last_man_standing"),

@@ -14,28 +14,27 @@ export interface Section {
 export type Entry = Setting | Section;
 
 export interface Conf {
-  /** As they stand in the file. Comments are left out. */
+  /** The sections and settings in file order, without comments. */
   readonly entries: readonly Entry[];
-  /** What corosync keeps of them, by the names that `corosync-cmapctl` shows. */
+  /** The settings as corosync stores them, by the names that `corosync-cmapctl` shows. */
   readonly settings: ReadonlyMap<string, string>;
 }
 
-/** Corosync reads a line into 512 bytes, with the end of the line and of the text. */
+/** Corosync's line buffer has 512 bytes, including the newline and the terminating NUL. */
 const LONGEST_LINE = 510;
 const LONGEST_PATH = 254;
 
 /**
- * Reads a corosync.conf. It takes the files that the parser of corosync 3.1 takes, and no others. Two things depend on
- * the host and are not checked:
- * whether the users of `uidgid` exist, and which crypto and compression models corosync was built with.
- * @throws QuorateError InvalidConfig, with the number of the line
+ * Parses a corosync.conf, accepting exactly the files that corosync 3.1 accepts. Two host-specific checks are omitted:
+ * whether the `uidgid` users exist, and which crypto and compression models corosync was built with.
+ * @throws QuorateError InvalidConfig, with the line number
  */
 export function readConf(text: string): Conf {
   const cmap = new Cmap();
   const root: Open = { path: "", entries: [] };
   const open = [root];
   const lines = text.split("\n");
-  // What follows the last end of a line is a line only if there is something.
+  // A trailing newline does not start another line.
   if (lines.at(-1) === "") lines.pop();
   for (const [index, line] of lines.entries()) {
     const problem = take(line, index === lines.length - 1 && !text.endsWith("\n"), open, cmap);
@@ -52,7 +51,7 @@ interface Open {
   readonly entries: Entry[];
 }
 
-/** @returns the problem for which corosync does not take the line */
+/** Parses one line. @returns why corosync would reject it, or undefined */
 function take(raw: string, isCutOff: boolean, open: Open[], cmap: Cmap): string | undefined {
   const line = wholeLine(raw, isCutOff);
   if (line === undefined) return `the line is longer than ${LONGEST_LINE} bytes`;
@@ -83,9 +82,9 @@ function take(raw: string, isCutOff: boolean, open: Open[], cmap: Cmap): string 
   return cmap.end();
 }
 
-/** @returns the line without its end, or undefined for one that corosync does not read in one piece */
+/** Strips a line's trailing whitespace. Undefined if corosync would not read the line in one piece. */
 function wholeLine(raw: string, isCutOff: boolean): string | undefined {
-  // A file that was lost in a power cut may be full of these. Corosync takes them for empty lines.
+  // A file damaged by a power cut may be full of NUL bytes, which corosync treats as empty lines.
   if (/^\0+$/.test(raw)) return "";
   const [line = "", ...more] = raw.split("\0");
   if (Buffer.byteLength(raw) > LONGEST_LINE || (more.length > 0 && line !== "" && !isCutOff)) return undefined;
@@ -93,8 +92,8 @@ function wholeLine(raw: string, isCutOff: boolean): string | undefined {
 }
 
 /**
- * Parts a line as corosync does: the second part begins after the blanks that follow the mark, and the first part ends
- * one character before it. So the mark may still be in the first part. It is taken off, unless nothing else is there.
+ * Splits a line at `mark` as corosync does. The second part starts after the blanks that follow the mark, and the first
+ * ends one character earlier. So the first may still contain the mark, which is trimmed unless it stands alone.
  */
 function partAt(line: string, mark: string): [string, string] {
   const after = line.slice(line.indexOf(mark) + 1).replace(/^[ \t]+/, "");

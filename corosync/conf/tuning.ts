@@ -7,9 +7,8 @@ const amount = matching(/^(0|[1-9]\d{0,5})$/);
 const onOrOff = matching(/^(on|off)$/);
 
 /**
- * The settings that Quorate has no opinion on, by section, each with the check of its value. A cluster that is taken
- * over keeps them. None of them names a file or a program, lets anybody in, or changes how votes are counted and when a
- * host is taken for lost.
+ * The corosync settings that an imported cluster may keep, by section, each with its validator. None of them names a
+ * file or program, grants access, or affects vote counting or failure detection.
  */
 export const TUNABLE = {
   totem: {
@@ -38,7 +37,7 @@ export const TUNABLE = {
   },
 } as const;
 
-/** The tunable ones of these settings. Without any, there is no `tuning`. */
+/** Extracts the valid tunable settings. Omits `tuning` if there are none. */
 export function tuningOf(settings: ReadonlyMap<string, string>): { tuning?: Tuning } {
   const found = Object.entries(TUNABLE).flatMap(([section, checks]) =>
     Object.entries(checks).flatMap(([key, fits]) => {

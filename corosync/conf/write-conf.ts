@@ -1,15 +1,12 @@
 import type { Entry } from "./read-conf.ts";
 
-/** The first line of each corosync.conf that Quorate writes. It tells them from those of others. */
+/** The first line of each corosync.conf that Quorate writes, by which it recognizes its own files. */
 export const WRITTEN_BY_QUORATE = "# Written by Quorate; changes made here are lost.";
 
-/** More than this, and corosync does not read a line. */
+/** The longest line that corosync can read, in bytes. */
 const LONGEST_LINE = 510;
 
-/**
- * Writes entries as the text of a corosync.conf. `readConf` reads the same entries from it, if it read them from any
- * file.
- */
+/** Serializes entries as a corosync.conf. Any entries that `readConf` produced survive a round trip. */
 export function writeConf(entries: readonly Entry[]): string {
   return linesOf(entries, "")
     .map((line) => `${line}\n`)
@@ -37,7 +34,7 @@ function fitting(line: string, short: string): string {
   return Buffer.byteLength(line) > LONGEST_LINE ? short : line;
 }
 
-/** Corosync takes one carriage return off the end of each line. */
+/** Doubles a trailing carriage return, because corosync strips one from each line. */
 function inFull(line: string): string {
   return line.endsWith("\r") ? `${line}\r` : line;
 }

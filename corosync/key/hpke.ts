@@ -1,22 +1,22 @@
 /**
- * Hybrid Public Key Encryption, RFC 9180: a text that only the holder of one private key can read. Base mode, one text
- * for each ephemeral key, with DHKEM(X25519, HKDF-SHA256), HKDF-SHA256 and ChaCha20-Poly1305.
+ * Hybrid Public Key Encryption (RFC 9180) in base mode, with one message for each ephemeral key. The suite is
+ * DHKEM(X25519, HKDF-SHA256), HKDF-SHA256 and ChaCha20-Poly1305.
  */
 import type { KeyObject } from "node:crypto";
 import { Chacha20Poly1305 } from "@hpke/chacha20poly1305";
 import { CipherSuite, DhkemX25519HkdfSha256, HkdfSha256 } from "@hpke/core";
 
 export interface Recipient {
-  /** Base64, 32 bytes. */
+  /** The 32-byte X25519 public key, in base64. */
   readonly publicKey: string;
   readonly privateKey: KeyObject;
 }
 
-/** Both sides must name the same. */
+/** Values that are bound to a ciphertext. Encryption and decryption must use the same ones. */
 export interface Context {
-  /** What the text is for. */
+  /** HPKE's application info, which names the message's purpose. */
   readonly info: string;
-  /** What it belongs to. */
+  /** Additional authenticated data, such as the cluster that the message belongs to. */
   readonly aad: string;
 }
 
@@ -27,9 +27,9 @@ const suite = new CipherSuite({
 });
 
 /**
- * @param recipient public key in base64
- * @returns base64 of the ephemeral public key and the encrypted text
- * @throws Error when the recipient is no public key
+ * Encrypts a message to `recipient`, a public key in base64.
+ * @returns base64 of the ephemeral public key and the ciphertext
+ * @throws Error if the public key is invalid
  */
 export async function seal(text: Uint8Array, recipient: string, { info, aad }: Context): Promise<string> {
   const recipientPublicKey = await suite.kem.deserializePublicKey(own(Buffer.from(recipient, "base64")));
@@ -37,7 +37,7 @@ export async function seal(text: Uint8Array, recipient: string, { info, aad }: C
   return Buffer.concat([Buffer.from(enc), Buffer.from(ct)]).toString("base64");
 }
 
-/** @returns undefined when the text is not for this recipient and context, or was changed */
+/** Decrypts a message. Undefined if it is for another recipient or context, or was tampered with. */
 export async function open(sealed: string, recipient: Recipient, { info, aad }: Context): Promise<Buffer | undefined> {
   const { kem } = suite;
   const { d = "" } = recipient.privateKey.export({ format: "jwk" });
@@ -54,7 +54,7 @@ export async function open(sealed: string, recipient: Recipient, { info, aad }: 
   }
 }
 
-/** A copy in memory of its own: a small Buffer is a view of a shared pool. */
+/** Copies bytes into a dedicated ArrayBuffer, because a small Buffer is a view of a shared pool. */
 function own(bytes: Uint8Array | string): ArrayBuffer {
   return new Uint8Array(typeof bytes === "string" ? Buffer.from(bytes) : bytes).buffer;
 }

@@ -1,10 +1,10 @@
-/** The key of corosync as agents and controllers speak of it: by its fingerprint, or encrypted to the controllers. */
+/** Lets agents report their corosync key without exposing it: as a fingerprint, or encrypted to the controllers. */
 import { createHash, generateKeyPairSync } from "node:crypto";
 import type { Recipient } from "./hpke.ts";
 
 export type { Recipient } from "./hpke.ts";
 
-/** Loaded only when a key was lost, which most processes never see. */
+/** Loads the encryption library on demand. It is needed only to recover a lost corosync key. */
 const hpke = () => import("./hpke.ts");
 
 export function makeRecipient(): Recipient {
@@ -19,15 +19,15 @@ export function fingerprintOf(key: Uint8Array): string {
 }
 
 /**
- * @param namespace of the cluster
- * @param recipient public key, as `Cluster.status.keyRecipient` has it
+ * Encrypts the corosync key of the cluster in `namespace` to the controllers.
+ * @param recipient the public key from `Cluster.status.keyRecipient`
  * @returns base64, for `ClusterNode.status.corosync.sealedKey`
  */
 export async function sealKey(key: Uint8Array, namespace: string, recipient: string): Promise<string> {
   return (await hpke()).seal(key, recipient, contextOf(namespace));
 }
 
-/** @returns undefined when it was not encrypted to this recipient, or for another cluster */
+/** Decrypts a corosync key. Undefined if it was encrypted to another recipient, or for another cluster. */
 export async function openKey(sealed: string, namespace: string, recipient: Recipient): Promise<Buffer | undefined> {
   return (await hpke()).open(sealed, recipient, contextOf(namespace));
 }

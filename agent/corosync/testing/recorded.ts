@@ -103,7 +103,7 @@ totem.crypto_hash (str) = sha256
 totem.transport (str) = knet
 `;
 
-/** corosync-cmapctl -m stats stats.knet.node of the same. */
+/** Output of `corosync-cmapctl -m stats stats.knet.node` on the same node as CMAP. */
 export const CMAP_STATISTICS = `stats.knet.node1.link0.connected (u8) = 1
 stats.knet.node1.link0.enabled (u8) = 1
 stats.knet.node2.link0.connected (u8) = 1

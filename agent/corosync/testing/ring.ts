@@ -10,9 +10,9 @@ import { type Host, podHost } from "../../host/index.ts";
  */
 export interface Ring extends AsyncDisposable {
   readonly nodes: readonly RingNode[];
-  /** A further host with its network, nothing running; its id is the next. */
+  /** Adds a networked host with the next node id, without starting corosync. */
   addNode(): Promise<RingNode>;
-  /** The configuration with these nodes, as an agent takes it. */
+  /** Renders a corosync.conf for these nodes that the agent accepts. */
   config(version: number, nodeIds: readonly number[]): string;
   readonly authkey: Buffer;
 }
@@ -21,7 +21,7 @@ export interface RingNode {
   readonly id: number;
   /** The node as the agent in a pod sees its host. */
   readonly host: Host;
-  /** The process whose namespaces the node is. */
+  /** The process that holds the node's namespaces. */
   readonly pid: number;
   /** Writes configuration and key, with a file for corosync's log. */
   configure(config: string): Promise<void>;
@@ -33,7 +33,7 @@ export interface RingNode {
   kill(): Promise<void>;
   /** Takes links down or up; both when no number is given. */
   link(state: "up" | "down", number?: 0 | 1): void;
-  /** What the switch of a link takes from the node, in bytes; it drops larger packets. The node has 1500. */
+  /** Sets the MTU of the node's switch port on a link, which drops larger packets. The node's own stays 1500. */
   largestPacket(bytes: number, link: 0 | 1): void;
   /** The end of corosync's log; empty without one. */
   log(): string;
@@ -75,7 +75,7 @@ export async function makeRing(options: { tokenMilliseconds: number }): Promise<
   };
 }
 
-/** Polls until `condition` holds. The error says what was waited for, and `explain` what is there instead. */
+/** Polls until `condition` is true. The timeout error includes `what` and the result of `explain`. */
 export async function until(
   what: string,
   condition: () => Promise<boolean>,
@@ -85,7 +85,7 @@ export async function until(
   const started = systemClock.elapsedMs();
   while (!(await condition())) {
     if (systemClock.elapsedMs() - started > limitMs) throw new Error(`not within ${limitMs} ms: ${what}. ${explain()}`);
-    // A look starts programs on each node.
+    // Poll slowly, because each check starts processes on every node.
     await systemClock.sleep(150);
   }
   return systemClock.elapsedMs() - started;
@@ -170,7 +170,7 @@ async function makeNode(
   };
 }
 
-/** A process in namespaces of its own that does nothing and ends with its standard input, that is with this process. */
+/** Starts an idle process that holds new namespaces. It exits when its input closes, so with this process. */
 async function holder(setup: string): Promise<{ pid: number; end: () => Promise<void> }> {
   const script = `set -e; ${setup}; echo ready; exec cat >/dev/null`;
   const child = spawn(

@@ -1,7 +1,4 @@
-/**
- * Keeps a ring busy, as a program of the node whose namespaces it runs in: it sends messages to a group until its
- * standard input ends.
- */
+/** A load generator, run in a test node's namespaces. It sends corosync group messages until its input closes. */
 import koffi from "koffi";
 
 const OK = 1;

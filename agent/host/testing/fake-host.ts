@@ -26,8 +26,8 @@ export type FakeAnswer =
   | ((args: readonly string[], options: RunOptions) => FakeAnswer | Promise<FakeAnswer>);
 
 /**
- * A host for unit tests: no command runs, each is recorded and answered from what the test said. Files are real ones in
- * a temporary folder, which disposal removes: `using host = new FakeHost()`.
+ * A host for unit tests, which records commands and returns stubbed results. Files are real, in a temporary folder that
+ * disposal removes: `using host = new FakeHost()`.
  */
 export class FakeHost implements Host, Disposable {
   /** Every command in order, one string each: `zfs list -H tank`. */
@@ -39,10 +39,7 @@ export class FakeHost implements Host, Disposable {
   readonly #root = mkdtempSync(join(tmpdir(), "quorate-fake-host-"));
   readonly #answers: { words: readonly string[]; answer: FakeAnswer }[] = [];
 
-  /**
-   * Answers every command whose words begin with these; what was said last wins. A command nobody answers is a failure
-   * of the test.
-   */
+  /** Stubs all commands that begin with these words. The latest matching stub wins, and unstubbed commands throw. */
   on(words: readonly string[], answer: FakeAnswer): this {
     this.#answers.unshift({ words, answer });
     return this;

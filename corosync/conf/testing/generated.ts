@@ -47,7 +47,7 @@ const word = fc.constantFrom<Entry>(
 );
 const unknown = section("amf", "odd", section("inner", "odd"));
 
-/** Entries as a person could write them. Corosync does not take all of them. */
+/** Generates plausible corosync.conf entries, some of which corosync rejects. */
 export const someEntries: fc.Arbitrary<Entry[]> = fc.array(
   fc.oneof(
     {
@@ -57,7 +57,7 @@ export const someEntries: fc.Arbitrary<Entry[]> = fc.array(
     { weight: 4, arbitrary: section("nodelist", "odd", section("node", "node"), section("node", "node")) },
     { weight: 3, arbitrary: section("quorum", "quorum", section("device", "device", section("net", "odd"))) },
     section("logging", "odd", section("logger_subsys", "logger_subsys"), section("logging_daemon", "logging_daemon")),
-    // Others than numbers are users that the host must have.
+    // Use only numeric ids, because user names would have to exist on the host.
     fc.record({
       name: fc.constant("uidgid"),
       entries: fc.array(fc.record({ key: fc.constantFrom("uid", "gid", "ids"), value: fc.constantFrom("0", "1000") }), {
@@ -97,7 +97,7 @@ const layout = fc.constantFrom<(line: string) => string>(
   (line) => line.replace(" {", "{"),
 );
 
-/** Texts as editors, tools and accidents leave them. */
+/** Generates corosync.conf texts with varied whitespace, stray lines and missing final newlines. */
 export const someTexts: fc.Arbitrary<string> = fc
   .tuple(
     someEntries.map(writeConf),
