@@ -156,7 +156,7 @@ function trustedSinceMs(store: BackupStore): number | undefined {
   return repair === "Completed" ? Date.parse(lastVerificationAttemptTime) : Number.POSITIVE_INFINITY;
 }
 
-/** Closes the snapshots of interrupted uploads at agent startup, including those of removed volumes and guests. */
+/** Closes the snapshots of interrupted uploads at agent startup, even on removed volumes and guests. */
 export async function closeLeftSnapshots({ caches, storages, log }: BackupParts): Promise<void> {
   for (const { name } of caches.cluster()?.spec.storages ?? [])
     await storages

@@ -118,7 +118,7 @@ function confirmable(
 
 /** Caches the last pair of snapshot ids with equal content, by host, job and volume. Snapshots are immutable. */
 const compared = new WeakMap<Host, Map<string, string>>();
-/** Beyond this, the least recently used comparison is dropped, so those of deleted jobs do not accumulate. */
+/** Beyond this, the least recently used comparison is dropped, so entries of deleted jobs do not accumulate. */
 export const MOST_COMPARED = 4096;
 
 /** Whether the observed disk had the content of this snapshot, even if other jobs have taken later ones. */

@@ -1,6 +1,6 @@
 /**
- * Mechanisms that all parts of the agent share: guest locks, loops, state files and status writes. State files are
- * replaced atomically, and a status write never reaches a recreated object.
+ * Mechanisms that all parts of the agent share: guest locks, loops, state files and status writes. Conflicting
+ * operations on a guest never overlap, and state files are replaced atomically.
  */
 export { KeyedMutex } from "./keyed-mutex.ts";
 export * from "./locks/index.ts";

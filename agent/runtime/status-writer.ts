@@ -14,8 +14,8 @@ interface WriteOptions {
 }
 
 /**
- * Applies all status fields that the manager owns; those left out are removed. The write names the object's uid, so
- * it never reaches a recreated object. @returns the object afterwards
+ * Applies all status fields that the manager owns, and removes omitted ones. The API server ignores the uid in a status
+ * apply, so only `resourceVersion` guards against a recreated object. @returns the updated object
  */
 export async function writeStatus<T extends KubeObject & { status?: unknown }>(
   { client, node }: { readonly client: Pick<KubeApi, "apply" | "applyStatus">; readonly node: string },

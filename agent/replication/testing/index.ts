@@ -1,3 +1,4 @@
+/** Nodes with real storages and transfer servers, for tests of replication. */
 import assert from "node:assert/strict";
 import type { ClusterStorage } from "../../../crds/index.ts";
 import { systemClock } from "../../../lib/clock.ts";

@@ -62,7 +62,7 @@ interface Line {
 
 /**
  * The agent of another node as a replication target. Outside of a `session`, each call uses its own connection. Errors:
- * those of the other side, unchanged, and `NetworkUnreachable`, `ConnectionLost` (transient), `NotAMember`,
+ * the remote ones, unchanged, and `NetworkUnreachable`, `ConnectionLost` (transient), `NotAMember`,
  * `NoCommonProtocol`, `ProtocolError`.
  */
 export class TransferClient implements ReplicationTarget {
