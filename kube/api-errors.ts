@@ -1,6 +1,6 @@
 import { QuorateError, type Reason, type ReasonHeard } from "../lib/errors.ts";
 
-/** The server's refusal, or its silence. `status` is the HTTP status, 0 when there was no answer. */
+/** A failed API request. `status` is the HTTP status, or 0 if there was no response. */
 export class ApiError extends QuorateError {
   readonly status: number;
 
@@ -11,12 +11,12 @@ export class ApiError extends QuorateError {
   }
 }
 
-/** The object (or its namespace) does not exist; a level-based caller sees that on its next look. */
+/** 404: the object, its namespace or its kind does not exist. */
 export class NotFoundError extends ApiError {}
 
 /**
- * 409. Without `fields`: the object is another than the one that was read (or exists already): read again and decide
- * anew. With `fields`: server-side apply found them owned by another manager; trying again does not help.
+ * 409. Without `fields`, the object has changed since it was read, or already exists: reread it and decide again. With
+ * `fields`, server-side apply found them owned by another manager, and retrying does not help.
  */
 export class ConflictError extends ApiError {
   readonly fields: readonly { field: string; message: string }[];
@@ -27,7 +27,7 @@ export class ConflictError extends ApiError {
   }
 }
 
-/** 400, 422: the server refuses what the object says. */
+/** 400, 422: the server rejects the request's content. */
 export class InvalidError extends ApiError {}
 
 /** 401, 403: credentials or RBAC. */
@@ -36,10 +36,10 @@ export class ForbiddenError extends ApiError {}
 /** 403: the namespace is being deleted, and takes no new objects. */
 export class NamespaceTerminatingError extends ForbiddenError {}
 
-/** 410: the history since this resourceVersion (or continue token) is no longer kept; list again. */
+/** 410: this resourceVersion or continue token has expired; list again. */
 export class GoneError extends ApiError {}
 
-/** No answer, no answer in time, an answer that makes no sense, 5xx, or 429 for longer than the request may take. */
+/** A connection failure, a timeout, an unreadable response, a 5xx, or 429s that outlast the request's timeout. */
 export class UnreachableError extends ApiError {}
 
 /** What the API server sends as the body of an error, and as the object of an ERROR watch event. */
@@ -51,8 +51,8 @@ interface Status {
 }
 
 /**
- * @param doing names what was tried on which object: `apply Guest prod/db1`
- * @param body the parsed JSON of the answer, or its text
+ * @param doing the operation and object, for the message: `apply Guest prod/db1`
+ * @param body the parsed JSON of the response, or its text
  */
 export function errorOfAnswer(status: number, body: unknown, doing: string): ApiError {
   const answer: Status = typeof body === "object" && body !== null ? body : {};
@@ -78,7 +78,7 @@ export function errorOfAnswer(status: number, body: unknown, doing: string): Api
         ? new NamespaceTerminatingError("Forbidden", status, message)
         : new ForbiddenError("Forbidden", status, message);
     case 404:
-      // Without details it is not the object that is missing but the kind.
+      // A 404 without an object name means that the kind itself is not served.
       return answer.details?.name === undefined
         ? new NotFoundError("KindNotServed", status, `${message}: is the CRD installed?`)
         : new NotFoundError("NotFound", status, message);
@@ -89,7 +89,7 @@ export function errorOfAnswer(status: number, body: unknown, doing: string): Api
     case 429:
       return new UnreachableError("TooManyRequests", status, message);
     case 500:
-      // A field that the kind does not have, in an apply: the caller's fault, whatever the status says.
+      // The server reports an unknown field in an apply as 500, although it is the caller's error.
       return said.startsWith("failed to create typed patch object")
         ? new InvalidError("UnknownField", status, message)
         : new UnreachableError({ class: "transient", reason: answer.reason ?? "ServerError" }, status, message);

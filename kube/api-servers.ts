@@ -5,7 +5,7 @@ import { classify } from "../lib/errors.ts";
 import type { Logger } from "../lib/log.ts";
 import type { Transport } from "./transport.ts";
 
-/** Keeps the servers' origins across restarts, for the case that the configured address is that of a dead host. */
+/** Persists the API servers' addresses across restarts, in case the configured address belongs to a dead host. */
 export interface ServerMemory {
   read(): Promise<readonly string[] | undefined>;
   write(origins: readonly string[]): Promise<void>;
@@ -27,23 +27,23 @@ export interface EndpointSlice {
 export const API_SERVERS_PATH = "/apis/discovery.k8s.io/v1/namespaces/default/endpointslices/kubernetes";
 const DISCOVER_EVERY_MS = 60_000;
 /**
- * Kubernetes lists only the servers that are up. One that has returned since the last discovery may be the only one
- * left.
+ * How long an unlisted server stays a candidate. Kubernetes lists only running servers, but one that has come back
+ * since the last discovery may be the only one left.
  */
 const KEEP_UNLISTED_MS = 3_600_000;
 const PROBES = { baseMs: 1_000, maxMs: 16_000 };
-/** After this, the other servers are asked too. The present one stays in use if it still answers first. */
+/** If the current server takes longer than this, the others are probed too. The first to respond is used. */
 const PATIENCE_MS = 1_000;
 const PROBE_TIMEOUT_MS = 3_000;
 /**
- * A switch ends all requests and watches, which adds to the load when every server is slow. So each recent switch after
- * the second doubles both times. The first two are those of a start and of a lost host.
+ * Switching servers breaks all requests and watches, which adds load when every server is slow. So each recent switch
+ * doubles the probe's timeouts, except the first two, which are normal for a startup and a lost host.
  */
 const SWITCHES = { recentMs: 60_000, free: 2, maxFactor: 8 };
 
 /**
- * Where there are several API servers, connects to one of them directly, and leaves it when it stops being ready. A
- * load balancer would not do: it keeps open watches on a dead server. With a single server this only reads the list.
+ * Connects directly to one of several API servers, and switches when it stops being ready. A load balancer is not
+ * enough, because it leaves watches open on a dead server. With a single server, this only polls the server list.
  */
 export class ApiServers {
   readonly #options: Options;
@@ -83,7 +83,7 @@ export class ApiServers {
   async #supervise(signal: AbortSignal): Promise<void> {
     const { transport, clock, log } = this.#options;
     let switchedAt: number[] = [];
-    // A firewall may allow only the configured address, so attempts to leave it back off.
+    // A firewall may allow only the configured address, so attempts to connect directly back off.
     for (let attempts = 0; ; await clock.sleep(backoffMs(attempts + 1, PROBES), signal)) {
       if (this.#origins.length < 2 && transport.server === undefined) continue;
       switchedAt = switchedAt.filter((at) => clock.elapsedMs() - at < SWITCHES.recentMs);
@@ -97,7 +97,7 @@ export class ApiServers {
     }
   }
 
-  /** The first server that is ready, with a head start for the present one. Rejects if no server is ready. */
+  /** Picks the first server that is ready, with a head start for the current one. Rejects if none is ready. */
   async #choose(factor: number, stop: AbortSignal): Promise<{ server: string | undefined }> {
     const { transport, clock } = this.#options;
     const chosen = new AbortController();
@@ -108,7 +108,7 @@ export class ApiServers {
       transport.text({ ...readiness, signal, via: { server } }).then(() => ({ server }));
     const present = transport.server === undefined ? [] : [probe(transport.server)];
     const askOthers = async () => {
-      // Success ends the race, so only a failure or the time lets this continue.
+      // Probe the other servers only after the current one has failed, or its head start has passed.
       const failed = Promise.any(present)
         .then(() => new Promise(() => {}))
         .catch(() => undefined);

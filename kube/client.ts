@@ -19,7 +19,7 @@ import { type Exchange, Transport } from "./transport.ts";
 import { eventOf, linesOf, type WatchEvent } from "./watch-stream.ts";
 
 export interface ClientOptions extends KubeconfigOptions {
-  /** Of every request that does not say otherwise; 10 s. Lists take three times as long. */
+  /** The default timeout of requests: 10 s. Lists get three times as long. */
   timeoutMs?: number;
   /** What the server does with fields it does not know: warn (it is logged) or refuse. Default Warn. */
   unknownFields?: "Warn" | "Strict";
@@ -42,21 +42,21 @@ export interface ListOptions extends CallOptions {
 }
 
 export interface ApplyOptions extends CallOptions {
-  /** Each writer has its own. It owns the fields that it applies. */
+  /** The field manager, which owns the applied fields. Each writer has its own. */
   fieldManager: string;
-  /** Take fields from other managers. Only for fields that are ours by design. */
+  /** Takes over fields that other managers own. Only for fields that this writer is designed to own. */
   force?: boolean;
 }
 
 export interface DeleteOptions extends CallOptions {
-  /** Delete only this very object. */
+  /** Deletes the object only if it has this uid. */
   uid?: string;
   resourceVersion?: string;
   propagationPolicy?: "Background" | "Foreground" | "Orphan";
   gracePeriodSeconds?: number;
 }
 
-/** What a KubeClient does. Depend on this, or on a Pick of it, so that a test can pass a double. */
+/** The interface of KubeClient. Depend on this, or on a Pick of it, so that a test can pass a double. */
 export type KubeApi = Omit<KubeClient, "followServers" | "kubeconfigCluster" | "userName" | "webSocket">;
 
 const PAGE_SIZE = 500;
@@ -86,17 +86,17 @@ export class KubeClient {
 
   /**
    * @param path a kubeconfig. Without it: the pod's service account, else $KUBECONFIG, else ~/.kube/config.
-   * @throws QuorateError class user when there is none that can be read.
+   * @throws QuorateError class user if no credentials can be read.
    */
   static fromKubeconfig(path?: string, options: ClientOptions = {}): KubeClient {
     const clock = options.clock ?? systemClock;
     return new KubeClient(findCredentials(path, options, clock), options, clock);
   }
 
-  /** For programs that keep running: see `ApiServers`. Resolves when the signal aborts. */
+  /** Fails over between API servers until the signal aborts, for long-running programs. See `ApiServers`. */
   async followServers(memory: ServerMemory, signal: AbortSignal): Promise<void> {
     const { server = "", proxyUrl, skipTLSVerify } = this.#credentials.cluster ?? {};
-    // Credentials go only to a server that proves who it is, and never around a proxy.
+    // Never send credentials to an unverified server, and never bypass a proxy.
     if (!server.startsWith("https:") || proxyUrl || skipTLSVerify) return;
     await new ApiServers({ transport: this.#transport, memory, clock: this.#clock, log: this.#log }).follow(signal);
   }
@@ -106,17 +106,17 @@ export class KubeClient {
     return this.#credentials.namespace ?? "default";
   }
 
-  /** The address and authority of the API server, as the kubeconfig has them. */
+  /** The API server's address and CA, from the kubeconfig. */
   get kubeconfigCluster(): Credentials["cluster"] {
     return this.#credentials.cluster;
   }
 
-  /** The client certificate in use. Undefined when the client signs in by other means, or before the first request. */
+  /** The client certificate in use. Undefined with other authentication methods, and before the first request. */
   get clientCertificate(): ClientCertificate | undefined {
     return this.#credentials.certificate;
   }
 
-  /** When the server last began to answer anything, on the clock's elapsedMs; undefined before the first answer. */
+  /** When the last response of any kind began, in `Clock.elapsedMs` time. Undefined before the first. */
   get answeredAtMs(): number | undefined {
     return this.#transport.answeredAtMs;
   }
@@ -141,7 +141,7 @@ export class KubeClient {
     }
   }
 
-  /** All of them, as of one resourceVersion; fetched in pages. */
+  /** Lists all matching objects at one resourceVersion, fetching them in pages. */
   async list<T extends KubeObject>(
     type: ResourceType<T>,
     options: ListOptions = {},
@@ -163,7 +163,7 @@ export class KubeClient {
         repeatable: true,
         ...this.#limits({ timeoutMs: this.#timeoutMs * 3, ...options }),
       });
-      // The items of built-in kinds come without these two.
+      // List items of built-in kinds lack `apiVersion` and `kind`.
       for (const item of answer.items ?? []) items.push({ ...item, apiVersion: type.apiVersion, kind: type.kind });
       page = answer.metadata.continue;
       const isAll = page === undefined || page === "" || options.atMost !== undefined;
@@ -192,9 +192,9 @@ export class KubeClient {
   }
 
   /**
-   * Compare-and-swap: `object` is one that was read, changed, with its resourceVersion. A write that changes nothing
-   * always succeeds. So two writers of which only one may win must write different things.
-   * @throws ConflictError when it is no longer the current one.
+   * Compare-and-swap on the object's resourceVersion. A write that changes nothing always succeeds, so competing
+   * writers must write different content if only one may win.
+   * @throws ConflictError if the object has changed since it was read
    */
   async replace<T extends KubeObject>(
     type: ResourceType<T>,
@@ -223,7 +223,7 @@ export class KubeClient {
     });
   }
 
-  /** False when it did not exist. With `uid` or `resourceVersion`: ConflictError when it is another one. */
+  /** Returns false if the object did not exist. @throws ConflictError if `uid` or `resourceVersion` does not match */
   async delete<T extends KubeObject>(
     type: ResourceType<T>,
     key: ObjectKey,
@@ -302,7 +302,7 @@ export class KubeClient {
     });
   }
 
-  /** The answer to a GET of a path that is no object, as text: `/version`, `/readyz?verbose`, a pod's log. */
+  /** Gets a path that is not an object, as text: `/version`, `/readyz?verbose`, a pod's log. */
   async readText(path: string, options: CallOptions = {}): Promise<string> {
     return this.#transport.text({
       doing: `get ${path}`,
@@ -332,7 +332,7 @@ export class KubeClient {
    * @param service its name is `NAME:PORT`
    */
   async webSocket(service: Required<ObjectKey>, path: string, options: CallOptions = {}): Promise<WebSocket> {
-    // Most processes never need it.
+    // Imported lazily, because most processes never open a WebSocket.
     const { openWebSocket } = await import("./web-socket.ts");
     const proxied = `${pathOf(SERVICES, service.namespace, service.name, {}, "proxy")}${path}`;
     const doing = `connect to Service ${formatKey(service)}`;
@@ -340,10 +340,10 @@ export class KubeClient {
   }
 
   /**
-   * Changes after `resourceVersion`, until the server ends the stream (after about `timeoutSeconds`) or `signal`.
-   * WatchCache is what controllers use; this is its source.
-   * @param onBytes called for whatever arrives, and once when the server has accepted the watch.
-   * @throws GoneError, or UnreachableError when the connection breaks.
+   * Yields changes after `resourceVersion`, until about `timeoutSeconds` have passed or `signal` aborts. Controllers
+   * use this through WatchCache.
+   * @param onBytes called once when the server accepts the watch, and then for each chunk received
+   * @throws GoneError, or UnreachableError when the connection breaks
    */
   async *watch<T extends KubeObject>(
     type: ResourceType<T>,
@@ -412,8 +412,8 @@ function bodyOf(type: ResourceType, object: object): string {
 }
 
 /**
- * When an object that had fields is applied empty, the API server stores `null` and then refuses it, because `null` is
- * no object. Leaving the object out removes its fields as well.
+ * Removes empty nested objects. If one that had fields is applied empty, the API server turns it into `null`, which
+ * fails validation. Omitting it removes its fields too.
  */
 function withoutEmptyObjects<T extends object>(object: T): T {
   const isObject = (value: unknown): value is object =>

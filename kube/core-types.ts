@@ -1,9 +1,6 @@
 import type { KubeObject, ResourceType } from "./resource.ts";
 
-/**
- * The built-in kinds of Kubernetes that are used here, as they travel in JSON (times are strings). Only the fields that
- * are read or written are listed.
- */
+/** The built-in Kubernetes kinds as JSON (times are strings), with only the fields that Quorate uses. */
 export interface Lease extends KubeObject {
   spec?: {
     holderIdentity?: string;

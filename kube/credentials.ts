@@ -10,13 +10,13 @@ import { type Cluster, KubeConfig } from "./kubeconfig.ts";
 import { mergeFiles, type Selection, selectContext } from "./kubeconfig-files.ts";
 import http from "./node-http.ts";
 
-/** Where to connect and as whom, at this moment. */
+/** The current server address, connection pool and credentials for a request. */
 export interface Target {
   base: URL;
   agent: Agent;
   /** The name that the server's certificate must have, if that is not the host of `base`. */
   servername?: string;
-  /** Authorization and the like: never log. */
+  /** Authorization and impersonation headers. Never log them. */
   headers: Record<string, string | string[]>;
 }
 
@@ -24,13 +24,13 @@ export interface KubeconfigOptions {
   /** A context of the kubeconfig other than its current one. */
   context?: string;
   /**
-   * For commands that people run. A kubeconfig takes precedence over the pod's service account, and a later
-   * `use-context` does not redirect a running command.
+   * For interactive commands. A kubeconfig takes precedence over the pod's service account, and a later `use-context`
+   * does not redirect a running command.
    */
   likeKubectl?: boolean;
 }
 
-/** When the client certificate begins and ends to be valid, in wall milliseconds. */
+/** The validity period of the client certificate, in Unix milliseconds. */
 export interface ClientCertificate {
   /** The file that holds the certificate: the one that the kubeconfig names, else the kubeconfig itself. */
   readonly file: string;
@@ -38,13 +38,13 @@ export interface ClientCertificate {
   readonly endsAtMs: number;
 }
 
-/** Files are looked at again after this long, so rotated certificates and tokens are picked up without a restart. */
+/** How often credential files are reread, so that rotated certificates and tokens take effect without a restart. */
 const REFRESH_MS = 10_000;
 const SERVICE_ACCOUNT_TOKEN = "/var/run/secrets/kubernetes.io/serviceaccount/token";
 
 /**
- * Credentials from a kubeconfig or from the pod's service account. Exec plugins and token reload are
- * client-node's; the connections are ours, because client-node keeps the first client certificate for ever.
+ * Credentials from a kubeconfig or the pod's service account. client-node handles exec plugins and token reloads. This
+ * class manages the connections, because client-node never reloads a client certificate.
  */
 export class Credentials {
   readonly #load: () => Selection;
@@ -72,20 +72,17 @@ export class Credentials {
     return config.getContextObject(config.getCurrentContext())?.namespace;
   }
 
-  /** The address and authority of the API server. */
+  /** The API server's address and CA. */
   get cluster(): Cluster | undefined {
     return this.#selection.config.getCurrentCluster() ?? undefined;
   }
 
-  /**
-   * The client certificate of the last connection. Undefined before the first one, or when the client signs in by other
-   * means.
-   */
+  /** The client certificate in use. Undefined with other authentication methods, and before the first request. */
   get certificate(): ClientCertificate | undefined {
     return this.#certificate;
   }
 
-  /** @param refused the server just answered 401: read everything again. */
+  /** @param refused the server has just returned 401, so reload the credentials */
   async target(refused = false): Promise<Target> {
     const age = this.#clock.elapsedMs() - this.#preparedAtMs;
     if (this.#target !== undefined && age < (refused ? 1_000 : REFRESH_MS)) return this.#target;
@@ -102,7 +99,7 @@ export class Credentials {
         this.#selection = this.#load();
         this.#stamp = stamp;
       } catch (error) {
-        // The file may be half written: keep the credentials that worked, and look again soon.
+        // The file may be half written. Keep the working credentials until the next refresh.
         if (this.#target === undefined) throw error;
       }
     }
@@ -121,7 +118,7 @@ export class Credentials {
     return this.#target;
   }
 
-  /** Keeps the connections as long as the TLS material is the same. */
+  /** Returns the connection pool, which is replaced only when the server or the TLS material changes. */
   #agent(options: https.RequestOptions, server: string, proxied: boolean): Agent {
     if (proxied) return options.agent as Agent;
     const tls = {
@@ -134,7 +131,7 @@ export class Credentials {
     };
     const material = JSON.stringify([server, tls]);
     if (this.#target !== undefined && material === this.#material) return this.#target.agent;
-    // Otherwise each connection parses the keys again, and each request makes the name of its pool from them.
+    // Without a shared context, each connection parses the keys, and each request builds its pool name from them.
     const { ca, cert, key, passphrase, ...checks } = tls;
     const secureContext = server.startsWith("http:") ? undefined : createSecureContext({ ca, cert, key, passphrase });
     if (this.#target !== undefined) dropIdle(this.#target.agent);
@@ -150,7 +147,7 @@ function certificateIn(pem: https.RequestOptions["cert"], file: string): ClientC
     const { validFrom, validTo } = new X509Certificate(pem);
     return { file, beginsAtMs: Date.parse(validFrom), endsAtMs: Date.parse(validTo) };
   } catch {
-    // The connection says what is wrong with it.
+    // An invalid certificate is reported when it is used to connect.
     return undefined;
   }
 }
@@ -170,9 +167,7 @@ function headersOf(options: https.RequestOptions): Record<string, string> {
   return headers;
 }
 
-/**
- * @param path a kubeconfig; without it the pod's service account, else $KUBECONFIG, else ~/.kube/config.
- */
+/** @param path a kubeconfig. Default: the pod's service account, else $KUBECONFIG, else ~/.kube/config */
 export function findCredentials(path: string | undefined, options: KubeconfigOptions, clock: Clock): Credentials {
   const files = path === undefined ? defaultFiles() : [path];
   const context = options.context || (options.likeKubectl ? mergeFiles(files).current : undefined);

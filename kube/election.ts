@@ -14,19 +14,19 @@ import { WatchCache } from "./watch-cache.ts";
 export interface LeaderElectionOptions {
   client: Pick<KubeApi, "get" | "create" | "replace" | "list" | "watch" | "readText">;
   namespace: string;
-  /** Of the Lease. */
+  /** The name of the Lease. */
   name: string;
   /** The pod's name, for humans. A random part is added, so that each process is unique. */
   identity: string;
-  /** A candidate takes the Lease when it saw no change for this long; 10 s. Whole seconds. */
+  /** A candidate takes the Lease after seeing no change for this long. Whole seconds; default 10 s. */
   leaseMs?: number;
-  /** The leader stops when it could not renew for this long; 6 s. What is left of `leaseMs` is for winding down. */
+  /** The leader stops after failing to renew for this long; default 6 s. It has the rest of `leaseMs` to shut down. */
   renewDeadlineMs?: number;
-  /** The leader renews this often; 1 s. */
+  /** How often the leader renews the Lease; default 1 s. */
   renewMs?: number;
   clock?: Clock;
   log?: Logger;
-  /** In [0, 1). */
+  /** The source of jitter, in [0, 1). */
   random?: () => number;
   /** Called with the identity of the leader while this process waits, once for each leader. */
   onFollow?: (leader: string) => void;
@@ -35,10 +35,7 @@ export interface LeaderElectionOptions {
 const leading = gauge("quorate_leader", "1 while this process leads.", ["lease"]);
 const changes = counter("quorate_leader_changes_total", "Times this process began or ceased to lead.", ["lease", "to"]);
 
-/**
- * How far two clocks may drift apart in the length of a lease: NTP slews by at most 0.05 %, a bad crystal drifts less;
- * a tenth is generous.
- */
+/** The assumed maximum relative drift of a clock. It is generous: NTP slews by at most 0.05 %, and crystals less. */
 const CLOCK_ERROR = 0.1;
 
 /**
@@ -54,7 +51,7 @@ const CLOCK_ERROR = 0.1;
  * before it acts.
  */
 export class LeaderElection {
-  /** As it stands in the Lease. */
+  /** This process's `holderIdentity` in the Lease. */
   readonly identity: string;
   readonly #options: LeaderElectionOptions;
   readonly #clock: Clock;
@@ -69,7 +66,7 @@ export class LeaderElection {
   /** The leader that `onFollow` was last called with. */
   #followed = "";
 
-  /** @throws QuorateError class user when the times do not leave a leader room to stop in. */
+  /** @throws QuorateError ElectionTimings if a leader could not stop before its Lease expires */
   constructor(options: LeaderElectionOptions) {
     this.#options = options;
     this.#clock = options.clock ?? systemClock;
@@ -98,7 +95,7 @@ export class LeaderElection {
     leading.set({ lease: options.name }, 0);
   }
 
-  /** Right now, on this process's clock. */
+  /** Whether this process leads at this instant. Ends the term if the renew deadline has passed. */
   isLeading(): boolean {
     if (this.#term === undefined || this.#term.signal.aborted) return false;
     if (this.#clock.elapsedMs() < this.#endMs()) return true;
@@ -112,9 +109,8 @@ export class LeaderElection {
   }
 
   /**
-   * Waits for leadership, then runs `onStartedLeading`, which should end soon after its signal aborts; then again from
-   * the start, until `stop()`. Rejects with what `onStartedLeading` throws (the Lease is released first). When
-   * `onStartedLeading` returns while it leads, the Lease is released and `run` resolves.
+   * Runs `onStartedLeading` each time this process becomes the leader, until `stop()`. The callback should end soon
+   * after its signal aborts. If it returns or throws while leading, the Lease is released and `run` settles likewise.
    */
   run(onStartedLeading: (signal: AbortSignal) => Promise<void>): Promise<void> {
     this.#finished ??= this.#run(onStartedLeading);
@@ -152,7 +148,7 @@ export class LeaderElection {
     }
   }
 
-  /** False when stopped before. */
+  /** Waits until this process holds the Lease. Returns false if the election is stopped first. */
   async #acquired(stop: AbortSignal): Promise<boolean> {
     const { client, namespace, name, random } = this.#options;
     const rival = new Rival(this.#clock, this.identity, this.#leaseMs, this.#deadlineMs / 2);
@@ -174,7 +170,7 @@ export class LeaderElection {
     const onStop = () => wake.resolve();
     stop.addEventListener("abort", onStop, { once: true });
     try {
-      // The first list may hang for up to 30 s. What `#take` reads itself is enough to go on.
+      // Do not wait for the first list, which may hang for 30 s: `#take` reads the Lease itself.
       await this.#sleepOr(this.#deadlineMs / 3, Promise.race([cache.start().catch(() => {}), wake.promise]));
       while (!stop.aborted) {
         wake = Promise.withResolvers<void>();
@@ -210,15 +206,14 @@ export class LeaderElection {
     }
   }
 
-  /** `stop()` does not abort this: the outcome must be known, so that a Lease that was taken is also released. */
+  /** Tries to take the Lease. `stop()` does not abort this, because a Lease that was taken must also be released. */
   async #take(rival: Rival): Promise<boolean> {
     const { client, namespace, name } = this.#options;
     const call = { timeoutMs: this.#deadlineMs / 3 };
     try {
       const lease = await client.get(LEASES, { namespace, name }, call);
       rival.read(lease);
-      // The Lease is another than the one seen: the watch lags, another process was faster, or the store went back in
-      // time.
+      // The Lease may differ from the observed one: the watch lags, another process was faster, or etcd was restored.
       if (rival.leftMs() > 0) return false;
       const seen = lease === undefined ? {} : { seen: lease };
       const mayTake = () => lease !== undefined;
@@ -258,7 +253,7 @@ export class LeaderElection {
     return (this.#held.renewedMs ?? Number.NEGATIVE_INFINITY) + this.#deadlineMs;
   }
 
-  /** Until the term ends, for whatever reason; ends it itself when the Lease is lost or runs out. */
+  /** Renews the Lease until the term ends, and ends the term if the Lease is lost or expires. */
   async #keepRenewing(term: AbortController): Promise<void> {
     const watching = this.#watchDeadline(term);
     while (!term.signal.aborted) {
@@ -275,7 +270,7 @@ export class LeaderElection {
     await watching;
   }
 
-  /** Timers do not count suspend, so the clock that does is looked at often. */
+  /** Ends the term at the renew deadline. It polls the clock, because timers do not count time in suspend. */
   async #watchDeadline(term: AbortController): Promise<void> {
     while (!term.signal.aborted && this.isLeading()) {
       const leftMs = this.#endMs() - this.#clock.elapsedMs();

@@ -25,17 +25,17 @@ export interface EventInput {
 
 export interface EventRecorderOptions {
   client: Pick<KubeApi, "create" | "mergePatch">;
-  /** Who reports, as a qualified name: `quorate.dev/ha`. */
+  /** The reporting controller, as a qualified name: `quorate.dev/ha`. */
   controller: string;
-  /** Which one of them: the pod or the node. */
+  /** The reporting instance: the name of the pod or node. */
   instance: string;
   /**
-   * How many different events about one object for one reason are written at once. After that, one every `refillMs`.
-   * 10, and 30 s.
+   * How many distinct events per object and reason are written without throttling; default 10. After that, one is
+   * written every `refillMs`; default 30 s.
    */
   burst?: number;
   refillMs?: number;
-  /** The count of an event that repeats is written at most this often; 10 s. */
+  /** The minimum interval between updates of a repeating event's count; default 10 s. */
   seriesMs?: number;
   clock?: Clock;
   log?: Logger;
@@ -52,7 +52,7 @@ const SERIES_ENDS_MS = 600_000;
 const TRIES = 8;
 const RETRY = { baseMs: 500, maxMs: 30_000 };
 
-/** One event as the server knows it, and how often it happened since. */
+/** An Event object, and the count of its repetitions. */
 interface Series {
   event: Event;
   created: boolean;
@@ -66,15 +66,15 @@ interface Series {
 }
 
 /**
- * Events (events.k8s.io/v1) for humans. `event()` only notes it down: it never blocks and never throws, and what the
- * server does not take in time is dropped and counted. Nothing may depend on an event having been written.
+ * Records Kubernetes Events (events.k8s.io/v1). `event()` only queues one, and never blocks or throws. Events that
+ * cannot be written in time are dropped and counted, so no logic may depend on them.
  */
 export class EventRecorder {
   readonly #options: EventRecorderOptions;
   readonly #clock: Clock;
   readonly #log: Logger;
   readonly #stopping = new AbortController();
-  /** The key says which happenings count as the same event. In order of creation. */
+  /** Recent events in order of creation, keyed by the fields that a repetition has in common. */
   readonly #series = new Map<string, Series>();
   readonly #buckets = new Map<string, { tokens: number; atMs: number }>();
   readonly #queue: Series[] = [];
@@ -98,7 +98,7 @@ export class EventRecorder {
     }
   }
 
-  /** Writes what is still to be written, for at most `timeoutMs`; takes no more. */
+  /** Stops accepting events, and flushes pending ones for at most `timeoutMs`. */
   async stop(timeoutMs = 2_000): Promise<void> {
     const patience = new AbortController();
     this.#stopping.abort();
@@ -149,7 +149,7 @@ export class EventRecorder {
     this.#enqueue(series);
   }
 
-  /** Happenings of one millisecond stay in their order. */
+  /** The next event's timestamp. The microseconds are a counter, which orders events within one millisecond. */
   #nextTime(): string {
     const wallMs = this.#clock.wallMs();
     this.#sequence = wallMs === this.#lastWallMs ? Math.min(this.#sequence + 1, 999) : 0;
@@ -181,7 +181,7 @@ export class EventRecorder {
     };
   }
 
-  /** A token bucket for each object and reason. */
+  /** Rate-limits events with a token bucket for each object and reason. */
   #allowed(event: Event, now: number): boolean {
     const { burst = 10, refillMs = 30_000 } = this.#options;
     const key = JSON.stringify([event.regarding.kind, event.regarding.namespace, event.regarding.name, event.reason]);
@@ -206,7 +206,7 @@ export class EventRecorder {
     });
   }
 
-  /** Looks for series whose count has grown, until there are none. */
+  /** Periodically queues the events whose count has grown, until none are left. */
   async #flush(): Promise<void> {
     const { seriesMs = 10_000 } = this.#options;
     try {
@@ -221,7 +221,7 @@ export class EventRecorder {
         if (!open) break;
       }
     } catch {
-      // stopped
+      // The recorder was stopped.
     } finally {
       this.#flusher = undefined;
     }
@@ -269,7 +269,7 @@ export class EventRecorder {
     const repeated = count > 1 ? { series: { count, lastObservedTime } } : {};
     if (!series.created) {
       await client.create(EVENTS, { ...event, ...repeated }).catch((error: unknown) => {
-        // Ours, from a try whose answer was lost: the name is random.
+        // The name is random, so an existing Event is from an earlier attempt whose response was lost.
         if (classify(error).reason !== "AlreadyExists") throw error;
       });
       return;

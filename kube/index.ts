@@ -1,5 +1,6 @@
 /**
- * What controllers and agents need of Kubernetes. The only way in; nothing else imports a Kubernetes client.
+ * The Kubernetes client, watch caches, work queues, Leases and metrics. No other folder imports a Kubernetes client, so
+ * every request has a timeout and classified errors.
  */
 
 export { backoffMs } from "../lib/backoff.ts";

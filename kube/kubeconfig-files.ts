@@ -31,8 +31,8 @@ const KINDS = ["cluster", "context", "user"] as const;
 const PATHS = ["certificate-authority", "client-certificate", "client-key", "tokenFile"];
 
 /**
- * The first file that defines a name, or the current context, wins. Only missing files are skipped: without an
- * unreadable one, another file could select another cluster.
+ * Merges kubeconfigs: the first file to define a name or the current context wins. Missing files are skipped. An
+ * unreadable one is an error, because skipping it could select a different cluster.
  * @throws QuorateError KubeconfigInvalid
  */
 export function mergeFiles(files: readonly string[]): Merged {
@@ -83,7 +83,7 @@ function nameOf(value: unknown, what: string): string {
   return (value ?? "") as string;
 }
 
-/** Also drops empty values, which kubectl treats as absent. */
+/** Resolves an entry's paths against its file's folder, and drops empty values, which kubectl treats as absent. */
 function withAbsolutePaths(entry: Mapping, folder: string): Mapping {
   const result = Object.fromEntries(Object.entries(entry).filter(([, value]) => value !== "" && value !== null));
   for (const key of PATHS) if (key in result) result[key] = resolve(folder, String(result[key]));
@@ -94,8 +94,8 @@ function withAbsolutePaths(entry: Mapping, folder: string): Mapping {
 }
 
 /**
- * Only the selected context has to be complete.
- * @param wanted replaces the current context
+ * Loads one context of the kubeconfigs. The others may be incomplete.
+ * @param wanted overrides the current context
  * @throws QuorateError KubeconfigInvalid, ContextUnknown
  */
 export function selectContext(files: readonly string[], wanted: string | undefined): Selection {
@@ -113,7 +113,7 @@ export function selectContext(files: readonly string[], wanted: string | undefin
   const cluster = merged.cluster.get(context.cluster ?? "");
   if (!/^https?:\/\//i.test(cluster?.server ?? ""))
     throw invalid(`has no cluster with a server URL for context "${name}": correct that context, or choose another`);
-  // client-node ignores the cluster's authority unless there is a user.
+  // client-node ignores the cluster's CA unless there is a user.
   const user = merged.user.get(context.user ?? "") ?? {};
   const { tokenFile } = user;
   const fromFile = tokenFile && { token: undefined, "auth-provider": { name: "tokenFile", config: { tokenFile } } };

@@ -1,6 +1,6 @@
-/** What client-node's config.js imports in place of the modules that kubeconfig.ts leaves out, or loads on demand. */
+/** Stubs for the imports of client-node's config.js that Quorate omits or loads lazily. See kubeconfig.ts. */
 
-/** Below node_modules. */
+/** The path of client-node's kubeconfig module within node_modules. */
 export const CONFIG_MODULE = "/@kubernetes/client-node/dist/config.js";
 const LEFT_OUT = ["undici", "socks", "./gen/index.js"];
 const ON_DEMAND = ["socks-proxy-agent", "./azure_auth.js", "./gcp_auth.js", "./oidc_auth.js"];
@@ -14,7 +14,7 @@ export function standInFor(specifier: string, importer: string): string | undefi
 
 let load: NodeJS.Require;
 
-/** @param require resolves as config.js does */
+/** Sets the loader for lazy imports. @param require must resolve paths relative to client-node's config.js */
 export function loadWith(require: NodeJS.Require): void {
   load = require;
 }
@@ -31,12 +31,12 @@ export {
   leftOut as SocksClient,
 };
 
-/** Called with `new`. */
+/** Loads the real SocksProxyAgent on first use. client-node calls this with `new`. */
 export function SocksProxyAgent(...args: unknown[]): unknown {
   return new (load("socks-proxy-agent").SocksProxyAgent)(...args);
 }
 
-/** The authenticator for a kubeconfig's `auth-provider` of this name. */
+/** An authenticator class that loads the real one only if a kubeconfig uses this `auth-provider`. */
 function onDemand(provider: string, className: string) {
   return class {
     #real: { applyAuthentication(...args: unknown[]): Promise<void> } | undefined;

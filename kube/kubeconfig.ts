@@ -1,7 +1,6 @@
 /**
- * Of client-node only what reads a kubeconfig and signs in. Its clients, and the HTTP library that is only for them,
- * are a thousand modules:
- * they would double the time that a command takes to start, and take each agent some 30 MB of its host's memory.
+ * Loads only the kubeconfig and authentication code of client-node. Its API clients and their HTTP library are a
+ * thousand modules, which would double a command's startup time and cost each agent about 30 MB.
  */
 import { createRequire, registerHooks } from "node:module";
 import { loadWith, standInFor } from "./kubeconfig-stand-ins.ts";

@@ -13,31 +13,30 @@ export function leaseHolder(lease: Lease): string {
   return lease.spec?.holderIdentity ?? "";
 }
 
-/** Grows by one whenever the Lease passes to another holder. Whoever knows an older epoch no longer holds the Lease. */
+/** The Lease's epoch, which grows with each change of holder. A holder with an older epoch has lost the Lease. */
 export function leaseEpoch(lease: Lease): number {
   return lease.spec?.leaseTransitions ?? 0;
 }
 
-/** Holder and epoch in one word. In the Lease of a node it identifies one boot of the host. */
+/** The holder and epoch as one string. In a node's Lease, it identifies one boot of the host. */
 export function leaseTerm(lease: Lease): string {
   return `${leaseHolder(lease)}@${leaseEpoch(lease)}`;
 }
 
 export interface LeaseClaim {
   holder: string;
-  /** Whole seconds, at least 1: what others are told. */
+  /** Written to `leaseDurationSeconds`: whole seconds, at least 1. */
   durationSeconds: number;
-  /** Merged into those of the Lease. */
+  /** Merged into the Lease's existing annotations. */
   annotations?: Record<string, string>;
-  /** Only for its creation. */
+  /** Labels and owner references are set only when the Lease is created. */
   labels?: Record<string, string>;
   ownerReferences?: OwnerReference[];
 }
 
 /**
- * @param claim `epoch`: the first epoch. If the Lease may have existed before, choose one above every known epoch.
- * Default 1.
- * @throws ConflictError (AlreadyExists) when another was faster
+ * @param claim `epoch` defaults to 1. If the Lease may have existed before, it must exceed every known epoch
+ * @throws ConflictError (AlreadyExists) if another process created the Lease first
  */
 export async function createLease(
   client: LeaseApi,
@@ -64,8 +63,8 @@ export async function createLease(
 }
 
 /**
- * Says "still here" for the holder. `lease` is the one last seen; the write happens only if it is still that one.
- * @throws ConflictError when it is not: read it and see who holds it.
+ * Updates `renewTime`, provided that `lease` is still the current revision.
+ * @throws ConflictError otherwise; reread the Lease to find its holder
  */
 export async function renewLease(
   client: LeaseApi,
@@ -81,10 +80,9 @@ export async function renewLease(
 
 /**
  * Passes the Lease to another holder and begins a new epoch, if `lease` is still the current revision. The caller
- * decides whether the Lease may be taken: the Lease of a node only by the fencing rule.
- * @param claim `epoch`: the lowest epoch to use. For callers that know later epochs than the Lease shows, because the
- * store went back.
- * @throws ConflictError when someone changed it in between; begin the decision anew.
+ * decides whether that is allowed: a node's Lease may be taken only under the fencing rules.
+ * @param claim `epoch` is a lower bound, for callers that know of later epochs than a restored etcd shows
+ * @throws ConflictError if the Lease has changed; the caller must decide again
  */
 export async function takeLease(
   client: LeaseApi,
@@ -104,7 +102,7 @@ export async function takeLease(
   return client.replace(LEASES, { ...withAnnotations(lease, claim.annotations), spec }, options);
 }
 
-/** Gives the Lease up; its epoch stays. @throws ConflictError when it is no longer ours to give. */
+/** Clears the Lease's holder, and keeps its epoch. @throws ConflictError if the Lease has changed */
 export async function releaseLease(
   client: LeaseApi,
   lease: Lease,
@@ -116,7 +114,7 @@ export async function releaseLease(
   return client.replace(LEASES, { ...withAnnotations(lease, annotations), spec }, options);
 }
 
-/** Another holds the Lease, or holds it again with a later epoch. What was done under it must end. */
+/** The Lease was deleted, or its holder or epoch has changed. All work that relies on it must stop. */
 export class LeaseLostError extends QuorateError {
   readonly holder: string;
   readonly epoch: number;
@@ -133,18 +131,18 @@ export class LeaseLostError extends QuorateError {
 export interface HeldLeaseOptions {
   client: LeaseApi;
   key: Required<ObjectKey>;
-  /** Unique for this run of this process (or host boot), so that two can never believe they are one. */
+  /** Must be unique to this process instance or host boot, so that no two can share a Lease. */
   holder: string;
   durationSeconds: number;
-  /** Only for its creation. */
+  /** Labels and owner references are set only when the Lease is created. */
   labels?: Record<string, string>;
   ownerReferences?: OwnerReference[];
   clock?: Clock;
 }
 
 /**
- * One process's hold on one Lease, over an unreliable network. A renewal whose answer was lost is recognised as our
- * own. The time for which the hold is certain counts from just before the last successful request was sent.
+ * Holds a Lease over an unreliable network. It recognizes its own renewal even if the response was lost. The Lease's
+ * validity is measured from just before the last successful request was sent.
  */
 export class HeldLease {
   readonly #options: HeldLeaseOptions;
@@ -176,9 +174,9 @@ export class HeldLease {
   }
 
   /**
-   * Takes the Lease if it is absent, free, ours already, or `mayTake` says so; undefined otherwise.
-   * @param mayTake sees the current Lease, held by another
-   * @throws ConflictError when another was faster
+   * Takes the Lease if it is absent, free or already ours, or if `mayTake` allows it. Otherwise returns undefined.
+   * @param mayTake called with the current Lease if another process holds it
+   * @throws ConflictError if another process wrote first
    */
   async acquire(
     annotations: Record<string, string> | undefined,
@@ -200,9 +198,9 @@ export class HeldLease {
   }
 
   /**
-   * Merges `annotations` into those of the Lease.
-   * @throws LeaseLostError when another holds it, or nobody. Then it is no longer held here. After any other error the
-   * outcome is unknown: the Lease is still held as long as `renewedMs` allows.
+   * Renews the Lease, and merges `annotations` into it.
+   * @throws LeaseLostError if this process has lost it. After any other error the outcome is unknown, and the Lease
+   * stays valid for as long as `renewedMs` allows
    */
   async renew(annotations: Record<string, string> | undefined, options: CallOptions = {}): Promise<Lease> {
     const { client, key, holder } = this.#options;

@@ -10,7 +10,7 @@ import http from "./node-http.ts";
 /** The one registry of a process. Names begin with `quorate_`; durations are in seconds. */
 export const registry = new Registry();
 
-/** Like prom-client's constructors, on the registry; `help` ends up in the scrape. */
+/** Creates a counter in the process's registry. */
 export function counter<L extends string = never>(
   name: string,
   help: string,
@@ -19,7 +19,7 @@ export function counter<L extends string = never>(
   return new Counter({ name, help, labelNames, registers: [registry] });
 }
 
-/** @param collect called at each scrape, to set what is only known then. */
+/** Creates a gauge in the process's registry. @param collect sets its values at each scrape */
 export function gauge<L extends string = never>(
   name: string,
   help: string,
@@ -51,7 +51,7 @@ export function histogram<L extends string = never>(
   return new Histogram({ name, help, labelNames, buckets: [...buckets], registers: [registry] });
 }
 
-/** What is wrong, or undefined. */
+/** Returns a description of the problem, or undefined if healthy. */
 export type HealthCheck = () => string | undefined | Promise<string | undefined>;
 
 export interface HealthServer {
@@ -64,18 +64,15 @@ export interface HealthServerOptions {
   port: number;
   /** Default: all addresses. */
   host?: string;
-  /** Alive: a failing check makes the kubelet restart the process. */
+  /** Liveness checks. A failure makes the kubelet restart the process. */
   health?: Record<string, HealthCheck>;
-  /** Ready: caches synced and the like. */
+  /** Readiness checks, such as whether the caches are synced. */
   ready?: Record<string, HealthCheck>;
-  /**
-   * The lag of the event loop (`nodejs_eventloop_lag_*`) is measured by a timer with this interval. The metric shows
-   * the interval plus the lag; 10 ms.
-   */
+  /** The sampling interval of `nodejs_eventloop_lag_*`, which reports the interval plus the lag; default 10 ms. */
   lagEveryMs?: number;
 }
 
-/** A kubelet, a few that scrape, and somebody who looks. */
+/** The health server's connection limit: enough for the kubelet, a few scrapers and an administrator. */
 export const MAX_CONNECTIONS = 32;
 const CONNECTION_IDLES_MS = 30_000;
 
@@ -103,10 +100,7 @@ export async function serveHealth(options: HealthServerOptions): Promise<HealthS
   return { port: (server.address() as AddressInfo).port, close: () => closed(server) };
 }
 
-/**
- * Limits what one client with many connections can take. The oldest connection is closed, not the newest, so that the
- * kubelet still gets its turn.
- */
+/** Caps the open connections. It closes the oldest, not the newest, so that the kubelet's probes still succeed. */
 function limitConnections(server: Server): void {
   const open = new Set<Socket>();
   server.on("connection", (socket: Socket) => {

@@ -1,5 +1,5 @@
 /**
- * node:http. An `import` of it evaluates all its getters, which load Node's WebSocket client: a tenth of a call of the
- * plugin.
+ * node:http without an `import`, which would evaluate all its getters and load Node's WebSocket client. That costs a
+ * tenth of the run time of a plugin command.
  */
 export default process.getBuiltinModule("node:http");

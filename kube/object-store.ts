@@ -6,13 +6,15 @@ export interface StoredObject<T> {
   readonly changedAtMs: number;
 }
 
-/** Objects by key, and by namespace. Frozen, because everyone reads the same ones, and without managedFields. */
+/**
+ * A watch cache's objects, by key and namespace. They are frozen, as all readers share them, and lack managedFields.
+ */
 export class ObjectStore<T extends KubeObject> {
   /** namespace ("" when the kind has none) -> key -> object */
   readonly #spaces = new Map<string, Map<string, StoredObject<T>>>();
-  /** Lists of namespaces since their last change: they are asked for far more often than they change. */
+  /** Caches the result of `list` for each namespace, because reads are far more frequent than changes. */
   readonly #lists = new Map<string, readonly T[]>();
-  /** Of all namespaces. */
+  /** Caches the result of `list` across all namespaces. */
   #all: readonly T[] | undefined;
   #size = 0;
 
@@ -24,12 +26,12 @@ export class ObjectStore<T extends KubeObject> {
     return this.#spaces.get(spaceOf(key))?.get(key);
   }
 
-  /** A copy: it may be iterated while objects come and go. */
+  /** Returns a copy of the keys, which is safe to iterate while the store changes. */
   keys(): string[] {
     return [...this.#spaces.values()].flatMap((space) => [...space.keys()]);
   }
 
-  /** The objects that are there now. Later changes appear in a new list, not in this one. */
+  /** The current objects, as an immutable array. A change produces a new array. */
   list(namespace?: string): readonly T[] {
     if (namespace === undefined) {
       this.#all ??= Object.freeze([...this.#spaces.keys()].flatMap((space) => this.list(space)));
@@ -45,9 +47,8 @@ export class ObjectStore<T extends KubeObject> {
   }
 
   /**
-   * @param wentBack the API server's store went back in time. Then it gives out resourceVersions again, for other
-   * contents.
-   * @returns false when it is the one that is here already
+   * @param wentBack etcd was restored, so a known resourceVersion may have different content
+   * @returns false if this revision of the object is already stored
    */
   put(object: T, nowMs: number, wentBack = false): boolean {
     const key = keyOf(object);
@@ -63,7 +64,7 @@ export class ObjectStore<T extends KubeObject> {
     return true;
   }
 
-  /** False when it was not here. */
+  /** Returns false if the key was not stored. */
   remove(key: string): boolean {
     const space = this.#spaces.get(spaceOf(key));
     if (space?.delete(key) !== true) return false;

@@ -7,12 +7,12 @@ import { counter, gauge, histogram } from "./metrics.ts";
 import { type Task, TaskRunner } from "./task-runner.ts";
 
 export interface ReconcileResult {
-  /** Look at the key again after this long, whatever happens. */
+  /** Reconcile the key again after this long, even if nothing changes. */
   requeueAfterMs?: number;
 }
 
 export interface WorkQueueOptions {
-  /** In metrics and logs. */
+  /** The queue's name in metrics and logs. */
   name: string;
   /**
    * Reconciles the object of this key from its present state, never twice at a time. `signal` aborts when the key is
@@ -20,22 +20,22 @@ export interface WorkQueueOptions {
    */
   // biome-ignore lint/suspicious/noConfusingVoidType: most reconcilers return nothing at all
   reconcile: (key: string, signal: AbortSignal) => Promise<ReconcileResult | undefined | void>;
-  /** Keys worked on at the same time; 4. */
+  /** How many keys are reconciled at once; default 4. */
   concurrency?: number;
-  /** Its work may take hours. It is left out of the longest-running metric, which alerts on stuck work. */
+  /** Reconciles may take hours, so the queue is left out of the metric that alerts on stuck work. */
   transfersData?: boolean;
-  /** How fast each class of error is tried again. Absent classes keep their defaults. */
+  /** Overrides the retry backoff for individual error classes. */
   retry?: Partial<Record<ErrorClass, BackoffLimits>>;
-  /** Told of each failure, to show it in a condition or an event. */
+  /** Called on each failure, so that it can be reported in a condition or an event. */
   onError?: (key: string, error: QuorateError) => void;
   clock?: Clock;
   log?: Logger;
 }
 
 /**
- * A transient error goes away soon. An environment must first be repaired by somebody. Trying again does not help a
- * wrong object or a bug: a change of the object brings its key back, and the slow retry is for changes of what the
- * object refers to.
+ * The default backoff by error class. Transient errors pass quickly, and environment errors need a repair. Retries
+ * rarely help an invalid object or a bug: editing the object requeues it, and the slow retry only catches changes to
+ * the objects that it refers to.
  */
 const RETRY: Record<ErrorClass, BackoffLimits> = {
   transient: { baseMs: 5, maxMs: 30_000 },
@@ -56,15 +56,14 @@ gauge("quorate_queue_longest_running_seconds", "Age of the oldest reconcile that
   for (const [queue, ageMs] of reconcileAges()) g.set({ queue }, ageMs / 1000);
 });
 
-/** By queue of this process: the age in milliseconds of its oldest running reconcile. */
+/** The age in milliseconds of the oldest running reconcile, for each queue of this process. */
 export function reconcileAges(): Map<string, number> {
   return new Map([...queues].filter((each) => !each.transfersData).map((each) => [each.name, each.longestRunningMs()]));
 }
 
 /**
- * A queue of keys, never of objects or events. A key that is added ten times while it waits is worked on once. If it is
- * added while it is worked on, it is worked on once more. Level-based: the reconcile reads the present state, and no
- * change is remembered.
+ * A level-triggered queue of keys. A key added many times while waiting is reconciled once; one added during its
+ * reconcile is reconciled once more. No events are stored, so a reconcile must read the current state.
  */
 export class WorkQueue {
   readonly name: string;
@@ -73,10 +72,10 @@ export class WorkQueue {
   readonly #clock: Clock;
   readonly #log: Logger;
   #isStopped = false;
-  /** Waiting keys in order of arrival, with the time of it. */
+  /** The waiting keys in order of arrival, each with its arrival time. */
   readonly #ready = new Map<string, number>();
   readonly #tasks: TaskRunner;
-  /** Added while being worked on. */
+  /** Keys that were added while being reconciled. */
   readonly #again = new Set<string>();
   /** Due times asked for by `addAfter`. */
   readonly #asked = new Map<string, number>();
@@ -108,7 +107,7 @@ export class WorkQueue {
     this.#work();
   }
 
-  /** Adds the key after `ms` at the latest. Of several due times the earliest counts. */
+  /** Adds the key after `ms`. If it is already scheduled, the earlier time applies. */
   addAfter(key: string, ms: number): void {
     if (this.#isStopped) return;
     if (ms <= 0) {
@@ -141,7 +140,7 @@ export class WorkQueue {
     return this.#tasks.cancel(key);
   }
 
-  /** Aborts the signal of what runs, drops what waits; resolves when nothing runs any more. */
+  /** Aborts running reconciles and drops waiting keys. Resolves when all reconciles have ended. */
   async stop(): Promise<void> {
     queues.delete(this);
     this.#isStopped = true;
@@ -157,7 +156,7 @@ export class WorkQueue {
     return this.#ready.size;
   }
 
-  /** Keys being worked on. */
+  /** The number of running reconciles. */
   get inFlight(): number {
     return this.#tasks.running;
   }
@@ -182,7 +181,7 @@ export class WorkQueue {
   }
 
   async #reconcile(key: string, signal: AbortSignal): Promise<void> {
-    // Not within add(), so that keys that are added together make one run.
+    // Yield first, so that several synchronous `add` calls for a key cause one reconcile.
     await Promise.resolve();
     if (signal.aborted) return;
     this.#again.delete(key);
@@ -191,7 +190,7 @@ export class WorkQueue {
   }
 
   #ended(key: string, { abort, error, failures, retryAt }: Task): void {
-    // Only a failed key has to be remembered.
+    // The task runner needs to remember only failed keys, for their backoff.
     if (error === undefined) void this.#tasks.cancel(key);
     else if (!abort.signal.aborted) this.#failed(key, error, failures, retryAt - this.#clock.elapsedMs());
     if (this.#again.delete(key)) this.#enqueue(key);
@@ -217,7 +216,7 @@ export class WorkQueue {
     this.#setAlarm(dueMs);
   }
 
-  /** One sleeper for all keys: till the earliest due time. */
+  /** Sets the one timer that all delayed keys share, unless it already fires earlier. */
   #setAlarm(atMs: number): void {
     if (this.#alarm !== undefined) {
       if (this.#alarm.atMs <= atMs) return;
@@ -225,7 +224,7 @@ export class WorkQueue {
     }
     const alarm = { atMs, cancel: new AbortController() };
     this.#alarm = alarm;
-    // The system clock has a grain of 10 ms, so a timer may ring before the clock shows the time.
+    // The clock has a resolution of 10 ms, so a timer may fire before the clock reaches the due time.
     const ms = Math.max(1, atMs - this.#clock.elapsedMs());
     this.#clock.sleep(ms, alarm.cancel.signal).then(
       () => this.#ring(alarm),

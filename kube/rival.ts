@@ -3,9 +3,8 @@ import type { Lease } from "./core-types.ts";
 import { leaseEpoch, leaseHolder } from "./leases.ts";
 
 /**
- * A Lease that another process holds, and for how long it has not changed, on our own clock. The time counts only while
- * we look without a gap. The same Lease before and after a gap proves nothing: another process may have led in between,
- * and the store may have gone back.
+ * Tracks how long another process's Lease has been unchanged, on the local clock. Only continuous observation counts:
+ * during a gap, another process may have led, and a restore of etcd may have brought the old Lease back.
  */
 export class Rival {
   readonly #clock: Clock;
@@ -17,10 +16,10 @@ export class Rival {
   #holder = "";
   #holderLeaseMs = 0;
   #sinceMs = 0;
-  /** A leader whose Lease was lost when the store went back may lead until then. */
+  /** Until this time, a leader whose Lease was lost in a restore of etcd may still be leading. */
   #othersUntilMs = Number.NEGATIVE_INFINITY;
 
-  /** @param gapMs  a longer gap between two looks begins the observation anew */
+  /** @param gapMs a longer gap between two observations restarts the wait */
   constructor(clock: Clock, self: string, leaseMs: number, gapMs: number) {
     this.#clock = clock;
     this.#self = self;
@@ -37,7 +36,7 @@ export class Rival {
     return this.#holder;
   }
 
-  /** A direct read may be newer than what the watch brings afterwards. */
+  /** Records a watch event, unless a direct read has already returned that revision or a newer one. */
   observe(lease: Lease | undefined): void {
     if (lease === undefined && this.#lease === undefined) return;
     if (lease !== undefined && this.#lease !== undefined && revision(lease) <= revision(this.#lease)) return;
@@ -45,10 +44,7 @@ export class Rival {
     this.#observedMs = this.#clock.elapsedMs();
   }
 
-  /**
-   * A Lease that was read from the store just now. It counts even if a later revision was seen before: then the store
-   * went back in time.
-   */
+  /** Records a direct read of the Lease. A revision older than the known one means that etcd was restored. */
   read(lease: Lease | undefined): void {
     const known = this.#lease;
     const now = this.#clock.elapsedMs();
@@ -63,7 +59,7 @@ export class Rival {
       this.#othersUntilMs = this.#sinceMs + this.#longestMs();
   }
 
-  /** How long ago it was last looked at. */
+  /** The time since the Lease was last observed. */
   observedAgeMs(): number {
     return this.#clock.elapsedMs() - this.#observedMs;
   }
@@ -75,7 +71,7 @@ export class Rival {
     return Math.max(0, untilMs - this.#clock.elapsedMs());
   }
 
-  /** A resourceVersion alone is not enough: after the store went back, it is given out a second time. */
+  /** Whether the Lease is unchanged. The resourceVersion is not enough, because a restored etcd reuses them. */
   #isAsSeen(lease: Lease): boolean {
     const seen = this.#lease;
     return (
@@ -90,7 +86,7 @@ export class Rival {
   #know(lease: Lease | undefined): void {
     this.#lease = lease;
     this.#sinceMs = this.#clock.elapsedMs();
-    // The Lease was deleted while it was held. Its holder may go on leading until it tries to renew.
+    // Remember the holder of a deleted Lease: it may keep leading until its next renewal.
     if (lease === undefined) return;
     this.#holder = leaseHolder(lease);
     this.#holderLeaseMs = (lease.spec?.leaseDurationSeconds ?? 0) * 1000;

@@ -7,25 +7,25 @@ export interface TaskRunnerOptions {
   /** The label `queue` of the metrics. */
   readonly name: string;
   readonly clock: Clock;
-  /** By default from one second to one minute. */
+  /** The retry backoff for an error; by default from one second to one minute. */
   readonly backoff?: (error: QuorateError) => BackoffLimits;
-  /** The key is free again when this is called. Must not throw. */
+  /** Called after a task has ended, when its key can be started again. Must not throw. */
   readonly onEnd?: (key: string, task: Task) => void;
 }
 
-/** The current or last attempt for a key. Times are on the clock's elapsedMs. */
+/** The current or last attempt for a key. Times are in `Clock.elapsedMs` time. */
 export interface Task {
   /** Identifies the input of the work. */
   readonly fingerprint: string;
   readonly abort: AbortController;
   readonly startedAt: number;
   isRunning: boolean;
-  /** Never rejects. */
+  /** Resolves when the task has ended. Never rejects. */
   done: Promise<void>;
   error?: QuorateError;
   /** Consecutive failures with this fingerprint. */
   failures: number;
-  /** Infinity unless it has failed. */
+  /** When a retry is due. Infinity unless the task has failed. */
   retryAt: number;
 }
 
@@ -69,7 +69,7 @@ export class TaskRunner {
     return !task?.isRunning && (task?.fingerprint !== fingerprint || this.#options.clock.elapsedMs() >= task.retryAt);
   }
 
-  /** Calls `work` before it returns. The key must be free. */
+  /** Starts a task, calling `work` synchronously. Throws if the key already has a running task. */
   start(key: string, fingerprint: string, work: (signal: AbortSignal, failures: number) => Promise<unknown>): Task {
     const last = this.#tasks.get(key);
     if (last?.isRunning) throw new TypeError(`task "${key}" of ${this.#options.name} is already running`);

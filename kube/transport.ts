@@ -9,19 +9,19 @@ import { counter, histogram } from "./metrics.ts";
 import http from "./node-http.ts";
 
 export interface Exchange {
-  /** What is tried on which object, for error messages: `apply Guest prod/db1`. */
+  /** The operation and object, for error messages: `apply Guest prod/db1`. */
   doing: string;
   method: "GET" | "POST" | "PUT" | "PATCH" | "DELETE";
-  /** With the query. */
+  /** The URL path, including the query string. */
   path: string;
   body?: string;
   contentType?: string;
-  /** For the whole exchange with its retries. For a stream: until its headers. */
+  /** Covers the whole request, including retries. For a stream, it applies only until the response headers. */
   timeoutMs: number;
   signal?: AbortSignal;
   /** The request is idempotent. So it is repeated at once when the connection breaks before the answer. */
   repeatable: boolean;
-  /** For probes: this server instead of the one in use. See `Transport.server`. */
+  /** Sends the request to this server instead of the current one, for probes. See `Transport.server`. */
   via?: { readonly server: string | undefined };
 }
 
@@ -31,7 +31,7 @@ const durations = histogram("quorate_kube_request_duration_seconds", "Time until
 /** Every API server's certificate has this name, but not always the server's own address. */
 const SERVICE_NAME = "kubernetes.default.svc";
 
-/** What one exchange may hold in memory; a list page of 500 objects is far below. */
+/** The size limit of a response. A list page of 500 objects is far smaller. */
 const MAX_ANSWER_BYTES = 256 * 1024 * 1024;
 
 /**
@@ -54,17 +54,17 @@ export class Transport {
     this.#log = log;
   }
 
-  /** When the server last began to answer anything, on the clock's elapsedMs; undefined before the first answer. */
+  /** When the last response of any kind began, in `Clock.elapsedMs` time. Undefined before the first. */
   get answeredAtMs(): number | undefined {
     return this.#answeredAtMs;
   }
 
-  /** The origin of the server in use. Undefined: the address of the credentials. */
+  /** The origin of the API server in use. Undefined means the configured address. */
   get server(): string | undefined {
     return this.#server;
   }
 
-  /** Breaks all connections, so that watches and waiting requests do not wait for a dead server. */
+  /** Switches to another server. Closes all connections, so that watches and requests do not hang on a dead one. */
   async useServer(server: string | undefined): Promise<void> {
     const { agent } = await this.#credentials.target();
     this.#server = server;
@@ -72,12 +72,12 @@ export class Transport {
     for (const sockets of Object.values(agent.sockets)) for (const socket of sockets ?? []) socket.destroy();
   }
 
-  /** The answer as text. */
+  /** Sends a request, and returns the response body. */
   async text(exchange: Exchange): Promise<string> {
     return this.#exchange(exchange, (answer) => readAll(answer));
   }
 
-  /** An answer that does not end; the caller reads it and destroys it. */
+  /** Sends a request, and returns the response as a stream. The caller must destroy it. */
   async stream(exchange: Exchange): Promise<IncomingMessage> {
     return this.#exchange(exchange, async (answer) => answer);
   }
@@ -116,7 +116,7 @@ export class Transport {
         if (error.timedOut) dropIdle(target.agent);
         const hasMoved = exchange.via === undefined && server !== this.#server;
         if (hasMoved && exchange.repeatable && !error.timedOut) continue;
-        // An idle connection that the server closed in the same moment says nothing about the server.
+        // The server may have just closed an idle pooled connection, so retry once before reporting it unreachable.
         const stale = error.reused && !error.timedOut && !reconnected && exchange.repeatable;
         if (!stale) throw unreachable(exchange, target, error);
         reconnected = true;
@@ -126,7 +126,7 @@ export class Transport {
     }
   }
 
-  /** Credentials may come from a program that takes its time, or never ends. */
+  /** Gets the credentials with a timeout, because an exec plugin may be slow or hang. */
   async #target(exchange: Exchange, refused: boolean, timeoutMs: number): Promise<Target> {
     const late = Promise.withResolvers<never>();
     const timer = setTimeout(() => late.reject(new Error(`nothing in ${(timeoutMs / 1000).toFixed(1)} s`)), timeoutMs);
@@ -146,7 +146,7 @@ export class Transport {
     }
   }
 
-  /** The server's warnings (deprecated, unknown fields), each once. */
+  /** Logs each distinct warning of the server (deprecations, unknown fields) once. */
   #warn(header: string | string[] | undefined): void {
     if (header === undefined) return;
     const text = String(header);
@@ -215,7 +215,7 @@ class Attempt {
     );
     this.#answer = new Promise((resolve) => {
       request.on("response", (answer) => {
-        // Errors after the request is settled come here. The reader of the answer sees them, too.
+        // Errors after the headers are emitted on the response, where its reader also sees them.
         answer.on("error", (cause) => failure.reject(new BrokenConnection(cause.message, false, false, cause)));
         resolve(answer);
       });
@@ -227,7 +227,7 @@ class Attempt {
     return this.guard(this.#answer);
   }
 
-  /** `work`, unless the deadline, the caller or the connection ends it first. */
+  /** Awaits `work`, but rejects on a timeout, an abort or a broken connection. */
   guard<T>(work: Promise<T>): Promise<T> {
     work.catch(() => {});
     return Promise.race([work, this.#broken]);
@@ -258,7 +258,7 @@ export function parseOrText(text: string): unknown {
   }
 }
 
-/** 429 is always worth another try; a 5xx only when the server says when. */
+/** The delay before a retry, or undefined for none. A 429 is always retried, and a 5xx only with Retry-After. */
 function retryAfterMs(status: number, header: string | undefined): number | undefined {
   const seconds = header === undefined ? Number.NaN : Number.parseInt(header, 10);
   if (status !== 429 && !(status >= 500 && Number.isFinite(seconds))) return undefined;

@@ -19,26 +19,23 @@ export interface WatchCacheOptions<T extends KubeObject> {
   labelSelector?: string;
   fieldSelector?: string;
   /**
-   * An object appeared, changed or went away. Called in order, with the key only, and never after `stop()`. It should
-   * only put the key into a queue. What it throws is logged and does not disturb the cache.
+   * Called in order when an object is added, changed or deleted, and never after `stop()`. It should only enqueue the
+   * key. Exceptions are logged and do not affect the cache.
    */
   onChange?: (key: string) => void;
-  /** In metrics and logs; default: the plural of the kind. */
+  /** The cache's name in metrics and logs. Default: the plural of the kind. */
   name?: string;
   clock?: Clock;
   log?: Logger;
-  /** In [0, 1). */
+  /** The source of jitter, in [0, 1). */
   random?: (() => number) | undefined;
-  /** List anew after this long, less up to a tenth; 10 min. */
+  /** The interval between full lists, shortened by up to 10 % of jitter; default 10 min. */
   relistMs?: number;
-  /** The server ends a watch after at most this long, so no stream is trusted for longer; 30 s. */
+  /** The maximum duration of one watch request, which bounds how long a stream is trusted; default 30 s. */
   watchSeconds?: number;
-  /**
-   * After this long without a word on the stream, and without any other answer to the client, the server is asked
-   * whether it is there; 10 s.
-   */
+  /** The server is probed after this long without data on the watch or any other response; default 10 s. */
   probeAfterMs?: number;
-  /** How long the server may take to answer that; 5 s. */
+  /** The timeout of the probe of a silent server; default 5 s. */
   probeTimeoutMs?: number;
 }
 
@@ -62,7 +59,7 @@ gauge("quorate_watch_objects", "Objects held.", ["cache"], (g) => {
     );
 });
 
-/** By cache of this process: the age in milliseconds of the last sign of life of its oldest stream. */
+/** The milliseconds since the last list, event or bookmark, by cache name. The oldest counts if names repeat. */
 export function cacheAges(): Map<string, number> {
   return new Map(
     [...runningByName()].map(([cache, all]) => [cache, Math.max(...all.map((one) => one.lastSeenAgeMs()))]),
@@ -74,10 +71,10 @@ const WORKED_MS = 1_000;
 const SHORTEST_WATCH_SECONDS = 5;
 
 /**
- * A local copy of all objects of a kind, kept fresh by list and watch. Objects are frozen and come without
- * managedFields. After a lost connection it resumes where it was; it lists anew when the server has forgotten that
- * place, and every few minutes in any case. When the server's resourceVersions went down (its store was restored from a
- * backup), all caches of its client list anew: a watch from a resourceVersion that does not exist yet misses changes.
+ * A local copy of all objects of a kind, kept current by list and watch. Objects are frozen and lack managedFields. A
+ * broken watch resumes at its last resourceVersion. The cache relists if that has expired, and every few minutes
+ * anyway. If resourceVersions decrease, as after a restore of etcd, all caches of the client relist, because a watch
+ * from a future resourceVersion misses changes.
  */
 export class WatchCache<T extends KubeObject> {
   readonly name: string;
@@ -90,18 +87,16 @@ export class WatchCache<T extends KubeObject> {
   readonly #objects = new ObjectStore<T>();
   readonly #subscribers = new Set<(key: string) => void>();
   #loop: Promise<void> | undefined;
-  /** Where the next watch begins; undefined: with a list. */
+  /** The resourceVersion from which the next watch starts. Undefined forces a list first. */
   #resourceVersion: string | undefined;
   /** The newest resourceVersion that was seen, even if no watch can resume from it. */
   #place: string | undefined;
   #relistAtMs = 0;
-  /**
-   * When the server last sent anything on the present stream, its opening included. It shows that the server is there.
-   */
+  /** When the server last sent this cache anything, even just headers. It proves liveness, but not freshness. */
   #heardMs: number;
-  /** When the last list, event or bookmark came. It shows how fresh the objects are. */
+  /** When the last list, event or bookmark arrived, which shows how fresh the objects are. */
   #lastSeenMs: number;
-  /** Who waits for a list that begins after they asked. */
+  /** Callers of `relist`, each waiting for a list that starts after its call. */
   #waiting: PromiseWithResolvers<void>[] = [];
   /** The last stream ended without an event or a bookmark. */
   #endedUntold = false;
@@ -122,10 +117,7 @@ export class WatchCache<T extends KubeObject> {
     this.#synced.promise.catch(() => {});
   }
 
-  /**
-   * Resolves when the first list is in; it tries until then, however long the server is away.
-   * Rejects (reason CacheStopped) when it is stopped before.
-   */
+  /** Resolves after the first successful list, retrying indefinitely. Rejects with CacheStopped if stopped first. */
   start(): Promise<void> {
     if (this.#loop === undefined && !this.#stopping.signal.aborted) {
       running.add(this as unknown as WatchCache<never>);
@@ -144,8 +136,8 @@ export class WatchCache<T extends KubeObject> {
   }
 
   /**
-   * Lists anew, now. A list is read with quorum. A stream may lag behind for any time, and nothing shows it.
-   * @returns when a list that began after this call is in; rejects (reason CacheStopped) when it is stopped before.
+   * Forces a list, which is a consistent read. A watch, in contrast, can lag undetectably.
+   * @returns resolves when a list that started after this call is complete; rejects with CacheStopped if stopped first
    */
   relist(): Promise<void> {
     if (this.#stopping.signal.aborted) return Promise.reject(this.#stopping.signal.reason);
@@ -158,11 +150,7 @@ export class WatchCache<T extends KubeObject> {
     return waiting.promise;
   }
 
-  /**
-   * Tells `onChange` (see `WatchCacheOptions.onChange`) of every object that is there, now, and of every change from
-   * now on.
-   * @returns ends that
-   */
+  /** Calls `onChange` for every cached object, and then for every change. @returns a function that unsubscribes */
   subscribe(onChange: (key: string) => void): () => void {
     this.#subscribers.add(onChange);
     for (const key of [...this.#objects.keys()]) this.#tellOne(onChange, key);
@@ -182,14 +170,14 @@ export class WatchCache<T extends KubeObject> {
     return this.#objects.get(key)?.object;
   }
 
-  /** A new list at every change; one that was given out stays as it was. */
+  /** The cached objects, as an immutable array. A change produces a new array. */
   list(namespace?: string): readonly T[] {
     return this.#objects.list(namespace);
   }
 
   /**
-   * When this cache first saw the object as it is now, on the Clock's `elapsedMs`. No other host's clock is involved.
-   * Use it to measure "the Lease has not changed for …".
+   * When this cache first saw the object's current revision, in `Clock.elapsedMs` time. It measures how long a Lease
+   * has been unchanged without relying on another host's clock.
    */
   changedAtMs(key: string): number | undefined {
     return this.#objects.get(key)?.changedAtMs;
@@ -212,14 +200,14 @@ export class WatchCache<T extends KubeObject> {
       let relist =
         this.#resourceVersion === undefined || this.#clock.elapsedMs() >= this.#relistAtMs || this.#endedUntold;
       try {
-        // A server that was away may be another one now.
+        // etcd may have been restored while the server was unreachable.
         relist ||= failures > 0 && (await this.#isAtEarlierPlace(stop));
         if (relist) await this.#relist(stop);
         this.#endedUntold = false;
         const seenMs = this.#lastSeenMs;
         await this.#watch(stop);
         this.#endedUntold = this.#worked() && this.#lastSeenMs === seenMs;
-        // A server on its way down ends streams as soon as it opens them.
+        // A server that is shutting down closes watches at once, so a short watch counts as a failure.
         failures = this.#worked() ? 0 : failures + 1;
       } catch (error) {
         if (stop.aborted) return;
@@ -240,7 +228,7 @@ export class WatchCache<T extends KubeObject> {
     }
   }
 
-  /** Whether the last watch was open long enough to say that the server was well. */
+  /** Whether the last watch stayed open long enough to count as a success. */
   #worked(): boolean {
     return this.#openedMs !== undefined && this.#clock.elapsedMs() - this.#openedMs >= WORKED_MS;
   }
@@ -252,10 +240,10 @@ export class WatchCache<T extends KubeObject> {
       gone.inc({ cache: this.name });
     } else {
       failed.inc({ cache: this.name, reason: problem.reason });
-      // A server that answers but keeps refusing to go on from here (its data were restored from a backup, say).
+      // Relist if the server keeps rejecting this resourceVersion, as it may after a restore of etcd.
       if (error instanceof ApiError && error.status > 0 && failures >= 5) this.#resourceVersion = undefined;
     }
-    // The first error of a series is logged, then ever fewer: an hour without a server must not fill the log.
+    // Warn only when the failure count is a power of two, so that a long outage does not fill the log.
     const level = (failures & (failures - 1)) === 0 ? "warn" : "debug";
     this.#log[level](
       { reason: problem.reason, failures, err: problem.class === "bug" ? problem : undefined },
@@ -302,7 +290,7 @@ export class WatchCache<T extends KubeObject> {
     return isEarlierVersion(resourceVersion, this.#place);
   }
 
-  /** The other caches of this client that have not listed since. */
+  /** After a restore of etcd, relists this client's other caches that are ahead of this resourceVersion. */
   #tellOthers(place: string): void {
     this.#log.warn({ place }, "etcd went back in time, as after a restore: everything is listed again");
     for (const other of [...running] as unknown as WatchCache<T>[])
@@ -314,7 +302,7 @@ export class WatchCache<T extends KubeObject> {
     const { client, type, namespace, labelSelector, fieldSelector } = this.#options;
     if (this.#waiting.length > 0) return;
     const { watchSeconds = 30 } = this.#options;
-    // The silence at the end of the last stream counts, or a quiet cache would be unconfirmed for two whole streams.
+    // Shorten the watch by the cache's current age, or an idle cache could stay unconfirmed for two whole watches.
     const limitSeconds = Math.max(
       Math.min(watchSeconds, SHORTEST_WATCH_SECONDS),
       watchSeconds - this.lastSeenAgeMs() / 1000,
@@ -335,7 +323,7 @@ export class WatchCache<T extends KubeObject> {
         signal: stream.signal,
         onBytes: () => {
           this.#heardMs = this.#clock.elapsedMs();
-          // The first call is the opening.
+          // The first call only signals that the watch was accepted.
           if (this.#openedMs === undefined) this.#openedMs = this.#heardMs;
           else this.#seen();
         },
@@ -352,7 +340,7 @@ export class WatchCache<T extends KubeObject> {
     }
   }
 
-  /** Ends a stream whose server is silent and does not answer a probe either, or that outlives its time. */
+  /** Aborts a watch that outlasts `limitMs`, or whose server is silent and fails a probe. */
   async #guard(stream: AbortController, limitMs: number): Promise<void> {
     const { client, probeAfterMs = 10_000, probeTimeoutMs = 5_000 } = this.#options;
     const endMs = this.#clock.elapsedMs() + limitMs;
@@ -361,7 +349,7 @@ export class WatchCache<T extends KubeObject> {
       while (!stream.signal.aborted) {
         const now = this.#clock.elapsedMs();
         if (now >= endMs) throw new QuorateError("WatchOverdue", `watch ${this.name}: the server did not end it`);
-        // A probe only shows that the server is there. Any other answer shows it as well.
+        // Any response to this client proves that the server is alive, and postpones the probe.
         const answeredMs = client.answeredAtMs ?? Number.NEGATIVE_INFINITY;
         const dueMs = Math.max(this.#heardMs, askedMs, answeredMs) + probeAfterMs;
         if (now < dueMs) {

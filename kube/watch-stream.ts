@@ -8,7 +8,7 @@ export type WatchEvent<T> =
 
 const MAX_LINE = 32 * 1024 * 1024;
 
-/** @param onBytes called for whatever arrives */
+/** Splits a response into non-empty lines. @param onBytes called for each chunk received */
 export async function* linesOf(answer: IncomingMessage, onBytes?: () => void): AsyncGenerator<string, void, void> {
   let rest = "";
   answer.setEncoding("utf8");

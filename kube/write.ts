@@ -2,18 +2,18 @@ import type { CallOptions, KubeApi } from "./client.ts";
 import type { Subresource } from "./request-path.ts";
 import type { Applied, KubeObject, ObjectKey, ResourceType, Written } from "./resource.ts";
 
-/** A write to the API server, as data. It says what to write, not when or over which connection. */
+/** A write to the API server, described as data. `execute` performs it. */
 export type Write = ApplyWrite | PatchWrite | ObjectWrite | DeleteWrite;
 
 export interface ApplyWrite<T extends KubeObject = KubeObject> {
   readonly verb: "apply" | "applyStatus";
   readonly type: ResourceType<T>;
   readonly object: Applied<T>;
-  /** The field manager. It owns the fields of `object`, all of them and no others. */
+  /** The field manager, which afterwards owns exactly the fields in `object`. */
   readonly manager: string;
 }
 
-/** For fields that several write, one after the other. */
+/** A merge patch, for fields that several components write in turn. */
 export interface PatchWrite {
   readonly verb: "patch";
   readonly type: ResourceType;
@@ -23,14 +23,14 @@ export interface PatchWrite {
    * to that object or revision.
    */
   readonly change: object;
-  /** Fields of other writers that it repeats unchanged, because a merge patch replaces a whole list. */
+  /** Other writers' fields that the patch repeats unchanged, because a merge patch replaces a whole list. */
   readonly repeats?: readonly string[];
   readonly manager: string;
   readonly subresource?: Subresource;
 }
 
 export interface ObjectWrite<T extends KubeObject = KubeObject> {
-  /** `replace`: only the revision that the object names is replaced. */
+  /** `replace` fails unless the object's resourceVersion is still current. */
   readonly verb: "create" | "replace";
   readonly type: ResourceType<T>;
   readonly object: Written<T>;
@@ -41,16 +41,16 @@ interface DeleteWrite {
   readonly verb: "delete";
   readonly type: ResourceType;
   readonly key: ObjectKey;
-  /** Absent: whichever object has the name. */
+  /** If set, the object is deleted only if it has this uid. */
   readonly uid?: string;
 }
 
-/** These fields are ours by design. They are taken over from other managers. */
+/** A forced server-side apply, which takes over other managers' fields. Only for fields that `manager` should own. */
 export function apply<T extends KubeObject>(type: ResourceType<T>, object: Applied<T>, manager: string): ApplyWrite<T> {
   return { verb: "apply", type, object, manager };
 }
 
-/** As `apply`, of the status. */
+/** Like `apply`, for the status subresource. */
 export function applyStatus<T extends KubeObject>(
   type: ResourceType<T>,
   object: Applied<T>,
@@ -78,7 +78,7 @@ export function create<T extends KubeObject>(
   return { verb: "create", type, object, manager };
 }
 
-/** @param object as it was read, with changes */
+/** A compare-and-swap update. @param object the modified object, with the resourceVersion that was read */
 export function replace<T extends KubeObject>(
   type: ResourceType<T>,
   object: Written<T>,
@@ -94,7 +94,7 @@ export function remove(type: ResourceType, { metadata: { name, namespace, uid = 
 
 type Writer = Pick<KubeApi, "apply" | "applyStatus" | "mergePatch" | "create" | "replace" | "delete">;
 
-/** Carries it out, whatever it is. @throws ApiError */
+/** Performs a write of any kind. @throws ApiError */
 export async function execute(client: Writer, write: Write, options: CallOptions = {}): Promise<void> {
   switch (write.verb) {
     case "apply":
@@ -119,7 +119,7 @@ export async function execute(client: Writer, write: Write, options: CallOptions
   }
 }
 
-/** The only place that takes fields from other managers. @returns the object as it is now. @throws ApiError */
+/** Performs a forced server-side apply, and returns the updated object. @throws ApiError */
 export async function executeApply<T extends KubeObject>(
   client: Pick<KubeApi, "apply" | "applyStatus">,
   { verb, type, object, manager }: ApplyWrite<T>,

@@ -7,7 +7,7 @@
 export interface Clock {
   /** Milliseconds since some fixed point, monotonic, counting suspend. */
   elapsedMs(): number;
-  /** Milliseconds since the epoch, as the host believes. */
+  /** Milliseconds since the Unix epoch, by the host's clock. */
   wallMs(): number;
   /** Resolves after `ms` milliseconds, or rejects with the signal's reason when it aborts. */
   sleep(ms: number, signal?: AbortSignal): Promise<void>;
@@ -30,16 +30,16 @@ const UPTIME = "/proc/uptime";
 const answer = Buffer.alloc(64);
 let file: number | undefined;
 
-/** The time is read many times a second. With a file that stays open, this takes one system call instead of five. */
+/** Reads /proc/uptime. It is read many times a second, and keeping it open takes one system call instead of five. */
 function uptime(): string {
   try {
     file ??= openSync(UPTIME, "r");
     const text = answer.toString("latin1", 0, readSync(file, answer, 0, answer.length, 0));
     if (/^\d+\.\d\d \d+\.\d\d\n$/.test(text)) return text;
   } catch {
-    // Said by what follows, if it lasts.
+    // The fallback below throws if the error persists.
   }
-  // If lxcfs provides this file and was restarted, the open file is broken for good.
+  // Reopen next time: if lxcfs provides this file and was restarted, the descriptor is permanently broken.
   file = undefined;
   return readFileSync(UPTIME, "utf8");
 }

@@ -273,7 +273,7 @@ const REASONS = {
   ],
 } as const satisfies Record<ErrorClass, readonly string[]>;
 
-/** CamelCase. */
+/** The machine-readable cause of an error, in CamelCase. */
 export type Reason = (typeof REASONS)[ErrorClass][number];
 
 /** A reason from another program (an API server, an agent of another release), with its class. */
@@ -300,7 +300,7 @@ export class QuorateError extends Error {
   }
 }
 
-/** Turns any thrown value into a QuorateError. Anything else counts as a bug of Quorate. */
+/** Returns a QuorateError unchanged, and wraps any other thrown value as an `InternalError` of class `bug`. */
 export function classify(error: unknown): QuorateError {
   if (error instanceof QuorateError) return error;
   const message = error instanceof Error ? error.message : String(error);

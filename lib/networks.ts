@@ -4,7 +4,7 @@ export function familyOf(address: string): "ipv4" | "ipv6" {
   return isIPv6(address) ? "ipv6" : "ipv4";
 }
 
-/** False for what is no address. @param network a valid CIDR */
+/** Whether the address is in the network; false for an invalid address. @param network a valid CIDR */
 export function isInNetwork(address: string, network: string): boolean {
   const [base = "", bits] = network.split("/");
   const list = new BlockList();

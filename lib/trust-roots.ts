@@ -14,20 +14,20 @@ export function fingerprintsOf(roots: readonly string[] = []): string[] {
     });
 }
 
-/** Enough for two people to compare. */
+/** A prefix of the fingerprint, for administrators to compare by eye. */
 export function shortFingerprint(fingerprint: string): string {
   return fingerprint.slice(0, 24);
 }
 
 /**
- * The annotation of the Cluster that revokes an authority. It is not on the ClusterPeer, which a manifest can recreate.
+ * The key of the Cluster annotation that revokes a CA. It is not on the ClusterPeer, which a manifest can recreate.
  * crds/admission/revocations.yaml protects it.
  */
 export function revocationOf(fingerprint: string): string {
   return `revoked.quorate.dev/${shortFingerprint(fingerprint)}`;
 }
 
-/** @param annotations of the Cluster */
+/** Filters out the trust roots that the Cluster's annotations revoke. */
 export function withoutRevoked(roots: readonly string[], annotations: Readonly<Record<string, string>> = {}): string[] {
   return roots.filter((root) => !fingerprintsOf([root]).some((each) => revocationOf(each) in annotations));
 }

@@ -1,3 +1,3 @@
-/** For tests of this folder and of those that use it; nothing else imports it. */
+/** Test helpers for `kube/` and the code that uses it. */
 export { errorOfAnswer } from "../api-errors.ts";
 export { ManualClock } from "./manual-clock.ts";

@@ -17,12 +17,12 @@ export interface Link {
   cut: boolean;
   /** Requests are carried out and their answers are lost. */
   answersLost: boolean;
-  /** Of each request and event. */
+  /** The round-trip time of a request. Watch events are delayed by half of it. */
   delayMs: number;
 }
 
 /**
- * An API server for Leases in virtual time. It shows faults that a real server does not show on command. It checks
+ * A fake API server for Leases, in virtual time, with faults that a real one cannot produce on demand. It checks
  * resourceVersions as the real one does, and tests rely on nothing more.
  */
 export class LeaseServer {

@@ -5,7 +5,7 @@ interface Sleeper {
   wake: () => void;
 }
 
-/** Virtual time for tests: nothing waits, `advance` moves the hands. */
+/** A clock for tests, whose time moves only by `advance` and `freeze`. */
 export class ManualClock implements Clock {
   #nowMs = 0;
   readonly #sleepers = new Set<Sleeper>();
@@ -54,7 +54,7 @@ export class ManualClock implements Clock {
     await settled();
   }
 
-  /** Time passes and nothing wakes: the process was frozen. The next `advance` wakes all that is overdue. */
+  /** Advances time without firing timers, as if the process were frozen. The next `advance` fires overdue ones. */
   freeze(ms: number): void {
     this.#nowMs += ms;
   }
@@ -64,7 +64,7 @@ export class ManualClock implements Clock {
   }
 }
 
-/** All promise callbacks that can run now have run. */
+/** Resolves after all pending promise callbacks have run. */
 export function settled(): Promise<void> {
   return new Promise((resolve) => setImmediate(resolve));
 }

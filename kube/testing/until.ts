@@ -4,8 +4,8 @@ import { systemClock } from "../../lib/clock.ts";
 const POLL_MS = 50;
 
 /**
- * Waits until `poll` returns something other than undefined and false. Fails with `what` when the time is over.
- * @param look if it throws, the answer counts as "not yet"; the last error is part of the failure
+ * Waits until `poll` returns something other than undefined and false. On timeout, fails with `what`.
+ * @param poll an exception counts as "not yet"; the last one is included in the failure
  */
 export async function until<T>(
   what: string,
@@ -27,8 +27,8 @@ export async function until<T>(
 }
 
 /**
- * Lets time pass, to check that nothing happens or that something ends by itself. The only bare sleep of a test. @param
- * why for the reader of the test
+ * Sleeps, to check that nothing happens or that something ends by itself. Tests use no other plain sleep.
+ * @param why documents the wait for the test's reader
  */
 export async function timePasses(ms: number, why: string): Promise<void> {
   assert.ok(why.length > 0);

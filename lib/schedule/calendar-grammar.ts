@@ -5,7 +5,7 @@
  */
 import { QuorateError } from "../errors.ts";
 
-/** What a schedule means: the wall-clock times whose every field is in its set. All lists ascend without repeats. */
+/** A parsed schedule. It fires when every field of the local time is in its list. Lists are sorted and unique. */
 export interface Schedule {
   readonly text: string;
   /** 0 is Sunday. */
@@ -19,7 +19,7 @@ export interface Schedule {
   readonly seconds: readonly number[];
   /** The text ends in `UTC`: evaluated in UTC whatever the time zone of the job. */
   readonly utc: boolean;
-  /** Accepted, but probably not what was meant; one sentence each. */
+  /** Messages about parts of the schedule that are valid, but probably unintended. */
   readonly warnings: readonly string[];
 }
 
@@ -105,7 +105,7 @@ function parseWeekdays(word: Word, refuse: Refuse): number[] {
       return refuse(item.at, `"${item.text}" is no range of days`, 'write for example "mon..fri"');
     const start = parseWeekday(from, refuse);
     const end = to === undefined ? start : parseWeekday(to, refuse);
-    // A week has no beginning: `fri..mon` is four days.
+    // Ranges of weekdays wrap around: `fri..mon` is four days.
     for (let day = start; ; day = (day + 1) % 7) {
       chosen.add(day);
       if (day === end) break;
@@ -158,7 +158,7 @@ function parseTime(word: Word, refuse: Refuse, warnings: string[]): TimeFields {
   };
 }
 
-/** One number field. `largestStep` is the whole cycle: such a repetition fires once in it. */
+/** The limits of a numeric field. `largestStep` is the length of its cycle, so that step fires once per cycle. */
 interface FieldRange {
   name: string;
   min: number;
@@ -186,7 +186,9 @@ function parseField(field: Word, limits: FieldRange, refuse: Refuse, warnings: s
   return [...chosen].sort((a, b) => a - b);
 }
 
-/** The first and last value of `*`, `a`, `a..b`; `a` and nothing that repeat reach to the end of the field. */
+/**
+ * The first and last value of `*`, `a` or `a..b`. With a step, as in `a/n` or `/n`, the last is the field's maximum.
+ */
 function parseBase(base: Word, repeats: boolean, limits: FieldRange, refuse: Refuse): [number, number] {
   if (base.text === "*" || (base.text === "" && repeats)) return [limits.min, limits.max];
   const parts = split(base, "..");

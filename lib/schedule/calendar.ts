@@ -1,9 +1,9 @@
 /**
- * When a schedule fires. Pure: the time zone rules come from the runtime (Intl), the time from the caller.
+ * Computes when a schedule fires. Pure: time zone rules come from Intl, and the time from the caller.
  *
- * Clock changes: a schedule for every hour follows the instants, so it goes on through a change at its usual distance.
- * A schedule for given hours fires once for each wall-clock time it names: of a time that comes twice the first counts,
- * and a time that a change leaves out fires at the change itself, so that a weekly run on that night is not lost.
+ * Across a daylight saving change, a schedule that covers every hour keeps its usual interval. One with specific hours
+ * fires once for each local time: a repeated time fires at its first occurrence, and a skipped time at the change
+ * itself, so that a weekly run on that night is not lost.
  */
 import { QuorateError } from "../errors.ts";
 import type { Schedule } from "./calendar-grammar.ts";
@@ -12,7 +12,7 @@ const DAY = 86_400;
 const WEEK = 7 * DAY;
 /** 29 February falls on a given weekday every 28 years, 40 where a century without leap day is between. */
 const YEARS_TO_SEARCH = 41;
-/** The last second a JavaScript date can hold, with room for the search. */
+/** The last second that a JavaScript date can hold, minus a margin for the search. */
 const LAST_SECOND = 8_640_000_000_000 - 45 * 366 * DAY;
 
 /**
@@ -38,7 +38,7 @@ export function nextRun(schedule: Schedule, after: number, timeZone: string): nu
     const wall = nextWallTime(schedule, unseen);
     const end = nextChange(t, t + DAY, offsetAt);
     if (wall !== undefined && wall - offset < end) return wall - offset;
-    // A change sets the clock back by at most a day, so what lies further ahead is not brought nearer by one.
+    // Skip ahead to near the next match, with a margin: an offset change moves the clock by at most a day.
     const ahead = nextWallTime(schedule, end + offset - DAY);
     if (ahead === undefined) return undefined;
     t = Math.max(end, ahead - offset - 2 * DAY);
@@ -60,7 +60,7 @@ export function jobScheduleProblem(schedule: Schedule, after: number, timeZone: 
     const next = nextRun(schedule, last, timeZone);
     if (next === undefined && runs === 0)
       return `${named} never fires; write a date that is still to come, or leave the date out`;
-    // An hour more: a week in which the clock is set back is longer.
+    // Allow an extra hour for the week in which daylight saving time ends.
     if (next === undefined || next - last > WEEK + 3600)
       return `${named} leaves more than a week between two runs; write a schedule that fires at least weekly, for example "sun 02:00"`;
     last = Math.max(next, last + DAY);
@@ -69,8 +69,8 @@ export function jobScheduleProblem(schedule: Schedule, after: number, timeZone: 
 }
 
 /**
- * The longest time between two runs of an ordinary week, in seconds. Dates that the schedule leaves out are not looked
- * at, and no clock change, so it can be longer in some weeks.
+ * The longest gap between two runs in a week, in seconds. It ignores date restrictions and daylight saving changes, so
+ * the real gap can be longer.
  */
 export function longestPause({ weekdays, hours, minutes }: Schedule): number {
   const times = hours.flatMap((hour) => minutes.map((minute) => hour * 3600 + minute * 60));
@@ -140,9 +140,7 @@ function nextChange(from: number, to: number, offsetAt: OffsetAt): number {
   return other;
 }
 
-/**
- * The wall-clock time before which everything has been shown already, when a clock was set back within the last day.
- */
+/** If the clock was set back within the last day, the local time that it had reached before. Otherwise -Infinity. */
 function wallTimeReached(t: number, offsetAt: OffsetAt): number {
   const dayBefore = offsetAt(t - DAY);
   if (dayBefore <= offsetAt(t)) return Number.NEGATIVE_INFINITY;

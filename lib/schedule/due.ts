@@ -4,9 +4,8 @@ import { nextRun } from "./calendar.ts";
 import { parseSchedule } from "./calendar-grammar.ts";
 
 /**
- * When the schedule fires first after `lastMs`, in milliseconds since the epoch. If that is past, one run is due,
- * however many were missed.
- * `Infinity`: never again.
+ * When the schedule first fires after `lastMs`, in Unix milliseconds, or `Infinity` for never. A time in the past means
+ * that one run is due, however many were missed.
  */
 export function dueAfter(
   { schedule: text, timeZone = "UTC" }: { readonly schedule: string; readonly timeZone?: string | undefined },

@@ -20,10 +20,7 @@ const STORE_TIMEOUT_MS = 60_000;
 export interface User {
   name: string;
   groups?: readonly string[];
-  /**
-   * Of its certificate [five years from now]. A kubeconfig that is made again for a user takes the place of the one
-   * before.
-   */
+  /** The certificate's validity; default five years. A new kubeconfig for the same user overwrites the previous one. */
   valid?: { notBefore: Date; notAfter: Date };
 }
 
@@ -37,16 +34,16 @@ export interface ControlPlane extends AsyncDisposable {
   readonly binaries: Readonly<Record<string, string>>;
   /** Runs kubectl as the administrator, or with another kubeconfig. */
   kubectl(args: readonly string[], options?: KubectlOptions): Promise<KubectlResult>;
-  /** Path of a kubeconfig with which the API server sees this user, who may do nothing until RBAC says so. */
+  /** Writes a kubeconfig for this user, who has no permissions until RBAC grants some, and returns its path. */
   kubeconfigFor(user: User): Promise<string>;
-  /** Ends the API server: connections break, later ones are refused. `SIGTERM` (default) lets it say goodbye first. */
+  /** Stops the API server, which breaks its connections. `SIGTERM` (default) allows a graceful shutdown. */
   stopApiServer(signal?: "SIGTERM" | "SIGKILL"): Promise<void>;
-  /** Starts it again at the same address with the same data, and waits until it is ready. */
+  /** Restarts the API server with the same address and data, and waits until it is ready. */
   startApiServer(): Promise<void>;
   /** Freezes the API server: connections stay open and nothing answers. */
   pauseApiServer(): void;
   resumeApiServer(): void;
-  /** Ends everything and removes its data. */
+  /** Stops all servers and removes their data. */
   stop(): Promise<void>;
 }
 
@@ -68,7 +65,7 @@ export class LocalControlPlane implements ControlPlane {
     this.#record = record;
   }
 
-  /** Path of the API server's audit log, if it was asked for one. */
+  /** The path of the API server's audit log, if auditing is enabled. */
   get auditLog(): string | undefined {
     return this.#record.audit ? layout(this.folder).auditLog : undefined;
   }
@@ -77,7 +74,7 @@ export class LocalControlPlane implements ControlPlane {
     return `http://127.0.0.1:${this.#record.network.etcdPort}`;
   }
 
-  /** PEM of the authority that signed everything here; kubelets need it. */
+  /** The PEM certificate of this control plane's CA, which kubelets need. */
   get authority(): string {
     return readFileSync(layout(this.folder).certificate("ca"), "utf8");
   }
@@ -123,7 +120,7 @@ export class LocalControlPlane implements ControlPlane {
     await this.ready();
   }
 
-  /** Saves all objects into a file, as a backup of etcd does. */
+  /** Saves a snapshot of etcd to a file. */
   async saveStore(file: string): Promise<void> {
     const { network } = this.#record;
     const { etcdctl } = await ensureBinaries(["etcdctl"]);
@@ -136,9 +133,7 @@ export class LocalControlPlane implements ControlPlane {
     await promisify(execFile)(program, args, { timeout: STORE_TIMEOUT_MS });
   }
 
-  /**
-   * Restores such a file, as after the loss of etcd. All servers of this control plane are stopped and started again.
-   */
+  /** Restores etcd from a file written by `saveStore`, and restarts all servers. */
   async restoreStore(file: string): Promise<void> {
     const { etcdutl } = await ensureBinaries(["etcdutl"]);
     const restore = ["snapshot", "restore", file, `--data-dir=${await this.#removeStore()}`];
@@ -193,16 +188,16 @@ export class LocalControlPlane implements ControlPlane {
     writeRecord({ ...this.#record, servers });
   }
 
-  /** Starts what there is to start and waits until a test can use it. */
+  /** Starts all servers, and waits until the control plane is usable. */
   async startAll(): Promise<void> {
     this.startServer("etcd");
     this.startServer("kube-apiserver");
     await this.ready();
     if (!this.#record.cluster) return;
-    // Started now: they would only wait for the API server, at long intervals.
+    // Start these after the API server is ready, because they retry it only at long intervals.
     this.startServer("kube-controller-manager");
     this.startServer("kube-scheduler");
-    // Without it the first pods would be refused.
+    // Pods are refused until the default ServiceAccount exists.
     await this.#until("/api/v1/namespaces/default/serviceaccounts/default");
   }
 
@@ -227,10 +222,7 @@ export class LocalControlPlane implements ControlPlane {
     }
   }
 
-  /**
-   * A kubectl for each look costs more than the start of the API server, so it is used only to get into another network
-   * namespace.
-   */
+  /** Whether a GET of the path succeeds. kubectl is slow, so it is used only to enter another network namespace. */
   async #answers(path: string): Promise<boolean> {
     if (this.#record.network.commandPrefix.length > 0) {
       await systemClock.sleep(200);

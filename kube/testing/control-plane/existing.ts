@@ -8,10 +8,7 @@ import { cacheFolder, ensureBinaries, type Progress } from "../../../tools/index
 import type { ControlPlane, User } from "./control-plane.ts";
 import { type KubectlOptions, runKubectl } from "./kubectl.ts";
 
-/**
- * The cluster of `$KUBECONFIG` (or ~/.kube/config) in place of one of our own: `stop()` leaves it as it is, and faults
- * are refused.
- */
+/** Wraps the cluster of `$KUBECONFIG` or ~/.kube/config. `stop()` leaves it running, and fault injection throws. */
 export async function useExistingCluster(progress?: Progress): Promise<ControlPlane> {
   const kubeconfig = process.env.KUBECONFIG ?? join(homedir(), ".kube", "config");
   const binaries = await ensureBinaries(["kubectl"], progress);

@@ -52,7 +52,7 @@ export function runKubectl(
         reject(new QuorateError("KubectlFailed", `kubectl ${args.join(" ")}: ${said}`, { cause: error }));
       },
     );
-    child.stdin?.on("error", () => {}); // kubectl may end before it has read everything; its exit status tells
+    child.stdin?.on("error", () => {}); // kubectl may exit without reading its input; its status reports that
     child.stdin?.end(options.input ?? "");
   });
 }

@@ -29,7 +29,7 @@ export interface SigningKey {
 const ALGORITHM = { name: "ECDSA", namedCurve: "P-256", hash: "SHA-256" } as const;
 const YEAR_MS = 365 * 24 * 3_600_000;
 
-/** A new authority, valid for ten years: a lab may be left standing. */
+/** Creates a CA. It is valid for ten years, because a lab may run for a long time. */
 export async function createAuthority(commonName: string): Promise<KeyedCertificate> {
   const keys = await newKeys();
   const certificate = await X509CertificateGenerator.createSelfSigned({
@@ -112,7 +112,7 @@ async function privatePem(keys: webcrypto.CryptoKeyPair): Promise<string> {
   return PemConverter.encode(await crypto.subtle.exportKey("pkcs8", keys.privateKey), PemConverter.PrivateKeyTag);
 }
 
-/** A minute back, so that a clock that lags a little does not refuse a certificate just made. */
+/** A validity period that starts a minute ago, so that a slightly slow clock accepts a new certificate. */
 function validity(years: number): { notBefore: Date; notAfter: Date } {
   return { notBefore: new Date(Date.now() - 60_000), notAfter: new Date(Date.now() + years * YEAR_MS) };
 }

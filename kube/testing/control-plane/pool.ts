@@ -1,6 +1,6 @@
 /**
- * Control planes that serve one test file after the other, because a start with all kinds costs more than most files. A
- * file has its control plane alone, and finds the objects that `prepare` made and no others.
+ * Reuses control planes across test files, because starting one with all CRDs takes longer than most files. A file has
+ * exclusive use of its control plane, which contains only the objects that `prepare` created.
  */
 import { existsSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -17,10 +17,10 @@ interface Baseline {
   readonly keys: readonly string[];
 }
 
-/** The API server writes these by itself. */
+/** The etcd keys that the API server writes by itself. */
 const ITS_OWN =
   /^\/registry\/((master|peerserver)leases\/|leases\/kube-system\/apiserver-|(flowschemas|prioritylevelconfigurations)\/)/;
-/** The API server goes on using these for a while after they are deleted. */
+/** The etcd keys of objects that stay in effect for a while after their deletion. */
 const LINGERING = /^\/registry\/(apiextensions\.k8s\.io\/|\w*(admissionpolic|webhookconfiguration))/;
 const NAMESPACES = "/registry/namespaces/";
 
@@ -35,10 +35,9 @@ export function openPool(): () => Promise<void> {
 }
 
 /**
- * A control plane as `prepare` leaves it. It goes back to the pool when this process ends, so that nothing of this
- * process writes into the next file's objects. Without a pool it is a new one. The caller stops it in either case.
- *
- * @param purpose names `prepare`, in lower case letters
+ * Borrows a control plane in the state after `prepare`. It returns to the pool only when this process exits, so that no
+ * late write reaches the next file. Without a pool, a new one is started. The caller stops it in either case.
+ * @param purpose a lowercase name that identifies `prepare`
  */
 export async function borrowControlPlane(
   purpose: string,
@@ -72,7 +71,7 @@ function baselineFile({ folder }: { readonly folder: string }): string {
   return join(folder, "baseline.json");
 }
 
-/** Loans are numbered files, so that only one of two processes that see the same ended loan gets the next. */
+/** Claims a control plane whose last user has exited. Claims are numbered files, so only one process can win. */
 function claim(folder: string): boolean {
   try {
     const count = readdirSync(folder).filter((name) => name.startsWith("loan-")).length;
@@ -80,12 +79,12 @@ function claim(folder: string): boolean {
     writeFileSync(join(folder, `loan-${count + 1}`), JSON.stringify(identifyProcess(process.pid)), { flag: "wx" });
     return true;
   } catch {
-    // Another process is claiming or removing it.
+    // Another process is claiming or removing this control plane.
     return false;
   }
 }
 
-/** Deletes what was added to the baseline. @returns why that is not enough to undo what the last file did */
+/** Deletes the objects that the last test file added. @returns why the control plane cannot be reused, if so */
 async function reset(record: ControlPlaneRecord): Promise<string | undefined> {
   if (!Object.values(record.servers).every(processLives)) return "it was stopped";
   const controlPlane = new LocalControlPlane(record);
@@ -104,7 +103,7 @@ async function reset(record: ControlPlaneRecord): Promise<string | undefined> {
   return undefined;
 }
 
-/** Admission looks namespaces up in a cache, where one that was terminating would keep objects out of its successor. */
+/** Waits until admission's cache drops a namespace. A stale terminating one would block a new one of that name. */
 async function untilForgotten(controlPlane: ControlPlane, namespace: string): Promise<void> {
   await until(`the API server has forgotten namespace ${namespace}`, () =>
     controlPlane.kubectl(["create", "configmap", "probe", "--dry-run=server", "-n", namespace]).then(

@@ -5,7 +5,7 @@ import { QuorateError } from "../../../lib/errors.ts";
 const LOWEST = 20_000;
 const HIGHEST = 32_000;
 
-/** Different TCP ports that nothing listens on at this address of the machine. */
+/** Finds `count` distinct free TCP ports at a local address. */
 export async function freePorts(address: string, count: number): Promise<number[]> {
   const found = new Set<number>();
   for (let attempt = 0; attempt < 1000 && found.size < count; attempt++) {

@@ -17,10 +17,10 @@ export interface ControlPlaneRecord {
   network: Network;
   /** The API server writes an audit log. */
   audit: boolean;
-  /** Of the API server, beside the usual ones. */
+  /** Extra flags for the API server. */
   apiServerFlags?: readonly string[];
   startedAt: string;
-  /** The process that ends it; absent when it stays until `quorate controlplane down`. */
+  /** The process responsible for stopping it. If absent, it runs until `quorate controlplane down`. */
   owner?: ProcessIdentity;
   binaries: Record<string, string>;
   servers: Partial<Record<ServerName, ProcessIdentity>>;
@@ -28,7 +28,7 @@ export interface ControlPlaneRecord {
 
 const NAME = /^[a-z0-9][a-z0-9-]{0,62}$/;
 
-/** A folder without a record is one being made; after this it is the remains of a process killed right there. */
+/** A folder that still has no record after this long was left by a process killed during setup. */
 const UNRECORDED_GRACE_MS = 60_000;
 
 /**
@@ -69,7 +69,7 @@ export function listRecords(): ControlPlaneRecord[] {
     .filter((record) => record !== undefined);
 }
 
-/** Whether its owner died without ending it. */
+/** Whether the control plane's owner exited without stopping it. */
 export function isStale(record: ControlPlaneRecord): boolean {
   return record.owner !== undefined && !processLives(record.owner);
 }

@@ -5,9 +5,9 @@ import type { ToolName } from "../../../tools/index.ts";
 export interface Network {
   /** Put before every server's command line and every kubectl's, such as `["ip", "netns", "exec", "lab"]`. */
   commandPrefix: readonly string[];
-  /** The API server listens here … */
+  /** The address on which the API server listens. */
   bindAddress: string;
-  /** … and is reached here, by kubeconfigs and by pods. */
+  /** The address at which kubeconfigs and pods reach the API server. */
   advertiseAddress: string;
   /** More addresses or names in the API server's certificate. */
   subjectAltNames: readonly string[];
@@ -29,14 +29,14 @@ export function layout(folder: string) {
     key: (name: string) => join(folder, "pki", `${name}.key`),
     serviceAccountPublicKey: join(folder, "pki", "service-account.pub"),
     auditPolicy: join(folder, "audit-policy.yaml"),
-    /** One JSON object a line for each request that is over. */
+    /** One line of JSON for each completed request. */
     auditLog: join(folder, "audit.log"),
   };
 }
 
 export type ServerName = "etcd" | "kube-apiserver" | "kube-controller-manager" | "kube-scheduler";
 
-/** In the order of starting. */
+/** The servers of a control plane, in start order. */
 export function serverNames(cluster: boolean): ServerName[] {
   return cluster ? ["etcd", "kube-apiserver", "kube-controller-manager", "kube-scheduler"] : ["etcd", "kube-apiserver"];
 }

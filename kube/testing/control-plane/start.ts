@@ -26,46 +26,40 @@ import {
 import { AUDIT_POLICY, flagsOfVersion, layout, type Network, toolNames } from "./servers.ts";
 
 export interface ControlPlaneOptions {
-  /** Names its folder below `${QUORATE_CACHE}/controlplane`; default: made from this process. */
+  /** The folder name under `${QUORATE_CACHE}/controlplane`. The default is derived from the pid. */
   name?: string;
-  /**
-   * Also a controller-manager and a scheduler, so that Deployments, DaemonSets and the deletion of namespaces work
-   * [false].
-   */
+  /** Also runs a controller-manager and a scheduler, for Deployments, DaemonSets and namespace deletion. */
   cluster?: boolean;
-  /** It outlives this process, until `stop()`, `removeControlPlane(name)` or `quorate controlplane down` [false]. */
+  /** Keeps running after this process, until `stop()`, `removeControlPlane(name)` or `quorate controlplane down`. */
   persistent?: boolean;
-  /** It outlives this process, and is stale when that one has ended [this process]. */
+  /** The process after whose exit the control plane may be cleaned up. Default: this one. */
   owner?: ProcessIdentity;
-  /** Where it listens [loopback of this machine, free ports]. */
+  /** Where the servers listen. Default: free ports on loopback. */
   network?: Partial<Network>;
-  /** The API server logs every request, for measurements; see `LocalControlPlane.auditLog` [false]. */
+  /** Makes the API server log every request, for measurements; see `LocalControlPlane.auditLog`. */
   audit?: boolean;
-  /** Told about what takes long (builds) [standard error]. */
+  /** Receives messages about slow steps such as builds. Default: standard error. */
   progress?: Progress;
-  /** The cluster of `$KUBECONFIG` instead of one of our own [`QUORATE_USE_EXISTING=1`]. */
+  /** Uses the cluster of `$KUBECONFIG` instead of starting one. Default: true if `QUORATE_USE_EXISTING=1`. */
   useExisting?: boolean;
 }
 
 /**
- * A real etcd and kube-apiserver, ready to use (about 3 s, 300 MB; programs are built once, minutes, when there are
- * none). Several at once do not meet. It ends with `stop()`, with this process, or, after a kill -9 of this process, at
- * the next start of any control plane or `quorate controlplane down`.
- *
- * @throws QuorateError when programs cannot be had, the name is taken, or a server does not come up (with its last
- * lines).
+ * Starts a real etcd and kube-apiserver (about 3 s and 300 MB; building missing binaries takes minutes, once). Control
+ * planes are isolated from each other. Each ends with `stop()` or this process; after a kill -9, the next start of any
+ * control plane or `quorate controlplane down` cleans it up.
+ * @throws QuorateError if binaries are unavailable, the name is taken, or a server fails to start
  */
 export async function startControlPlane(options: ControlPlaneOptions = {}): Promise<ControlPlane> {
   if (options.useExisting ?? process.env.QUORATE_USE_EXISTING === "1") return useExistingCluster(options.progress);
   return startLocalControlPlane(options);
 }
 
-/** As `startControlPlane`, never an existing cluster; what it returns also knows its folder and authority. */
+/** Like `startControlPlane`, but never uses an existing cluster. The result also exposes its folder and CA. */
 export async function startLocalControlPlane(options: ControlPlaneOptions = {}): Promise<LocalControlPlane> {
   await reapStale();
   const binaries = await ensureBinaries(toolNames(options.cluster ?? false), options.progress);
-  // Another process may take a port between the look and the use: then the server ends at once and fresh ones are
-  // tried.
+  // Another process may take a free port before the server binds it, so retry with new ports.
   for (let attempt = 1; ; attempt++) {
     try {
       return await startOnce(options, binaries);
@@ -139,7 +133,7 @@ async function completeNetwork(given: Partial<Network>): Promise<Network> {
   };
 }
 
-/** Authority, certificates, keys and the administrator's kubeconfig. */
+/** Writes the CA, certificates, keys and the administrator's kubeconfig. */
 async function writeFiles(record: ControlPlaneRecord): Promise<void> {
   const { folder, network, url, name } = record;
   const files = layout(folder);
@@ -172,7 +166,7 @@ async function writeFiles(record: ControlPlaneRecord): Promise<void> {
   writeKubeconfig(files.kubeconfig, { name, url, authority: authority.certificate }, admin);
 }
 
-/** A test that forgets `stop()` or fails before it leaves nothing running; the folder goes at the next start. */
+/** Kills the servers when this process exits, in case a test misses `stop()`. The next start removes the folder. */
 function endWithThisProcess(name: string): void {
   process.once("exit", () => {
     for (const identity of Object.values(readRecord(name)?.servers ?? {})) signalProcess(identity, "SIGKILL");

@@ -2,7 +2,7 @@
 
 export interface StoredKeys {
   readonly revision: number;
-  /** With the revision of the last change. */
+  /** Each key with the revision of its last change. */
   readonly keys: readonly { readonly key: string; readonly revision: number }[];
 }
 
@@ -18,7 +18,7 @@ export async function storedKeys(etcdUrl: string): Promise<StoredKeys> {
   };
 }
 
-/** Regardless of finalizers and admission. Each gets a revision of its own, as the API server's caches expect. */
+/** Deletes keys, bypassing finalizers and admission. Each gets its own revision, as the API server's caches expect. */
 export async function deleteKeys(etcdUrl: string, keys: readonly string[]): Promise<void> {
   for (const key of keys) await call(etcdUrl, "deleterange", { key: btoa(key) });
 }
