@@ -1,4 +1,4 @@
-/** Durations and amounts for people. Pure. */
+/** Human-readable durations and sizes. Pure. */
 import type { TransferProgress } from "../../crds/index.ts";
 
 /**
@@ -9,10 +9,7 @@ export function ageOf(time: string | undefined, nowMs: number): string | undefin
   return Number.isNaN(atMs) ? undefined : duration(nowMs - atMs);
 }
 
-/**
- * A duration in its two largest units; the second one only where it says something. Clocks that differ give no negative
- * age.
- */
+/** Formats a duration in at most two units, such as `3m20s`. A negative value, from clock skew, becomes `0s`. */
 export function duration(milliseconds: number): string {
   const seconds = Math.max(0, Math.round(milliseconds / 1000));
   if (seconds < 120) return `${seconds}s`;
@@ -24,7 +21,7 @@ export function duration(milliseconds: number): string {
   return hours < 48 ? `${hours}h` : `${Math.floor(hours / 24)}d`;
 }
 
-/** When it will be, such as `in 4m`, or `due` when the time is over. */
+/** Formats the time remaining until a timestamp, such as `in 4m`, or `due` if it has passed. */
 export function until(time: string | undefined, nowMs: number): string | undefined {
   const atMs = Date.parse(time ?? "");
   if (Number.isNaN(atMs)) return undefined;
@@ -43,7 +40,7 @@ export function bytes(count: number): string {
   return `${value < 10 && unit > 0 ? value.toFixed(1) : Math.round(value)} ${units[unit]}`;
 }
 
-/** How far a transfer is: `34 % (1.2 GiB of 3.5 GiB), 110 MiB/s, 20s left`. */
+/** Formats a transfer's progress: `34 % (1.2 GiB of 3.5 GiB), 110 MiB/s, 20s left`. */
 export function progressText(progress: TransferProgress): string {
   const { bytes: sent = 0, total = 0, bytesPerSecond, etaSeconds } = progress;
   const share = total > 0 ? `${Math.floor((sent / total) * 100)} % (${bytes(sent)} of ${bytes(total)})` : bytes(sent);

@@ -61,7 +61,7 @@ function App(): Content {
   ];
 }
 
-/** Why what the page has heard cannot be believed. */
+/** Why the displayed state may be stale; undefined while it is live. */
 function doubtOf(outOfDate: string | undefined): Doubt | undefined {
   const lost = heard.heartbeat?.lost;
   if (heard.isCutOff)

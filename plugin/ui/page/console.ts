@@ -28,7 +28,7 @@ export function Console({ guest, node, type }: ConsoleProps): VNode {
     useRef<Viewer | undefined>(undefined),
   ];
   const follow = useRef<Follow | undefined>(undefined);
-  // A host that has lost its guest need not close the connection.
+  // Reconnect when the guest's node changes, because the old host may never close the connection.
   useEffect(() => void follow.current?.(node), [node]);
   useEffect(() => {
     const left = new AbortController();
@@ -44,7 +44,7 @@ export function Console({ guest, node, type }: ConsoleProps): VNode {
       viewer.current?.dispose?.();
     };
   }, [guest, type]);
-  // The guest gets Tab too, so the keyboard needs another way out.
+  // The console captures Tab, so Ctrl-] moves the keyboard focus out of it.
   const onKeyDownCapture = (event: KeyboardEvent) => {
     if (!event.ctrlKey || (event.key !== "]" && event.code !== "BracketRight")) return;
     event.stopPropagation();
@@ -65,7 +65,7 @@ export function Console({ guest, node, type }: ConsoleProps): VNode {
   );
 }
 
-/** @returns leaves the present connection, if that is to another node than this */
+/** Keeps a console connected. @returns a function that forces a reconnect if the guest is on another node */
 function stayConnected(path: string, viewer: Viewer, tell: (status: Badge) => void, signal: AbortSignal): Follow {
   let connected: { readonly socket: WebSocket; readonly node: string } | undefined;
   let wasConnected = false;
@@ -93,7 +93,7 @@ function stayConnected(path: string, viewer: Viewer, tell: (status: Badge) => vo
     socket.addEventListener("close", () => {
       signal.removeEventListener("abort", close);
       connected = undefined;
-      // While a machine ends or begins, its host may refuse for any reason.
+      // Once connected, keep retrying: while a machine stops or starts, its host may refuse for any reason.
       if (refusal?.retry === false && (refusal.isFinal || !wasConnected))
         return tell({ text: refusal.error, tone: "bad" });
       tell({ text: refusal === undefined ? "Disconnected; reconnecting…" : `Waiting: ${refusal.error}`, tone: "warn" });

@@ -73,7 +73,7 @@ function Confirmation({ action, dialog }: { action: Action; dialog: HTMLDialogEl
   );
 }
 
-/** A failure stays until it is dismissed. */
+/** Shows an action's outcome. A success disappears by itself; a failure stays until it is dismissed. */
 export function toast({ failed, text }: Outcome): void {
   const box = document.createElement("div");
   box.className = `toast ${failed ? "bad" : "good"}`;

@@ -14,7 +14,7 @@ interface State {
   readonly isBusy: boolean;
   readonly isLost?: boolean;
   readonly refusal: string;
-  /** Since the refusal, which stays in grey because it says what to type. */
+  /** A field was edited since the last error. The error stays visible in grey, because it explains the fix. */
   readonly isEdited?: boolean;
   readonly log: readonly string[];
   readonly progress: string;

@@ -5,9 +5,9 @@ import { bytes } from "../../shared/age.ts";
 import type { LoadView, Point } from "../load/model.ts";
 import { type Content, el } from "./parts.ts";
 
-/** The drawing is stretched to its box. */
+/** The SVG's coordinate system, which is stretched to the element's size. */
 const [WIDTH, HEIGHT] = [1000, 100];
-/** A sample that is farther from the chosen moment, as a share of the period, is not shown for it. */
+/** The maximum distance from the cursor to the sample shown for it, as a fraction of the period. */
 const NEAR = 0.012;
 /** The width of the label of a move, as a share of the period. */
 const LABEL = 0.15;
@@ -18,7 +18,7 @@ const EXACT_TIME = new Intl.DateTimeFormat(undefined, { timeStyle: "medium", hou
 interface Graph {
   readonly title: string;
   readonly detail?: string | false;
-  /** The place of each line's value in a point, by its label. */
+  /** Maps each line's label to the index of its value in a `Point`. */
   readonly lines: Readonly<Record<string, number>>;
   readonly format: (value: number) => string;
   /** The top of the scale. */
@@ -110,7 +110,7 @@ function figure(
   const paths = places.map((at, line) => {
     const strokes = runs.flatMap(({ points }) => strokesOf(points, at, shareOf, top));
     const areas = strokes.map((stroke) => `M${stroke[0]?.[0]},${HEIGHT}L${stroke.join("L")}V${HEIGHT}Z`);
-    // The step of length 0 makes a dot of a single sample.
+    // The zero-length segment `h0` makes a single sample visible as a dot.
     const outlines = strokes.map((stroke) => `M${stroke.join("L")}h0`);
     return el(`g.line${line}`, el("path.area", { d: areas.join("") }), el("path", { d: outlines.join("") }));
   });
@@ -118,7 +118,7 @@ function figure(
     const { left, width } = (event.currentTarget as HTMLElement).getBoundingClientRect();
     choose(startMs + Math.max(0, Math.min(1, (event.clientX - left) / width)) * (endMs - startMs));
   };
-  // A finger leaves when it is lifted. Its choice stays until the focus goes.
+  // Lifting a finger fires pointerleave, so a touch selection is kept until the focus moves.
   const onPointerLeave = ({ pointerType }: PointerEvent) => pointerType !== "touch" && choose(undefined);
   const drawing = { viewBox: `0 0 ${WIDTH} ${HEIGHT}`, preserveAspectRatio: "none", role: "img" };
   return el(
@@ -140,7 +140,7 @@ function figure(
   );
 }
 
-/** Of moves that are too close for their labels, only the last has one. */
+/** The times at which the guest changed hosts. Where labels would overlap, only the last move gets one. */
 function movesOf({ runs, startMs, endMs }: LoadView): { atMs: number; label: string | undefined }[] {
   const moves = runs.flatMap(({ node, points }, i) =>
     i > 0 && node !== runs[i - 1]?.node ? { node, atMs: points[0]?.[0] ?? 0 } : [],
@@ -162,7 +162,7 @@ function strokesOf(points: readonly Point[], at: number, shareOf: (atMs: number)
   return strokes.filter((stroke) => stroke.length > 0);
 }
 
-/** Round local times, a quarter of the period apart, that have space for their label. */
+/** The ticks of the time axis: round local times a quarter of the period apart, with room for their labels. */
 function ticksOf({ startMs, endMs }: LoadView): number[] {
   const stepMs = (endMs - startMs) / 4;
   const localMs = startMs - new Date(startMs).getTimezoneOffset() * 60_000;

@@ -1,11 +1,11 @@
-/** The page's connection to the plugin, and all that it has heard there. */
+/** The page's WebSocket to the plugin, and the latest state received on it. */
 import { useEffect, useReducer } from "preact/hooks";
 import type { ActionRequest, FromPage, Heartbeat, ToPage } from "../model.ts";
 
 export type Outcome = Pick<ToPage & { type: "done" }, "failed" | "text">;
 
 const RECONNECT_MS = 1_000;
-/** The plugin sends a heartbeat each second. One that was suspended with Ctrl-Z keeps its socket open. */
+/** The timeout for the plugin's heartbeat, sent every second. A plugin suspended by Ctrl-Z keeps its socket open. */
 const SILENT_MS = 10_000;
 
 export const heard: {
@@ -26,7 +26,7 @@ export function route(): string[] {
   return location.hash.replace(/^#\/?/, "").split("/");
 }
 
-/** The tabs of a guest are one view. */
+/** The route without its tab, because all tabs of a guest share one view. */
 export function viewPath(): string {
   return route().slice(0, 2).join("/");
 }
@@ -37,12 +37,12 @@ export function openSocket(path: string): WebSocket {
   return opened;
 }
 
-/** On the plugin's clock, which may be another computer's. */
+/** The current time by the plugin's clock, which may be on another computer. */
 export function nowMs(): number {
   return Date.now() + clockOffsetMs;
 }
 
-/** Draws the component again when there are news, or each second. */
+/** Re-renders the component when the received state changes ("news"), or every second. */
 export function useRedraw(when: keyof typeof listeners): void {
   const [, redraw] = useReducer<number, void>((count) => count + 1, 0);
   useEffect(() => {

@@ -8,7 +8,7 @@ export function problemCard(problems: readonly Problem[]): Content {
 }
 
 function problem({ title, tone, objects, more, remedy, command: text }: Problem): VNode {
-  // Objects that say the same share a line.
+  // Objects with the same message share a line.
   const lines = [...Map.groupBy(objects, ({ message }) => message)].map(([message, same]) =>
     el(
       "p",

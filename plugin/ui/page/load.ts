@@ -13,7 +13,7 @@ import { poolCard } from "./pools.ts";
 const RECONNECT_MS = 3_000;
 const RANGES = { Hour: "Last hour", Day: "Last day" };
 
-/** It stays when the user goes to another host or guest. */
+/** The selected time range, kept when the user navigates to another host or guest. */
 let chosenRange = "Hour";
 
 /** @param path of the view, such as `hosts/n1` */
@@ -22,7 +22,7 @@ export function Load({ path }: { path: string }): Content {
   const [view, setView] = useState<LoadView | undefined>(undefined);
   useEffect(() => {
     chosenRange = range;
-    // The pools come some moments after the first samples.
+    // Keep the previous pools, because the new ones arrive after the first samples.
     const take = (next: LoadView) =>
       setView((last) => ({ ...next, pools: next.pools ?? (next.notes.length > 0 ? undefined : last?.pools) }));
     return follow(`Usage/${path}/${range}`, take);
@@ -48,7 +48,7 @@ function whyEmpty(view: LoadView | undefined): string {
     : "There are no samples in this period. An agent takes one every ten seconds of its host and of each running guest.";
 }
 
-/** A hidden tab asks for nothing, because measuring pools starts commands on the host. @returns ends it */
+/** Subscribes only while the tab is visible, since measuring pools runs host commands. @returns an unsubscriber */
 function follow(path: string, take: (view: LoadView) => void): () => void {
   let socket: WebSocket | undefined;
   let again: ReturnType<typeof setTimeout> | undefined;

@@ -73,7 +73,7 @@ function Age({ time }: { time: string }): VNode {
 }
 
 export function command(text: string): Content {
-  // A line would break after the hyphen of a flag.
+  // Each word gets a span, or a line could break after the hyphen of a flag.
   const words = text.split(" ").map((word, index) => [index > 0 && " ", el("span", word)]);
   return el("div.command", el("code", words), copyButton(text, "Copy the command"));
 }

@@ -2,7 +2,7 @@ import { FitAddon } from "@xterm/addon-fit";
 import { Terminal } from "@xterm/xterm";
 import type { Viewer } from "./viewer.ts";
 
-/** Beyond this, output is dropped: xterm.js throws when too much waits. */
+/** Output beyond this backlog is dropped, because xterm.js throws when its write buffer overflows. */
 const MAX_UNWRITTEN_BYTES = 8 * 1024 * 1024;
 const RESET = "\x1bc";
 
@@ -13,7 +13,7 @@ export function viewerIn(box: HTMLElement): Viewer {
     lineHeight: 1.15,
     scrollback: 5_000,
     theme: { background: "#0b0e14" },
-    // A guest may print links, but not lead the user anywhere.
+    // Links printed by the guest are untrusted, so clicking them does nothing.
     linkHandler: { activate: () => {} },
   });
   const fit = new FitAddon();
@@ -22,7 +22,7 @@ export function viewerIn(box: HTMLElement): Viewer {
   let current: WebSocket | undefined;
   let unwritten = 0;
   let lastNode: string | undefined;
-  /** The terminal answers queries in a replay too, and the guest would take the answers for keys. */
+  /** Replays in progress. Input is dropped meanwhile, or answers to replayed queries would reach the guest as keys. */
   let replays = 0;
   terminal.loadAddon(fit);
   terminal.open(box);
@@ -34,7 +34,7 @@ export function viewerIn(box: HTMLElement): Viewer {
   return {
     attach(socket, node, replayed) {
       current = socket;
-      // Each node has its own log. That of the same node repeats what is shown.
+      // Each node has its own log. A replay from the same node repeats what is shown, so clear the terminal first.
       if (node === lastNode && replayed.length > 0) terminal.write(RESET);
       if (node !== lastNode && lastNode !== undefined) terminal.write(`\r\n\x1b[2m── ${node} ──\x1b[22m\r\n`);
       lastNode = node;

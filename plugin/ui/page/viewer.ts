@@ -1,6 +1,6 @@
-/** What shows the bytes of a console. */
+/** Displays a console session: a terminal or a VNC screen. */
 export interface Viewer {
-  /** Called in the event of the opening message, so that no byte after it is lost. */
+  /** Must be called synchronously on the opening message, so that no following byte is lost. */
   attach(socket: WebSocket, node: string, replayed: Uint8Array): void;
   ctrlAltDel?(): void;
   dispose?(): void;
