@@ -119,6 +119,7 @@ async function live(seconds: number, at: (second: number) => Partial<LrmSurround
     log,
     bootOrder: new BootFile(parts.host ?? noHost),
     lease: new NodeLease({
+      ledger: { annotations: () => ({}), observeLease: () => false, setVerification: () => {} },
       client: parts.server.api,
       namespace: "lab",
       node: "n1",

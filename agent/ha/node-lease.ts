@@ -55,7 +55,7 @@ export interface NodeLeaseOptions {
   readonly renewalGoodMs: () => number;
   readonly clock: Clock;
   /** What the host remembers across boots [nothing]. */
-  readonly ledger?: Pick<Ledger, "annotations" | "observeLease" | "setVerification">;
+  readonly ledger: Pick<Ledger, "annotations" | "observeLease" | "setVerification">;
   /** What this boot knows of its Lease, kept on the host. */
   readonly file: {
     read(bootId: string): Promise<LeasePast | undefined>;
@@ -256,10 +256,10 @@ export class NodeLease {
     const noted = lease?.metadata.annotations?.[STORE_WENT_BACK_ANNOTATION];
     if (noted !== undefined) this.#wentBackSince ??= noted;
     const { ledger, clock } = this.#options;
-    const isBehindLedger = lease !== undefined && ledger?.observeLease(lease) === true;
+    const isBehindLedger = lease !== undefined && ledger.observeLease(lease);
     if (isBehindLedger || judgeLease(this.#past, this.#facts(lease)) === "wentBack")
       this.#wentBackSince ??= rfc3339(clock.wallMs());
-    if (this.#wentBackSince !== undefined) ledger?.setVerification(undefined, []);
+    if (this.#wentBackSince !== undefined) ledger.setVerification(undefined, []);
   }
 
   #facts(lease: Lease): LeaseSeen;
@@ -283,7 +283,7 @@ export class NodeLease {
     const vacated = annotations[GUESTS_ANNOTATION] === "{}" && (beat.vacated ?? staysVacated);
     return {
       ...annotations,
-      ...this.#options.ledger?.annotations(),
+      ...this.#options.ledger.annotations(),
       [BEAT_ANNOTATION]: now,
       ...(vacated && { [VACATED_ANNOTATION]: [now, ...vacated].join(" ") }),
       ...(this.#wentBackSince === undefined ? {} : { [STORE_WENT_BACK_ANNOTATION]: this.#wentBackSince }),

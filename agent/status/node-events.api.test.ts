@@ -170,6 +170,7 @@ class Running {
   constructor(client: KubeClient, host: FakeHost, log: pino.Logger) {
     const clock = this.#clock;
     this.lease = new NodeLease({
+      ledger: { annotations: () => ({}), observeLease: () => false, setVerification: () => {} },
       client,
       namespace,
       node: "n1",

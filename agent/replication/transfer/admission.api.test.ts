@@ -51,7 +51,13 @@ describe("who is let in, by watches of a real API server", { skip }, () => {
     nodes = new WatchCache({ ...settings, type: CLUSTER_NODES });
     guests = new WatchCache({ ...settings, type: GUESTS });
     await Promise.all([nodes.start(), guests.start()]);
-    admission = new Admission({ node: "n2", nodes, guests, running: () => false });
+    admission = new Admission({
+      node: "n2",
+      nodes,
+      guests,
+      running: () => false,
+      ledger: { knowsLaterRun: () => false },
+    });
   });
 
   after(async () => {

@@ -35,6 +35,7 @@ beforeEach(() => {
     lastSeenAgeMs: ageMs,
   });
   admission = new Admission({
+    ledger: { knowsLaterRun: ({ metadata }) => metadata.name === "restored" },
     node: "n2",
     nodes: known(
       () => members.map((name) => ({ metadata: { name } }) as ClusterNode),
@@ -52,6 +53,11 @@ const verdict = (from = "n1") => {
   const found = admission.mayReceive(100, from);
   return found.allowed ? "allowed" : found.reason;
 };
+
+test("the owner is refused if the ledger knows a later run", () => {
+  guests = [guest("n1", "n1", "restored")];
+  assert.equal(verdict(), "NotOwner");
+});
 
 test("a guest is known by its uid; its vmid is what this node knows", () => {
   const known = guest("n1");

@@ -22,7 +22,7 @@ export interface AdmissionOptions {
   readonly guests: Known<Guest>;
   /** Whether the guest runs on this host. */
   readonly running: (guest: string) => boolean | "unknown";
-  readonly ledger?: Pick<Ledger, "knowsLaterRun">;
+  readonly ledger: Pick<Ledger, "knowsLaterRun">;
 }
 
 /**
@@ -90,7 +90,7 @@ export class Admission {
     const owner = guest.status?.nodeName;
     if (owner !== from || owner === node)
       return refuse("NotOwner", `Guest "${name}" is owned by ${owner ?? "nobody"}, not by ${from}`);
-    if (this.#options.ledger?.knowsLaterRun(guest))
+    if (this.#options.ledger.knowsLaterRun(guest))
       return refuse("NotOwner", `Guest "${name}" is from a backup of etcd, so ${from} may have an old disk of it`);
     if (running(name) !== false) return refuse("GuestRuns", `Guest "${name}" may run on ${node}`);
     if (guest.status?.lastNodeName === node)
