@@ -28,7 +28,7 @@ const LEDGER = new StateFile<StoredLedger>(
   ON_DAMAGE,
 );
 
-/** The file of release 0.2.0, from which a first ledger begins. */
+/** The only file that release 0.2.0 reads and writes. It is kept current for a rollback, and merged after one. */
 export const SPENT_RELEASES = new StateFile<{
   releases: readonly { uid: string; key: string; value: string; isSpent?: true }[];
 }>(record({ releases: list(record({ uid: text, key: text, value: longText(256 * 1024) })) }), ON_DAMAGE);
@@ -36,19 +36,34 @@ export const SPENT_RELEASES = new StateFile<{
 /** @throws QuorateError StateFileDamaged, or an I/O error */
 export async function readLedger(host: Host, namespace: string): Promise<StoredLedger> {
   const stored = await LEDGER.read(host, pathOf(namespace));
-  if (stored !== undefined) return stored;
-  const { releases = [] } = (await SPENT_RELEASES.read(host, `${PATHS.mirrored}/${namespace}.releases.json`)) ?? {};
-  const guests = [...Map.groupBy(releases, ({ uid }) => uid)].map(([uid, all]) => ({
-    uid,
-    releases: all.flatMap(({ key, value, isSpent }) => (isSpent ? [] : releaseName(key, value))),
-    spent: all.flatMap(({ key, value, isSpent }) => (isSpent ? releaseName(key, value) : [])),
-  }));
-  return { renewals: 0, guests };
+  const former = await SPENT_RELEASES.read(host, releasesPathOf(namespace)).catch((error: unknown) => {
+    if (stored === undefined) throw error;
+  });
+  const entries = new Map(stored?.guests.map((entry) => [entry.uid, entry]));
+  for (const { uid, key, value, isSpent } of former?.releases ?? []) {
+    const entry = entries.get(uid) ?? { uid };
+    const field = isSpent ? "spent" : "releases";
+    entries.set(uid, { ...entry, [field]: [...new Set(entry[field]).add(releaseName(key, value))] });
+  }
+  return { renewals: 0, ...stored, guests: [...entries.values()] };
 }
 
 export async function writeLedger(host: Host, namespace: string, ledger: StoredLedger): Promise<void> {
   await host.folders.make(PATHS.ledger, 0o700);
   await LEDGER.write(host, pathOf(namespace), ledger);
+  const releases = ledger.guests.flatMap(({ uid, releases = [], spent = [] }) =>
+    [...releases, ...spent].map((name) => {
+      const [key = "", ...value] = name.split("=");
+      return { uid, key, value: value.join("="), ...(spent.includes(name) && { isSpent: true as const }) };
+    }),
+  );
+  if (releases.length === 0) return;
+  await host.folders.make(PATHS.mirrored, 0o700);
+  await SPENT_RELEASES.write(host, releasesPathOf(namespace), { releases });
+}
+
+function releasesPathOf(namespace: string): string {
+  return `${PATHS.mirrored}/${namespace}.releases.json`;
 }
 
 function pathOf(namespace: string): string {

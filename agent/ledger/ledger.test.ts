@@ -12,6 +12,7 @@ import { ManualClock } from "../../kube/testing/index.ts";
 import { Ledger, Witnesses } from "./index.ts";
 
 const PATH = "/var/lib/quorate/ledger/lab.json";
+const FORMER_PATH = "/var/lib/quorate/mirrored/lab.releases.json";
 const guest = ({ uid = "g1", run = 1, annotations = {} } = {}) => ({
   metadata: { uid, annotations },
   status: { lastNodeName: `n${run}`, run: { number: run } },
@@ -88,7 +89,7 @@ describe("the ledger", () => {
   const releases = [{ uid: "g1", key: WITHOUT_PEER_ANNOTATION, value: "1", isSpent: true }];
   for (const [title, files] of Object.entries({
     "takes over the spent releases of 0.2.0": {
-      "/var/lib/quorate/mirrored/lab.releases.json": JSON.stringify({ releases }),
+      [FORMER_PATH]: JSON.stringify({ releases }),
     },
     "trusts no present release if its file is damaged": { [PATH]: "{" },
   }))
@@ -98,6 +99,18 @@ describe("the ledger", () => {
       assert.deepEqual(ledger.withoutSpentReleases(released("1")), guest());
       assert.deepEqual(ledger.withoutSpentReleases(released("2")), released("2"));
     });
+
+  it("shares spent releases with 0.2.0 through a rollback and a second upgrade", async () => {
+    const files = {};
+    await boot(files, guest({ run: 2 }), released("1"), mirrored, released("a=b"));
+    const second = { uid: "g1", key: WITHOUT_PEER_ANNOTATION, value: "a=b" };
+    assert.deepEqual(JSON.parse(files[FORMER_PATH]).releases, [second, ...releases]);
+    files[FORMER_PATH] = JSON.stringify({ releases: [{ ...second, isSpent: true }] });
+    const ledger = await boot(files);
+    for (const value of ["1", "a=b"]) assert.deepEqual(ledger.withoutSpentReleases(released(value)), guest());
+    files[FORMER_PATH] = "{";
+    assert.ok((await boot(files)).knowsLaterRun(guest()));
+  });
 
   it("ignores invalid entries in a Lease", () => {
     for (const text of [
