@@ -6,9 +6,9 @@
 import { isOnDemand } from "../../../crds/index.ts";
 import { named } from "../../../lib/named.ts";
 import type { AnyChange, GuestChange } from "./change.ts";
-import { dataOn } from "./data.ts";
+import { dataOn, hasNewest, holderOfNewest } from "./data.ts";
 import { haEvent } from "./events.ts";
-import type { CrmEffect, DecidedState, Milliseconds, StoreWentBackRecord } from "./types.ts";
+import type { CrmEffect, DecidedState, GuestView, Milliseconds, StoreWentBackRecord } from "./types.ts";
 import type { World } from "./world.ts";
 
 /**
@@ -121,6 +121,12 @@ function settle(world: World): readonly AnyChange[] {
   ];
 }
 
+/** A stopped guest belongs to the host with its newest disks, before that host fixes its boot order. */
+function nodeOfStopped(guest: string, { owner, ranOn = owner }: GuestView, world: World): string {
+  if (hasNewest(guest, owner, world)) return owner;
+  return hasNewest(guest, ranOn, world) ? ranOn : (holderOfNewest(guest, world) ?? owner);
+}
+
 /** A guest in one of these states keeps the state, on the node where it runs. */
 const STAYS = new Set<DecidedState>(["Error", "Freeze"]);
 /** These states say that the guest is moving or that its node is lost. That is no longer true. */
@@ -137,7 +143,7 @@ function believe(guest: string, world: World): GuestChange {
   const [node, ...others] = view?.runsOn ?? [];
   if (record !== undefined && view !== undefined && isOnDemand(view.withoutHa)) {
     // A command from the backup is not carried out. The record says what the guest does.
-    const on = node !== undefined && others.length === 0 ? node : view.owner;
+    const on = others.length > 0 ? view.owner : (node ?? nodeOfStopped(guest, view, world));
     const to = view.runsOn?.includes(on) === true ? "Started" : "Stopped";
     return {
       guest,
