@@ -118,15 +118,6 @@ export const EXEMPTIONS: Readonly<Record<string, Exemption>> = {
     see: "how-to/disaster-recovery.md#etcd-was-restored",
     applies: ({ health }) => health.isRestoreUnsettled,
   },
-  "spec-restored": {
-    rules: /^leak/,
-    because: "the guest has run since before a restore of etcd, so its storage move waits for an edit or a restart",
-    see: "how-to/disaster-recovery.md#etcd-was-restored",
-    applies: ({ subject, details, world, health }) => {
-      const [, guest = ""] = /^storage move of (.+): Waiting$/.exec(subject) ?? [];
-      return (world.guests.startedAt(guest, String(details.node)) ?? Infinity) < health.restoredAt;
-    },
-  },
   "booted-alone": {
     rules: /^data\.unused/,
     because: "no more than half of the hosts are on and all of them have rebooted, so they cannot rule out a restore",

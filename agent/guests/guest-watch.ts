@@ -151,6 +151,12 @@ export class GuestWatch {
     return isNewer && this.#options.clock.elapsedMs() - own.at <= OWN_WRITE_MS ? own.guest : guest;
   }
 
+  /** Call this after an etcd restore, which may have undone any write. */
+  forgetWrites(): void {
+    this.#own.clear();
+    this.#written.clear();
+  }
+
   /**
    * Records in the status, before a start, that the guest runs here and with which volumes. Fails if the Guest has
    * changed.

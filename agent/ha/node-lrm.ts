@@ -252,16 +252,20 @@ function straySupervisor(
   });
 }
 
-function storeReturn({ client, clock, log, namespace, caches, members }: NodeLrmOptions, gate: StartGate): StoreReturn {
+function storeReturn(
+  { client, clock, log, namespace, caches, members, guests }: NodeLrmOptions,
+  gate: StartGate,
+): StoreReturn {
   return new StoreReturn({
     client,
     namespace,
     clock,
     log,
     members,
-    reread: () => {
+    reread: async () => {
       gate.forget();
-      return caches.relist();
+      await caches.relist();
+      guests.forgetWrites();
     },
     condition: () => findCondition(caches.cluster(), STORE_WENT_BACK),
   });

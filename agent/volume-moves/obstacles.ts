@@ -3,11 +3,13 @@ import { resolve } from "node:path";
 import {
   type Cluster,
   type ClusterNode,
+  findCondition,
   type Guest,
   type HAResource,
   nodeOfDisk,
   pendingVolumes,
   type ReplicationJob,
+  STORE_WENT_BACK,
   type VolumeMove,
   volumesOf,
   whyNotMovable,
@@ -24,8 +26,6 @@ export interface MoveView {
   readonly jobs: readonly ReplicationJob[];
   readonly record: HAResource["status"];
   readonly isMirrored: boolean;
-  /** See `HostMemory.keepsDevices`. */
-  readonly isSpecRestored: boolean;
 }
 
 export function waiting(why: string): Obstacle {
@@ -34,7 +34,7 @@ export function waiting(why: string): Obstacle {
 
 /** A move that has begun ends for these too. */
 export function obstacleTo(moves: readonly VolumeMove[], view: MoveView): Obstacle | undefined {
-  const { node, guest, record, isSpecRestored } = view;
+  const { node, guest, record } = view;
   const refusal = moves.flatMap((move) => whyNotMovable(guest, move, view) ?? [])[0];
   if (refusal !== undefined) return refusal;
   const alias = moves.find((move) => areOnePlace(view.cluster, move.sourceStorageName, move.targetStorageName));
@@ -46,8 +46,8 @@ export function obstacleTo(moves: readonly VolumeMove[], view: MoveView): Obstac
   // After a failover, it would start the guest from the incomplete disk on the spec's storage.
   const old = view.nodes.find(({ status }) => status?.agent !== undefined && status.agent.movesVolumes !== true);
   if (old !== undefined) return waiting(`the agent of ${old.metadata.name} is of an earlier release; upgrade it`);
-  if (isSpecRestored)
-    return waiting("the spec may be from a backup of etcd; apply the current one, or restart the guest to accept it");
+  if (findCondition(view.cluster, STORE_WENT_BACK)?.status === "True")
+    return waiting(`etcd was restored; see the Cluster's condition ${STORE_WENT_BACK}`);
   if ((record?.targetNodeName ?? node) !== node) return waiting("the guest is being migrated");
   const elsewhere = moves.find(({ name }) => nodeOfDisk(guest, name) !== node || guest.status?.lastNodeName !== node);
   if (elsewhere === undefined) return undefined;

@@ -103,7 +103,7 @@ export class VolumeMoves {
     const { name, generation } = guest.metadata;
     const moves = volumeMoves(guest);
     if (moves.length === 0) return this.#cancel(name);
-    const view = await viewOf(this.#parts, guest);
+    const view = viewOf(this.#parts, guest);
     const attempt = this.#attempts.get(name);
     if (attempt !== undefined) {
       const isWanted = attempt.moves.every((move) => moves.some((other) => isDeepStrictEqual(move, other)));

@@ -38,7 +38,12 @@ async function play({ hosts = THREE, guest = DAILY, steps, until }) {
   const starts = events.filter(({ kind }) => kind === "data.start").slice(1);
   const [resource] = world.api.all(HA_RESOURCES);
   const ready = findCondition(world.api.all(GUESTS)[0], "Ready");
-  return { ready, resource, starts: starts.map(({ node, record, newest }) => [node, newest - record]) };
+  return {
+    status: world.api.all(GUESTS)[0].status,
+    ready,
+    resource,
+    starts: starts.map(({ node, record, newest }) => [node, newest - record]),
+  };
 }
 
 describe("a guest that has moved since the backup of etcd", () => {
@@ -51,6 +56,22 @@ describe("a guest that has moved since the backup of etcd", () => {
     const steps = { ...MOVED, 35: [power(false, ...THREE), controllersDie(5)], 37: restore, 40: power(true, ...THREE) };
     assert.deepEqual((await play({ guest: { jobs: {} }, steps, until: 85 })).starts, [["node2", 0]]);
   });
+
+  for (const [when, second] of Object.entries({ "with the others": 41, ...(LONG && { later: 100 }) }))
+    it(`starts by onBoot alone if its new host boots ${when}`, async () => {
+      const steps = {
+        15: [
+          { op: "guest.set", service, onBoot: true },
+          { op: "service.delete", service },
+        ],
+        ...MOVED,
+        35: [power(false, ...THREE), controllersDie(5)],
+        37: restore,
+        40: power(true, "node1", "node3"),
+        [second]: power(true, "node2"),
+      };
+      assert.deepEqual((await play({ steps, until: second + 40 })).starts, [["node2", 0]]);
+    });
 
   it("is not started by a rebooted host while its own agent is late", async () => {
     const api = (up, nodes) => ({ op: "api.reach", up, alone: true, ...(nodes && { nodes }) });
@@ -101,6 +122,12 @@ describe("a guest that has moved since the backup of etcd", () => {
       assert.ok(lost > 0 && resource.status.lastFailover.ageOfDataSeconds >= lost);
     });
   }
+});
+
+it("a running guest's disk returns to the storage that the restored spec names", async () => {
+  const steps = { 15: MOVED[20], 17: { op: "volume.move", service, storage: "fast" }, 35: restore };
+  const { starts, status } = await play({ guest: { jobs: {} }, steps, until: 70 });
+  assert.deepEqual([starts, status.volumes[0].moveCount], [[], 2]);
 });
 
 if (LONG)
