@@ -55,6 +55,14 @@ describe("a support bundle", () => {
     };
     await collectBundle(watched, { namespace: "lab", systemNamespace: "quorate-system" }, stepping());
     assert.equal(asked.includes("secrets"), false);
-    assert.equal(asked.includes("leases"), true);
+    for (const plural of ["leases", "diskinventories", "recoverypoints", "backups"]) assert.ok(asked.includes(plural));
+  });
+
+  it("removes the login and the signature from an image's URL", async () => {
+    const image = { metadata: { name: "debian" }, spec: { url: "https://me:p@ss@example.org/debian.raw?sig=abc" } };
+    const list = async (type) => (type.plural === "guestimages" ? { items: [image] } : api.list(type));
+    const files = await collectBundle({ ...api, list }, { namespace: "lab", systemNamespace: undefined }, stepping());
+    const { text } = files.find(({ path }) => path === "cluster/guestimages.yaml");
+    assert.match(text, /url: https:..REMOVED@example.org.debian.raw\?REMOVED\n/);
   });
 });

@@ -1,21 +1,5 @@
 import { dump } from "js-yaml";
-import {
-  CLUSTER_NODES,
-  CLUSTER_PEERS,
-  CLUSTERS,
-  COROSYNC_CONFIG,
-  GUEST_MIRRORS,
-  GUESTS,
-  HA_GROUPS,
-  HA_POLICIES,
-  HA_RESOURCES,
-  HA_RULES,
-  MIGRATIONS,
-  MIRRORS,
-  PROMOTIONS,
-  REPLICATION_JOBS,
-  REPLICATION_POLICIES,
-} from "../../crds/index.ts";
+import { API_VERSION, COROSYNC_CONFIG, PLURALS } from "../../crds/index.ts";
 import {
   CONFIG_MAPS,
   EVENTS,
@@ -31,7 +15,7 @@ import type { Clock } from "../../lib/clock.ts";
 import { classify } from "../../lib/errors.ts";
 import { showStatus } from "../reports/show-status.ts";
 import { statusReport } from "../reports/status.ts";
-import { readCluster } from "../shared/cluster-view.ts";
+import { readCluster, readSafeguards } from "../shared/cluster-view.ts";
 import { palette } from "../shared/palette.ts";
 import { redactObject, redactText } from "./redact.ts";
 
@@ -57,22 +41,11 @@ const DEPLOYMENTS: ResourceType = {
 };
 const DAEMON_SETS: ResourceType = { apiVersion: "apps/v1", kind: "DaemonSet", plural: "daemonsets", namespaced: true };
 
-/** The kinds collected from the cluster's namespace. Secrets are never requested. */
+/** The kinds collected from the cluster's namespace. Secrets and console sessions are never requested. */
 const OF_CLUSTER: readonly ResourceType[] = [
-  CLUSTERS,
-  CLUSTER_NODES,
-  GUESTS,
-  HA_RESOURCES,
-  HA_GROUPS,
-  HA_RULES,
-  REPLICATION_JOBS,
-  REPLICATION_POLICIES,
-  HA_POLICIES,
-  MIGRATIONS,
-  CLUSTER_PEERS,
-  MIRRORS,
-  GUEST_MIRRORS,
-  PROMOTIONS,
+  ...Object.entries(PLURALS)
+    .filter(([kind]) => kind !== "ConsoleSession")
+    .map(([kind, plural]) => ({ apiVersion: API_VERSION, kind, plural, namespaced: true })),
   LEASES,
   EVENTS,
 ];
@@ -128,9 +101,10 @@ export async function collectBundle(client: Api, request: BundleRequest, clock: 
 
 async function statusFile(client: Api, namespace: string, clock: Clock): Promise<BundleFile> {
   const view = await readCluster(client, namespace, clock.wallMs());
+  const report = statusReport(view, await readSafeguards(client, namespace));
   return {
     path: "status.txt",
-    text: redactText(showStatus(statusReport(view), view.nowMs, { colours: palette(false) })),
+    text: redactText(showStatus(report, view.nowMs, { colours: palette(false) })),
   };
 }
 

@@ -47,12 +47,14 @@ const NOTES_IN_JSON = /("quorate\.dev\/notes":\s*")(?:[^"\\]|\\.)*/g;
 const ASSIGNMENT =
   /(passw(?:or)?d|secret|token(?!"?\s*[=:]\s*\d{1,6}\b)|(?:auth|api|access|[-_.])key)(["*]*\s*[=:]\**\s*"?)[^\s",;]+/gi;
 
-/** A text without private keys, bearer tokens, and values given as `password=…` and the like. */
+/** A text without private keys, bearer tokens, logins and queries of URLs, and values given as `password=…` and the like. */
 export function redactText(text: string): string {
   return text
     .replaceAll(/-----BEGIN [A-Z ]*PRIVATE KEY-----[\s\S]*?(-----END [A-Z ]*PRIVATE KEY-----|$)/g, REMOVED)
     .replaceAll(/\b(Bearer|Basic)\s+[A-Za-z0-9._~+/=-]{8,}/g, `$1 ${REMOVED}`)
     .replaceAll(/\beyJ[A-Za-z0-9_-]+\.[A-Za-z0-9_-]+\.[A-Za-z0-9_-]+/g, REMOVED)
+    .replaceAll(/(:\/\/)[^\s"/]+@/g, `$1${REMOVED}@`)
+    .replaceAll(/(https?:\/\/[^\s"?]+\?)[^\s"\\]+/g, `$1${REMOVED}`)
     .replaceAll(NOTES_IN_JSON, `$1${REMOVED}`)
     .replaceAll(ASSIGNMENT, `$1$2${REMOVED}`);
 }
