@@ -10,14 +10,20 @@ import { Prechecks } from "./prechecks.ts";
 const n1 = { metadata: { name: "n1", uid: "1" }, spec: {}, status: {} } as unknown as ClusterNode;
 
 /** The checks of n1 in a cluster with these members. */
-function of(given: { members?: readonly string[]; running?: string; self?: object }) {
+function of(given: {
+  members?: readonly string[];
+  running?: string;
+  self?: object;
+  guests?: object[];
+  remaining?: string[];
+}) {
   const host = new FakeHost().on(["corosync", "-v"], "version '3.1.7'");
   const members = given.members && JSON.stringify(given.members.map((name) => ({ name, nodeId: 1 })));
   const self = { ...n1, ...given.self };
   const caches = {
     self: () => self,
     nodes: () => [self],
-    guests: () => [],
+    guests: () => given.guests ?? [],
     corosyncConfig: () => members && { metadata: {}, data: { members } },
     claimant: () => ({ metadata: { name: "lab" }, spec: {} }),
   } as unknown as NodeCaches;
@@ -32,7 +38,7 @@ function of(given: { members?: readonly string[]; running?: string; self?: objec
     clock: new ManualClock(),
     caches,
     corosync,
-    guests: { remaining: async () => [] },
+    guests: { remaining: async () => given.remaining ?? [] },
     addresses: () => [],
     onChange: async () => void told++,
   });
@@ -47,6 +53,15 @@ test("a host that is to join is held from its first report on, until all is know
   await checks.prechecks.reconcile();
   assert.deepEqual(failing(checks.prechecks), ["Ports"], "it has no addresses on the links yet");
   assert.deepEqual([checks.prechecks.results?.length, checks.told()], [5, 1], "told once");
+});
+
+test("a running service fails the check for stray guests only if it is bound to another node", async () => {
+  for (const nodeName of ["n1", "n2"]) {
+    const guest = { metadata: { name: "dns" }, spec: { service: { unit: "named.service" } }, status: { nodeName } };
+    using checks = of({ members: ["n2"], guests: [guest], remaining: ["lab.dns"] });
+    await checks.prechecks.reconcile();
+    assert.equal(failing(checks.prechecks).includes("NoGuests"), nodeName === "n2");
+  }
 });
 
 test("a host that is to join a running cluster, and runs its corosync already, is refused", async () => {

@@ -97,7 +97,10 @@ export class Prechecks {
     const { addresses, caches, corosync, guests, host, namespace, node } = this.#options;
     const members = membersIn(caches.corosyncConfig());
     const bound = caches.guests().filter((guest) => guest.status?.nodeName === node);
-    const expected = new Set(bound.map(({ metadata, spec }) => spec.service?.unit ?? `${namespace}.${metadata.name}`));
+    // A service whose marker file is empty is listed by its unit.
+    const expected = new Set(
+      bound.flatMap(({ metadata, spec }) => [`${namespace}.${metadata.name}`, spec.service?.unit]),
+    );
     const isInstalled = corosync.status !== undefined && corosync.status.quorum.state !== "NotInstalled";
     const version = isInstalled ? await readVersion(host, { timeoutMs: TIMEOUT_MS }) : undefined;
     return {
