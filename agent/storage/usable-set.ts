@@ -19,9 +19,15 @@ export function usableSet(states: readonly VolumeState[], wanted: number): Whole
 
 /** The newest complete snapshot, if the guest's volumes are unknown. Stale copies of removed volumes are ignored. */
 export function latestSet(states: readonly VolumeState[]): WholeSet | undefined {
-  return wholeSets(states, states.length).sort(
-    (a, b) => b.createdAt - a.createdAt || b.volumes.length - a.volumes.length,
-  )[0];
+  const sets = wholeSets(states, states.length);
+  // Clocks can step back, so creation times only order the sets that share no volume.
+  const isSuperseded = ({ name, volumes }: WholeSet) =>
+    volumes.some(
+      ({ versions }) => versions.findLast((each) => sets.some((set) => set.name === each.name))?.name !== name,
+    );
+  return sets
+    .filter((set) => !isSuperseded(set))
+    .sort((a, b) => b.createdAt - a.createdAt || b.volumes.length - a.volumes.length)[0];
 }
 
 /** For each volume, its newest snapshot that all volumes of the same replication run have. */
