@@ -140,7 +140,7 @@ export interface ReplicationStorage {
   /**
    * Destroys the `old` snapshots, after releasing the holds of this job and of the job that took each. Missing ones are
    * skipped. Returns the ones kept because of another hold or a dependent recovery point. Throws `NotOurs` up front if
-   * a snapshot is not from one of the guest's jobs, and on reaching one whose id does not match.
+   * a snapshot is not from one of the guest's jobs, or if its id does not match.
    * @param versions the current snapshots, if known, to save a listing
    */
   discard(

@@ -273,7 +273,8 @@ function keeping(on: () => StoragesUnderTest): void {
     const holds = async () => (await versionsOf(here, root))[0]?.holds;
     for (const by of [job(121), job(121), "121-1"]) await storage.hold(root, by, [first.name]);
     assert.equal(await holds(), 2);
-    await assert.rejects(storage.discard(root, job(121), [{ ...first, id: second.id }]), { reason: "NotOurs" });
+    await assert.rejects(storage.discard(root, job(121), [second, { ...first, id: second.id }]), { reason: "NotOurs" });
+    assert.equal((await versionsOf(here, root)).length, 2);
     assert.deepEqual(await storage.discard(root, job(121), [first]), { kept: [first.name] });
     await storage.release(root, "121-1", [first.name, "none"]);
     assert.deepEqual(await storage.discard(root, job(121), [first]), { kept: [] });

@@ -171,7 +171,7 @@ export class ZfsReplication implements ReplicationStorage {
     known?: readonly Version[],
   ): Promise<{ kept: string[] }> {
     checkedJob(job, id.vmid);
-    // Validate all names before the first change, so that an invalid name destroys nothing.
+    // Validate all names and GUIDs before the first change, so that a wrong one destroys nothing.
     const makers = refs.map((ref) => ({ ...ref, maker: checkedMaker(id, ref.name) }));
     const versions =
       known ??
@@ -179,13 +179,16 @@ export class ZfsReplication implements ReplicationStorage {
         id,
         refs.map(({ name }) => name),
       ));
-    const kept: string[] = [];
-    for (const { name, id: guid, maker } of makers) {
+    const doomed = makers.flatMap(({ name, id: guid, maker }) => {
       const snapshot = `${this.#of(id)}@${name}`;
       const present = versions.find((candidate) => candidate.name === name);
-      if (present === undefined) continue;
+      if (present === undefined) return [];
       if (present.id !== guid) throw notOurs(`${snapshot} has GUID ${present.id}, not ${guid}; it is left alone`);
-      if (present.holds > 0) for (const holder of new Set([maker, job])) await this.#holds.release(holder, snapshot);
+      return { name, snapshot, holders: new Set(present.holds > 0 ? [maker, job] : []) };
+    });
+    const kept: string[] = [];
+    for (const { name, snapshot, holders } of doomed) {
+      for (const holder of holders) await this.#holds.release(holder, snapshot);
       try {
         await this.#zfs.change("destroy", snapshot);
       } catch (error) {
