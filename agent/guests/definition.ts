@@ -62,6 +62,6 @@ export function guestDefinition(guest: Guest, namespace: string): GuestDefinitio
   const what = machine === undefined ? "its kind" : `the ${machine.driver} driver`;
   throw new QuorateError(
     "NotSupported",
-    `Guest "${name}": ${what} cannot be run by this version; use machine with driver QEMU, or service`,
+    `Guest "${name}": ${what} cannot be run by this version; upgrade the agent, or use a QEMU or libvirt machine, a container or a service`,
   );
 }
