@@ -66,7 +66,7 @@ export function restoredStoreScenarios(scene: () => Scene): void {
     timeline.mark("guarded");
     timeline.record();
     for (const host of on) assert.equal(host.isOn(), true, `${host.name} was reset`);
-    assert.deepEqual(await processesOf(lab), before, "a guest was ended, moved or started anew");
+    assert.deepEqual(await processesOf(lab), before, "a guest was ended, moved or restarted");
     assert.equal(ranTwice(lab, watch), undefined);
   }
 
@@ -125,10 +125,13 @@ export function restoredStoreScenarios(scene: () => Scene): void {
   it("after a move and a power cut of all hosts: the guest starts from its newest disk", async () => {
     await lab.controlPlane.saveStore(backup());
     const to = await moveAway("db1");
+    const inGuest = (line: string) => installed.inGuest(lab.host(to), "db1", line, 120_000);
+    await inGuest("echo after-the-move >/data/note; sync");
     await Promise.all(lab.hosts.map((host) => host.powerOff()));
     await lab.controlPlane.restoreStore(backup());
     await Promise.all(lab.hosts.map((host) => host.powerOn()));
     await untilStartedOn(installed, "db1", to, 300_000);
+    assert.match(await inGuest("cat /data/note"), /after-the-move/);
     assert.equal((await installed.resource("db1")).status?.lastFailover?.lossless, true);
     await waitFor(
       async () => (await installed.resource("web1")).status?.guarded === true,
