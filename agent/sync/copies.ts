@@ -1,4 +1,4 @@
-/** What a target knows of its clones, and how its DiskInventory shows them. */
+/** The target's persistent state for its clones, and how its DiskInventory reports them. */
 import { type DiskReport, type Guest, syncInForce } from "../../crds/index.ts";
 import { rfc3339 } from "../../kube/index.ts";
 import type { NodeAgentOptions } from "../options.ts";
@@ -11,10 +11,10 @@ export const READ_EVERY_MS = 5_000;
 const LONGEST_GAP_MS = 30_000;
 const ABOVE_ALL_SECONDS = 2 ** 30;
 
-/** One quorum read of the record. */
+/** One quorum read of the Guest's `status.synchronous` (the record). */
 export interface Reading {
   readonly bootId: string;
-  /** When it was sent, on the clock's elapsedMs and wallMs. */
+  /** When the request was sent, as the clock's elapsedMs and wallMs. */
   readonly askedAt: number;
   readonly askedWallMs: number;
   /** Changes with the condition StoreWentBack. */
@@ -27,19 +27,19 @@ export interface Base extends VersionRef {
   readonly job: JobId;
 }
 
-/** Its reading is the last one that confirmed it. */
+/** The clones of one session. The `Reading` fields are from the last read that confirmed them. */
 export interface SyncCopy extends Session, Reading {
   readonly source: string;
   readonly run: number;
   readonly volumes: readonly VolumeRef[];
   readonly isConfirmed: boolean;
-  /** Besides a gap in the reads, since the last confirmation. A reboot can hide a restore. */
+  /** An etcd restore, or a reboot that could hide one, occurred since the last confirmation. */
   readonly doubt?: "Reboot" | "Restore";
-  /** It was seen on record, so the clones are disks of one moment. */
+  /** The record was observed as InSync, so the clones are crash-consistent. */
   readonly wasInSync?: boolean;
-  /** What the volumes get the clones' content for. It is stored before they do. */
+  /** Why the clones are promoted. Persisted before the promotion begins. */
   readonly use?: "Start" | "RecoveryPoint" | undefined;
-  /** What the volumes were before that. */
+  /** Each volume's job and newest snapshot before the promotion. */
   readonly bases?: readonly Base[];
   /** The clones are gone. */
   readonly isPromoted?: true;
@@ -61,7 +61,7 @@ export const FILE = new StateFile<SyncCopy>(
   { use: undefined },
 );
 
-/** The copy after a read that was answered at `now`. Confirmation never returns. */
+/** Applies a read that was answered at `now`. An unconfirmed copy is never confirmed again. */
 export function afterReading(copy: SyncCopy, reading: Reading, now: number): SyncCopy {
   if (copy.restores !== reading.restores) return { ...copy, isConfirmed: false, doubt: "Restore" };
   if (copy.bootId !== reading.bootId) return { doubt: "Reboot", ...copy, isConfirmed: false };
@@ -71,10 +71,10 @@ export function afterReading(copy: SyncCopy, reading: Reading, now: number): Syn
 }
 
 /**
- * The lineage of clones that are on record, but not confirmed. They outrank the snapshots of their run; in doubt, only
- * those up to their last confirmation. That one may have followed a restore which was detected later, so their time is
- * earlier.
- * @returns undefined if the newest snapshot may be newer than they are
+ * The stamp of clones that are recorded as InSync, but unconfirmed. They outrank the snapshots of their run; with
+ * `doubt`, only those up to the last confirmation. Their data time is backdated, because that confirmation may have
+ * followed an etcd restore that was detected later.
+ * @returns undefined if the newest snapshot may be newer than the clones
  */
 export function unconfirmedStamp({ askedWallMs, doubt }: SyncCopy, newest: Stamp): Stamp | undefined {
   const [snapshotMs, marginMs] = [Date.parse(newest.dataTime), 2 * LONGEST_GAP_MS];
@@ -116,7 +116,7 @@ export class SyncCopies {
     else this.#all.set(guest, copy);
   }
 
-  /** The reports of a guest's copies, with what their clones add. */
+  /** Adds the state of the clones to a guest's disk reports. */
   async shownIn(reports: readonly DiskReport[], guest: Guest): Promise<readonly DiskReport[]> {
     const copy = (await this.all()).get(guest.metadata.name);
     if (!copy || copy.isPromoted) return reports;

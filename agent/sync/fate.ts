@@ -3,7 +3,7 @@ import { type DiskInventory, type Guest, volumesOf } from "../../crds/index.ts";
 import { isOwnerId, type VolumeState } from "../storage/index.ts";
 import type { Base, SyncCopy } from "./copies.ts";
 
-/** `AskSource`: they stay until the source has shown that it holds their writes. */
+/** `SetAside` makes recovery points. `AskSource` keeps the clones until the source reports having their writes. */
 export type Fate = "Discard" | "SetAside" | "Wait" | "AskSource";
 
 /** @param volumes the session's volumes on this node */
@@ -64,14 +64,14 @@ export function basesOf(volumes: readonly VolumeState[]): Base[] {
   );
 }
 
-/** For a promotion whose agent has stored no bases. */
+/** Infers the base snapshot if the promoting agent stored no `bases`. */
 function lastReceived(volume: VolumeState): Base[] {
   const noJob = `${volume.id.vmid}-0`;
   const last = volume.versions.findLast(({ job = noJob }) => job !== noJob && !isOwnerId(job));
   return last?.job === undefined ? [] : [{ ...last, volume: volume.id.volume, job: last.job }];
 }
 
-/** What a promoted volume is to become again. Undefined if it is an ordinary copy, or has a later run. */
+/** The snapshot to roll a promoted volume back to. Undefined if it is an ordinary copy, or has a later run. */
 export function baseToRestore(volume: VolumeState, { run, bases }: SyncCopy): Base | undefined {
   const { id, replicaOf, versions } = volume;
   const base = (bases ?? lastReceived(volume)).find(

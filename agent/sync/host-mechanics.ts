@@ -1,10 +1,10 @@
-/** The mechanics of a real host, and the one request between its agents. */
+/** `SyncMechanics` for a real host, including the prepare request between agents. */
 import { record, text } from "../runtime/index.ts";
 import { HostSyncSource, HostSyncTarget, type SyncExport } from "./mechanics/index.ts";
 import type { SyncMechanics, SyncParts } from "./parts.ts";
 
 const REQUEST = record({ guest: text, id: text });
-/** Stands where a channel names its migration. An agent that does not know it refuses the request. */
+/** Sent in place of a migration's name. Agents without synchronous replication reject it. */
 const CHANNEL = "synchronous";
 
 export function hostMechanics(parts: SyncParts): SyncMechanics {
@@ -17,7 +17,7 @@ export function hostMechanics(parts: SyncParts): SyncMechanics {
       const close = () => channel.close();
       signal.addEventListener("abort", close);
       try {
-        // The source's mechanics validate it.
+        // `SyncSource.join` validates the response.
         return (await channel.ask({ guest: guest.metadata.name, id })) as SyncExport;
       } finally {
         signal.removeEventListener("abort", close);

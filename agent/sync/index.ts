@@ -1,4 +1,7 @@
-/** Synchronous replication: this agent's side of docs/internals/sync-protocol.md. */
+/**
+ * The agent's side of synchronous replication (docs/internals/sync-protocol.md). While a copy is recorded as InSync,
+ * its guest completes no write without the target.
+ */
 
 export { SyncCopies } from "./copies.ts";
 export type {

@@ -4,7 +4,7 @@ import { QuorateError } from "../../lib/errors.ts";
 import type { SyncCopy } from "./copies.ts";
 import type { SyncParts } from "./parts.ts";
 
-/** Between two attempts. Each may fill the pool. */
+/** The delay between promotion attempts, each of which may fill the pool. */
 export const AFTER_NO_SPACE_MS = 60_000;
 
 export function noSpace(parts: SyncParts, copy: SyncCopy, cause?: unknown): QuorateError {
@@ -20,7 +20,7 @@ function explain({ node, namespace }: SyncParts, { guest, id }: SyncCopy, lackin
   return `${node} lacks ${lacking} to save the synchronous copy of Guest "${guest}", whose last writes may exist nowhere else. ${remedy}, or discard those writes: ${command}`;
 }
 
-/** The annotation never affects a session that is in use. */
+/** Whether an administrator has asked to discard the copy. Applies only while its promotion is pending. */
 export function isGivenUp({ caches }: SyncParts, { id, use, isPromoted }: SyncCopy): boolean {
   return use !== undefined && !isPromoted && caches.self()?.metadata.annotations?.[DISCARD_SYNC_COPY_ANNOTATION] === id;
 }

@@ -20,7 +20,7 @@ export class NodeSync {
   readonly #sources = new Map<string, Source>();
   /** The guests that may have clones here, with their record and the time at the last check. */
   readonly #cloned = new Map<string, { readonly record: string; readonly at: number } | undefined>();
-  /** By end and guest: work that is under way, and the pause after it. */
+  /** Running work, including its error backoff, keyed by role and guest. */
   readonly #busy = new Map<string, Promise<void>>();
   #knowsClones = false;
   #knowsSessions = false;
@@ -56,14 +56,14 @@ export class NodeSync {
     const copy = await syncCopies.ofVmid(ref.vmid);
     if (copy === undefined || !covers(copy, ref)) return;
     if (!(await this.#target.reconcile(copy.guest))) return;
-    // The driver tells any other job that this is not its copy.
+    // The storage driver itself rejects removal by any other job.
     if ((await storages.of(ref.storage)?.inspect([ref]))?.[0]?.replicaOf !== job) return;
     if (copy.use === "RecoveryPoint") throw notSaved(this.#parts, copy);
     const message = `${node} keeps the synchronous copy of "${copy.guest}" until its writes are safe elsewhere`;
     throw new QuorateError("Locked", message);
   }
 
-  /** What a session has left is set aside before a run changes the copies. */
+  /** Resolves the clones of an ended session before a replication run changes the copies. */
   async #beforeRun(vmid: number): Promise<void> {
     const { caches, syncCopies } = this.#parts;
     const copy = await syncCopies.ofVmid(vmid);
@@ -121,7 +121,7 @@ export class NodeSync {
       ...caches.guests().flatMap(({ metadata, status }) => (status?.synchronous ? metadata.name : [])),
     ].filter((name) => caches.guest(name)?.status?.nodeName === node);
     if (this.#knowsSessions && wanted.length + this.#sources.size === 0) return;
-    // Work that ends meanwhile may outdate the host's answer.
+    // Work that finishes during `observe` may make its result stale.
     const busy = new Set(this.#busy.keys());
     const [sessions, held] = await Promise.all([this.#mechanics.source.observe(), this.#mechanics.source.held()]);
     this.#knowsSessions = true;

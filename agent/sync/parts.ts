@@ -22,7 +22,7 @@ export interface SyncParts extends Pick<NodeAgentOptions, "node" | "namespace" |
   readonly report: () => Promise<void>;
 }
 
-/** All that the simulator replaces. */
+/** The host operations, which the simulator replaces. */
 export interface SyncMechanics {
   readonly source: SyncSource;
   readonly target: SyncTarget;

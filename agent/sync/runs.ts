@@ -1,4 +1,4 @@
-/** The runs that a source makes for its sessions, and the checks before it gives one up. */
+/** The replication runs that a session needs, and the checks before the source ends a session. */
 import { bytesOf, type Guest, type ReplicationJob, syncInForce, syncJobOf } from "../../crds/index.ts";
 import { targetOf } from "../replication/index.ts";
 import type { GuestLock } from "../runtime/index.ts";
@@ -31,7 +31,7 @@ export async function runBeforeMove(parts: SyncParts, name: string, signal: Abor
   await sendRun(parts, guest, { ...job, spec }, turn.signal);
 }
 
-/** Whether these volumes [all replicated ones] can be read here. */
+/** Whether the named volumes (default: all replicated ones) are readable on this node. */
 export async function hasOwnDisks({ storages }: SyncParts, guest: Guest, names?: readonly string[]): Promise<boolean> {
   try {
     for (const ref of storages.replicatedVolumes(guest).filter(({ volume }) => names?.includes(volume) !== false)) {

@@ -18,7 +18,7 @@ import { type SyncMechanics, type SyncParts, syncVolumes } from "./parts.ts";
 import { hasOwnDisks, sendRun, turnToRun } from "./runs.ts";
 import { type Action, awaitsVolume, heardMajority, type Leave, type SourceView, sourceStep } from "./step.ts";
 
-/** It lets an operation that polls for its lock, or takes none, have its turn. */
+/** The delay before rejoining, so that operations that poll for their lock, or take none, can run. */
 const PAUSE_MS = 5_000;
 /** Each failure stalls the guest, so a target that keeps failing is joined only this often. */
 const LONG_PAUSE_MS = 30_000;
@@ -53,10 +53,10 @@ export class Source {
   #seen: Seen | undefined;
   #failedAt = -Infinity;
   #joinAt = -Infinity;
-  /** In a row, since the target's agent is there. */
+  /** Consecutive failures since the target's agent became ready. */
   #failedJoins = 0;
   #joining: { readonly job: ReplicationJob; readonly outdated: AbortController } | undefined;
-  /** For other operations, since the Guest's spec last changed. */
+  /** Sessions ended for other operations since the Guest's spec last changed. */
   #leaves: { readonly generation?: number | undefined; readonly count: number; readonly at: number } = {
     count: 0,
     at: -Infinity,
@@ -70,7 +70,7 @@ export class Source {
     this.#name = name;
   }
 
-  /** One call at a time, with what the host said after the previous one. */
+  /** Calls must not overlap, and `session` must have been observed after the previous call. */
   async reconcile(session: SourceStatus | undefined, isHeld: boolean, signal: AbortSignal): Promise<void> {
     const { caches, clock, guests } = this.#parts;
     this.#note(session);
@@ -88,7 +88,7 @@ export class Source {
     await this.#execute(sourceStep(view), view, signal);
   }
 
-  /** A join can take long, and must not outlast its job. */
+  /** Aborts a running join if its job was removed or replaced, or its `onTargetFailure` has changed. */
   heedJob(): void {
     const { job, outdated } = this.#joining ?? {};
     const now = job && syncJobOf(this.#name, this.#parts.caches.jobs());
@@ -131,7 +131,7 @@ export class Source {
     const { beganAt = -Infinity, endedAt = -Infinity, succeeded = false } = this.#run ?? {};
     const [isReached, isStarting] = [this.#reaches(job), locks.isHeld(this.#name, "Start")];
     const aborted = this.#lock?.signal.aborted ? classify(this.#lock.signal.reason).message : undefined;
-    // A restarted agent assumes an activation until it knows the mirrors. A real one meets no session.
+    // A restarted agent holds Activation until it has loaded the mirrors. A real one never overlaps a session.
     const busy = session && locks.isHeld(this.#name, "Activation") ? undefined : locks.whyBusy(this.#name, LOCK);
     const changeMs = caches.cluster()?.status?.timings?.membershipChange?.milliseconds ?? Infinity;
     return {
@@ -185,7 +185,10 @@ export class Source {
     void this.#replicate(guest, job, signal);
   }
 
-  /** Without them, the clones are all that is left. An operation that waits then gets its lock, and fails. */
+  /**
+   * Throws if the local disks are unreadable, since the clones are then the only current data. A waiting operation gets
+   * its lock, and fails.
+   */
   async #requireDisks(guest: Guest, session: SourceStatus | undefined): Promise<void> {
     if (syncInForce(guest)?.state !== "InSync") return;
     if (await hasOwnDisks(this.#parts, guest, session && Object.keys(session.sizes))) return;
@@ -218,7 +221,7 @@ export class Source {
     this.#parts.log.warn({ guest: this.#name }, `paused until its copy on ${targetOf(job)} is in sync`);
   }
 
-  /** Records the reason, if there is one. */
+  /** Whether the guest cannot replicate synchronously. If so, writes the reason to its status. */
   async #isUnsupported(guest: Guest): Promise<boolean> {
     const { node, clock } = this.#parts;
     const message = await this.#mechanics.source.whyUnsupported(this.#name);

@@ -17,9 +17,9 @@ import type { SourceStatus } from "./mechanics/index.ts";
 
 /** A new session frees the space that the clones and their snapshots hold. */
 const RENEW_MS = 3_600_000;
-/** A growth that keeps failing ends a session only this often. */
+/** A disk resize that keeps failing ends a session at most this often. */
 const GROW_AGAIN_MS = 600_000;
-/** Before this, the job's condition may be about an earlier session. */
+/** Until a session is this old, the job's condition may describe the previous session. */
 const SHOWN_WITHIN_MS = 15_000;
 /** The keeper notices a ping up to this much later. */
 const PING_NOTICED_MS = 600;
@@ -34,19 +34,19 @@ export interface SourceView {
   readonly disks: readonly string[];
   readonly sessionAgeMs: number;
   readonly running: boolean | "unknown";
-  /** It is kept paused between two sessions. */
+  /** The guest is kept paused between two sessions. */
   readonly isHeld: boolean;
   /** Names an operation that cannot run beside a session. */
   readonly conflict: string | undefined;
-  /** Since the session failed, if it has. */
+  /** This node is quorate, and has had contact with a majority since any failure of the session. */
   readonly hasMajority: boolean;
   /** A run has just succeeded, which began after any failure of the session. */
   readonly isCaughtUp: boolean;
-  /** The target's agent is there, and the last attempt is long enough ago. */
+  /** The target's agent is ready, the retry delay has passed, and the guest is not starting. */
   readonly mayJoin: boolean;
-  /** It has left several times for the present spec. */
+  /** Other operations have ended several sessions since the Guest's spec last changed. */
   readonly keepsLeaving: boolean;
-  /** The target's agent is away, or has failed repeatedly. */
+  /** The target's agent is not ready, or joins have failed repeatedly. */
   readonly isTargetDown: boolean;
 }
 
@@ -108,7 +108,7 @@ function inSession(view: SourceView, session: SourceStatus): Action {
   if (targetOf(job) !== record?.targetNodeName) return leave("Renewing", "the target has changed", pauses(view));
   if (view.running === false) {
     if (conflict !== undefined) return leave("OtherOperation", conflict);
-    // Until then, the clones may be the only other holder of the last writes.
+    // Until the final sync completes, the clones may be the only other copy of the last writes.
     return shownReason(view) === SYNC_REASONS.complete
       ? leave("Pending", "the guest was stopped, and joins after its start")
       : WAIT;
@@ -145,7 +145,7 @@ export function awaitsVolume(guest: Guest): boolean {
   return volumesOf(guest).some(({ name }) => pendingVolumes(guest).has(name));
 }
 
-/** A session of an earlier process holds nothing. */
+/** Whether the guest must pause when the session ends. Never for a session of an earlier process. */
 function pauses({ guest, job, running }: SourceView): boolean {
   const isSameRun = guest !== undefined && guest.status?.synchronous?.run === currentRun(guest);
   return job?.spec.onTargetFailure === "Pause" && running !== false && isSameRun;
@@ -156,9 +156,9 @@ function leave(reason: string, message: string, hold = false): Leave {
 }
 
 /**
- * Whether members with a majority were heard within this time before corosync's answer. Corosync reports quorum for
- * seconds after a cut, and a QDevice's vote counts only once the silent members have left the ring.
- * @param membershipChangeMs stands for a silence that is not known: after it, a silent host is no member
+ * Whether a majority was in contact within `withinMs` before corosync's answer. Corosync reports quorum for seconds
+ * after a partition, and a QDevice's vote counts only once the silent members have left the ring.
+ * @param membershipChangeMs assumed if a member's silence is unknown: corosync drops a host that is silent for longer
  */
 export function heardMajority(quorum: Quorum | undefined, withinMs: number, membershipChangeMs: number): boolean {
   if (quorum?.state !== "Running" || withinMs < PING_NOTICED_MS) return false;

@@ -20,7 +20,7 @@ import type { Session, SyncExport, SyncTarget, TargetStatus } from "./mechanics/
 import { AFTER_NO_SPACE_MS, isGivenUp, noSpace, notSaved } from "./no-space.ts";
 import { type SyncParts, syncVolumes } from "./parts.ts";
 
-/** After a failure, the source may be failing too. It reports a lost pool only after a minute. */
+/** How long a source must report its disks before clones are discarded. It reports a lost pool only after a minute. */
 const SOURCE_HOLDS_MS = 90_000;
 
 interface Found {
@@ -28,7 +28,7 @@ interface Found {
   readonly copy: SyncCopy;
 }
 
-/** The clones on this node. Each decision follows a quorum read of the record. */
+/** Manages this node's clones. Each decision follows a quorum read of the Guest's `status.synchronous`. */
 export class Target {
   readonly #parts: SyncParts;
   readonly #clones: SyncTarget;
@@ -68,7 +68,7 @@ export class Target {
     });
   }
 
-  /** Confirms the guest's clones, or applies their fate. @returns whether anything is left of the session */
+  /** Confirms, discards or saves the guest's clones. @returns whether anything is left of the session */
   reconcile(name: string): Promise<boolean> {
     return this.#turns.run(name, async () => {
       const found = await this.#check(name, this.#parts.caches.cluster());
@@ -76,12 +76,12 @@ export class Target {
     });
   }
 
-  /** Ends the session here, whatever its record says. Clones that may be needed become recovery points. */
+  /** Ends the session here, regardless of its record. Clones that may be needed become recovery points. */
   save(name: string): Promise<void> {
     return this.#turns.run(name, async () => {
       const found = await this.#check(name, this.#parts.caches.cluster());
       if (found === undefined || found.copy.isPromoted) return;
-      // A branch is named after its second, and the caller may make another one.
+      // Recovery points are named by the second, and the caller may create another one.
       if (!(await this.#end(found, await this.#inspect(found.copy.volumes)))) await this.#parts.clock.sleep(1_000);
     });
   }
@@ -105,13 +105,13 @@ export class Target {
     });
   }
 
-  /** Applies the clones' fate without waiting for their source. @returns as `#setAside` */
+  /** Discards or saves the clones without waiting for their source. @returns as `#setAside` */
   async #end({ guest, copy }: Found, volumes: readonly VolumeState[]): Promise<SyncCopy | undefined> {
     if (fateOf(copy, guest, this.#parts.node, volumes) !== "Discard") return this.#setAside(copy);
     return void (await this.#discard(copy.guest));
   }
 
-  /** Undefined: the snapshots are to be used. */
+  /** The stamp for the promoted clones, or undefined if the guest must start from snapshots. */
   #stampFor(guest: Guest, copy: SyncCopy, volumes: readonly VolumeState[]): Stamp | undefined {
     const record = syncInForce(guest);
     if (record?.state !== "InSync" || record.id !== copy.id) return undefined;
@@ -120,7 +120,7 @@ export class Target {
     const stamps = volumes.filter(({ id }) => used.includes(id.volume)).map(({ versions }) => versions.at(-1)?.stamp);
     const [newest] = stamps;
     if (newest === undefined || newest.run !== record.run || stamps.every((each) => each?.final)) return undefined;
-    // An own disk with the stamp of a run has all that this run wrote.
+    // A run's stamp on a node's own disk means that the disk has every write of that run.
     return copy.isConfirmed ? stampOfRun(newest.run, this.#parts.clock.wallMs()) : unconfirmedStamp(copy, newest);
   }
 
@@ -278,7 +278,7 @@ export class Target {
     if (copy && !copy.isPromoted) await report();
   }
 
-  /** It completes a promotion. Clones that are merely left over must not keep the guest down. */
+  /** Completes any promotion first. Failing to remove leftover clones must not keep the guest down. */
   async #removeClones(name: string): Promise<void> {
     const session = await this.#session(name);
     if (session === undefined) return;

@@ -18,7 +18,7 @@ import { tell, type Work } from "../runtime/index.ts";
 import { backupsOf, newest, nodesOf, storeNamed, timeOf, toPhase, type Why, type World } from "./world.ts";
 
 const COPY_WAIT_MS = 20 * 60_000;
-/** A snapshot grows with what the guest overwrites, so that of a backup by hand does not stay for ever. */
+/** How long an unscheduled backup's snapshot is kept. It grows as the guest overwrites data. */
 const BASE_KEPT_MS = 7 * 86_400_000;
 const FAILURES_KEPT = 3;
 
@@ -33,8 +33,7 @@ export function planBackups(world: World): Work[] {
       if (spare.includes(backup) || storeIsGone(world, backup)) return [remove(BACKUPS, backup)];
       if (backup.spec.id !== undefined) return [];
       const label = backup.metadata.labels?.[BACKUP_IN_USE_LABEL];
-      // It has come back from a backup of the objects, without its status. It asks for no new backup, and its store
-      // recreates it.
+      // The object was restored without its status. It must not trigger a new backup, and its store recreates it.
       if (label === "false" && !hasEnded(backup)) return [remove(BACKUPS, backup)];
       const wanted = String(!hasEnded(backup) || isBase(world, backup, all, guest));
       if (label === wanted) return hasEnded(backup) ? [] : advance(world, backup, guest);
@@ -44,7 +43,7 @@ export function planBackups(world: World): Work[] {
   });
 }
 
-/** The object only shows what a store has. It returns with the store. */
+/** A completed Backup only reflects a store's content, and is recreated if the store returns. */
 function storeIsGone(world: World, { spec, status }: Backup): boolean {
   return status?.phase === "Completed" && storeNamed(world, spec.storeName) === undefined;
 }
@@ -76,7 +75,7 @@ function advance(world: World, backup: Backup, guest: Guest | undefined): Work[]
   if (guest === undefined) return fail("UnknownGuest", `there is no Guest "${guestName}"`);
   if (store === undefined) return fail("StoreMissing", `there is no BackupStore "${storeName}"; create it`);
   const home = guest.status?.nodeName;
-  // A guest that moves gets no snapshot. Its new node takes it.
+  // If the guest moves before the snapshot, its new node takes the snapshot.
   if (phase === "Running" || (phase === "Snapshotting" && home === nodeName))
     return world.isLost(nodeName) ? fail("NodeLost", `${nodeName} was lost while it made the backup`) : [];
   if (phase === "Waiting") return chooseReader(world, backup, guest, store);
@@ -86,7 +85,7 @@ function advance(world: World, backup: Backup, guest: Guest | undefined): Work[]
   if (store.status?.repositoryId !== undefined)
     return to("Snapshotting", { reason: "Snapshotting", message: `${home} takes its snapshot` }, home);
   const ready = findCondition(store, "Ready");
-  // A new store is refused its Secret for a moment.
+  // Agents get access to a new store's Secret only after a short delay.
   const isHopeless = ready?.status === "False" && world.wallMs - timeOf(backup) > 60_000;
   return isHopeless
     ? to("Failed", ready)
@@ -98,8 +97,8 @@ export function hasData(guest: Guest): boolean {
 }
 
 /**
- * A scheduled backup waits for the next replication run, so that a copy is read and the guest's host stays quiet. A
- * person does not wait.
+ * A scheduled backup waits for the next replication run and reads a copy, to spare the guest's host. A manual backup
+ * does not wait.
  */
 function chooseReader(world: World, backup: Backup, guest: Guest, store: BackupStore): Work[] {
   const { nodeName: home = "", snapshotName } = backup.status ?? {};
@@ -108,7 +107,7 @@ function chooseReader(world: World, backup: Backup, guest: Guest, store: BackupS
   const jobs = world.jobs.filter(({ spec }) => spec.guestName === guest.metadata.name);
   const isCopied = snapshotName !== undefined && backedUpVolumes(guest).every(({ replicate }) => replicate);
   const others = isCopied ? nodesOf(world, store).filter((node) => node !== home) : [];
-  // A run takes along all snapshots that are older than its own.
+  // A replication run also transfers all older snapshots.
   const copies = jobs.flatMap(({ status }) => status?.copies ?? []);
   const current = others.filter((node) =>
     copies.some(({ nodeName, creationTime }) => nodeName === node && Date.parse(creationTime) > timeOf(backup)),
@@ -117,7 +116,7 @@ function chooseReader(world: World, backup: Backup, guest: Guest, store: BackupS
     world.backups.filter(({ status }) => status?.phase === "Running" && status.nodeName === node).length;
   const canHome = reachesStore(home, store) && !world.isLost(home);
   const earlier = newest(backupsOf(world, guest).filter(hasEnded));
-  // The copy may be why the last one failed.
+  // A bad copy may have caused the previous backup to fail.
   const isHurried = canHome && (backup.spec.policyName === undefined || earlier?.status?.phase === "Failed");
   const [copy] = isHurried ? [] : current.toSorted((a, b) => load(a) - load(b));
   if (copy !== undefined) return to("Running", "Uploading", `it is read from the copy on ${copy}`, copy);

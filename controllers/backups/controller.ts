@@ -5,10 +5,7 @@ import { planPolicy, planStore } from "./policies.ts";
 import { planRestore } from "./restores.ts";
 import type { World } from "./world.ts";
 
-/**
- * Schedules have minutes, and what a backup waits for (a copy, a silent agent) is not worth a plan at each of its
- * changes.
- */
+/** The polling interval during backups and restores. Copies and Leases change too often to trigger plans. */
 const BUSY_MS = 5_000;
 const MINUTE_MS = 60_000;
 

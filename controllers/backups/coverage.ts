@@ -1,4 +1,4 @@
-/** Which guests lack backups. Conditions and metrics both say it. Pure. */
+/** Finds guests that lack backups, for conditions and metrics. Pure. */
 import { type Backup, type BackupPolicy, type Guest, isBackupOf, isSelected } from "../../crds/index.ts";
 import type { KubeObject } from "../../kube/index.ts";
 import { dueAfter } from "../../lib/schedule/index.ts";
@@ -12,9 +12,9 @@ const OVERDUE_MS = 6 * 3_600_000;
 
 interface Age {
   readonly guest: string;
-  /** Of the data in its last good backup. Not finite without one. */
+  /** The data time of the guest's last good backup. Not finite without one. */
   readonly lastMs: number;
-  /** When the schedule fires first after that. Undefined while the policy is suspended. */
+  /** When the next backup is due. Undefined while the policy is suspended. */
   readonly dueMs: number | undefined;
 }
 
@@ -22,7 +22,7 @@ export function createdAt({ metadata }: KubeObject): number {
   return Date.parse(metadata.creationTimestamp ?? "");
 }
 
-/** Of each guest that the policy selects. */
+/** The last and next backup times of each guest that the policy selects. */
 export function agesOf(policy: BackupPolicy, guests: readonly Guest[], backups: readonly Backup[]): Age[] {
   const { metadata, spec } = policy;
   const good = backups.filter(

@@ -4,7 +4,7 @@ import { LiveSet } from "../../lib/live-set.ts";
 import type { ClusterCaches } from "../runtime/index.ts";
 import { agesOf, createdAt, unselected } from "./coverage.ts";
 
-/** Those of this process while it leads. */
+/** The caches to export metrics from. Empty unless this replica is the leader. */
 const shown = new LiveSet<ClusterCaches>();
 
 /** Shows backups as metrics, until the returned function is called. */

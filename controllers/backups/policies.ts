@@ -53,7 +53,7 @@ export function planPolicy(world: World, policy: BackupPolicy): Work[] {
   };
   if (!isDeepStrictEqual(wanted, status))
     return [applyStatus(BACKUP_POLICIES, { metadata: identityOf(policy), status: wanted }, MANAGERS.backups)];
-  // The names come from the stored time, so a cache that lags cannot make one twice.
+  // Names derive from the stored schedule time, so a stale cache cannot create a Backup twice.
   if (problem !== undefined || spec.suspend || lastScheduleTime === undefined) return [];
   return guests.flatMap((guest) => backupIfDue(world, policy, guest, own(guest), lastScheduleTime));
 }
@@ -77,7 +77,7 @@ function backupIfDue(world: World, policy: BackupPolicy, guest: Guest, own: read
   const isOver = ({ status }: Backup) =>
     status?.phase === "Failed" && world.wallMs - Date.parse(status.completionTime ?? "") >= RETRY_MS;
   if (!own.every(hasEnded) || tries.length >= TRIES || !tries.every(isOver)) return [];
-  // A retry would fail at once, and a long reboot would use them all up.
+  // A retry would fail at once, so a long reboot would exhaust the retries.
   if (tries.length > 0 && world.isLost(guest.status?.nodeName ?? "")) return [];
   const { storeName, bandwidth } = policy.spec;
   // Another cluster with the same schedule gives its backups the same names.
@@ -95,10 +95,7 @@ function backupIfDue(world: World, policy: BackupPolicy, guest: Guest, own: read
   return [create(BACKUPS, { metadata, spec }, MANAGERS.backups)];
 }
 
-/**
- * Chooses the node that looks after the store, and tells it when there is something to do: after changes, and once an
- * hour.
- */
+/** Chooses the node that maintains the store, and requests maintenance after changes and once an hour. */
 export function planStore(world: World, store: BackupStore): Work[] {
   const { metadata, spec, status = {} } = store;
   const candidates = nodesOf(world, store);
@@ -139,7 +136,7 @@ export function planStore(world: World, store: BackupStore): Work[] {
   const wanted = { observedGeneration: metadata.generation, nodeName, request, nextVerificationTime };
   if (Object.entries(wanted).some(([key, value]) => (status[key as keyof typeof wanted] ?? null) !== value))
     return [statusPatch(BACKUP_STORES, store, wanted)];
-  // A known damage matters more.
+  // An invalid schedule must not hide a failed verification.
   const invalid =
     "problem" in due && !isDamaged(store) && !isUnverified(store)
       ? say({ type: "Verified", status: "Unknown", reason: "InvalidSchedule", message: due.problem })

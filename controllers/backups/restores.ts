@@ -26,9 +26,7 @@ import { nodesOf, storeNamed, toPhase, type World } from "./world.ts";
 
 type To = (phase: string, reason: string, message: string, nodeName?: string) => Work[];
 
-/**
- * A Restore that is applied together with its store waits for the first listing. It must not lie in wait for longer.
- */
+/** How long a Restore may wait to begin, e.g. for a new store's first listing. It must not fire unexpectedly later. */
 const WAIT_MS = 600_000;
 
 export function planRestore(world: World, restore: Restore): Work[] {
@@ -93,7 +91,7 @@ export function planRestore(world: World, restore: Restore): Work[] {
   return [ifRefused(create(GUESTS, made, MANAGERS.backups), refused)];
 }
 
-/** The agent resumes it after a reboot. Only a guest that has left the node makes that impossible. */
+/** The agent resumes the restore after a reboot, unless the guest has left the node. */
 function followInPlace(world: World, restore: Restore, guest: Guest | undefined, to: To): Work[] {
   const { nodeName = "" } = restore.status ?? {};
   if (world.isLost(nodeName))
@@ -149,14 +147,14 @@ function definitionOf({ status }: Restore): Guest {
 }
 
 /**
- * Under its own name, it is the same machine. Under another, it is a clone. Neither starts by itself: the first one may
- * still run somewhere.
+ * Builds the restored Guest: the same machine under its original name, otherwise a clone. Neither starts automatically,
+ * because the original may still run somewhere.
  */
 function newGuest(world: World, restore: Restore, backup: Backup, node: string | undefined) {
   const was = definitionOf(restore);
   const name = restore.status?.guestName ?? "";
   const isSame = name === was.metadata.name;
-  // By the name of another guest, the driver Libvirt knows a clone.
+  // The Libvirt driver recognizes a clone by a `guestName` other than its own.
   const guestName = isSame ? was.spec.source?.backup?.guestName : was.metadata.name;
   const source = {
     backup: { storeName: backup.spec.storeName, id: backup.status?.id ?? "", ...(guestName && { guestName }) },
@@ -203,7 +201,7 @@ function newGuest(world: World, restore: Restore, backup: Backup, node: string |
   return { metadata: { namespace: world.namespace, name, labels, annotations }, spec };
 }
 
-/** A mirrored guest may run at the peer, and its restored disks record no epoch. Only this annotation holds it. */
+/** A mirrored guest may run at the peer, and restored disks have no epoch. Only this id's annotation blocks a start. */
 function mirrorIdOf({ guestMirrors }: World, restore: Restore, { metadata }: Guest): string | undefined {
   const record = guestMirrors.find((each) => each.metadata.name === metadata.name);
   // With the id of a standby's record, its disks would replace that copy.

@@ -29,23 +29,20 @@ export interface World
   readonly backupsOf: ReadonlyMap<string, readonly Backup[]>;
   /** Nodes whose agent answers, sorted. */
   readonly alive: readonly string[];
-  /**
-   * Nodes that are fenced, gone, or silent for a minute. A restart of an agent is shorter, and its work goes on after
-   * it.
-   */
+  /** Whether a node is fenced, removed, or silent for a minute. An agent restarts faster, and resumes its work. */
   readonly isLost: (node: string) => boolean;
   readonly wallMs: number;
 }
 
 export type Why = Pick<Finding, "reason" | "message">;
 
-/** On the revision that was looked at, since an agent writes the same status. */
+/** Conditional on the resourceVersion, because an agent writes the same status. */
 export function statusPatch(type: ResourceType, { metadata }: KubeObject, status: object): Write {
   const { uid, resourceVersion } = metadata;
   return patch(type, metadata, { metadata: { uid, resourceVersion }, status }, MANAGERS.backups, "status");
 }
 
-/** Nothing if the object says so already. */
+/** Sets the phase. Returns no write if the status is up to date. */
 export function toPhase(
   world: World,
   type: ResourceType,

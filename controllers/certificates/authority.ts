@@ -2,7 +2,7 @@ import { webcrypto } from "node:crypto";
 import "reflect-metadata";
 import * as x509 from "@peculiar/x509";
 
-/** Of all keys that are made here. */
+/** The algorithm of all generated keys. */
 export const CURVE = { name: "ECDSA", namedCurve: "P-256", hash: "SHA-256" } as const;
 const DAY_MS = 86_400_000;
 /** A clock that is a little behind must not refuse a certificate that was just made. */
@@ -16,7 +16,6 @@ export interface Authority {
   readonly key: string;
 }
 
-/** @param commonName of its certificate */
 export async function newAuthority(commonName: string, wallMs: number): Promise<Authority> {
   const keys = await webcrypto.subtle.generateKey(CURVE, true, ["sign", "verify"]);
   const cert = await x509.X509CertificateGenerator.createSelfSigned({
@@ -38,7 +37,7 @@ export async function newAuthority(commonName: string, wallMs: number): Promise<
   };
 }
 
-/** What an agent asks for, as its request says and its signature proves. */
+/** The identity in the subject of a certificate request. */
 export interface Asked {
   readonly node: string;
   readonly namespace: string;
@@ -98,7 +97,7 @@ export const CLIENT_AUTH = "1.3.6.1.5.5.7.3.2";
 export interface Certified {
   readonly subject: x509.JsonName;
   readonly publicKey: webcrypto.CryptoKey;
-  /** How long it is good, but never longer than its authority. */
+  /** The validity period, capped at the authority's expiry. */
   readonly days: number;
   readonly uses: readonly string[];
   readonly names?: x509.JsonGeneralNames;

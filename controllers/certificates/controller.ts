@@ -59,7 +59,7 @@ export function authorityController(options: CertificatesOptions): Controller<ne
 
 export interface RequestFacts extends AuthorityFacts {
   readonly asked: Asked | Unsound;
-  /** That the request names. */
+  /** The node that the request names. */
   readonly node: ClusterNode | undefined;
   /** PEM. */
   readonly certificate: string;
@@ -135,7 +135,7 @@ export function planRequest(
   };
 }
 
-/** Of the authority's certificate. */
+/** The common name of the cluster's certificate authority. */
 function nameOf(namespace: string): string {
   return `Quorate cluster ${namespace}`;
 }
@@ -144,7 +144,7 @@ function pemOf(request: CertificateSigningRequest | undefined): string {
   return Buffer.from(request?.spec.request ?? "", "base64").toString("utf8");
 }
 
-/** The checks below need a well-formed request. */
+/** The requested identity. Throws unless the request was parsed and is valid. */
 function soundOf({ asked }: Partial<RequestFacts>): Asked {
   if (asked === undefined || "problem" in asked) throw new TypeError("it was not read whose certificate is asked for");
   return asked;

@@ -1,4 +1,4 @@
-/** The certificate authority of each cluster, and who gets a certificate of it. The only way in. */
+/** Runs each cluster's certificate authority. An agent gets a certificate only for its own node. */
 export {
   AUTHORITY_DAYS,
   type Authority,

@@ -1,4 +1,4 @@
-/** Where the authority of each cluster is kept, and how it is made once. */
+/** Creates, stores and publishes each cluster's certificate authority. */
 import { X509Certificate } from "node:crypto";
 import { AUTHORITIES, MANAGERS } from "../../crds/index.ts";
 import { apply, CONFIG_MAPS, type ConfigMap, type KubeApi, remove, SECRETS, type Secret } from "../../kube/index.ts";
@@ -10,9 +10,9 @@ import type { Authority } from "./authority.ts";
 /** The ConfigMap with the certificate of the authority, and the Secret that older versions kept its key in. */
 const CA = "quorate-ca";
 
-/** What the API server has of the authority of one cluster. */
+/** The stored objects of one cluster's certificate authority. */
 export interface AuthorityRead {
-  /** Of all clusters, where Quorate is installed. */
+  /** The authorities of all clusters, from the release namespace. */
   readonly kept: Keys;
   readonly former: Secret | undefined;
   readonly published: ConfigMap | undefined;
@@ -35,13 +35,13 @@ export type AuthorityDecision =
   | { readonly needs: readonly ["newAuthority"] }
   /** The write to make first. After it, the state is read again. */
   | { readonly first: Work }
-  /** `work`: what is still to be done of it. */
+  /** `work` publishes the certificate and deletes the legacy Secret, if necessary. */
   | { readonly authority: Authority; readonly work: Work };
 
 /**
- * Its certificate is published in a ConfigMap; its key stays with the controllers.
- * @param made for when there is none yet
- * @param retired fingerprints of authorities that are to be replaced
+ * Ensures that the authority exists, and publishes its certificate in a ConfigMap. Only the controllers have the key.
+ * @param made a new authority, used if none is stored
+ * @param retired fingerprints of authorities to replace
  * @throws QuorateError AuthorityBroken
  */
 export function decideAuthority(

@@ -4,7 +4,7 @@ import type { Asked } from "./authority.ts";
 /** Who made the request. The API server fills this in; the requester cannot. */
 export interface Requester {
   readonly username: string;
-  /** The node that the requester's token is bound to (by its pod), where it is. */
+  /** The node of the pod that the requester's token is bound to, if any. */
   readonly boundNode: string | undefined;
 }
 

@@ -20,7 +20,7 @@ export function cloudInitController(parts: {
       const ofStores = backupStores.map(({ spec: { secretName } }): GuestUserData => ({ secretName, key: "" }));
       const references = clusters.length === 0 ? [] : [...guests.flatMap(referencesOf), ...ofStores];
       const subjects = [
-        // The pods of all clusters share it, and RBAC cannot tell them apart.
+        // The agent pods of all clusters share this account, so RBAC cannot distinguish them.
         { kind: "ServiceAccount", name: "quorate-agent", namespace: releaseNamespace },
         ...nodes
           .map(({ metadata }) => `quorate:agent:${namespace}:${metadata.name}`)

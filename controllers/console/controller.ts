@@ -9,7 +9,7 @@ interface Facts {
   readonly sessions: readonly ConsoleSession[];
 }
 
-/** When each session was first seen, by uid, on the clock that never steps. */
+/** When each session was first seen, by uid, on the monotonic clock. */
 type Seen = ReadonlyMap<string, number>;
 
 /**

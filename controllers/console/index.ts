@@ -1,1 +1,2 @@
+/** Deletes abandoned and expired ConsoleSessions. */
 export { consoleController } from "./controller.ts";

@@ -5,7 +5,7 @@ export interface ControlPlaneNode {
   readonly name: string;
   readonly ready: boolean;
   readonly addresses: readonly string[];
-  /** Of its firmware, in lower case. */
+  /** The firmware's system UUID, in lower case. */
   readonly uuid: string | undefined;
 }
 

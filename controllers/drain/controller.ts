@@ -66,7 +66,7 @@ export function runDrain(parts: DrainParts): RunningController {
 function objectsIn(caches: ClusterCaches, namespace: string): Surroundings {
   const clusters = caches.clusters.list(namespace);
   const followed = caches.configMaps.get(`${namespace}/${COROSYNC_CONFIG}`)?.data?.[CLUSTER_UID];
-  // Guests run on under a Cluster that was applied again and is not adopted yet.
+  // Guests keep running under a recreated Cluster that is not adopted yet.
   const cluster = theCluster(clusters, followed) ?? theCluster(clusters, undefined);
   return {
     cluster,

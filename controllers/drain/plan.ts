@@ -28,23 +28,20 @@ import { FINALIZER, podFor } from "./pod.ts";
 import { remainingOn, remainingText, type Surroundings } from "./remaining.ts";
 
 export interface DrainView {
-  /** Undefined: there is none, or it has no label that gives it to a cluster. */
+  /** Undefined if the Node does not exist or lacks the cluster label. */
   readonly kubeNode: Node | undefined;
   /** The ClusterNodes of the host's name, in all namespaces. */
   readonly nodes: readonly ClusterNode[];
   readonly pod: Pod | undefined;
   readonly objectsOf: (namespace: string) => Surroundings;
-  /**
-   * The hosts whose last plan ended their drain. Caches show that later, and two drains at once must not both count on
-   * the other host.
-   */
+  /** Hosts whose drain has completed. Caches lag, and two concurrent drains must not each count on the other host. */
   readonly drained: ReadonlySet<string>;
   readonly wallMs: number;
 }
 
 export interface DrainSettings {
   readonly releaseNamespace: string;
-  /** Of the pods. Undefined: cordons and drains are ignored, and what they left is removed. */
+  /** The image of the drain pods. Without it, drains are ignored, and their pods and conditions are removed. */
   readonly drainImage?: string | undefined;
 }
 
@@ -57,7 +54,7 @@ export interface DrainPlan {
 const WHILE_WAITING_MS = 1_000;
 const WHILE_DRAINED_MS = 10_000;
 
-/** The pod was evicted, or was so before. This counts only while the Node is cordoned. */
+/** Whether the drain pod is being evicted, or was evicted earlier. Meaningful only while the Node is cordoned. */
 export function looksDrained({ pod, nodes }: Pick<DrainView, "pod" | "nodes">): boolean {
   return pod?.metadata.deletionTimestamp !== undefined || nodes.some((node) => findCondition(node, DRAINED));
 }
@@ -116,7 +113,7 @@ function waitOf(node: ClusterNode, view: DrainView): Pick<Finding, "reason" | "m
   const message = `the drain waits: ${remainingText(remaining)}`;
   if (remaining.some(({ isStuck }) => isStuck)) return { reason: "GuestsCannotLeave", message };
   if (remaining.length > 0) return { reason: "GuestsLeaving", message };
-  // A drain that has ended cannot be taken back, so the host goes on counting as gone.
+  // A completed drain cannot be revoked, so the host still counts as unavailable.
   if (objects.cluster === undefined || view.drained.has(name) || findCondition(node, DRAINED)?.status === "True")
     return undefined;
   const risk = quorumRisk(node, objects, view);
@@ -132,8 +129,8 @@ function waitOf(node: ClusterNode, view: DrainView): Pick<Finding, "reason" | "m
 }
 
 /**
- * A reboot usually follows a drain. A cluster that needs this host even when all are up would wait for ever, so it does
- * not wait.
+ * Why rebooting the drained host would lose quorum. Undefined if the cluster needs this host even with all hosts up,
+ * because the drain would wait forever.
  */
 function quorumRisk(
   node: ClusterNode,
@@ -155,7 +152,7 @@ function show(node: ClusterNode, findings: readonly Finding[], wallMs: number): 
   return applyStatus(CLUSTER_NODES, { metadata: identityOf(node), status: { conditions } }, MANAGERS.drain);
 }
 
-/** The drain names only the pod, so that is where its user looks first. */
+/** Emits progress events, also on the pod, which is the only object that kubectl drain names. */
 function news(node: ClusterNode, pod: Pod | undefined, drained: Finding | undefined): Work[] {
   if (drained === undefined || drained.message === findCondition(node, DRAINED)?.message) return [];
   const { reason, message } = drained;
@@ -172,7 +169,7 @@ function release({ metadata }: Pod): Work {
   return patch(PODS, metadata, change, MANAGERS.drain);
 }
 
-/** The finalizer goes first: a pod that lingers in deletion looks evicted. */
+/** Removes the finalizer first, because a terminating pod would be mistaken for an evicted one. */
 function discard(pod: Pod | undefined): Work {
   if (pod === undefined) return NOTHING;
   return inOrder(release(pod), pod.metadata.deletionTimestamp === undefined ? remove(PODS, pod) : NOTHING);

@@ -29,7 +29,7 @@ export function podFor({ metadata: { name, uid = "" } }: Node, namespace: string
     automountServiceAccountToken: false,
     enableServiceLinks: false,
     restartPolicy: "Never",
-    // It goes with its finalizer, also when the kubelet is down.
+    // The pod disappears as soon as its finalizer is removed, even if the kubelet is down.
     terminationGracePeriodSeconds: 0,
     tolerations: [{ operator: "Exists" }],
     securityContext: { runAsNonRoot: true, runAsUser: 65532, seccompProfile: { type: "RuntimeDefault" } },

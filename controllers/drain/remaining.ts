@@ -21,7 +21,7 @@ export interface Remaining {
   readonly guest: string;
   /** The rest of a sentence that begins with the guest's name. */
   readonly why: string;
-  /** It stays until a person acts. */
+  /** The guest cannot leave without an administrator's action. */
   readonly isStuck: boolean;
 }
 
@@ -41,7 +41,7 @@ export function remainingOn(host: string, { cluster, ...others }: Surroundings, 
   const resources = new Map(resourcesOf(objects).map((resource) => [resource.metadata.name, resource]));
   const { state, view } = onRecord(objects, wallMs);
   const all = worldOf(state, view);
-  // Also before the maintenance has begun, the question is where the guests would go.
+  // Exclude the host from placement even before its maintenance has begun.
   const world = { ...all, placeable: all.placeable.filter((node) => node !== host) };
   const known = objects.guests.flatMap((guest) => {
     const { name } = guest.metadata;
@@ -59,7 +59,7 @@ export function remainingText(remaining: readonly Remaining[]): string {
   return [...sorted.slice(0, NAMED_GUESTS).map(({ guest, why }) => `${guest} ${why}`), ...more].join("; ");
 }
 
-/** The Lease of a silent agent says nothing about the present. */
+/** The running guests in the host's Lease. Empty if the agent is not ready, since the Lease is then stale. */
 function processesOn(
   host: string,
   { nodes, leases }: Pick<ClusterObjects, "nodes" | "leases">,

@@ -49,14 +49,11 @@ export function drillsController(): Controller<never, Record<never, never>> {
   };
 }
 
-/**
- * All that a drill needs is in its status, so any leader can go on with it. A clone that no running drill names is
- * removed.
- */
+/** A drill's whole state is in its status, so a new leader can resume it. Orphaned clones are removed. */
 export function planDrills(snapshot: Snapshot, wallMs: number): { work: Work; requeueAfterMs: number | undefined } {
   const tests = snapshot.failoverTests;
   const running = tests.flatMap(({ status }) => status?.current?.cloneName ?? []);
-  // One at a time, so that drills take the room of one guest at most.
+  // Run one drill at a time, to use the resources of at most one guest.
   const next = running.length > 0 ? undefined : tests.find((test) => dueMs(test) <= wallMs);
   const left = snapshot.guests.filter((guest) => isClone(guest) && !running.includes(guest.metadata.name));
   const times = tests.map((test) => (test.status?.current ? deadline(test, test.status.current) : dueMs(test)));
@@ -98,8 +95,7 @@ function step(test: FailoverTest, snapshot: Snapshot, begins: boolean, wallMs: n
   if (verdict !== undefined) return end(test, status, drill, verdict, clone, wallMs);
   if (guest === undefined) return show(test, status, wallMs);
   if (clone !== undefined) return apart(copyHardware(guest, clone), show(test, status, wallMs));
-  // A vmid is never given out twice, so drills would use up the range. But the disks of the last clone may still be
-  // there.
+  // Reuse the last clone's vmid once its disks are gone. The allocator never reuses one, and would run out.
   const isUsed =
     status.lastRun?.reason === "NameTaken" ||
     snapshot.guests.some((each) => each.status?.vmid === status.cloneVmid) ||
@@ -152,7 +148,7 @@ function end(
   return inOrder(show(test, ended, wallMs), tell(verdict.message, { regarding: test, action: "Test", ...event }));
 }
 
-/** On the revision that was seen: a cache that lags must not begin or end a drill twice. */
+/** Writes the status with a resourceVersion check, so that a stale cache cannot begin or end a drill twice. */
 function show(test: FailoverTest, { nextScheduleTime: _, ...status }: FailoverTestStatus, wallMs: number): Work {
   const { generation = 0, resourceVersion = "" } = test.metadata;
   const due = scheduled({ ...test, status });
@@ -212,7 +208,7 @@ function deadline({ spec }: FailoverTest, { startTime }: RunningDrill): number {
   return Date.parse(startTime) + spec.timeoutSeconds * 1000;
 }
 
-/** Its agent destroys its disks when the object is gone. */
+/** Stops the clone, then deletes its Guest. The agent then destroys the disks. */
 function removal(clone: Guest): Work {
   const { metadata, spec, status } = clone;
   if (metadata.deletionTimestamp !== undefined) return NOTHING;
@@ -223,7 +219,7 @@ function removal(clone: Guest): Work {
       { metadata: { uid: metadata.uid }, spec: { runStrategy: "Halted" } },
       MANAGERS.drills,
     );
-  // Its host is lost. If it returns, it kills the clone.
+  // The host is lost. Its agent kills the clone if it returns.
   if (status?.state === "Unknown") return remove(GUESTS, clone);
   // Deleting a Guest does not stop it, and a start may still be under way.
   const isDown = ["Stopped", "Failed", undefined].includes(status?.state);

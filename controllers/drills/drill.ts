@@ -27,7 +27,7 @@ export function failed(reason: string, message: string): Verdict {
   return { outcome: "Failed", reason, message: message.slice(0, 1024) };
 }
 
-/** Why the guest cannot be tested as the spec says. */
+/** A failed verdict if the guest cannot be tested as specified. */
 export function unfit({ spec }: FailoverTest, guest: Guest | undefined): Verdict | undefined {
   if (guest === undefined)
     return failed("GuestNotFound", `there is no Guest "${spec.guestName}"; correct spec.guestName`);
@@ -123,7 +123,7 @@ function cutOff({ networks = [], ...rest }: GuestContainer, bridge: string | und
   return { ...rest, networks: own };
 }
 
-/** Undefined: it is open. */
+/** The drill's result, or undefined while it is undecided. */
 export function verdictOf(
   { spec }: FailoverTest,
   guest: Guest,

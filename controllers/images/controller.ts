@@ -28,13 +28,13 @@ export function imagesController(): Controller<never, Record<never, never>> {
 function statusWrite(image: GuestImage, nodes: readonly string[], now: string): Work {
   const status = imageStatus(image, nodes, now);
   if (!ownStatusDiffers(image.status, status, ["observedGeneration", "digest", "summary"], ["Ready"])) return NOTHING;
-  // On the revision that was seen: a cache that lags must not replace or remove a digest that is pinned already.
+  // Check the resourceVersion, so that a stale cache cannot replace or remove a pinned digest.
   const { resourceVersion } = image.metadata;
   const metadata = { ...identityOf(image), ...(resourceVersion === undefined ? {} : { resourceVersion }) };
   return applyStatus(GUEST_IMAGES, { metadata, status }, MANAGERS.images);
 }
 
-/** @param nodes the cluster's. The entry of a node that was removed stays, and does not count. */
+/** @param nodes the cluster's current nodes. Status entries of removed nodes are ignored. */
 export function imageStatus(image: GuestImage, nodes: readonly string[], now: string): GuestImageStatus {
   const { metadata, spec, status } = image;
   const { generation = 0 } = metadata;

@@ -1,2 +1,2 @@
-/** Pins the digest of each GuestImage, and sums up what the nodes say of it. */
+/** Pins the digest of each GuestImage, and summarizes its state on the nodes. */
 export { imagesController } from "./controller.ts";

@@ -1,2 +1,2 @@
-/** The keys of clusters, in the namespace that Quorate is installed in. The only way in. */
+/** Stores cluster keys in Secrets of the release namespace, without overwriting concurrent changes. */
 export { isMoved, type Keys, readKeys, writeKeys } from "./keys.ts";

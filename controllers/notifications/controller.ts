@@ -24,11 +24,11 @@ const POLL_MS = 2_000;
 /** A new leader repeats a message that was not recorded, so results are collected soon. */
 const COLLECT_MS = 250;
 const LIST_POINTS_MS = 60_000;
-/** After a failure. A new leader resolves a problem that it has not seen for 10 s. */
+/** The retry delay after a failed list. A new leader resolves a problem that it has not seen for 10 s. */
 const RELIST_POINTS_MS = 5_000;
 
 interface Facts {
-  /** The state after the requests that have ended, and with those that were due started. */
+  /** The state after collecting finished requests and starting due ones. */
   readonly next: State | undefined;
 }
 
@@ -51,7 +51,7 @@ export function notificationsController(parts: Parts): Controller<State, Facts> 
       return `Secret "${secretName}" cannot be read (${classify(error).reason}); see the log of the controllers`;
     }
   };
-  /** Of each delivery that has ended, why it failed. */
+  /** The error of each finished delivery, or undefined for a success. */
   const results = new WeakMap<Delivery, string | undefined>();
   const pointsOf = pointReader(parts);
   return {
@@ -126,7 +126,7 @@ function fingerprint(cluster: Cluster | undefined): string {
   return spec?.notifications || status?.notifications ? JSON.stringify([metadata?.uid, spec?.notifications]) : "";
 }
 
-/** A Cluster that the hosts do not follow yet reports that, too. */
+/** Falls back to an unadopted Cluster, so that its problems are reported too. */
 function clusterOf({ clusters, config }: Snapshot): Cluster | undefined {
   return theCluster(clusters, config?.data?.[CLUSTER_UID]) ?? theCluster(clusters, undefined);
 }

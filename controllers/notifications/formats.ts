@@ -21,7 +21,7 @@ export function fitting(changes: readonly Change[]): readonly Change[] {
   return tooMany < 0 ? changes : changes.slice(0, Math.max(1, tooMany));
 }
 
-/** @param open what the receiver was told before, and is not resolved by these changes */
+/** @param open problems already announced to the receiver that these changes do not resolve */
 export function payloadOf(
   { metadata }: Cluster,
   receiver: NotificationReceiver,
@@ -53,7 +53,7 @@ export function payloadOf(
       return { headers, body: textOf(changes) };
     }
     case "Alertmanager": {
-      // Its receivers take a message for the whole state of the group, so it also lists what still fires.
+      // Alertmanager receivers treat a message as the group's full state, so include alerts that still fire.
       const all = [...changes, ...open.map((problem): Change => ({ problem, status: "firing" }))];
       const groupLabels = { cluster, namespace };
       const alerts = all.map((change) => alertOf(change, groupLabels));
@@ -93,7 +93,7 @@ function common(maps: readonly Readonly<Record<string, string>>[]): Record<strin
   );
 }
 
-/** For Slack. It is the longest form of a text. */
+/** Escapes text for Slack. No other format makes it longer. */
 function escaped(text: string): string {
   return text.replaceAll("&", "&amp;").replaceAll("<", "&lt;").replaceAll(">", "&gt;");
 }

@@ -1,4 +1,4 @@
-/** The record of problems, and of what each receiver has got. Pure. */
+/** Tracks problems, and which receivers were notified of them. Pure. */
 import {
   type Cluster,
   type NotificationReceiver,
@@ -67,11 +67,11 @@ export function track(
     const isOver = rest.every((each) => each.isOver);
     const entry = begin({ ...rest[0], key, name: "(others)", cause, isOver, command: "quorate status" });
     const previous = open.has(key) ? summary : undefined;
-    // A problem that joins makes it news to every receiver.
+    // A summary that gains a problem is announced again to every receiver.
     const isKnown = previous !== undefined && summarizes.length === kept.length;
     record.set(key, { ...(isKnown ? previous : entry), startTime: (previous ?? entry).startTime, summarizes });
   }
-  // From here on, the time of a recorded problem is that of its absence.
+  // Once a problem is recorded, `since` measures its absence.
   for (const key of [...record.values()].flatMap(keysOf)) if (present.has(key)) since.delete(key);
   const existing = (names: readonly string[] = []) =>
     names.filter((name) => receivers.some((each) => each.name === name));
@@ -89,7 +89,7 @@ export function track(
   return { problems: next.sort(byImportance).slice(0, MOST_RECORDED), since };
 }
 
-/** What the receiver has not got yet. A problem's beginning always precedes its resolution. */
+/** The changes not yet delivered to the receiver. A problem always fires before it resolves. */
 export function pendingFor(receiver: NotificationReceiver, problems: readonly NotifiedProblem[]): Change[] {
   return problems.flatMap((problem): Change[] => {
     const isAnnounced = problem.announcedTo?.includes(receiver.name);
@@ -108,7 +108,7 @@ export function delivered(
   const others = (names: readonly string[] = []) => names.filter((name) => name !== receiver);
   return problems.map((problem) => {
     const { status, problem: sent } = changes.find((change) => change.problem.key === problem.key) ?? {};
-    // A summary can grow while its request runs. With another cause it is still news.
+    // A summary can grow during delivery. If its cause has changed, it must be sent again.
     if (status === undefined || (status === "firing" && sent?.cause !== problem.cause)) return problem;
     const announcedTo = [...others(problem.announcedTo), ...(status === "firing" ? [receiver] : [])];
     return { ...problem, announcedTo, missedBy: others(problem.missedBy) };

@@ -26,7 +26,7 @@ export interface State extends Tracked {
   readonly lastTest: string;
   /** The newest request for a test, and the receivers whose sample has no result yet. */
   readonly test: { readonly request: string; readonly waiting: readonly string[] };
-  /** Started and not ended. At most one for each receiver, which keeps its messages in order. */
+  /** Deliveries in flight. At most one per receiver, which keeps its messages in order. */
   readonly sending: readonly Delivery[];
   /** By receiver: when its next request is due, and how many have failed in a row. */
   readonly timers: ReadonlyMap<string, { readonly dueMs: number; readonly failed: number }>;
@@ -38,7 +38,7 @@ export interface Delivery {
   /** Absent for a heartbeat. */
   readonly payload?: Payload;
   readonly changes: readonly Change[];
-  /** The request for a test that it serves. */
+  /** The test request that triggered this delivery, if any. */
   readonly test: string | undefined;
 }
 
@@ -89,7 +89,7 @@ function testOf({ test }: State, { metadata }: Cluster, names: readonly string[]
   return { request, waiting: names.filter(isWaiting) };
 }
 
-/** @param errors of each delivery, why it failed */
+/** @param errors one per delivery, undefined for a success */
 export function afterDeliveries(
   state: State,
   cluster: Cluster,

@@ -1,4 +1,4 @@
-/** What the step needs of a namespace. Pure. */
+/** Collects a namespace's current problems. Pure. */
 import {
   type Cluster,
   findIncidents,
@@ -17,7 +17,7 @@ export interface View {
   readonly problems: readonly Problem[];
 }
 
-/** What the snapshot lacks. */
+/** Inputs that the watch caches do not hold. */
 interface Extras {
   readonly points: readonly RecoveryPoint[];
   readonly ages: ProcessAges;

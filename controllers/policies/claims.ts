@@ -1,4 +1,4 @@
-/** Which policy has which guest. Pure. */
+/** Assigns guests to policies. Pure. */
 import { byAge, type Guest, isSelected, type LabelSelector } from "../../crds/index.ts";
 import type { KubeObject } from "../../kube/index.ts";
 
@@ -9,17 +9,17 @@ export type Policy = KubeObject & {
 export interface Claims<P extends Policy> {
   /** The policy of each guest that has one, by the guest's name. */
   readonly policyOf: ReadonlyMap<string, P>;
-  /** Guests that a policy selects and an older one has, by the policy's name. */
+  /** By policy name: the guests that it selects, but that belong to an older policy. */
   readonly overlaps: ReadonlyMap<string, readonly Overlap[]>;
 }
 
 export interface Overlap {
   readonly guest: string;
-  /** The policy that has it. */
+  /** The policy that the guest belongs to. */
   readonly policy: string;
 }
 
-/** Of several policies that select a guest, the oldest has it. A policy that is being deleted has none. */
+/** Assigns each guest to the oldest policy that selects it, ignoring policies that are being deleted. */
 export function claim<P extends Policy>(policies: readonly P[], guests: readonly Guest[]): Claims<P> {
   const inForce = policies.filter(({ metadata }) => metadata.deletionTimestamp === undefined).sort(byAge);
   const policyOf = new Map<string, P>();

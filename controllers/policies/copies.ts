@@ -34,7 +34,7 @@ export function copyTimeOf({ job, target }: Copying): string | undefined {
 export function isUpToDate(each: Copying, nodes: ReadonlyMap<string, ClusterNode>, wallMs: number): boolean {
   const { job, source, target } = each;
   const { sourceNodeName, targetNodeName, nextSyncTime = "" } = job.status ?? {};
-  // Runs by an interval go on without a word in the status.
+  // Jobs with an interval do not write their status after every run.
   const unheardMs = job.spec.intervalSeconds === undefined ? 0 : SHOWN_EVERY_SECONDS * 1000;
   return (
     copyTimeOf(each) !== undefined &&
@@ -46,13 +46,12 @@ export function isUpToDate(each: Copying, nodes: ReadonlyMap<string, ClusterNode
   );
 }
 
-/** The copy is older than this, or may be, or is missing for that long. */
+/** Whether the copy is older than `seconds`, has been missing for that long, or is dated in the future. */
 export function isOlder(each: Copying, seconds: number, wallMs: number): boolean {
   const since = copyTimeOf(each) ?? each.job.metadata.creationTimestamp ?? "";
   return isInFuture(since, wallMs) || wallMs - Date.parse(since) > seconds * 1000;
 }
 
-/** Its agent works. */
 export function isOnline(node: ClusterNode | undefined): boolean {
   return findCondition(node, "AgentReady")?.status === "True";
 }

@@ -24,7 +24,7 @@ export interface Surroundings {
   /** By name. */
   readonly nodes: ReadonlyMap<string, ClusterNode>;
   readonly inventories: readonly DiskInventory[];
-  /** New targets are added to it. */
+  /** Copies per node. Planning adds the targets that it chooses. */
   readonly load: Load;
   /** Milliseconds since the epoch. */
   readonly wallMs: number;
@@ -33,11 +33,11 @@ export interface Surroundings {
 export interface GuestJobs {
   readonly guest: string;
   readonly work: readonly Work[];
-  /** It has a node. Before that there is nothing to copy. */
+  /** The guest has a node. Until then there is nothing to copy. */
   readonly isPlaced: boolean;
   /** How many nodes get a copy. */
   readonly targets: number;
-  /** How many of them have a complete one. */
+  /** How many targets have a complete copy. */
   readonly copies: number;
   /** A copy is older than the policy allows, or missing for that long. */
   readonly isStale: boolean;
@@ -71,7 +71,7 @@ export function planGuestJobs(
   const wanted = [...byHand, ...made.filter(isChosen)];
   const surplus = made.filter((each) => !isChosen(each));
   const upToDate = wanted.filter((each) => isUpToDate(each, nodes, wallMs)).length;
-  // A copy is given up for another one. A node that leaves does not wait for more nodes than there are.
+  // Remove a copy only once it is replaced. For a leaving node, require only as many copies as are possible.
   const replaced = surplus.filter(({ target }) => {
     const enough = isLost(nodes, target) ? Math.min(targets.count, byHand.length + chosen.length) : targets.count;
     return upToDate >= Math.max(1, enough);
@@ -80,7 +80,7 @@ export function planGuestJobs(
     guest: name,
     work: [
       ...chosen.flatMap((node) => bring(guest, node, policy, made, jobs) ?? []),
-      // A node that is gone cannot be asked to remove anything. It keeps its copy and holds up nothing.
+      // A removed node cannot delete its copy, so only the job is deleted.
       ...replaced.map(({ job, target }) =>
         isLost(nodes, target) && !isOnline(nodes.get(target)) ? remove(REPLICATION_JOBS, job) : removeWithCopies(job),
       ),
@@ -134,7 +134,7 @@ export function isLost(nodes: ReadonlyMap<string, ClusterNode>, name: string | u
   return node === undefined || isLeaving(node);
 }
 
-/** Makes the job to this node, or has it follow the policy. */
+/** Creates the job to this node, or updates it to match the policy. */
 function bring(
   { metadata }: Guest,
   node: string,
@@ -148,12 +148,12 @@ function bring(
   const name = `${metadata.name}.${node}`;
   // An earlier job to this node is still being deleted.
   if (jobs.some((job) => job.metadata.name === name)) return undefined;
-  // Whoever else deletes the job leaves the copy: Kubernetes deletes it with the policy.
+  // Keep the copy if anything else deletes the job, as Kubernetes does when the policy is deleted.
   const own = { guestName: metadata.name, targetNodeName: node, removalPolicy: "Keep" };
   return make(REPLICATION_JOBS, name, policy, settings, own);
 }
 
-/** What the policy says of the jobs themselves. */
+/** The policy's fields that are copied to its jobs. */
 function settingsOf({ spec }: ReplicationPolicy) {
   const {
     guestSelector: _guests,

@@ -46,7 +46,7 @@ export function planHa({ haPolicies: policies, guests, resources, groups }: Snap
   return apart(...work, ...unselected.map((resource) => remove(HA_RESOURCES, resource)), ...statuses);
 }
 
-/** It stays stopped until somebody starts it, because the original may still run in another cluster. */
+/** A restored guest is not started automatically, because the original may still run in another cluster. */
 function isBeingRestored(guest: Guest): boolean {
   return guest.metadata.annotations?.[RESTORE_ANNOTATION] !== undefined && !hadDisks(guest);
 }

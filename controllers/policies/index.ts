@@ -1,3 +1,3 @@
-/** Objects for many guests: what ReplicationPolicies and HAPolicies make. The only way in. */
+/** Generates ReplicationJobs and HAResources from policies. Manually created objects are never changed. */
 export { policyController } from "./controller.ts";
 export { showPolicies } from "./metrics.ts";

@@ -1,26 +1,20 @@
-/**
- * The objects that policies make: how they are told from those that were made by hand, and how they follow their
- * policy. Pure.
- */
+/** Creates, recognizes and updates the objects that policies generate. Pure. */
 import { isDeepStrictEqual } from "node:util";
 import { MANAGERS, POLICY_LABEL, POLICY_SETTINGS_ANNOTATION } from "../../crds/index.ts";
 import { create, type KubeObject, patch, type ResourceType, type Write, type Written } from "../../kube/index.ts";
 import type { Policy } from "./claims.ts";
 
-/** The fields of a spec that a policy gives to what it makes. */
+/** The spec fields that a policy sets on its generated objects. */
 export type Settings = Readonly<Record<string, unknown>>;
 
 type Made = KubeObject & { readonly spec: object };
 
-/** Everything else was made by hand, and no policy touches it. */
+/** Whether a policy generated the object. Policies change no other objects. */
 export function isMade({ metadata }: KubeObject): boolean {
   return metadata.labels?.[POLICY_LABEL] !== undefined;
 }
 
-/**
- * The policy that owns the object. Undefined if it is gone: then Kubernetes deletes the object too, unless it was told
- * to leave it.
- */
+/** The policy that owns the object. If it is gone, Kubernetes deletes the object too, unless that was orphaned. */
 export function ownerOf<P extends Policy>({ metadata }: KubeObject, policies: readonly P[]): P | undefined {
   return policies.find((policy) => metadata.ownerReferences?.some(({ uid }) => uid === policy.metadata.uid));
 }
@@ -85,7 +79,7 @@ function writtenTo({ metadata }: KubeObject): Settings {
   }
 }
 
-/** As a merge patch. */
+/** A merge patch for the outdated settings that no user has overridden. */
 function changesOf(spec: Settings, written: Settings, wanted: Settings): Settings {
   const names = [...new Set([...Object.keys(written), ...Object.keys(wanted)])];
   const outdated = names.filter(

@@ -2,10 +2,10 @@ import { gauge } from "../../kube/index.ts";
 import { LiveSet } from "../../lib/live-set.ts";
 import type { ClusterCaches } from "../runtime/index.ts";
 
-/** Those of this process while it leads. */
+/** The caches to export metrics from. Empty unless this replica is the leader. */
 const shown = new LiveSet<ClusterCaches>();
 
-/** Shows how far policies are as metrics, until the returned function is called. */
+/** Exports the policies' guest counts as metrics, until the returned function is called. */
 export function showPolicies(caches: ClusterCaches): () => void {
   shown.add(caches);
   return () => shown.delete(caches);

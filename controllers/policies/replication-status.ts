@@ -1,4 +1,4 @@
-/** How far a ReplicationPolicy is. Pure. */
+/** Computes the status of a ReplicationPolicy. Pure. */
 import { POLICY_LABEL, REPLICATION_POLICIES, type ReplicationPolicy, SHOWN_EVERY_SECONDS } from "../../crds/index.ts";
 import { longestPause } from "../../lib/schedule/index.ts";
 import type { Finding } from "../conditions.ts";
@@ -55,7 +55,7 @@ function ready({ metadata, spec }: ReplicationPolicy, { guests, overlaps }: Prog
   return say("False", "Copying", message);
 }
 
-/** A schedule with which the policy can never do what it says. */
+/** Why the schedule is invalid, or too infrequent for `maxDataAgeSeconds`. */
 function scheduleProblem(
   spec: ReplicationPolicy["spec"],
   wallMs: number,

@@ -10,9 +10,9 @@ import { replicationStatus } from "./replication-status.ts";
 import { Load } from "./targets.ts";
 import { planUnselected, tellOf } from "./unselected.ts";
 
-/** How soon it is checked again whether the wanted jobs have made their copies. */
+/** The polling interval while surplus jobs wait for their replacements' copies. */
 const REPLACING_MS = 10_000;
-/** How soon times are checked again: the age of copies, and the end of jobs that nobody selects. */
+/** The polling interval for the age of copies and the removal delay of unselected jobs. */
 const TIMES_MS = 60_000;
 
 export interface ReplicationPlan {
@@ -67,7 +67,7 @@ function surroundings(
   return { cluster, nodes: new Map(nodes.map((node) => [node.metadata.name, node])), inventories, load, wallMs };
 }
 
-/** Other guests need no copies: they have no disks, or only shared ones. */
+/** False for guests with no disks, or only shared ones. */
 function isReplicable(guest: Guest, cluster: Cluster): boolean {
   return storageProblem(guest, guest.status?.nodeName ?? "", cluster)?.reason !== "NothingToReplicate";
 }

@@ -1,4 +1,4 @@
-/** What policies of both kinds say of themselves. Pure. */
+/** Status helpers for ReplicationPolicies and HAPolicies. Pure. */
 import { type Condition, MANAGERS } from "../../crds/index.ts";
 import { type Applied, applyStatus, identityOf, type ResourceType, rfc3339 } from "../../kube/index.ts";
 import { conditionsOf, type Finding, ownStatusDiffers } from "../conditions.ts";
@@ -8,7 +8,7 @@ import type { Overlap, Policy } from "./claims.ts";
 
 type Status = { observedGeneration?: number; conditions?: Condition[] };
 
-/** Writes the whole status, if it is not so already. */
+/** Writes the whole status if it has changed. */
 export function statusWork<T extends Policy & { status?: Status }>(
   type: ResourceType<T>,
   policy: T,
@@ -30,7 +30,7 @@ export function statusWork<T extends Policy & { status?: Status }>(
   return applyStatus(type, { metadata: identityOf(policy), status } as unknown as Applied<T>, MANAGERS.policies);
 }
 
-/** The end of a message. */
+/** A message suffix about selected guests that belong to older policies. */
 export function leftToOthers(overlaps: readonly Overlap[]): string {
   if (overlaps.length === 0) return "";
   const names = listed([...new Set(overlaps.map(({ policy }) => policy))]);

@@ -4,7 +4,7 @@ import { lowest } from "../ranking.ts";
 /** A node that may get a copy of the guest. */
 export interface Candidate {
   readonly node: string;
-  /** Copies are spread over places. */
+  /** The failure domain: the node's `topologyKey` label, or its name if the policy has no such key. */
   readonly place: string;
   readonly isOnline: boolean;
 }
@@ -13,9 +13,9 @@ export interface Choice {
   /** How many nodes are wanted. Fewer are chosen if there are not enough candidates. */
   readonly count: number;
   readonly candidates: readonly Candidate[];
-  /** The places of the guest itself and of copies that are not to be chosen here. */
+  /** The failure domains of the guest's node and of the targets of manual jobs. */
   readonly taken: readonly string[];
-  /** The nodes to which it is copied now. `true`: the copy there is complete. */
+  /** The current targets, and whether each has a complete copy. */
   readonly present: ReadonlyMap<string, boolean>;
   /** Copies that a node has or will get: of guests on the same node as this one, and of all guests. */
   readonly load: (node: string) => readonly [fromSameNode: number, all: number];

@@ -22,7 +22,7 @@ export interface Unselected {
   readonly work: Work;
   /** When the job will be deleted, in milliseconds since the epoch. Absent: it is deleted now, or never. */
   readonly removalMs?: number;
-  /** Nobody has been told yet. */
+  /** The job has just become unselected, so an event is due. */
   readonly isNew?: boolean;
 }
 
@@ -30,9 +30,9 @@ export interface Unselected {
 const SOURCE_LACKS_DATA = new Set(["StorageMissing", "DataMissing", "NoCommonBase", "Diverged", "TargetNewer"]);
 
 /**
- * A mistake in a selector or in labels must not destroy copies. So the jobs run on for as long as their policy says.
- * Then they are deleted with their copies, but only while the guest's own node is there and has its disks: otherwise a
- * copy may be all that is left of the guest.
+ * A mistake in a selector or label must not destroy copies, so jobs keep running for `removalDelaySeconds`. Then they
+ * are deleted with their copies, but only while the guest's node is online and has its disks: otherwise a copy may be
+ * all that is left of the guest.
  */
 export function planUnselected(
   job: ReplicationJob,
@@ -70,7 +70,7 @@ export function farewell(waiting: readonly Unselected[]): string {
   return `no policy selects the guests of ${counted(waiting.length, "job")} any more (${guests}): from ${rfc3339(firstMs)} on they are deleted with their copies; to keep them, have the guests selected again`;
 }
 
-/** Tells people of jobs that nobody selects since now. */
+/** Emits a warning event for newly unselected jobs. */
 export function tellOf(policy: ReplicationPolicy, unselected: readonly Unselected[]): Work {
   const news = unselected.filter(({ isNew }) => isNew);
   if (news.length === 0) return NOTHING;

@@ -1,7 +1,6 @@
 /**
- * The certificates of the outside vote, and the place of the corosync-qnetd in Kubernetes. One authority of its own
- * signs for corosync-qnetd and for the hosts of every cluster with a QDevice: the authorities of the clusters would
- * make a host out of whoever has such a certificate.
+ * Issues QDevice certificates, and keeps the managed corosync-qnetd off the hosts. A separate authority signs for qnetd
+ * and all its clients, because a certificate from a cluster's authority would authenticate its holder as a host.
  */
 import { webcrypto } from "node:crypto";
 import {
@@ -40,10 +39,10 @@ export interface QDeviceFacts {
   readonly authorities: Keys;
   readonly newAuthority: Authority;
   readonly qnetd: Keys;
-  /** Of corosync-qnetd. PKCS #12. */
+  /** The key and certificate of corosync-qnetd, as PKCS #12. */
   readonly server: Buffer;
   readonly issued: Keys;
-  /** Of the hosts of this cluster. PKCS #12. */
+  /** The key and certificate that the cluster's hosts share, as PKCS #12. */
   readonly client: Buffer;
   readonly place: Qnetd;
 }
@@ -118,9 +117,7 @@ export function planCertificates(
   return "needs" in client ? client : { work: inOrder(server.work, client.work) };
 }
 
-/**
- * A vote from a host of the cluster would be lost with it. So a qnetd that is there moves away before its vote counts.
- */
+/** Moves qnetd off the cluster's hosts before its vote counts. Otherwise one host's failure would lose two votes. */
 export function planPlacement(
   { clusters, nodes }: Pick<Snapshot, "clusters" | "nodes">,
   { place }: Partial<QDeviceFacts>,
@@ -158,7 +155,7 @@ function clientWork(
   return { work: writeKeys(where, issued, data, MANAGERS.certificates) };
 }
 
-/** Without one of the two entries the authority is made anew, and all certificates with it. */
+/** Undefined if either entry is missing. The authority and all its certificates are then regenerated. */
 function authorityIn(keys: Keys | undefined): Authority | undefined {
   const [cert, key] = [keys?.data[CERT], keys?.data[KEY]];
   return cert === undefined || key === undefined ? undefined : { cert: text(cert), key: text(key) };

@@ -1,3 +1,3 @@
-/** The outside vote: its certificates, and the corosync-qnetd that runs in Kubernetes. The only way in. */
+/** Manages QDevice certificates, and the corosync-qnetd that runs in Kubernetes. */
 export { qdeviceController } from "./controller.ts";
 export { type Qnetd, QnetdObserver } from "./qnetd.ts";

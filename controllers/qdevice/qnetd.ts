@@ -10,14 +10,14 @@ const TTL_MS = 5_000;
 
 /** The corosync-qnetd that the chart runs in Kubernetes. */
 export interface Qnetd {
-  /** Where the hosts reach it. Absent: there is none. */
+  /** The Service's cluster IP. Absent if qnetd is not installed. */
   readonly address?: string;
   readonly port?: number;
   /** The Kubernetes node that it runs on. */
   readonly nodeName?: string;
   /** Why it gives no votes, and what to do. */
   readonly problem?: string;
-  /** Ends it in order. Kubernetes then starts it where it may run now. */
+  /** Deletes the pod gracefully, so that Kubernetes reschedules it. */
   readonly restart?: Write;
 }
 

@@ -5,14 +5,14 @@ import { type ClusterObjects, onRecord, whatIf } from "../ha/index.ts";
 import { type Controller, type Moment, NOTHING, type Plan, type Snapshot } from "../runtime/index.ts";
 
 const TYPE = "ToleratesHostLoss";
-/** A forecast for each host is many steps of the CRM, so changes are taken in together. */
+/** Simulating the loss of each host takes many CRM steps, so changes are batched. */
 const AT_MOST_EVERY_MS = 30_000;
 const NAMED_GUESTS = 5;
 
-/** When it last looked, on the clock that never steps. */
+/** The time of the last evaluation, on the monotonic clock. */
 type Memory = number;
 
-/** Says in a condition of the Cluster whether the guests under HA would all run after the loss of any one host. */
+/** Maintains the Cluster's condition ToleratesHostLoss. */
 export function resilienceController(): Controller<Memory, Record<never, never>> {
   return {
     name: "resilience",

@@ -14,10 +14,10 @@ import type { Clock } from "../../lib/clock.ts";
 
 /** An agent renews every 2 s; after this long it is lost. */
 export const AGENT_LOST_MS = 10_000;
-/** A stream of changes that is silent for longer than this may have missed renewals. */
+/** A watch that is silent for longer than this may have missed renewals. */
 const STREAM_TRUSTED_MS = 8_000;
 
-/** What the Lease of a node says of its agent. */
+/** An agent's liveness, derived from its Lease. */
 export type AgentLiveness =
   | { readonly state: "Alive" }
   | { readonly state: "NeverSeen" }
@@ -28,13 +28,13 @@ export interface AgentReport {
   readonly liveness: AgentLiveness;
   /** The CRM holds the Lease: the node was fenced. */
   readonly fenced: boolean;
-  /** The membership report of a live agent that may speak for its node. */
+  /** The membership report. Present only if the agent is alive and not fenced. */
   readonly membership?: NodeMembership;
 }
 
 /**
- * Ages of Leases. Silence counts only while this controller itself hears the API server: after an outage, or its own
- * start, every agent has its full time again.
+ * Tracks the ages of Leases. Silence counts only while this controller's watch works: after an outage or a controller
+ * start, every agent gets its full timeout again.
  */
 export class LeaseAges {
   readonly #cache: WatchCache<Lease>;
@@ -54,12 +54,12 @@ export class LeaseAges {
     this.#listeningSinceMs = clock.elapsedMs();
   }
 
-  /** Call this often. A gap between two calls counts as an interruption. */
+  /** Restarts all timeouts if the watch of Leases has been silent for too long. Call it often. */
   listen(): void {
     if (this.#cache.lastSeenAgeMs() > STREAM_TRUSTED_MS) this.#listeningSinceMs = this.#clock.elapsedMs();
   }
 
-  /** Call this at every change of a Lease, in order. It tells writes of the CRM from those of agents. */
+  /** Call at every change of a Lease, in order, to distinguish the CRM's writes from the agents'. */
   changed(key: string): void {
     const lease = this.#cache.get(key);
     const taken = this.#taken.get(key);
@@ -82,7 +82,7 @@ export class LeaseAges {
     const silentMs =
       this.#clock.elapsedMs() - (givenBack && taken ? taken.sinceMs : Math.max(changedAtMs, this.#listeningSinceMs));
     if (givenBack || silentMs >= this.#lostMs) {
-      // Rounded to ten seconds, so that the message is not written anew at every look.
+      // Rounded to ten seconds, so that the status message does not change at every reconcile.
       const forSeconds = Math.floor(silentMs / 10_000) * 10;
       return { liveness: { state: "Silent", forSeconds: Math.min(forSeconds, 60) }, fenced: false };
     }

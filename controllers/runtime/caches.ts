@@ -43,13 +43,13 @@ export interface ClusterCachesOptions {
   readonly client: KubeApi;
   readonly clock: Clock;
   readonly log: Logger;
-  /** In [0, 1), so that not all list at one moment [the system's]. */
+  /** Returns jitter in [0, 1), so that the caches do not all list at once. Defaults to the system's generator. */
   readonly random?: () => number;
 }
 
 /**
- * One cache for each kind of object, shared by all controllers. Every replica keeps them filled, so that a new leader
- * has them at once. It lists them anew before it acts.
+ * One watch cache per kind, shared by all controllers. Every replica keeps them filled, so that a new leader has them
+ * at once. The leader relists them before it acts.
  */
 export class ClusterCaches {
   readonly clusters;
@@ -80,7 +80,7 @@ export class ClusterCaches {
   readonly configMaps;
   readonly leases;
   readonly namespaces;
-  /** For certificates of agents. */
+  /** The agents' CertificateSigningRequests. */
   readonly requests;
   readonly #every: readonly Pick<WatchCache<KubeObject>, "start" | "stop" | "relist" | "synced">[];
 
@@ -122,7 +122,7 @@ export class ClusterCaches {
     return this.#every.every((each) => each.synced);
   }
 
-  /** Resolves when each holds what the API server has. */
+  /** Resolves when every cache has synced. */
   async start(): Promise<void> {
     await Promise.all(this.#every.map((each) => each.start()));
   }
@@ -137,7 +137,7 @@ export class ClusterCaches {
   }
 }
 
-/** The names of the kinds in this program. */
+/** The property name of a cache in `ClusterCaches`. */
 export type Kind = {
   [Name in keyof ClusterCaches]: ClusterCaches[Name] extends WatchCache<infer _> ? Name : never;
 }[keyof ClusterCaches];

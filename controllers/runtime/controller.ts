@@ -13,7 +13,7 @@ import { carryOut, type Work, type WorkParts } from "./work.ts";
 export interface Controller<Memory, Facts extends object> {
   /** In metrics and logs. */
   readonly name: string;
-  /** Changes of these kinds have their namespace planned. */
+  /** The kinds whose changes trigger a plan for their namespace. */
   readonly reads: Reads;
   /** How to find out each fact. All I/O and randomness of a controller is here. */
   readonly gather: {
@@ -25,8 +25,7 @@ export interface Controller<Memory, Facts extends object> {
     ) => Promise<Facts[Name]>;
   };
   /**
-   * For a controller whose writes are refused for a while without any fault of an object: the longest wait before the
-   * next try.
+   * Caps the retry backoff, for controllers whose writes can be rejected temporarily although the objects are valid.
    */
   readonly retryWithinMs?: number;
   /** Pure. @param facts the facts that the last plan asked for, found out just now */
@@ -43,15 +42,15 @@ export type Reads = {
 };
 
 export interface Moment {
-  /** Of the clock that never steps. */
+  /** Monotonic time. */
   readonly elapsedMs: number;
-  /** Since the epoch, for people and for what objects say. */
+  /** Unix time, for display and for timestamps in objects. */
   readonly wallMs: number;
   /** Differs whenever something in the namespace has changed, or a write has failed. */
   readonly changes: number;
 }
 
-/** The time since the epoch at which the clock that never steps showed `elapsedMs`. */
+/** Converts a monotonic time to Unix time. */
 export function wallAt(now: Pick<Moment, "elapsedMs" | "wallMs">, elapsedMs: number): number {
   return now.wallMs - (now.elapsedMs - elapsedMs);
 }
@@ -63,15 +62,15 @@ export type Plan<Memory, Facts extends object> =
       readonly work: Work;
       /** Kept even if the work fails. Absent: the namespace is forgotten. */
       readonly memory?: Memory;
-      /** Absent: when something changes. */
+      /** If absent, only a change triggers the next plan. */
       readonly requeueAfterMs?: number | undefined;
     };
 
 export interface ControllerParts extends WorkParts {
   readonly clock: Clock;
-  /** Those of the process [its own]. */
+  /** The process's shared caches. By default, the controller starts its own. */
   readonly caches?: ClusterCaches;
-  /** How often agents renew their Leases; for measurements with more agents than a machine can play [2000]. */
+  /** The agents' renewal interval (default 2000). Benchmarks raise it to simulate more agents. */
   readonly leaseRenewalMilliseconds?: number;
 }
 

@@ -1,4 +1,4 @@
-/** What all controllers of the process share. The only way in. */
+/** The controller runtime: shared caches, pure plans, and one executor that rejects undeclared writes. */
 export { type AgentLiveness, type AgentReport, leaseContent } from "./agents.ts";
 export { ClusterCaches } from "./caches.ts";
 export {

@@ -1,8 +1,8 @@
-/** A leadership: who leads, in which epoch of the election, and whether it still does. */
+/** One replica's term as the elected leader. */
 export interface Leadership {
-  /** As people know the replica. */
+  /** The replica's display name. */
   readonly identity: string;
-  /** Another one for each leadership. */
+  /** Unique to this term. */
   readonly incarnation: string;
   /** False from the moment another replica may lead. */
   readonly mayAct: () => boolean;

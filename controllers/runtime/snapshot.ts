@@ -59,11 +59,11 @@ export interface Snapshot {
   readonly guestMirrors: readonly GuestMirror[];
   readonly promotions: readonly Promotion[];
   readonly leases: readonly Lease[];
-  /** What the Leases say of the agent of each node, on the clock of this process. */
+  /** Each node's agent state, derived from its Lease with this process's clock. */
   readonly agents: () => ReadonlyMap<string, AgentReport>;
-  /** What hosts run corosync with, as published. */
+  /** The published corosync configuration. */
   readonly config: ConfigMap | undefined;
-  /** The request for a certificate of this name. */
+  /** The cluster-scoped request whose name is in `namespace`, if any. */
   readonly request: CertificateSigningRequest | undefined;
 }
 

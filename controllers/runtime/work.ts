@@ -20,7 +20,7 @@ const AT_A_TIME = 4;
 
 export type Work = Write | News | Failure | Several | Refusable;
 
-/** An event for people. It is written after all work before it is done. */
+/** A log line with an optional Kubernetes event, emitted after the preceding work is done. */
 interface News {
   readonly verb: "tell";
   readonly note: string;
@@ -48,15 +48,12 @@ interface Refusable {
   readonly instead: (refusal: QuorateError) => Work;
 }
 
-/**
- * For a write that holds what users wrote, which only the API server can judge. If it refuses that, the other work is
- * done in its place.
- */
+/** Runs `instead` if the API server rejects the write as invalid or forbidden. For writes that contain user input. */
 export function ifRefused(write: Write, instead: Refusable["instead"]): Work {
   return { verb: "ifRefused", write, instead };
 }
 
-/** One after the other; the first that fails ends it. */
+/** Runs work sequentially, and stops at the first failure. */
 export function inOrder(...work: readonly Work[]): Work {
   return { verb: "inOrder", work };
 }

@@ -36,13 +36,11 @@ import {
 import { planPolicy } from "./policy.ts";
 
 const FINALIZER = "quorate.dev/snapshot";
-/**
- * How long to wait before asking whether only the snapshot was deleted: other objects may be deleted a moment later.
- */
+/** The delay before deciding that only the snapshot was deleted. Its Guest may be deleted a moment later. */
 const ALONE_AFTER_MS = 5_000;
 
 interface Facts {
-  /** The Guests that stay, with their Cluster and namespace, as the API server says now. */
+  /** The Guests that are not being deleted, nor their Cluster or namespace. Read without the caches. */
   readonly staying: ReadonlySet<string>;
 }
 
@@ -97,12 +95,12 @@ export function planSnapshots(snapshot: Snapshot, wallMs: number, { staying }: P
   });
   return {
     work: apart(...brought, ...planned.map(({ work }) => work)),
-    // The time of day may be set meanwhile.
+    // Cap the delay, because the wall clock may be stepped.
     requeueAfterMs: times.length === 0 ? undefined : Math.min(600_000, ...times.map((at) => at - wallMs)),
   };
 }
 
-/** The agent begins when it is named, so nothing is taken before the finalizer is there. */
+/** Adds the finalizer before `status.nodeName`, which makes the agent take the snapshot. */
 function assign(object: GuestSnapshot, guest: Guest | undefined, now: string): Work {
   const { finalizers = [] } = object.metadata;
   if (!finalizers.includes(FINALIZER)) return withFinalizers(object, [...finalizers, FINALIZER]);
@@ -150,7 +148,7 @@ function withFinalizers({ metadata }: GuestSnapshot, finalizers: readonly string
   return patch(GUEST_SNAPSHOTS, metadata, { metadata: { resourceVersion, finalizers } }, MANAGERS.snapshots);
 }
 
-/** That Guest was applied again, so the snapshot was deleted with the earlier one. */
+/** Whether the Guest was recreated after the snapshot's deletion, which then belongs to the earlier Guest. */
 function isLater(guest: Guest | undefined, { metadata }: GuestSnapshot): boolean {
   return Date.parse(guest?.metadata.creationTimestamp ?? "") >= Date.parse(metadata.deletionTimestamp ?? "");
 }

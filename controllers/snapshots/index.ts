@@ -1,4 +1,5 @@
 /**
- * GuestSnapshots: whose turn they are, when they may be destroyed, and those that policies ask for. The only way in.
+ * Assigns GuestSnapshots to nodes, and runs SnapshotPolicies. A snapshot's data is kept if its object is deleted
+ * together with its Guest, Cluster or namespace.
  */
 export { snapshotsController } from "./controller.ts";

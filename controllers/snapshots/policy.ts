@@ -36,7 +36,7 @@ export function planPolicy(
   const ownOf = (guest: Guest) => byGuest.get(guest.metadata.name) ?? [];
   const { problem, isActive, dueMs, nextMs, times } = scheduleState(policy, wallMs);
   const isDue = dueMs !== undefined;
-  // One that is not taken yet stands for the next too, so that a guest that is away collects none.
+  // A pending snapshot also satisfies later schedule times, so requests do not pile up for an unavailable guest.
   const isServed = (one: GuestSnapshot) =>
     one.status?.snapshotName === undefined || (isDue && Date.parse(one.metadata.creationTimestamp ?? "") >= dueMs);
   const asked = isDue
@@ -70,7 +70,7 @@ function ask({ metadata: { name: policy, namespace = "" } }: SnapshotPolicy, gue
 /** Only snapshots that can be restored count, so one that failed or is lost never pushes a good one out. */
 function beyondRetention({ spec }: SnapshotPolicy, own: readonly GuestSnapshot[]): GuestSnapshot[] {
   const good = own.filter((one) => findCondition(one, "Ready")?.status === "True");
-  // The copies keep theirs until they have got newer ones.
+  // Apply retention to replicated snapshots separately, so that copies keep theirs until newer ones arrive.
   const copied = good.filter((one) => findCondition(one, "Replicated")?.status === "True");
   const timeOf = ({ status }: GuestSnapshot) => Date.parse(status?.creationTime ?? "");
   const kept = new Set([good, copied].flatMap((those) => [...retained(those, timeOf, spec.retention, spec.timeZone)]));

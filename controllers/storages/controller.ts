@@ -4,10 +4,7 @@ import { ownStatusDiffers } from "../conditions.ts";
 import { type Controller, type Moment, NOTHING, type Plan, type Snapshot } from "../runtime/index.ts";
 import { storagesOf, storagesStatus } from "./storages.ts";
 
-/**
- * Notes in the Cluster which storages are in use, so that its schema can refuse to remove them or to put them
- * elsewhere.
- */
+/** Records the storages in use in the Cluster's status, so that its schema can reject their removal or relocation. */
 export function storagesController(): Controller<never, Record<never, never>> {
   return {
     name: "storages",

@@ -1,2 +1,2 @@
-/** Storages that guests have volumes on stay where they are. The only way in. */
+/** Prevents removing or relocating a storage that holds guest volumes. */
 export { storagesController } from "./controller.ts";

@@ -12,7 +12,7 @@ import {
 } from "../../crds/index.ts";
 import { conditionsOf, type Finding } from "../conditions.ts";
 
-/** Enough to see whose they are. More names would change the Cluster with nearly every guest. */
+/** How many guests are listed per storage. A full list would change the Cluster with nearly every guest. */
 const NAMED_GUESTS = 3;
 
 /**
@@ -30,7 +30,7 @@ export function storagesStatus(
     const known = status?.storages?.find((each) => each.name === name);
     const declared = spec.storages?.find((each) => each.name === name);
     const { type, place } = known ?? { type: declared?.type, place: declared && placeOf(declared) };
-    // A guest that names a storage which never was there has no volume. The guest itself says so.
+    // A storage that was never declared has no volumes. The Guest's status reports that error.
     return type === undefined || place === undefined ? [] : [{ name, type, place, guestNames }];
   });
   const problem = changed(used, spec.storages ?? []);
@@ -40,7 +40,7 @@ export function storagesStatus(
   };
 }
 
-/** Those that its volumes are on, or move to. */
+/** The storages that the guest's volumes are on, or are moving to. */
 export function storagesOf(guest: Guest): Set<string> {
   const targets = volumeMoves(guest).map(({ targetStorageName }) => targetStorageName);
   return new Set([...volumesOf(guest).map(({ storageName }) => storageName), ...targets]);
@@ -60,8 +60,7 @@ function usersOf(guests: readonly Guest[]): Map<string, string[]> {
 }
 
 /**
- * The schema refuses such a change of the spec. But it may be made in the moment before the first volume of a storage
- * is noted here.
+ * Reports used storages that the spec has removed or moved. The schema prevents that only once their use is recorded.
  */
 function changed(used: readonly StorageInUse[], declared: readonly ClusterStorage[]): Finding | undefined {
   const lost = used.filter(

@@ -3,7 +3,7 @@ import type { Guests } from "../../guests/index.ts";
 import type { Host } from "../../host/index.ts";
 import { inspectVolumes, type Storages, type VolumeRef, type VolumeState } from "../../storage/index.ts";
 
-/** What both ends need of their node. */
+/** Dependencies of the source and the target. */
 export interface SyncParts {
   readonly host: Host;
   readonly namespace: string;

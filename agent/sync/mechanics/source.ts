@@ -27,7 +27,7 @@ export class HostSyncSource implements SyncSource {
       await options.replicate();
       const exported = await options.prepare();
       const endpoint = nbdEndpoint(exported, "export");
-      // The mirrors know only the writes since they began.
+      // QEMU's mirror jobs track only writes since their start, so the cloned snapshot must be newer.
       for (const [i, { id: disk, versions }] of (await statesOf(this.#parts, disks)).entries()) {
         const isCloned = (version: { id: string }) => version.id === exported.versions?.[disk.volume];
         if (!versions.some(isCloned) || before[i]?.versions.some(isCloned))

@@ -65,7 +65,7 @@ export class HostSyncTarget implements SyncTarget {
       copies.forEach(newestOfCopy);
       const stamps = Object.fromEntries(copies.map((copy) => [copy.id.volume, stampOf(copy)]));
       await this.#takeOver(await this.#save({ ...journal, stamps, state: "Closed" })).catch(async (error: unknown) => {
-        // What was staged would keep the pool full for its other guests.
+        // Staged data would keep the pool full for other guests.
         if (classify(error).reason === "NoSpace") await this.#unstage(guest).catch(() => {});
         throw error;
       });
@@ -91,7 +91,7 @@ export class HostSyncTarget implements SyncTarget {
     for (const ref of volumesOf(journal)) await storageOf(this.#parts, ref).incoming.drop(ref);
   }
 
-  /** What takes time and space comes first, so that its failure leaves all volumes copies. */
+  /** Stages all volumes before committing any, so that a lack of space leaves all of them copies. */
   async #takeOver(journal: Journal): Promise<void> {
     const [parts, volumes] = [this.#parts, volumesOf(journal)];
     await sideBySide(volumes, async (ref) => {

@@ -8,7 +8,7 @@ import type { Stamp, VolumeRef, VolumeState } from "../../storage/index.ts";
 /** One attempt to keep one copy in sync with one process of a guest. */
 export interface Session {
   readonly guest: string;
-  /** Never used again. Up to 64 lowercase letters, digits and hyphens. */
+  /** Unique. Up to 64 lowercase letters, digits and hyphens. */
   readonly id: string;
 }
 
@@ -44,7 +44,7 @@ export interface SourceStatus extends Session {
    */
   readonly state: "Joining" | "Joined" | "Stalled" | "Broken";
   readonly message?: string;
-  /** It is `Broken` because the process has ended or is exiting. */
+  /** The session is `Broken` because the guest's process has ended or is exiting. */
   readonly hasEnded?: true;
   /** The sizes of the joined disks in bytes, by volume. */
   readonly sizes: Readonly<Record<string, number>>;
@@ -61,8 +61,8 @@ export interface SyncSource {
   /** All sessions of this host. It waits for neither QEMU nor the target. Call it about twice a second. */
   observe(): Promise<SourceStatus[]>;
   /**
-   * The guest continues alone. It ends a running `join`, and needs no target. It touches no other session, and no later
-   * process. With `hold`, the process stays paused until `release`, also through runs and joins.
+   * Detaches the guest from the target, which may be unreachable, and aborts a running `join`. Other sessions and later
+   * processes are unaffected. With `hold`, the guest stays paused until `release`, even across runs and joins.
    */
   leave(session: Session, options?: { readonly hold?: boolean }): Promise<void>;
   /**
@@ -79,7 +79,7 @@ export interface SyncSource {
    * @param uid of the present Guest object. After an adoption, it is not the one that started the machine.
    */
   stateFingerprint(guest: string, uid: string | undefined): Promise<string>;
-  /** The agent ends. Sessions continue. */
+  /** Called when the agent exits. Sessions continue. */
   close(): void;
 }
 
@@ -88,7 +88,7 @@ export interface PrepareOptions {
   readonly disks: readonly VolumeRef[];
   /** The other replicated volumes. `promote` takes over their newest snapshots, so that all get one stamp. */
   readonly others: readonly VolumeRef[];
-  /** This host's, in the replication network. */
+  /** This host's address in the replication network. */
   readonly address: string;
 }
 

@@ -1,6 +1,4 @@
-/**
- * A namespace of plain objects on which plans are carried out at once. No API server, no time that passes by itself.
- */
+/** An in-memory namespace that executes plans synchronously, with a manual clock. */
 import assert from "node:assert/strict";
 import {
   API_VERSION,
@@ -32,7 +30,7 @@ export class World {
   readonly objects = new Map<string, KubeObject>();
   /** Every write since the last `settle`, as `verb kind name`. */
   written: string[] = [];
-  /** Reasons of events since then. */
+  /** The reasons of the events since the last `settle`. */
   told: string[] = [];
   #uids = 0;
 
@@ -54,7 +52,7 @@ export class World {
     this.status("Guest", name, { nodeName });
   }
 
-  /** As a person applies it. What exists keeps its identity and its status. */
+  /** Like kubectl apply: an existing object keeps its identity and status. */
   apply(kind: string, name: string, spec: Spec, labels?: Record<string, string>): void {
     const before = this.objects.get(`${kind} ${name}`);
     this.#put(kind, name, {
@@ -79,7 +77,7 @@ export class World {
     this.status("ClusterNode", node, { conditions: [condition("AgentReady", "False")] });
   }
 
-  /** Every job, or those named, has made a run to its target, as controller and agent then say. */
+  /** Records a successful run in the status of the named jobs (default: all). */
   sync(...names: readonly string[]): void {
     for (const { metadata, spec, status } of this.jobs()) {
       if (names.length > 0 && !names.includes(metadata.name)) continue;
@@ -97,7 +95,7 @@ export class World {
     }
   }
 
-  /** Plans and carries out until nothing is left to write. @returns how soon it wants to look again */
+  /** Plans and executes until nothing is left to write. @returns the requeue delay */
   settle(): number | undefined {
     this.written = [];
     this.told = [];
@@ -140,7 +138,7 @@ export class World {
     return object as T;
   }
 
-  /** `True Covered: …` */
+  /** Formats a condition, e.g. `True Covered: …`. */
   says(kind: string, name: string, type = "Ready"): string {
     const { status } = this.get<ReplicationPolicy>(kind, name);
     const found = status?.conditions?.find((one) => one.type === type);

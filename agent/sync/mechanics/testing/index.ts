@@ -1,4 +1,4 @@
-/** Both ends of synchronous replication for the guest lab/web1. Only systemd and the protocol are played. */
+/** Both ends of synchronous replication for the guest lab/web1. Only systemd and the protocol are faked. */
 
 import assert from "node:assert/strict";
 import { randomUUID } from "node:crypto";
