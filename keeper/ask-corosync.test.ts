@@ -43,13 +43,13 @@ async function settled(): Promise<void> {
   for (let turn = 0; turn < 10; turn++) await Promise.resolve();
 }
 
-describe("asking corosync over one connection", () => {
+describe("querying corosync over one connection", () => {
   beforeEach((t) => {
     mock.timers.enable({ apis: ["setTimeout"] });
     if ("after" in t) t.after(() => mock.timers.reset());
   });
 
-  test("an answer is dated by its question", async () => {
+  test("dates an answer by the start of its query", async () => {
     const corosync = new FrozenCorosync();
     const answer = corosync.view.ask();
     await corosync.passes(200);
@@ -60,7 +60,7 @@ describe("asking corosync over one connection", () => {
     assert.deepEqual([state, ageMs, quorum?.ringId], ["Running", 500, "1.1"]);
   });
 
-  test("while it is frozen there is one question, and its late answer is no answer to the next one", async () => {
+  test("keeps one query pending while corosync is frozen, and does not reuse its late answer", async () => {
     const corosync = new FrozenCorosync();
     for (let round = 0; round < 3; round++) {
       const answer = corosync.view.ask();
@@ -84,7 +84,7 @@ describe("asking corosync over one connection", () => {
     });
   });
 
-  test("an old question that fails when corosync dies does not keep the next from being asked", async () => {
+  test("a pending query that fails when corosync dies does not block the next", async () => {
     const corosync = new FrozenCorosync();
     const frozen = corosync.view.ask();
     await corosync.passes(TIMEOUT_MS);
@@ -96,7 +96,7 @@ describe("asking corosync over one connection", () => {
     assert.ok("ringId" in (await answer));
   });
 
-  test("no corosync and no library are told apart, and from silence", async () => {
+  test("distinguishes a stopped corosync, a missing library and a timeout", async () => {
     for (const [error, state] of [
       [new CorosyncError("no corosync to ask: quorum_model_initialize: error 2"), "Stopped"],
       [new LibraryMissing("libquorum.so.5"), "Unknown"],
@@ -109,7 +109,7 @@ describe("asking corosync over one connection", () => {
     }
   });
 
-  test("who asks gets a fresh answer; one that does not come at once is not waited for, and the last one is given with its age", async () => {
+  test("returns a fresh answer if it is immediate, and otherwise the last one with its age", async () => {
     const corosync = new FrozenCorosync();
     const first = corosync.view.freshReply();
     corosync.asked[0]?.resolve(word("1.1"));
@@ -126,7 +126,7 @@ describe("asking corosync over one connection", () => {
     assert.equal(corosync.asked.length, 2, "one question at a time");
   });
 
-  test("quorum without contact is told as such: also when the counters can't be read, but not when this corosync counts no answers", async () => {
+  test("reports quorum without contact, also with unreadable counters, but not if corosync counts no ping replies", async () => {
     let traffic: () => LinkTraffic = () => assert.fail("they can't be read");
     let nowMs = 0;
     const members = [1, 2].map((nodeId) => ({ nodeId, votes: 1 }));
@@ -154,7 +154,7 @@ describe("asking corosync over one connection", () => {
     assert.equal(await isInTouch(), false, "the rule stays, once it was there");
   });
 
-  test("before the first question nothing is known", () => {
+  test("has no state before the first query", () => {
     assert.equal(new FrozenCorosync().view.reply.state, "Unknown");
   });
 

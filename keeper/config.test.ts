@@ -10,7 +10,7 @@ const given = {
 };
 const parse = (change: object) => parseConfig(JSON.stringify({ ...given, ...change }));
 
-test("what need not be given has a default", () => {
+test("optional settings have defaults", () => {
   assert.deepEqual(parse({}), {
     ...given,
     tokenMilliseconds: 3000,
@@ -20,7 +20,7 @@ test("what need not be given has a default", () => {
   });
 });
 
-test("a configuration that cannot keep a healthy host alive, or is not understood, is refused by the field's name", () => {
+test("rejects an invalid configuration, or one that would reset a healthy host, and names the field", () => {
   for (const [change, message] of [
     [{ device: "watchdog0" }, /device must be an absolute path/],
     [{ timeoutSeconds: 2 }, /timeoutSeconds must be a whole number from 3/],
@@ -37,7 +37,7 @@ test("a configuration that cannot keep a healthy host alive, or is not understoo
   assert.throws(() => parseConfig(""));
 });
 
-test("a question may take longer than a proof lives, but two of them, and the pause between, not longer than the token", () => {
+test("a query may outlast a proof, but two queries and their pause must fit in the token timeout", () => {
   assert.equal(questionLimitMs(1000, 3650), 1725);
   assert.ok(2 * questionLimitMs(1000, 3650) + 50 < 3650);
   assert.equal(questionLimitMs(1000, 1000), 1000);

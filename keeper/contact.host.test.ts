@@ -9,7 +9,7 @@ import { LONG } from "../lib/testing/long.ts";
 import { KeeperClient } from "./client.ts";
 
 const CONTACT_MS = 3500;
-/** Corosync notices a cut after this and 1.2 times as much again. So there is a time when only the pings tell. */
+/** Corosync detects a partition after 2.2 times this timeout. Until then, only the pings reveal it. */
 const TOKEN_MS = 3000;
 const SOCKET = "/run/keeper.sock";
 
@@ -67,7 +67,7 @@ describe("which hosts reach each other", { skip: ringUnavailable() }, () => {
     assert.equal(reply?.contact?.inTouch, true);
   });
 
-  test("contact is back with the links", async () => {
+  test("contact returns when the links recover", async () => {
     ring.nodes[0]?.link("up");
     await until("n1 is in touch", async () => (await ask(0))?.contact?.inTouch === true);
     await until("n2 hears it", async () => silenceOf(await ask(1), 1) < 1500);

@@ -35,7 +35,7 @@ test("an answer shows that the peer received a ping that is at most the time-out
   assert.ok(!isInTouch(contacts, word([1, 1]), 1 * SECOND - WITHIN + 1));
 });
 
-test("what was counted before the first reading shows nothing, and neither do counters that were set back", () => {
+test("ignores counts from before the first reading, and counters that were reset", () => {
   assert.ok(!isInTouch(heard([[1000, 1000]]), word([1, 1]), -1e9));
   assert.ok(!isInTouch(heard([[1000, 1000]], [[3, 3]]), word([1, 1]), -1e9));
   assert.ok(isInTouch(heard([[1000, 1000]], [[3, 3]], [[4, 4]]), word([1, 1]), 0));

@@ -45,7 +45,7 @@ describe("a device that is only a file", () => {
     }
   }
 
-  test("without sysfs nothing is known of it, not even a time-out", async () => {
+  test("without sysfs, all its properties are unknown, including the timeout", async () => {
     const device = watchdogDevice(fifo, join(folder, "nothing"));
     await written(() => {
       const open = device.open();
@@ -58,7 +58,7 @@ describe("a device that is only a file", () => {
     });
   });
 
-  test("sysfs tells what the device does not", async () => {
+  test("reads from sysfs what the device does not report", async () => {
     sysfsSays({ timeout: "10", identity: "i6300ESB timer", nowayout: "0", options: "0x8180", state: "inactive" });
     const device = watchdogDevice(fifo, sysfs);
     const expected = {
@@ -79,7 +79,7 @@ describe("a device that is only a file", () => {
     assert.deepEqual([device.facts().magicClose, device.facts().nowayout], [false, true]);
   });
 
-  test("a pet is a byte that is not the magic letter; the letter comes last, before systemd's copy goes", async () => {
+  test("pets with an ordinary byte, and writes the magic character last, before it releases systemd's descriptor", async () => {
     sysfsSays({ state: "inactive" });
     const device = watchdogDevice(fifo, sysfs);
     const order: string[] = [];
@@ -94,7 +94,7 @@ describe("a device that is only a file", () => {
     assert.deepEqual(order, ["dropped"]);
   });
 
-  test("a close that sysfs contradicts is not believed", async () => {
+  test("a close fails if sysfs contradicts it", async () => {
     sysfsSays({ state: "active" });
     await written(async () =>
       assert.equal(
@@ -106,7 +106,7 @@ describe("a device that is only a file", () => {
     );
   });
 
-  test("when systemd's copy cannot be taken back it stays open", async () => {
+  test("stays open if systemd's descriptor cannot be released", async () => {
     await written(async () => {
       const open = watchdogDevice(fifo, sysfs).open();
       await assert.rejects(
@@ -124,7 +124,7 @@ describe("a device that is only a file", () => {
     assert.throws(() => watchdogDevice(fifo, sysfs).open(), { code: "ENXIO" });
   });
 
-  test("the old name is that of the first watchdog; a link is followed", () => {
+  test("resolves the legacy device name to the first watchdog, and follows symbolic links", () => {
     mkdirSync(join(sysfs, "watchdog0"));
     writeFileSync(join(sysfs, "watchdog0/identity"), "first\n");
     assert.equal(watchdogDevice("/dev/watchdog", sysfs).facts().identity, "first");
@@ -145,7 +145,7 @@ describe("a device that is only a file", () => {
     };
   }
 
-  test("a pretimeout is disabled, and one that stays is known", async () => {
+  test("disables a pretimeout, and reports one that remains", async () => {
     for (const fixed of [false, true])
       await written(() => {
         const open = watchdogDevice(fifo, sysfs, driver("HPE", { timeout: 30, pretimeout: 9 }, fixed)).open();
@@ -182,7 +182,7 @@ describe("a device that is only a file", () => {
     });
   });
 
-  test("ioctl reaches the kernel, and its refusal comes back by name", () => {
+  test("ioctl reaches the kernel, and reports its error by name", () => {
     const fd = openSync("/dev/null", "r");
     try {
       assert.throws(() => ioctl(fd, 0x80045707, Buffer.alloc(4)), { code: "ENOTTY" });

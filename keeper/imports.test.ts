@@ -3,7 +3,7 @@ import { readFileSync } from "node:fs";
 import { dirname, join, relative } from "node:path";
 import { test } from "node:test";
 
-/** Beyond its own folder. The keeper must not come to depend on what breaks more often than it. */
+/** Imports allowed from outside the folder. The keeper must not depend on less reliable code. */
 const ALLOWED = ["koffi", "pino", "lib/clock.ts", "lib/log.ts"];
 
 test("the keeper is small and knows nothing of Kubernetes or the agent", () => {

@@ -127,7 +127,7 @@ describe("the keeper's process", { skip: ringUnavailable() }, () => {
       () => `${JSON.stringify(last)} ${JSON.stringify(seen)}\n${log}`,
     );
   };
-  /** The long run holds the keeper to the time; otherwise it has as long as the machine needs. */
+  /** Only the long test run enforces the time limit. */
   async function stopsPetting(withinMs: number): Promise<void> {
     await systemClock.sleep(withinMs);
     if (!LONG) await until("it stops petting", async () => /not petting/.test((await status())?.error ?? ""));
@@ -142,13 +142,13 @@ describe("the keeper's process", { skip: ringUnavailable() }, () => {
     }
   }
 
-  test("says who it is", async () => {
+  test("identifies itself", async () => {
     const hello = await client().hello();
     assert.deepEqual([hello.release, hello.protocol], ["test", 1]);
     assert.equal(hello.pid, keeper?.pid);
   });
 
-  test("says of quorum what corosync-quorumtool says, with its age, and what is in corosync's maps", async () => {
+  test("reports the same quorum as corosync-quorumtool, with its age and corosync's maps", async () => {
     const { stdout } = await node.host.run("corosync-quorumtool", ["-s", "-i"], { timeoutMs: 60_000 });
     const { state, quorum, ageMs = Number.NaN } = await client().quorum();
     assert.equal(state, "Running");
@@ -211,7 +211,7 @@ describe("the keeper's process", { skip: ringUnavailable() }, () => {
     assert.equal((await status())?.error, undefined);
   });
 
-  test("a killed corosync ends it too", async () => {
+  test("stops petting when corosync is killed", async () => {
     await node.kill();
     await stopsPetting(POLL_MS);
     await silentFor(1500);
@@ -229,7 +229,7 @@ describe("the keeper's process", { skip: ringUnavailable() }, () => {
     );
   });
 
-  test("ended by SIGTERM while armed it does not close the watchdog, and says so", async () => {
+  test("leaves an armed watchdog open on SIGTERM, and reports that", async () => {
     written();
     log = "";
     await kill("SIGTERM");
@@ -247,7 +247,7 @@ describe("the keeper's process", { skip: ringUnavailable() }, () => {
     await silentFor(1500);
   });
 
-  test("told to let it expire it never pets again, not after kill -9 either", async () => {
+  test("never pets after an expire request, even after kill -9", async () => {
     await client().arm();
     await client().expire();
     assert.deepEqual([(await state()).armed, (await state()).expiring], [true, true]);

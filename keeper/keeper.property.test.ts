@@ -36,7 +36,7 @@ const step = fc.oneof(
   },
 );
 
-/** F_L. */
+/** The maximum age of a Lease renewal that permits a pet (F_L). */
 const LEASE_AGE_MS = 4000;
 
 class Life {
@@ -136,7 +136,7 @@ class Life {
   }
 }
 
-test("whatever happens, only fresh evidence keeps the host alive, and what the keeper said stays true", async () => {
+test("in any history, only fresh evidence keeps the host alive, and the keeper's replies stay true", async () => {
   await fc.assert(
     fc.asyncProperty(fc.array(step, { minLength: 1, maxLength: 60, size: "max" }), async (steps) => {
       const life = new Life();

@@ -28,12 +28,12 @@ describe("petting", () => {
     assert.deepEqual(world.device.pings, []);
   });
 
-  test("each proof is one pet", async () => {
+  test("pets once for each proof", async () => {
     const world = await new World().armed();
     assert.deepEqual(await world.pingsOf(() => world.tick(3)), ["pet", "pet", "pet"]);
   });
 
-  test("no quorum, no pet; quorum again, petting again", async () => {
+  test("stops without quorum, and resumes when quorum returns", async () => {
     const world = await new World().armed();
     world.corosync = no;
     assert.deepEqual(await world.pingsOf(() => world.tick(5)), []);
@@ -54,13 +54,13 @@ describe("petting", () => {
     assert.deepEqual(await world.pingsOf(() => world.tick()), ["pet"]);
   });
 
-  test("no answer, no pet", async () => {
+  test("stops when corosync does not answer", async () => {
     const world = await new World().armed();
     world.corosync = "silent";
     assert.deepEqual(await world.pingsOf(() => world.tick(3)), []);
   });
 
-  test("an answer that comes when its question is older than F is no proof", async () => {
+  test("an answer to a query older than the maximum proof age is no proof", async () => {
     for (const [takesMs, pings] of [
       [CONFIG.proofMaxAgeMilliseconds - 10, ["pet"]],
       // The clock's step counts as age.
@@ -72,7 +72,7 @@ describe("petting", () => {
     }
   });
 
-  test("a corosync that was silent beyond its token time-out is not believed on its old ring", async () => {
+  test("distrusts the old ring after corosync was silent beyond its token timeout", async () => {
     const world = await new World().armed();
     await world.tick();
     world.nowMs += 3500;
@@ -81,7 +81,7 @@ describe("petting", () => {
     assert.deepEqual(await world.pingsOf(() => world.tick()), ["pet"], "it took part in a new membership");
   });
 
-  test("a failing write is said and tried again", async () => {
+  test("reports and retries a failed write", async () => {
     const world = await new World().armed();
     world.device.petFails = Object.assign(new Error("EIO: i/o error"), { code: "EIO" });
     await world.tick(2);
@@ -106,7 +106,7 @@ describe("petting", () => {
     assert.equal(status.timeoutSeconds, 10);
   });
 
-  test("a host that outlived the time in which it had to be reset is petted no more", async () => {
+  test("does not resume on a host that outlived its reset deadline", async () => {
     const world = await new World().armed();
     await world.tick();
     // Suspended: the watchdog stood still, corosync wakes up and rejoins.
@@ -125,7 +125,7 @@ describe("petting", () => {
 });
 
 describe("arm", () => {
-  test("opens, reads the time-out back, pets, is on the disk, and says so", async () => {
+  test("opens the device, verifies the timeout, pets, saves the state and reports it", async () => {
     const world = new World();
     await world.tick();
     const reply = await world.ask("arm");
@@ -141,7 +141,7 @@ describe("arm", () => {
     assert.deepEqual([world.disk?.armed, world.disk?.bootId], [true, "boot-1"]);
   });
 
-  test("twice is once", async () => {
+  test("is idempotent", async () => {
     const world = await new World().armed();
     assert.deepEqual(await world.pingsOf(() => world.ask("arm")), []);
   });
@@ -223,7 +223,7 @@ describe("arm", () => {
     assert.equal((await world.ask("arm")).ok, true);
   });
 
-  test("that failed and could not be closed again stays armed and petted", async () => {
+  test("keeps petting if it fails and cannot close the device", async () => {
     const world = new World();
     world.device.granted = () => 30;
     world.device.closeFails = "error";
@@ -245,7 +245,7 @@ test("a device that another program holds is armed as soon as it is free", async
 });
 
 describe("disarm", () => {
-  test("closes with the magic letter, verified, then forgets", async () => {
+  test("closes with the magic character, verifies the close, then clears the state", async () => {
     const world = await new World().armed();
     const reply = await world.ask("disarm");
     assert.ok(reply.ok && "armed" in reply && !reply.armed && !reply.held);
@@ -264,11 +264,11 @@ describe("disarm", () => {
     }
   });
 
-  test("of what is not armed is done", async () => {
+  test("succeeds when nothing is armed", async () => {
     assert.equal((await new World().ask("disarm")).ok, true);
   });
 
-  test("that leaves the device active is refused, and it is petted on", async () => {
+  test("fails if the device stays active, and petting continues", async () => {
     const world = await new World().armed();
     for (const fault of ["error", "stays active"] as const) {
       world.device.closeFails = fault;
@@ -278,14 +278,14 @@ describe("disarm", () => {
     }
   });
 
-  test("is refused for a device without a way out", async () => {
+  test("is refused for a nowayout device", async () => {
     const world = await new World().armed();
     world.device.supports.nowayout = true;
     refused(await world.ask("disarm"), "WatchdogNoWayOut");
     assert.equal(world.device.isActive, true);
   });
 
-  test("whose magic character cannot be written leaves it armed", async () => {
+  test("stays armed if the magic character cannot be written", async () => {
     const world = await new World().armed();
     world.diskFails = "write";
     refused(await world.ask("disarm"), "StateNotWritten");
@@ -293,7 +293,7 @@ describe("disarm", () => {
     assert.equal(world.device.isActive, true, "said to be armed, and closed");
   });
 
-  test("whose disk fails when the device is closed says what is so, and writes it when asked again", async () => {
+  test("reports the true state if saving fails after the close, and saves it on a retry", async () => {
     const world = await new World().armed();
     world.writesLeft = 1;
     refused(await world.ask("disarm"), "StateNotWritten");
@@ -356,8 +356,8 @@ describe("expire", () => {
   });
 });
 
-describe("a keeper that is started", () => {
-  test("while armed resumes where its predecessor was: no pet on exit or start, and the first only with its own proof", async () => {
+describe("a starting keeper", () => {
+  test("resumes an armed state, with no pet on exit or start until it has its own proof", async () => {
     const world = await new World().armed();
     await world.tick();
     const pings = await world.pingsOf(() => {
@@ -370,7 +370,7 @@ describe("a keeper that is started", () => {
     assert.deepEqual(await world.pingsOf(() => world.tick(2)), ["setTimeout", "pet", "pet"]);
   });
 
-  test("while armed and without quorum does not touch the device", async () => {
+  test("does not touch an armed device without quorum", async () => {
     const world = await new World().armed();
     world.corosync = no;
     const pings = await world.pingsOf(async () => {
@@ -383,7 +383,7 @@ describe("a keeper that is started", () => {
     assert.deepEqual(pings, []);
   });
 
-  test("remembers how long no keeper was there, and doubts corosync on the old ring", async () => {
+  test("knows how long no keeper ran, and distrusts corosync's old ring", async () => {
     const world = await new World().armed();
     await world.tick();
     world.killKeeper();
@@ -398,7 +398,7 @@ describe("a keeper that is started", () => {
     );
   });
 
-  test("without that memory doubts too", async () => {
+  test("distrusts corosync if the length of that gap is unknown", async () => {
     const world = await new World().armed();
     world.killKeeper();
     world.record = undefined;
@@ -406,14 +406,14 @@ describe("a keeper that is started", () => {
     assert.deepEqual(await world.pingsOf(() => world.tick(3)), []);
   });
 
-  test("after a reset of the host is not armed", async () => {
+  test("is not armed after a host reset", async () => {
     const world = await new World().armed();
     world.reset();
     assert.equal((await statusOf(world)).armed, false);
     assert.deepEqual(await world.pingsOf(() => world.tick(3)), []);
   });
 
-  test("between the magic letter and the last close finishes that close", async () => {
+  test("completes a close that was interrupted after the magic character", async () => {
     const world = await new World().armed();
     assert.ok(world.disk !== undefined);
     world.disk = { ...world.disk, armed: false };
@@ -423,7 +423,7 @@ describe("a keeper that is started", () => {
     assert.deepEqual([status.armed, status.held], [false, false]);
   });
 
-  test("whose state somebody removed is armed all the same, and pets on with its own proof", async () => {
+  test("stays armed if its state file was removed, and pets with its own proof", async () => {
     const world = await new World().armed();
     await world.tick(4);
     world.disk = undefined;
@@ -436,7 +436,7 @@ describe("a keeper that is started", () => {
     assert.equal(world.device.isActive, false);
   });
 
-  test("whose state somebody removed while the device had failed and was closed is armed as long as the device counts", async () => {
+  test("stays armed without its state file while a failed, closed device still counts down", async () => {
     const world = await new World().armed();
     world.device.petFails = Object.assign(new Error("ENODEV"), { code: "ENODEV" });
     await world.tick();
@@ -449,7 +449,7 @@ describe("a keeper that is started", () => {
     assert.equal(world.device.isActive, false);
   });
 
-  test("whose state is of an earlier boot is armed where systemd holds the device of this one", async () => {
+  test("is armed if systemd holds the device, even with the state of an earlier boot", async () => {
     const world = await new World().armed();
     world.disk = { ...ARMED, armed: false, bootId: "an earlier one" };
     world.killKeeper();
@@ -457,7 +457,7 @@ describe("a keeper that is started", () => {
     assert.deepEqual([(await statusOf(world)).armed, world.disk.bootId], [true, "boot-1"]);
   });
 
-  test("after an order to expire does not pet, whether the state is gone or cannot be read", async () => {
+  test("does not pet after an expire request, even if the state is missing or unreadable", async () => {
     for (const spoil of [(world: World) => (world.disk = undefined), (world: World) => (world.diskFails = "read")]) {
       const world = await new World().armed();
       await world.ask("expire");
@@ -470,7 +470,7 @@ describe("a keeper that is started", () => {
     }
   });
 
-  test("whose state cannot be read is armed, and pets on where it is known that it was not told to expire", async () => {
+  test("is armed if its state is unreadable, and pets if an expire request is ruled out", async () => {
     const world = await new World().armed();
     world.killKeeper();
     world.diskFails = "read";
@@ -479,7 +479,7 @@ describe("a keeper that is started", () => {
     assert.deepEqual(await world.pingsOf(() => world.tick()), ["setTimeout", "pet"]);
   });
 
-  test("says that it does not believe corosync yet", async () => {
+  test("reports that it does not trust corosync yet", async () => {
     const world = await new World().armed();
     world.killKeeper();
     world.nowMs += 4000;
@@ -490,7 +490,7 @@ describe("a keeper that is started", () => {
     assert.equal((await statusOf(world)).settling, undefined);
   });
 
-  test("with a state that cannot be read, of which nothing else is known, arms, pets, disarms and expires nothing", async () => {
+  test("does not arm, pet, disarm or expire with an unreadable state and no other evidence", async () => {
     const world = await new World().armed();
     world.killKeeper();
     world.diskFails = "read";
@@ -541,7 +541,7 @@ describe("a host without quorum whose Lease is renewed", () => {
     }
   });
 
-  test("is not petted after both were gone for longer than it can live", async () => {
+  test("is not petted after it lacked both quorum and renewals beyond its reset deadline", async () => {
     const world = await byLease();
     world.corosync = no;
     await world.renew();

@@ -13,7 +13,7 @@ for (let n = 0; n < 2; n += 1) gc({ type: "major", execution: "sync", flavor: "l
 console.log(/^VmLck:.*$/m.exec(readFileSync("/proc/self/status", "utf8"))[0]);
 `;
 
-test("a keeper whose program is locked in memory gives back memory of its heap, and lives", () => {
+test("a keeper that is locked in memory survives releasing heap memory", () => {
   const words = ["--disable-warning=ExperimentalWarning", "--expose-gc", "--input-type=module", "--eval", PROGRAM];
   const said = execFileSync(process.execPath, words, { encoding: "utf8", cwd: `${import.meta.dirname}/..` });
   assert.match(said, /^VmLck:\s+[1-9]\d* kB$/m);

@@ -5,7 +5,7 @@ import { releaseStartedPages } from "./libc.ts";
 
 const fileKilobytes = () => Number(/^RssFile:\s+(\d+)/m.exec(readFileSync("/proc/self/status", "utf8"))?.[1]);
 
-test("pages of the program that only the start needed are given back, and what is needed comes back", () => {
+test("releases program pages used only at startup, and reloads them on demand", () => {
   const before = fileKilobytes();
   releaseStartedPages();
   const after = fileKilobytes();

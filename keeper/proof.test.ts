@@ -10,7 +10,7 @@ describe("a proof", () => {
     ringId,
     quorate,
   });
-  /** Judges the answers one after the other; which of them prove? */
+  /** Evaluates the answers in order, and returns which are proofs. */
   const proving = (...answers: ReturnType<typeof at>[]) => {
     let history: Parameters<typeof judge>[0];
     return answers.map((answer) => {
@@ -46,7 +46,7 @@ describe("a proof", () => {
     assert.deepEqual(proving(at(0), late(500), late(2000), late(3500), at(5000)), [true, true, true, true, true]);
   });
 
-  test("is one at once when the ring is new: corosync took part in a membership after the silence", () => {
+  test("is given immediately by a new ring, which corosync joined after the silence", () => {
     assert.deepEqual(proving(at(0), at(8000), at(8500), at(9000, "1.5"), at(9500, "1.5")), [
       true,
       false,

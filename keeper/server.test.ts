@@ -38,7 +38,7 @@ describe("the keeper's socket", () => {
     server.close();
     rmSync(folder, { recursive: true, force: true });
   });
-  /** What comes back for these bytes until the other side closes or as many lines came. */
+  /** Sends the bytes, and returns the reply after `lines` lines or when the server closes. */
   async function say(bytes: string, lines: number): Promise<string[]> {
     const socket = connect(path).setEncoding("utf8");
     socket.write(bytes);
@@ -54,7 +54,7 @@ describe("the keeper's socket", () => {
     assert.equal(statSync(path).mode & 0o777, 0o600);
   });
 
-  test("answers the client: who it is, its status, a refusal with its reason", async () => {
+  test("returns the keeper's identity, its status, and a refusal with its reason", async () => {
     const client = new KeeperClient(path);
     assert.deepEqual(await client.hello(), { ok: true, release: "1.0", protocol: 1, pid: 42 });
     assert.deepEqual(await client.status(), STATUS);
@@ -79,7 +79,7 @@ describe("the keeper's socket", () => {
     socket.destroy();
   });
 
-  test("what is not understood is refused and does nothing", async () => {
+  test("rejects an invalid request without side effects", async () => {
     asked.length = 0;
     const replies = await say('nonsense\n{"op":"reboot"}\n{"op":7}\nnull\n', 4);
     assert.deepEqual(
@@ -108,7 +108,7 @@ describe("the keeper's socket", () => {
     assert.equal((await new KeeperClient(path).hello()).pid, 42);
   });
 
-  test("is not taken from a keeper that lives, but from one that died", async () => {
+  test("is taken over from a dead keeper, but not from a running one", async () => {
     await assert.rejects(
       listen(path, async () => STATUS),
       /another keeper answers/,
@@ -124,7 +124,7 @@ describe("the keeper's socket", () => {
 });
 
 describe("the client", () => {
-  test("asks all over one connection that is kept; an order has its own, and a keeper that was restarted is found", async () => {
+  test("reuses one connection for queries, opens one for each command, and reconnects after a keeper restart", async () => {
     const folder = mkdtempSync(join(tmpdir(), "quorate-keeper-client-"));
     const path = join(folder, "sock");
     const connections: Socket[] = [];
@@ -153,7 +153,7 @@ describe("the client", () => {
     rmSync(folder, { recursive: true, force: true });
   });
 
-  test("does not wait for ever", async () => {
+  test("times out", async () => {
     const folder = mkdtempSync(join(tmpdir(), "quorate-keeper-client-"));
     const path = join(folder, "sock");
     const silent = createServer((socket) => socket.resume()).listen(path);

@@ -13,7 +13,7 @@ after(() => rmSync(folder, { recursive: true, force: true }));
 
 const STATE = { armed: true, expiring: false, since: "2026-01-01T00:00:00Z", bootId: "a.1" };
 
-test("what is saved is loaded; for root's eyes, and with nothing left beside it", () => {
+test("saves and loads the state, readable only by root, and leaves no temporary file", () => {
   const path = join(folder, "made/state.json");
   const file = stateFile(path);
   assert.equal(file.load(), undefined);
@@ -24,7 +24,7 @@ test("what is saved is loaded; for root's eyes, and with nothing left beside it"
   assert.deepEqual(readdirSync(join(folder, "made")), ["state.json"]);
 });
 
-test("what is no state is an error, never taken for none", () => {
+test("an invalid state is an error, not a missing state", () => {
   for (const content of ["", "{", "[]", "null", '{"armed":"yes"}', '{"armed":true,"expiring":false,"since":"x"}']) {
     const path = join(folder, "broken.json");
     writeFileSync(path, content);
@@ -47,6 +47,6 @@ test("the record of the last proof is missing rather than wrong", () => {
   proofRecord(join(folder, "nowhere/proof")).save({ askedAtMs: 12, ringId: "1.9" });
 });
 
-test("the boot id of this machine", () => {
+test("reads this machine's boot id", () => {
   assert.match(readBootId(), /^[0-9a-f-]{36}\.\d+$/);
 });

@@ -12,7 +12,7 @@ test("arguments that are special to systemd are quoted", () => {
   assert.match(unit, /^ExecStart="\/a b\/node" "50%%" "\$\$HOME" "say \\"x\\"\\\\" --reset-host$/m);
 });
 
-test("it starts where nothing of a higher rank is granted: what systemd insists on is not asked of it", () => {
+test("the unit has no setting that fails the start where a higher priority is denied", () => {
   // Each of these makes the start fail where it is refused.
   assert.doesNotMatch(
     keeperUnit(["/bin/true"], 10),
@@ -52,7 +52,7 @@ test("a failed keeper is restarted after a pause, unless its watchdog may be arm
 
 const hasVerify = spawnSync("systemd-analyze", ["--version"]).status === 0;
 
-test("systemd has nothing to say against it", { skip: hasVerify ? false : "needs systemd-analyze" }, () => {
+test("systemd accepts the unit", { skip: hasVerify ? false : "needs systemd-analyze" }, () => {
   const folder = mkdtempSync(join(tmpdir(), "quorate-unit-"));
   try {
     const path = join(folder, UNIT_NAME);

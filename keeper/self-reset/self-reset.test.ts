@@ -52,7 +52,7 @@ test("the keeper resets the host shortly after the timeout, and retries after a 
   assert.deepEqual(await run(13), [10_450, 12_450]);
 });
 
-test("an order to expire leads to that reset, too", async () => {
+test("an expire request also leads to a self-reset", async () => {
   const world = await new World().armed();
   await world.ask("expire");
   assert.deepEqual(await watch(world)(11), [10_450]);
