@@ -5,7 +5,7 @@ import { test } from "node:test";
 
 const skip = process.getuid?.() !== 0 && "needs root for a /run of its own";
 
-test("a second agent of a host says who is there and begins nothing; it begins when that one is gone", {
+test("a second agent on a host names the first, and waits until it exits", {
   skip,
   timeout: 60_000,
 }, async () => {
@@ -59,7 +59,7 @@ test("an agent detects hung guests even when no API server answers", {
     clusters: [{ name: "x", cluster: { server: "https://127.0.0.1:1" } }],
     users: [{ name: "x", user: { token: "x" } }],
   });
-  // Without systemd the look fails, and says so.
+  // Without systemd, the observation fails and logs an error.
   const script = `mount -t tmpfs tmpfs /run && ip link set lo up && echo '${kubeconfig}' >/run/config && exec "$@" 2>&1`;
   const agent = [process.execPath, "bin/main.ts", "agent", "--node-name", "n1", "--kubeconfig", "/run/config"];
   const child = spawn("unshare", ["--mount", "--net", "sh", "-c", script, "sh", ...agent], {

@@ -141,7 +141,7 @@ describe("a start on a real API server", { skip }, () => {
     await gate.confirm("web", "u1");
   });
 
-  it("waits after the Lease was put back to what it was, until it is held under an epoch above all", async () => {
+  it("waits after the Lease was rolled back, until it is held under a new highest epoch", async () => {
     const own = lease();
     const backup = await client.get(LEASES, key);
     for (let i = 0; i < 2; i += 1) {

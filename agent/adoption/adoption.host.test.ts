@@ -156,7 +156,7 @@ describe("datasets that are named and snapshotted as Proxmox VE does it", anyZfs
     await assert.rejects(importDisks(other, parts()), /belongs to another Guest/);
   });
 
-  it("the first run is a difference, makes the replica a copy, and keeps the snapshots of Proxmox VE", async () => {
+  it("the first run is incremental, turns the replica into a copy, and keeps the snapshots of Proxmox VE", async () => {
     const [sent] = succeeded(await run(lab.n1, lab.n2)).volumes;
     assert.equal(sent.kind, "incremental");
     assert.ok(sent.bytes > MIB && sent.bytes < 2 * MIB, `${sent.bytes} bytes`);
@@ -170,7 +170,7 @@ describe("datasets that are named and snapshotted as Proxmox VE does it", anyZfs
     );
   });
 
-  it("so is the subvolume of a container, with its owners and ACLs on both hosts", async () => {
+  it("a container's subvolume is adopted with its owners and ACLs on both hosts", async () => {
     const { n1, n2 } = lab;
     const ref = volumeRef("disk-0", FIRST_CONTAINER);
     const [old, dataset] = ["subvol", "vm"].map((prefix) => `tank/guests/${prefix}-${ref.vmid}-disk-0`);

@@ -6,11 +6,11 @@ const assign = (input: Partial<AssignmentInput>) =>
   assignHost({ node: "n1", namespaces: ["lab"], given: undefined, held: [], ...input });
 
 describe("a host", () => {
-  it("serves the cluster that it was given to", () => {
+  it("serves the cluster that it is assigned to", () => {
     assert.deepEqual(assign({ given: "lab" }), { serves: "lab", refused: [] });
   });
 
-  it("serves none that merely names it, and says how it is given", () => {
+  it("serves no cluster that merely names it, and explains how to assign it", () => {
     assert.deepEqual(assign({}), {
       serves: undefined,
       refused: [
@@ -24,7 +24,7 @@ describe("a host", () => {
     });
   });
 
-  it("is not had by the older ClusterNode", () => {
+  it("is not assigned by the age of the ClusterNodes", () => {
     const { serves, refused } = assign({ namespaces: ["old", "lab"], given: "lab" });
     assert.equal(serves, "lab");
     assert.deepEqual(

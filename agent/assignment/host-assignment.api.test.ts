@@ -60,7 +60,7 @@ describe("the assignment of a host, with an agent's rights", { skip }, () => {
   });
   after(() => controlPlane?.stop());
 
-  it("is to nobody without the label, and every ClusterNode says the command", async () => {
+  it("is absent without the label, and every ClusterNode shows the command", async () => {
     assert.equal(await chosen(), undefined);
     for (const namespace of ["greedy", "lab"])
       assert.match(
@@ -79,7 +79,7 @@ describe("the assignment of a host, with an agent's rights", { skip }, () => {
     assert.match(said("greedy") ?? "", /^False HostClaimedElsewhere: host n1 serves the cluster in namespace "lab"/);
   });
 
-  it("stays while the node's Lease stands, whatever the label says then", async () => {
+  it("persists while the node's Lease is held, whatever the label", async () => {
     await client.create(LEASES, { metadata: { name: nodeLeaseName("n1"), namespace: "lab" }, spec: {} });
     await controlPlane.kubectl(["label", "node", "n1", `${LABEL}=greedy`, "--overwrite"]);
     assert.equal(await chosen(), "lab");
@@ -89,7 +89,7 @@ describe("the assignment of a host, with an agent's rights", { skip }, () => {
     assert.equal(said("greedy"), "True HostAssigned: host n1 serves this cluster", "nobody else claims it any more");
   });
 
-  it("says both names when the ClusterNode has another form of the host's", async () => {
+  it("reports both names when the ClusterNode has a variant of the host's name", async () => {
     const node = "n1.example.com";
     await controlPlane.kubectl(["apply", "-f", "-"], {
       input: JSON.stringify({

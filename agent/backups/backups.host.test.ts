@@ -103,7 +103,7 @@ if (LONG) {
     });
   });
 
-  test("a wrong password, a missing, absent or full store and a dead lock", KINDS.Btrfs, async () => {
+  test("handles a wrong password, a missing, absent or full store, and a stale lock", KINDS.Btrfs, async () => {
     await using it = await world("Btrfs");
     const { host, store, disk } = it;
     const list = (...at: Parameters<typeof storeAt>) => storeAt(...at)((restic) => restic.list());
@@ -174,7 +174,7 @@ if (LONG) {
 
   for (const protocol of ["restic", "sftp"] as const)
     test(
-      `a server of the protocol ${protocol} keeps a backup, denies a stranger, and is missed`,
+      `a ${protocol} server stores a backup, rejects wrong credentials, and is reported when down`,
       KINDS.Btrfs,
       async () => {
         await using it = await world("Btrfs");

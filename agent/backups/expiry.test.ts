@@ -22,13 +22,13 @@ const removed = (stored: object[], more: object = {}) =>
     ({ name }) => name,
   );
 
-test("nothing pushes the last good backup out: no partial one, no discarded one, none from the future", () => {
+test("no partial, discarded or future-dated backup displaces the last good one", () => {
   const others = [made("partial", 1, { isComplete: false }), made("future", -9), made("discarded", 2)];
   const objects = [{ metadata: {}, spec: { state: "Discarded" }, status: { id: "discarded" } }];
   assert.deepEqual(removed([made("old", 60), made("good", 50), ...others], { objects }), ["old", "discarded"]);
 });
 
-test("retention leaves alone what is of another guest, policy or release, and everything in a damaged store", () => {
+test("retention skips backups of another guest, policy or release, and all in a damaged store", () => {
   const others = [
     made("db", 9, { uid: "db" }),
     made("hand", 9, { policy: undefined }),
@@ -38,7 +38,7 @@ test("retention leaves alone what is of another guest, policy or release, and ev
   assert.deepEqual(removed([made("new", 1), made("old", 2)], { isPaused: true }), []);
 });
 
-test("a guest that is made again pushes out no backup of the earlier one", () => {
+test("a recreated guest displaces no backup of its predecessor", () => {
   const earlier = [made("real", 9, { uid: "earlier" }), made("older", 10, { uid: "earlier" })];
   assert.deepEqual(removed([...earlier, made("blank", 1), made("blank too", 2)]), ["blank too"]);
 });

@@ -86,13 +86,13 @@ describe("the backup of a file system", anyStorage, () => {
     assert.equal(backupOf({ ...snapshot, summary: { ...snapshot.summary, files_unmodified: 0 } })?.isComplete, false);
   });
 
-  it("gives a new volume on another host, a btrfs, all that it had", async () => {
+  it("is restored completely to a new btrfs volume on another host", async () => {
     const image = await download(there.host, STORAGES.Btrfs, undefined);
     const restored = await openStorage(there.host, STORAGES.Btrfs).ensureVolume(VOLUME, { ...volume, image });
     assert.equal(await listing(there.host, restored.path), saved[1]?.listing);
   });
 
-  it("is restored in place, and what the volume had is a branch", async () => {
+  it("is restored in place, and the previous content becomes a recovery point", async () => {
     const branches = storage.branches ?? assert.fail();
     await branches.replace(VOLUME, await download(here.host, underTest.storage, saved[0]?.id), Date.now());
     await removeScratch(here.host, underTest.storage, 100);
@@ -101,7 +101,7 @@ describe("the backup of a file system", anyStorage, () => {
     assert.equal(await listing(here.host, (await branches.open(kept.name)).path), saved[1]?.listing);
   });
 
-  it("comes back by restic alone, as the manual says", async () => {
+  it("can be restored with restic alone, as the manual describes", async () => {
     const page = readFileSync(join(import.meta.dirname, "../../docs/reference/backup-format.md"), "utf8");
     const commands = /## Get files back.*?```shell\n(.*?)```/s.exec(page)?.[1] ?? assert.fail();
     const settings = `RESTIC_REPOSITORY=${repository} RESTIC_PASSWORD='correct horse' RESTIC_CACHE_DIR=/run/cache`;

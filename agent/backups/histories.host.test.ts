@@ -63,7 +63,7 @@ class History {
   readonly #volume: ReturnType<typeof volumeRef>;
   readonly #repository: string;
   readonly #saw: (what: string) => void;
-  /** Of the disk at each backup that was begun, by its name. */
+  /** The disk's digest at each started backup, by backup name. */
   readonly #digests = new Map<string, string>();
   readonly #completed: string[] = [];
   #home: TestNode;
@@ -134,7 +134,7 @@ class History {
       await this.#store(home)(async (restic) => {
         const listed = (await restic.list()).filter(({ isComplete }) => isComplete);
         const image = await download(restic, listed[at % listed.length]?.id ?? "");
-        // A branch is named after its second.
+        // Recovery point names have a resolution of one second.
         await home.storage.branches?.replace(volume, image, Date.now() + 60_000 * ++this.#run);
       });
     if (is === "lose the base")

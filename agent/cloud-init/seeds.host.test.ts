@@ -148,7 +148,7 @@ describe("cloud-init, with the chart's roles and policies", { skip }, () => {
       ),
     });
 
-  it("a new guest waits for data that are missing or unfit, and says which", async () => {
+  it("a new guest waits for missing or invalid data, and names them", async () => {
     const guest = await declare(REFERENCES);
     await assert.rejects(seedOf(guest), {
       reason: "CloudInitDataMissing",
@@ -209,7 +209,7 @@ describe("cloud-init, with the chart's roles and policies", { skip }, () => {
     await until("the ConfigMap is taken away", async () => !(await mayRead(agent, "net", CONFIG_MAPS)), 60);
   });
 
-  it("only who may read a Secret may name it, and nobody that of the fence devices", async () => {
+  it("naming a Secret requires read access, and the fence devices' Secret cannot be named", async () => {
     const bind = (name: string, kind: string) =>
       put(rbac("RoleBinding"), name, {
         roleRef: { apiGroup: RBAC, kind, name },
@@ -246,7 +246,7 @@ describe("cloud-init, with the chart's roles and policies", { skip }, () => {
     assert.match(await refusal(declare({ userData: foreign }, owner)), /may not read/);
   });
 
-  it("the controllers can make no other right of the Role", async () => {
+  it("the controllers cannot grant other permissions through the Role", async () => {
     const rule = { apiGroups: [""], resources: ["secrets"], resourceNames: ["a"], verbs: ["get"] };
     const role = (change: object, where = namespace, name = "quorate-cloud-init") =>
       refusal(put(rbac("Role"), name, { rules: [{ ...rule, ...change }] }, controllers, where));

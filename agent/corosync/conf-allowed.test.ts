@@ -10,7 +10,7 @@ import { sampleConf } from "./testing/recorded.ts";
 
 const good = sampleConf(7);
 
-describe("what the membership controller writes is taken", () => {
+describe("accepts what the membership controller writes", () => {
   const name = fc.stringMatching(/^[a-z0-9]([-a-z0-9.]{0,40}[a-z0-9])?$/);
   const address = fc.oneof(fc.ipV4(), fc.ipV6());
   const links = fc.uniqueArray(fc.integer({ min: 0, max: 7 }), { minLength: 1, maxLength: 8 });
@@ -53,7 +53,7 @@ describe("what the membership controller writes is taken", () => {
     ),
   );
 
-  test("whatever a cluster is", () =>
+  test("for any cluster", () =>
     fc.assert(
       fc.property(config, fc.integer({ min: 1, max: 2 ** 31 }), (desired, version) =>
         requireAllowedConf(renderCorosync(desired, version)),
@@ -61,7 +61,7 @@ describe("what the membership controller writes is taken", () => {
       { numRuns: 300 },
     ));
 
-  test("100 nodes with 8 links too", () => {
+  test("for 100 nodes with 8 links", () => {
     const numbers = [0, 1, 2, 3, 4, 5, 6, 7];
     const [large] = fc.sample(config, { numRuns: 1, seed: 1 });
     assert.ok(large);
@@ -76,12 +76,12 @@ describe("what the membership controller writes is taken", () => {
   });
 });
 
-describe("nothing else is taken, and it is said what and where", () => {
+describe("rejects anything else, with the cause and location", () => {
   const refused = (text: string, message: RegExp) =>
     assert.throws(() => requireAllowedConf(text), { reason: "ConfigInvalid", message }, text);
   const within = (section: string, lines: string) => good.replace(`${section} {\n`, `${section} {\n${lines}\n`);
 
-  test("settings and sections by which corosync gets at its host", () => {
+  test("settings and sections that give corosync access to its host", () => {
     refused(`${good}logging {\n  logfile: /etc/cron.d/x\n}\n`, /line 36: logging.logfile is not a setting/);
     refused(`${good}logging {\n  to_logfile: yes\n}\n`, /line 36: logging.to_logfile is "yes"/);
     refused(`${good}uidgid {\n  uid: 1000\n}\n`, /line 35: section uidgid is not one/);
@@ -94,7 +94,7 @@ describe("nothing else is taken, and it is said what and where", () => {
     refused(`${good}constructor {\n}\n`, /section constructor/);
   });
 
-  test("settings by which a ring is open, or has two halves with quorum", () => {
+  test("settings that leave the ring unprotected or allow two quorate partitions", () => {
     for (const key of ["two_node", "wait_for_all", "auto_tie_breaker", "last_man_standing", "allow_downscale"])
       refused(within("quorum", `  ${key}: 1`), new RegExp(`quorum.${key} is not a setting`));
     refused(good.replace("crypto_cipher: aes256", "crypto_cipher: none"), /line 7: totem.crypto_cipher is "none"/);
@@ -108,7 +108,7 @@ describe("nothing else is taken, and it is said what and where", () => {
     refused(good.replace("10.9.0.2", "evil.example.org"), /nodelist.node.ring0_addr is "evil/);
   });
 
-  test("what a second reader could take for something else", () => {
+  test("text that another parser could read differently", () => {
     refused(within("totem", "  version: 2"), /line 4: totem.version occurs twice/);
     refused(`${good}totem {\n}\n`, /section totem occurs twice/);
     refused(`# ${" ".repeat(592)}uidgid {\n${good}`, /line 1 has 602 characters/);

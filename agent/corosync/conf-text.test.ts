@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { summarizeConf } from "./conf-text.ts";
 import { sampleConf } from "./testing/recorded.ts";
 
-test("what a configuration says of itself", () => {
+test("parses the identifying fields of a configuration", () => {
   assert.deepEqual(summarizeConf(sampleConf(7, [1, 2, 30])), {
     clusterName: "ring",
     configVersion: 7,
@@ -23,7 +23,7 @@ test("a configuration cut off anywhere is refused", () => {
   }
 });
 
-test("each thing that corosync would take in silence or choke on is named", () => {
+test("names each error that corosync would silently accept or fail on", () => {
   const good = sampleConf(7);
   const cases: [string, string, RegExp][] = [
     ["config_version: 7", "config_version: 0", /config_version is 0/],

@@ -103,7 +103,7 @@ describe("a configuration is applied", () => {
     assert.equal(host.reloads(), 1);
   });
 
-  test("what is there and runs is left alone", async () => {
+  test("an installed, running configuration is left alone", async () => {
     using host = new CorosyncHost("quorate");
     await present(host, 4);
     assert.deepEqual(await applyConfig(host, wanted(4, { authkey: KEY }), virtualClock()), {
@@ -113,7 +113,7 @@ describe("a configuration is applied", () => {
     assert.equal(host.reloads(), 0);
   });
 
-  test("what is there but was never loaded, because the agent died in between, is loaded", async () => {
+  test("a configuration that a crashed agent wrote but never loaded is loaded", async () => {
     using host = new CorosyncHost("quorate");
     await present(host, 5);
     assert.deepEqual(await applyConfig(host, wanted(5), virtualClock()), { outcome: "Loaded", version: 5 });
@@ -155,7 +155,7 @@ describe("nothing is written", () => {
     }
   });
 
-  test("of a version that is not newer", async () => {
+  test("for a version that is not newer", async () => {
     using host = new CorosyncHost("quorate");
     await present(host, 4);
     await refused(host, wanted(3), { reason: "ConfigVersionNotNewer", message: /config_version 4/ });
@@ -176,7 +176,7 @@ describe("nothing is written", () => {
     await refused(stopped, wanted(4), { reason: "HostNameTaken" });
   });
 
-  test("of another cluster", async () => {
+  test("for another cluster", async () => {
     using host = new CorosyncHost("quorate");
     await present(host, 4);
     await refused(
@@ -186,7 +186,7 @@ describe("nothing is written", () => {
     );
   });
 
-  test("of a text that is empty, has another version, or lacks this node", async () => {
+  test("for a text that is empty, has another version, or lacks this node", async () => {
     using host = new CorosyncHost("quorate");
     await present(host, 4);
     await refused(host, { ...wanted(5), conf: "" }, { reason: "ConfigInvalid" });
@@ -220,7 +220,7 @@ describe("nothing is written", () => {
   });
 });
 
-describe("a configuration that corosync does not take", () => {
+describe("a configuration that corosync rejects", () => {
   test("is replaced by the one before, which is loaded again", async () => {
     using host = new CorosyncHost("quorate");
     const before = await present(host, 4);
@@ -233,7 +233,7 @@ describe("a configuration that corosync does not take", () => {
     assert.equal(host.reloads(), 2);
   });
 
-  test("with an error of the reload: said, and that the file was put back", async () => {
+  test("is reported with the reload error and the rollback", async () => {
     using host = new CorosyncHost("quorate");
     const before = await present(host, 4);
     host.deaf = "with an error";

@@ -75,7 +75,7 @@ describe("the state of corosync, as the agent observes it", () => {
     assert.deepEqual(host.commands, []);
   });
 
-  it("is asked for by a command where no keeper is, it is an earlier one, or it cannot ask", async () => {
+  it("comes from a command if the keeper is absent, older, or cannot query corosync", async () => {
     for (const keeper of [
       undefined,
       new Refused("UnknownOperation", '"op" must be one of hello'),
@@ -88,7 +88,7 @@ describe("the state of corosync, as the agent observes it", () => {
     }
   });
 
-  it("is asked for by commands for a while when the keeper did not answer, and then from it again", async () => {
+  it("comes from commands for a while after a keeper timeout, then from the keeper again", async () => {
     const source = sourceOf();
     await ask(source);
     await keeperSays({ ok: true, state: "Running", ageMs: 0, quorum: WORD });

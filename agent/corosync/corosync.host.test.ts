@@ -9,7 +9,7 @@ import { makeRing, type Ring, type RingNode, ringUnavailable, until } from "./te
 
 const TIMEOUT_MS = 60_000;
 
-/** The tests are one story on one ring, in order. */
+/** The tests share one ring and depend on their order. */
 describe("a ring of real corosyncs", { skip: ringUnavailable() }, () => {
   let ring: Ring;
   let n1: RingNode;
@@ -143,7 +143,7 @@ describe("a ring of real corosyncs", { skip: ringUnavailable() }, () => {
     await untilVotes(4, n1, n4);
   });
 
-  test("a configuration that corosync refuses is taken back, and the ring is as before", async () => {
+  test("a configuration that corosync rejects is rolled back, and the ring is unchanged", async () => {
     const before = String(await n1.host.readFile(CONF_PATH));
     const conf = ring.config(3, [1, 2, 3, 4]).replace("    ring1_addr: 10.9.1.4\n", "");
     await assert.rejects(applyConfig(n1.host, { conf, version: 3, nodeId: 1 }), {
@@ -183,7 +183,7 @@ describe("a ring of real corosyncs", { skip: ringUnavailable() }, () => {
     await untilVotes(4, n1, n2);
   });
 
-  test("a cut is seen on both sides; the side without quorum changes nothing", async () => {
+  test("both sides detect a partition, and the side without quorum changes nothing", async () => {
     const reports: boolean[] = [];
     const watch = new QuorumWatch({
       ask: async (options) => ({ quorum: await readQuorum(n3.host, options), ageMs: 0 }),

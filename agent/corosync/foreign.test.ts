@@ -79,7 +79,7 @@ describe("a corosync.conf that Quorate did not write", () => {
     assert.equal(await read(host, `${CONF_PATH}.before-quorate-2`), text("two-rings"));
   });
 
-  test("is not replaced under a corosync that runs, whatever a person said", async () => {
+  test("is not replaced while corosync runs, even with the user's consent", async () => {
     using host = await hostWith(text("names-as-addresses"), "running");
     const refused = { reason: "OtherCluster", message: /its corosync still runs: stop it/ };
     await assert.rejects(applyConfig(host, { ...wanted, replacesForeign: true, permit: "Override" }), refused);

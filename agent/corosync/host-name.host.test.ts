@@ -33,11 +33,11 @@ describe("a host whose own name is not that of its node", { skip: ringUnavailabl
     return id;
   }
 
-  test("is its node all the same: in capitals, with a domain, or called otherwise", async () => {
+  test("runs as its node with an upper-case, qualified or unrelated name", async () => {
     for (const hostName of ["N1", "n1.example.com", "web"]) assert.equal(await idAs(hostName), 1, hostName);
   });
 
-  test("but corosync takes it for another node that is called so, and therefore it gets no configuration", async () => {
+  test("gets no configuration if corosync would mistake it for another node of that name", async () => {
     for (const hostName of ["n2", "n2.example.com"]) {
       assert.equal(await idAs(hostName), 2, hostName);
       const wanted = { conf: ring.config(1, [1, 2]), version: 1, nodeId: 1, permit: "Stopped" } as const;

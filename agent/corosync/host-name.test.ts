@@ -4,7 +4,7 @@ import { nodeCalled } from "./host-name.ts";
 
 const nodes = ["n1", "n2.example.com", "n3"].map((name, index) => ({ name, nodeId: index + 1 }));
 
-test("the node for which corosync takes a host, by the host's name", () => {
+test("finds the node that corosync matches to a host name", () => {
   const idOf = (hostName: string) => nodeCalled(hostName, nodes)?.nodeId;
   assert.deepEqual(["n1", "n1.example.com", "n2.example.com", "n2", "n2.lab"].map(idOf), [1, 1, 2, 2, 2]);
   assert.deepEqual(["N1", "web", "n11", ""].map(idOf), [undefined, undefined, undefined, undefined]);

@@ -7,7 +7,7 @@ import { QUORATE, WITH_QDEVICE } from "./testing/recorded.ts";
 
 const report = (output: string) => membershipReport({ state: "Running", ...parseQuorum(output) }, { nodeId: 9 });
 
-test("a node says who the members are, and the votes of a quorum device only where corosync shows them", () => {
+test("a node reports the members, and QDevice votes only if corosync shows them", () => {
   assert.deepEqual(report(QUORATE), { ringId: "1.9", quorate: true, members: [1, 2, 3], nodeId: 1 });
   const device = { ringId: "1.1a", quorate: true, members: [1, 2], nodeId: 1 };
   assert.deepEqual(report(WITH_QDEVICE), { ...device, qdeviceVotes: 1 });
@@ -16,12 +16,12 @@ test("a node says who the members are, and the votes of a quorum device only whe
   assert.deepEqual(report(silent), device);
 });
 
-test("without an answer of corosync it says that it is no member", () => {
+test("a node reports no membership when corosync does not answer", () => {
   for (const quorum of [undefined, { state: "Unresponsive", message: "frozen" } as const])
     assert.deepEqual(membershipReport(quorum, { nodeId: 2 }), { ringId: "", quorate: false, members: [], nodeId: 2 });
 });
 
-test("a node says the members' names where all have one, and how old corosync's answer is", () => {
+test("a node reports the members' names if all have one, and the age of corosync's answer", () => {
   const quorum = { state: "Running", ...parseQuorum(QUORATE) } as const;
   const names = new Map([
     [1, "n1"],

@@ -15,7 +15,7 @@ test("corosync restarts for another address, and when no peer can reach it", () 
   assert.deepEqual(restarts(sampleConf(5).replace("aes256", "aes128")), [true, false]);
 });
 
-test("it runs on for what it can load, and for what it would not be given", () => {
+test("corosync keeps running for a change that it can reload, or that would not be applied", () => {
   for (const next of [
     sampleConf(4, [1, 2, 3, 4]).replace("nodeid: 4", "nodeid: 4\n    quorum_votes: 0"),
     moved(sampleConf(3)),

@@ -45,7 +45,7 @@ async function watch(
 const frozen = new CommandError("CommandTimeout", "no answer", { stdout: "", stderr: "" });
 const cut: FakeAnswer = { exitCode: 2, stdout: NOT_QUORATE };
 
-test("called back with the first answer and with each change, not in between", async () => {
+test("calls back only with the first answer and with each change", async () => {
   const { reports } = await watch([QUORATE, QUORATE, cut, cut, frozen, frozen, QUORATE]);
   assert.deepEqual(
     reports.map(({ quorum, askedAtMs }) => [askedAtMs, quorum.state, quorum.state === "Running" && quorum.quorate]),
@@ -63,7 +63,7 @@ test("a new ring with the same members is a change", async () => {
   assert.equal(reports.length, 2);
 });
 
-test("the last answer tells when it was asked for, also without a change", async () => {
+test("updates the query time of the last answer even without a change", async () => {
   const { reports, last } = await watch([QUORATE, QUORATE, QUORATE]);
   assert.equal(reports.length, 1);
   assert.equal(last?.askedAtMs, 1000);
@@ -75,7 +75,7 @@ test("an answer that cannot be read is no answer, and the watch continues", asyn
   assert.equal(last?.askedAtMs, 1000);
 });
 
-test("an answer that somebody else asked for is as old as that question", async () => {
+test("dates a shared answer by its original query", async () => {
   const { last } = await watch([QUORATE, QUORATE], 700);
   assert.equal(last?.askedAtMs, -200);
 });

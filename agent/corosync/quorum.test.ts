@@ -6,7 +6,7 @@ import { parseQuorum, readQuorum } from "./quorum.ts";
 import { NOT_QUORATE, QUORATE, WITH_QDEVICE } from "./testing/recorded.ts";
 
 describe("corosync-quorumtool -s", () => {
-  test("of a quorate node", () => {
+  test("is parsed for a quorate node", () => {
     assert.deepEqual(parseQuorum(QUORATE), {
       nodeId: 1,
       ringId: "1.9",
@@ -21,7 +21,7 @@ describe("corosync-quorumtool -s", () => {
     });
   });
 
-  test("of a node that was cut off", () => {
+  test("is parsed for a partitioned node", () => {
     const answer = parseQuorum(NOT_QUORATE);
     assert.equal(answer.quorate, false);
     assert.deepEqual(answer.members, [{ nodeId: 3, votes: 1 }]);
@@ -29,7 +29,7 @@ describe("corosync-quorumtool -s", () => {
     assert.deepEqual(answer.flags, []);
   });
 
-  test("with a quorum device, which is no member", () => {
+  test("is parsed with a QDevice, which is not a member", () => {
     const answer = parseQuorum(WITH_QDEVICE);
     assert.deepEqual(answer.members, [
       { nodeId: 1, votes: 1, qdevice: "A,V,NMW" },
@@ -39,7 +39,7 @@ describe("corosync-quorumtool -s", () => {
     assert.deepEqual(answer.flags, ["Quorate", "Qdevice"]);
   });
 
-  test("cut off anywhere it says the same or is refused, never something else", () => {
+  test("gives the same result or an error when truncated anywhere", () => {
     for (const whole of [QUORATE, NOT_QUORATE, WITH_QDEVICE]) {
       const expected = parseQuorum(whole);
       for (let length = 0; length < whole.length; length++) {
@@ -61,7 +61,7 @@ describe("corosync-quorumtool -s", () => {
   });
 });
 
-describe("asking", () => {
+describe("querying quorum", () => {
   const ask = (host: FakeHost) => readQuorum(host, { timeoutMs: 1000 });
   const failing = (reason: string) =>
     new CommandError({ class: reason === "CommandTimeout" ? "transient" : "environment", reason }, "why", {
@@ -75,7 +75,7 @@ describe("asking", () => {
     assert.ok(quorum.state === "Running" && !quorum.quorate);
   });
 
-  test("silence, absence and lack of corosync are told apart", async () => {
+  test("distinguishes an unresponsive, a stopped and a missing corosync", async () => {
     for (const [reason, state] of [
       ["CommandTimeout", "Unresponsive"],
       ["CommandFailed", "Stopped"],
@@ -86,7 +86,7 @@ describe("asking", () => {
     }
   });
 
-  test("an answer that cannot be read is no state but an error", async () => {
+  test("an unparsable answer is an error", async () => {
     using host = new FakeHost().on(["corosync-quorumtool"], "Quorate:          Yes\n");
     await assert.rejects(ask(host), { reason: "CorosyncOutputUnreadable" });
   });

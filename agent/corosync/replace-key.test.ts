@@ -43,7 +43,7 @@ describe("the key of a host", () => {
     assert.deepEqual(await follow({ configVersion: 5 }, SILENT), [false, false]);
   });
 
-  test("stays when nothing says that it is an old one of this cluster", async () => {
+  test("is kept unless it is known as an old key of this cluster", async () => {
     const other = sampleConf(4).replace(/cluster_name: \S+/, "cluster_name: other");
     assert.notEqual(other, sampleConf(4));
     for (const quorum of [QUORATE, ALONE, STOPPED]) {

@@ -5,7 +5,7 @@ import { FakeHost } from "../host/testing/fake-host.ts";
 import { AUTHKEY_PATH, BACKUP_PATH, CONF_PATH } from "./config-file.ts";
 import { startCorosync, wipeCorosync } from "./service.ts";
 
-test("corosync is started for now and every boot, and comes back after a crash", async () => {
+test("corosync is started, enabled at boot, and restarted after a crash", async () => {
   using host = new FakeHost().on(["systemctl"], "");
   await startCorosync(host);
   const dropIn = String(await host.readFile("/etc/systemd/system/corosync.service.d/quorate.conf"));

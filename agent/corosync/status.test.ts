@@ -8,7 +8,7 @@ import { CMAP, CMAP_STATISTICS, QUORATE } from "./testing/recorded.ts";
 
 const VERSION = "Corosync Cluster Engine, version '3.1.7'\nCopyright (c) 2006-2021 Red Hat, Inc.\n";
 
-test("the running configuration, the members' versions, the links", () => {
+test("reads the running configuration, the members' versions and the links", () => {
   assert.deepEqual(describeRunning(parseCmap(CMAP), parseCmap(CMAP_STATISTICS), 1), {
     clusterName: "ring",
     configVersion: 4,
@@ -40,7 +40,7 @@ test("the running configuration, the members' versions, the links", () => {
   });
 });
 
-test("what corosync does not say is absent, not zero", () => {
+test("values that corosync omits are absent, not zero", () => {
   assert.deepEqual(describeRunning(parseCmap(""), parseCmap(""), 1), {
     configuredNodes: [],
     memberConfigVersions: [],
@@ -48,12 +48,12 @@ test("what corosync does not say is absent, not zero", () => {
   });
 });
 
-test("the version of the program", () => {
+test("reads corosync's version", () => {
   assert.equal(parseVersion(VERSION), "3.1.7");
   assert.equal(parseVersion("something else"), undefined);
 });
 
-test("a corosync that freezes between two questions leaves what it said before", async () => {
+test("keeps the earlier results if corosync freezes between two queries", async () => {
   using host = new FakeHost()
     .on(["corosync-quorumtool"], QUORATE)
     .on(["corosync", "-v"], VERSION)

@@ -56,7 +56,7 @@ class Scene {
 }
 
 describe("the fence devices of a node", () => {
-  test("are asked by the next member alone, every five minutes and after a change", async () => {
+  test("are checked only by the next member, every five minutes and after a change", async () => {
     const scene = new Scene();
     assert.deepEqual(await scene.pass(290), ["n1 Works"]);
     assert.deepEqual(scene.asked, ["n1"]);

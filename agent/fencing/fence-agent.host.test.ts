@@ -37,7 +37,7 @@ class Machine implements Power {
   }
 }
 
-/** Twenty seconds are one, so that nobody waits for a device that does nothing. */
+/** Runs twenty times as fast, to shorten the wait for a device that does nothing. */
 const hurried: Clock = {
   ...systemClock,
   elapsedMs: () => systemClock.elapsedMs() * 20,
@@ -84,7 +84,7 @@ describe("fence_ipmilan", { skip }, () => {
       power_wait: "0",
     });
 
-  test("switches a host off, and says so only then", async () => {
+  test("powers a host off before it reports success", async () => {
     const victim = machine();
     const agent = await ipmi();
     assert.equal(await agent.status(10_000), "On");
@@ -102,7 +102,7 @@ describe("fence_redfish", { skip }, () => {
     assert.equal(victim.isOn(), false);
   });
 
-  test("is not believed when its device takes the order and does nothing", async () => {
+  test("fails when its device accepts the command and does nothing", async () => {
     const victim = machine();
     await using device = await RedfishDevice.start({ ...account, power: { isOn: () => victim.isOn(), set: () => {} } });
     await assert.rejects(
@@ -114,7 +114,7 @@ describe("fence_redfish", { skip }, () => {
     );
   });
 
-  test("is believed when its device switches late, after the command has failed", async () => {
+  test("succeeds when its device switches late, after the command has failed", async () => {
     const victim = machine();
     const set = () => void setTimeout(() => victim.set(false), 3_000);
     await using device = await RedfishDevice.start({ ...account, power: { isOn: () => victim.isOn(), set } });
@@ -122,7 +122,7 @@ describe("fence_redfish", { skip }, () => {
     assert.equal(victim.isOn(), false);
   });
 
-  test("does not hold up the fence when its device hangs, and tells no password when it is refused", async () => {
+  test("does not block fencing when its device hangs, and leaks no password when it is refused", async () => {
     await using hanging = await RedfishDevice.start({ ...account, power: machine(), hangs: true });
     const agent = await redfish(hanging.port);
     await assert.rejects(agent.status(1_500), { message: /\(fence_redfish, status\): no answer within 1.5 s$/ });

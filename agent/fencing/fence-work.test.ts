@@ -1,4 +1,4 @@
-/** An agent that is ordered to switch n1 off, with fence agents as a test plays them. */
+/** An agent that is ordered to power n1 off, with fake fence agents. */
 import assert from "node:assert/strict";
 import { afterEach, describe, test } from "node:test";
 import { pino } from "pino";
@@ -96,7 +96,7 @@ afterEach(() => {
 });
 
 describe("an agent that is ordered to switch a host off", () => {
-  test("asks the device, switches, and believes only what the device says after that", async () => {
+  test("queries the device, powers off, and trusts only the status after that", async () => {
     const one = scene().plays("fence_ipmilan", "Success: Powered OFF\n", on, on, on, off);
     assert.equal(await one.answer(), "Off: ipmi confirmed that it is off");
     const asks = ["status", "off", "status", "status", "status"].map((action) => `fence_ipmilan ${action}`);
@@ -108,7 +108,7 @@ describe("an agent that is ordered to switch a host off", () => {
     assert.deepEqual(one.work.answers, [], "nobody asks any more");
   });
 
-  test("gives the password by standard input alone, and tells it to nobody, also when the fence agent does", async () => {
+  test("passes the password only on standard input, and never reveals it, even if the fence agent prints it", async () => {
     const words = `ERROR: Unable to run ipmitool -P ${PASSWORD}\nConnection lost`;
     const failed = new CommandError("CommandFailed", words, { exitCode: 1, stdout: words, stderr: words });
     const one = scene().plays("fence_ipmilan", "", failed);
@@ -119,7 +119,7 @@ describe("an agent that is ordered to switch a host off", () => {
     assert.deepEqual(one.done, ["fence_ipmilan status"], "what cannot be asked is not switched");
   });
 
-  test("does not believe a device that takes the order and does nothing", async () => {
+  test("fails if the device accepts the command and does nothing", async () => {
     const one = scene().plays("fence_ipmilan", "Success: Powered OFF\n", on);
     assert.match(await one.answer(), /^Failed: the host still has power 25 s after the order to ipmi$/);
   });
@@ -157,7 +157,7 @@ describe("an agent that is ordered to switch a host off", () => {
     assert.ok(!one.done.join().includes("off"), "neither is switched");
   });
 
-  test("leaves the host alone when it is back, has another boot, or the order was taken back", async () => {
+  test("leaves the host alone if it has returned or rebooted, or the order was withdrawn", async () => {
     const changes: readonly [string, (one: Scene) => void][] = [
       ["has renewed its Lease", (one) => (one.lease = { ...one.lease, renewTime: "t2" })],
       ["another boot", (one) => (one.lease = { ...one.lease, holderIdentity: "n1/next" })],
@@ -173,7 +173,7 @@ describe("an agent that is ordered to switch a host off", () => {
     }
   });
 
-  test("sends no password to a fence agent that would not know it, and write it into the log", async () => {
+  test("sends no password to a fence agent that would log it as an unknown option", async () => {
     const one = scene();
     one.devices = [{ ...ipmi, parameters: { adress: "10.9.0.1" } }];
     one.plays("fence_ipmilan", "", on);

@@ -32,13 +32,13 @@ describe("the parameters of a fence device", () => {
     assert.ok(secrets.includes("of n1"));
   });
 
-  test("cannot be more than one, choose the action, or run a program", () => {
+  test("cannot inject another parameter, choose the action, or run a program", () => {
     const refused = [{ plug: "7\naction=on" }, { plug: "7\r" }, { action: "on" }, { missing_as_off: "1" }];
     for (const parameters of [...refused, { "missing-as-off": "1" }, { "ssh-options": "-o ProxyCommand=x" }])
       assert.throws(() => deviceParameters("n1", device(parameters), undefined), { reason: "InvalidDevice" });
   });
 
-  test("in the Secret are credentials: it can choose neither the device nor a program, and no value is told", () => {
+  test("in the Secret are only credentials: they choose no device or program, and no value is revealed", () => {
     const wrong = { ip: "6.6.6.6", plug: "8", password_script: "/tmp/x", ipmitool_path: "/tmp/x", password: "a\nb" };
     for (const [name, value] of Object.entries(wrong))
       assert.throws(

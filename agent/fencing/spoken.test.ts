@@ -3,13 +3,13 @@ import { test } from "node:test";
 import { fc } from "../../lib/testing/properties.ts";
 import { withoutSecrets } from "./spoken.ts";
 
-test("tells what a fence agent says last, without its clock and its advice", () => {
+test("reports a fence agent's last output without timestamps and advice", () => {
   const said =
     "2026-12-18 15:43:01,123 ERROR: Unable to connect/login to fencing device\n\n\n2026-12-18 15:43:01,124 ERROR: Please use '-h' for usage\n\n";
   assert.equal(withoutSecrets(said, ["geheim"]), "Unable to connect/login to fencing device");
 });
 
-test("tells no line with a secret in it, however that is written", () => {
+test("omits lines that contain a secret in any encoding", () => {
   const secret = 'g"eh@im/1';
   const forms = [
     secret,
@@ -24,7 +24,7 @@ test("tells no line with a secret in it, however that is written", () => {
     assert.equal(withoutSecrets(`it failed\nran ipmitool -P ${form} -H x`, [secret]), "it failed", form);
 });
 
-test("in any text: a secret is not told", () => {
+test("never reveals a secret, for any text", () => {
   fc.assert(
     fc.property(
       fc.string({ unit: "grapheme-ascii", minLength: 1 }),

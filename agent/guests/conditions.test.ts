@@ -4,7 +4,7 @@ import type { Guest, GuestStatus } from "../../crds/index.ts";
 import { beginsHalt, type GuestFacts, guestFindings, newFault } from "./conditions.ts";
 import { unitEnabled } from "./unit-faults.ts";
 
-test("a fault is told once, and a unit that is enabled or has ended keeps the reason of its state", () => {
+test("a fault is reported once, and an enabled or exited unit keeps the reason of its state", () => {
   let guest = { metadata: { name: "web" }, spec: {}, status: {} } as Guest;
   const told = (state: GuestFacts["state"], fault?: GuestFacts["fault"]) => {
     const conditions = guestFindings(guest, { node: "n1", state, fault });

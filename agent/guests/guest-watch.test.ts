@@ -101,7 +101,7 @@ function watch(
 }
 
 describe("observing the guests of a host", () => {
-  it("asks for all that belong here with one question", async () => {
+  it("uses one query for all guests of the node", async () => {
     const host = new SlowHost();
     const watcher = watch(host, [guest("a"), guest("b"), guest("elsewhere", "n2")]);
     const done = watcher.observe();
@@ -123,7 +123,7 @@ describe("observing the guests of a host", () => {
     assert.equal(watcher.running("moved"), true);
   });
 
-  it("asks once more for all who called meanwhile, and none of them gets the older answer", async () => {
+  it("serves concurrent callers with one more query, never with the older result", async () => {
     const host = new SlowHost();
     const watcher = watch(host, [guest("a")]);
     const first = watcher.observe();
@@ -170,7 +170,7 @@ function recording(object: Guest, written: ShownStatus[]): KubeClient {
 }
 
 describe("the status of a guest", () => {
-  it("tells since when it runs, or ran last, wherever that was", async () => {
+  it("shows the start time of its current or last run, on any node", async () => {
     const host = new SlowHost();
     const object = guest("a");
     const written: ShownStatus[] = [];
@@ -253,7 +253,7 @@ describe("the status of a guest", () => {
     );
   });
 
-  it("says of a guest whose unit is an older guest's that it does not run, and why", async () => {
+  it("reports a guest as not running, with the reason, if an older guest owns its unit", async () => {
     const host = new SlowHost();
     host.state = "Stopped";
     const older = { ...guest("older", "n2"), spec: { ...guest("older", "n2").spec, service: { unit: "a.service" } } };
@@ -313,7 +313,7 @@ describe("the volumes in the status of a running guest", () => {
 });
 
 describe("the list of guests for the Lease", () => {
-  it("names what the host said last, however old, and what may have been started since", async () => {
+  it("has the last observed guests, however stale, and those that may have started since", async () => {
     const host = new SlowHost();
     const watcher = watch(host, [guest("a"), guest("b")]);
     const first = watcher.observe();
@@ -346,7 +346,7 @@ describe("the intent of a start", () => {
     status: { nodeName: "n1", lastNodeName: "n9", startTime: "2026-11-01T00:00:00Z" },
   });
 
-  it("is written for this very Guest, and is not taken back by what the caches still show", async () => {
+  it("is written for this exact Guest, and is not reverted by stale caches", async () => {
     const host = new SlowHost();
     host.state = "Stopped";
     const cached = object();

@@ -18,7 +18,7 @@ const guest = (name: string, spec: object, nodeName = "n1"): Guest =>
 const web = guest("web", { service: { unit: "web.service" } });
 
 describe("all guests of a host", () => {
-  it("are run by whichever driver knows them, and a driver needs to be known to nobody else", async () => {
+  it("are run by the matching driver, which no other code needs to know", async () => {
     using host = new FakeHost();
     const driver = new PlayedDriver();
     const guests = new Guests({ host, storage: () => undefined, drivers: [driver] });
@@ -35,7 +35,7 @@ describe("all guests of a host", () => {
     assert.deepEqual(await guests.here([web], "lab", "n1"), new Map([["web", { state: "Stopped" }]]));
   });
 
-  it("are seen where they run under the name of no Guest, or bound elsewhere", async () => {
+  it("are detected when they run without a Guest, or are bound elsewhere", async () => {
     using host = new FakeHost();
     const driver = new PlayedDriver();
     const guests = new Guests({ host, storage: () => undefined, drivers: [driver] });
@@ -69,7 +69,7 @@ describe("all guests of a host", () => {
     assert.deepEqual([await guests.states([definition]), await guests.remaining()], [[{ state: "Stopped" }], []]);
   });
 
-  it("of which one driver has found a process are asked of no other", async () => {
+  it("are not looked up in other drivers once one finds a process", async () => {
     using host = new FakeHost();
     const [first, second] = [new PlayedDriver(), new PlayedDriver()];
     const seen: string[][] = [];

@@ -57,7 +57,7 @@ test("a guest that was Ready stays so when its agent is restarted, and one that 
   assert.equal(health.of(ready).notServing, undefined);
 });
 
-test("why a start failed is kept, why it waits only while it is tried, and what the start gate says not at all", async () => {
+test("keeps the reason of a failed start, that of a wait only during the attempt, and none from the start gate", async () => {
   const clock = new ManualClock();
   const health = healthOf(clock, async () => fine);
   health.startEnded("failed", new QuorateError("BridgeMissing", "no bridge"));

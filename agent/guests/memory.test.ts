@@ -55,7 +55,7 @@ describe("what a host remembers of a guest", () => {
     assert.deepEqual((await memory.complete(started, true)).status.volumes, on("tank"));
   });
 
-  it("is nothing while the object has no id", () => {
+  it("is empty while the object has no id", () => {
     assert.equal(memoryOf(guest({ uid: "u1" })), undefined);
     assert.equal(memoryOf(guest({ vmid: 100 })), undefined);
   });
@@ -84,7 +84,7 @@ describe("what a host remembers of a guest", () => {
     ]);
   });
 
-  it("is not believed where it makes no sense, or is another guest's than its file says; the rest is", async () => {
+  it("skips records that are invalid or in another guest's file, and keeps the rest", async () => {
     using host = new FakeHost();
     const put = (name: string, text: string) => host.writeFileAtomic(`${FOLDER}/${name}`, text, { mode: 0o600 });
     const web = { guest: "web", vmid: 100, uids: ["u1"] };

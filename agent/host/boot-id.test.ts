@@ -11,7 +11,7 @@ test("two boots of one kernel differ by the start of PID 1, whatever its name", 
   assert.equal(bootIdOf(ID, stat("a (b) c", "4200")), "7f6d4f64-94be-4c38-a0f3-0a3a6ee02a35.4200");
 });
 
-test("what cannot be read names no boot", () => {
+test("unreadable input yields no boot id", () => {
   for (const [id, line] of [
     ["", stat("systemd", "42")],
     [ID, ""],

@@ -13,7 +13,7 @@ const held = (lock: HostLock | string): HostLock => {
   return lock;
 };
 
-test("one has it at a time; who comes later is told who, and gets it when it was released", async () => {
+test("the lock is exclusive; a contender learns the holder, and acquires it after the release", async () => {
   using host = new FakeHost();
   const first = held(await takeHostLock(host, LOCK, "process 1, DaemonSet"));
   assert.equal(await takeHostLock(host, LOCK, "process 2"), "process 1, DaemonSet");
@@ -24,7 +24,7 @@ test("one has it at a time; who comes later is told who, and gets it when it was
   await second[Symbol.asyncDispose]();
 });
 
-test("another process keeps it until it is gone, though it was killed", async () => {
+test("another process holds the lock until it exits, even by a kill", async () => {
   using host = new FakeHost();
   mkdirSync(dirname(host.path(LOCK)), { recursive: true });
   const other = spawn("flock", ["--no-fork", host.path(LOCK), "sh", "-c", "echo locked; exec sleep 600"], {
@@ -38,7 +38,7 @@ test("another process keeps it until it is gone, though it was killed", async ()
   await held(await takeHostLock(host, LOCK, "me"))[Symbol.asyncDispose]();
 });
 
-test("commands that the agent starts do not keep it", async () => {
+test("child processes do not inherit the lock", async () => {
   using host = new FakeHost();
   const lock = held(await takeHostLock(host, LOCK, "me"));
   const child = spawn("sleep", ["600"], { stdio: "ignore" });

@@ -72,7 +72,7 @@ describe("run", () => {
     assert.equal((await host.run("sh", ["-c", "exit 2"], { timeoutMs: 60_000, exitCodes: [0, 2] })).exitCode, 2);
   });
 
-  test("a command that does not exist is said to be missing", async () => {
+  test("reports a missing command", async () => {
     assert.equal(
       (await reasonOf(host.run("quorate-no-such-command", [], { timeoutMs: 60_000 }))).reason,
       "CommandNotFound",
@@ -201,7 +201,7 @@ describe("files", () => {
   });
 });
 
-/** A killed process whose parent has not fetched its end is dead too. */
+/** A zombie counts as dead. */
 function isAlive(pid: string): boolean {
   try {
     return !/^State:\s+Z/m.test(readFileSync(`/proc/${pid}/status`, "utf8"));

@@ -131,7 +131,7 @@ describe("systemd's socket", () => {
     assert.equal(await bus(5_000).state(), "running");
   });
 
-  test("tells properties as systemctl show does, of each unit by its own path", { skip: !isRoot }, async () => {
+  test("reads properties as systemctl show does, from each unit's own path", { skip: !isRoot }, async () => {
     await systemd((serial, call) => {
       const id = call.includes("/unit/web_2eservice") ? "web.service" : "db@1.service";
       const all = {
@@ -207,7 +207,7 @@ describe("systemd's socket", () => {
     assert.equal(sockets.length, 2);
   });
 
-  test("that is not there, refuses, ends, is silent or makes no sense says nothing, and that soon", {
+  test("promptly returns nothing if it is missing, refuses, closes, hangs or sends garbage", {
     skip: !isRoot,
   }, async () => {
     assert.equal(await bus().show(["a.service"], ["Id"]), undefined);

@@ -17,7 +17,7 @@ test("a drop-in lies beside the unit of the distribution", async () => {
   assert.equal(String(await host.readFile("/etc/systemd/system/corosync.service.d/quorate.conf")), "[Service]\n");
 });
 
-test("names that are no unit names reach no command", async () => {
+test("invalid unit names never reach a command", async () => {
   using host = new FakeHost().on(["systemctl"], "");
   for (const name of ["../x.service", "-x.service", "x", "a b.service", "x.service\n", ""]) {
     await assert.rejects(installUnit(host, name, ""), { reason: "InvalidUnitName" }, name);
@@ -27,7 +27,7 @@ test("names that are no unit names reach no command", async () => {
   assert.deepEqual(host.commands, []);
 });
 
-test("the state of a unit, and of one that is not there", async () => {
+test("reads the state of an existing and of a missing unit", async () => {
   using host = new FakeHost()
     .on(["systemctl"], "LoadState=loaded\nActiveState=failed\n")
     .on(

@@ -51,7 +51,7 @@ describe("the identity of an agent", { skip }, () => {
   });
   after(() => controlPlane?.stop());
 
-  it("needs the authority of the cluster first, and asks nobody without it", async () => {
+  it("requests no certificate until the cluster's CA exists", async () => {
     using host = new FakeHost();
     const identity = new Identity({ client: agent, host, clock: systemClock, log, node: "n1", namespace: "lab" });
     await assert.rejects(identity.current([]), { reason: "NoAuthority", class: "transient" });
@@ -60,7 +60,7 @@ describe("the identity of an agent", { skip }, () => {
     assert.ok(beginsAtMs <= systemClock.wallMs() && systemClock.wallMs() < endsAtMs, "what it signs in with is known");
   });
 
-  it("asks once and waits for the same answer again when nobody signs", async () => {
+  it("keeps waiting for the same request while it is unsigned", async () => {
     using host = new FakeHost();
     await client.create(CONFIG_MAPS, {
       metadata: { namespace: "lab", name: "quorate-ca" },

@@ -6,7 +6,7 @@ import { SignInWatch, signInBy } from "./sign-in.ts";
 
 const DAY_MS = 86_400_000;
 
-test("a certificate ends soon in its last third, at most 30 days, and has ended then", () => {
+test("a certificate counts as expiring in its last third, at most 30 days, and then as expired", () => {
   const reasonAt = (days: number, life: number) =>
     signInBy({ file: "agent.kubeconfig", beginsAtMs: 0, endsAtMs: life * DAY_MS }, days * DAY_MS).reason;
   assert.deepEqual(
@@ -19,7 +19,7 @@ test("a certificate ends soon in its last third, at most 30 days, and has ended 
   );
 });
 
-test("the log says it when it begins and once a day, and what to do; a replaced one is quiet", async () => {
+test("logs an expiring certificate at once and then daily, with the remedy, until it is replaced", async () => {
   const clock = new ManualClock();
   const lines: { reason: string; msg: string }[] = [];
   const watch = new SignInWatch(clock, pino({ level: "info" }, { write: (line) => void lines.push(JSON.parse(line)) }));

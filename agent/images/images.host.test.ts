@@ -298,7 +298,7 @@ describe("images, with the chart's roles, curl and qemu-img", { skip }, () => {
     await assert.rejects(n1.images.resolve("plain", signal, "Archive"), /is a disk, which is for machines/);
   });
 
-  it("what reads an image is not root and has no network", async () => {
+  it("images are read without root and without a network", async () => {
     const store = new ImageStore(n1.host);
     const folder = await store.begin("probe");
     const run = (...program: string[]) => new Sandbox(n1.host).run(folder, program, signal);

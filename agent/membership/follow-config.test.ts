@@ -41,11 +41,11 @@ async function follow(
   return host.commands.slice(before);
 }
 
-test("a host that runs what is published starts no program to be told so", async () => {
+test("a host that runs the published configuration needs no command to confirm it", async () => {
   assert.deepEqual(await follow({}), []);
 });
 
-test("corosync is asked where anything of it is not so, or not known", async () => {
+test("corosync is queried if any part of its state differs or is unknown", async () => {
   const asked = (commands: string[]) => commands.includes("corosync-quorumtool -s -i");
   for (const change of [
     { running: undefined },
@@ -67,13 +67,13 @@ test("corosync recounts votes where it needs more than the majority of the votes
     assert.deepEqual(await inOrder, []);
 });
 
-test("a ClusterNode that is deleted takes nothing from a host that runs the cluster of others", async () => {
+test("deleting a ClusterNode removes nothing from a host in a foreign cluster", async () => {
   const foreign = "totem {\n  version: 2\n  cluster_name: theirs\n}\n";
   assert.deepEqual(await follow({ leave: true }, { conf: foreign }), []);
   assert.ok((await follow({ leave: true })).some((command) => command.includes("stop corosync.service")));
 });
 
-test("a corosync that others started is taken care of like our own", async () => {
+test("a corosync that Quorate did not start is managed like its own", async () => {
   assert.deepEqual(
     await follow({}, { isOurs: false }),
     ["daemon-reload", "enable corosync.service", "start corosync.service"].map(

@@ -6,7 +6,7 @@ import { AUTHKEY_PATH } from "../corosync/index.ts";
 import { FakeHost } from "../host/testing/fake-host.ts";
 import { KeyReport } from "./key-report.ts";
 
-test("the key is reported by its fingerprint, and encrypted to who has lost it", async () => {
+test("the key is reported by its fingerprint, and encrypted for a recipient that has lost it", async () => {
   using host = new FakeHost();
   let recipient: string | undefined;
   const log = pino({ level: "silent" });

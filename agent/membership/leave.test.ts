@@ -12,7 +12,7 @@ test("a host leaves when its node alone is deleted, and the members do not know 
   assert.equal(isToLeave(deleted, there, true), false, "not before the others have let go");
 });
 
-test("so does a host that is detached", () => {
+test("a detached host leaves", () => {
   const detached = { ...there, spec: { ...there.spec, detach: { confirm: "n1" } } };
   assert.deepEqual(
     [true, false].map((admitted) => isToLeave(detached, there, admitted)),
@@ -20,7 +20,7 @@ test("so does a host that is detached", () => {
   );
 });
 
-test("whatever goes first, a node that goes with its Cluster or its namespace leaves nothing", () => {
+test("a node deleted with its Cluster or namespace does not leave, in any order of deletion", () => {
   // What the caches may show while a namespace ends: the ConfigMap is there, or gone; so are Cluster and node.
   for (const node of [there, deleted])
     for (const cluster of [undefined, deleted])

@@ -13,7 +13,7 @@ import { followConfig } from "./follow-config.ts";
 const IDS = [1, 2, 3];
 const timeoutMs = 5000;
 
-/** The tests are one story on one ring, in order. */
+/** The tests share one ring and depend on their order. */
 describe("the key of three real corosyncs is rotated", { skip: ringUnavailable() }, () => {
   let ring: Ring;
   let key: Buffer;

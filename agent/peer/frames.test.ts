@@ -10,7 +10,7 @@ function connection(): { feed: (bytes: Uint8Array | null) => void; reader: Frame
   return { feed: (bytes) => stream.push(bytes), reader: new FrameReader(stream as PassThrough, 1024 * 1024) };
 }
 
-test("frames come out as they went in, however the bytes were cut", async () => {
+test("frames round-trip, however the bytes are split", async () => {
   const payload = fc.uint8Array({ maxLength: 40 });
   const frames = fc.array(
     fc.oneof(
@@ -54,7 +54,7 @@ test("frames come out as they went in, however the bytes were cut", async () => 
   );
 });
 
-test("a connection that closes is no end of the stream, wherever it closes", async () => {
+test("a closed connection is never taken for the end of the stream", async () => {
   const whole = Buffer.concat([header(FrameType.Data, 3), Buffer.from("abc"), endFrame]);
   for (let length = 0; length < whole.length; length++) {
     const { feed, reader } = connection();
@@ -70,7 +70,7 @@ test("a connection that closes is no end of the stream, wherever it closes", asy
   }
 });
 
-test("silence is a cut; a sign of life is not", async () => {
+test("silence times out, and a keepalive prevents that", async () => {
   const { feed, reader } = connection();
   const alive = setInterval(() => feed(aliveFrame), 20);
   const next = reader.next(200);
@@ -88,7 +88,7 @@ test("silence is a cut; a sign of life is not", async () => {
   await assert.rejects(next, { reason: "ConnectionLost", message: /silent for 200 ms/ });
 });
 
-test("nobody can make it keep a message of any size, or a frame of an unknown kind", async () => {
+test("rejects oversized messages and unknown frame types", async () => {
   for (const bytes of [
     header(FrameType.Message, 2 ** 31),
     header(FrameType.Compressed, 2 ** 20 + 1),

@@ -19,7 +19,7 @@ const NOTICED_WITHIN_MS = 2.2 * TOKEN_MS + QDEVICE_SYNC_TIMEOUT_MS;
 const SCRIPT = join(import.meta.dirname, "../../bin/quorate-qnetd");
 
 /** Two hosts with real corosync and corosync-qdevice, and a third with corosync-qnetd. */
-describe("an outside vote for two hosts", { skip: ringUnavailable() }, () => {
+describe("a QDevice for two hosts", { skip: ringUnavailable() }, () => {
   let ring: Ring;
   let server: Credentials;
   const daemons = new Map<string, ChildProcess>();

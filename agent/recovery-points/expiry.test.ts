@@ -17,7 +17,7 @@ test("the warning comes a day before the age is reached", () => {
   assert.deepEqual(excess({ a: [12.9, 1], b: [13, 1], c: [400, 1, true], future: [-400, 1] }), { b: "TooOld" });
 });
 
-test("the oldest go until the rest fits, and none for the sake of one that is exempt or could never fit", () => {
+test("the oldest expire until the rest fit, ignoring those that are exempt or could never fit", () => {
   assert.deepEqual(excess({ a: [3, 10], b: [2, 50], c: [1, 50] }), { a: "TooLarge" });
   assert.deepEqual(excess({ a: [3, 50], b: [2, 90, true], c: [1, 101] }), { c: "TooLarge" });
 });

@@ -25,7 +25,7 @@ const HOUR_MS = 3_600_000;
 const namespace = "lab";
 const root = { vmid: 100, volume: "root" };
 
-/** One story, with the rights of an agent on a real API server, and a real btrfs. */
+/** Ordered tests with an agent's permissions, on a real API server and a real btrfs. */
 describe("RecoveryPoints", { skip: whyNoControlPlane() ?? btrfsMissing() }, () => {
   let controlPlane: ControlPlane;
   let machine: Awaited<ReturnType<typeof startBtrfsHost>>;
@@ -116,7 +116,7 @@ describe("RecoveryPoints", { skip: whyNoControlPlane() ?? btrfsMissing() }, () =
     await controlPlane?.stop();
   });
 
-  it("a kept branch gets an object, which says on demand what was written", async () => {
+  it("a recovery point gets an object, which reports on demand what was written", async () => {
     await storage.replication?.snapshot([root], "quorate-100-2-20261120T000000Z", "100-2");
     await write("old");
     await storage.branches?.replace(root, disk, now.wallMs);
@@ -144,7 +144,7 @@ describe("RecoveryPoints", { skip: whyNoControlPlane() ?? btrfsMissing() }, () =
     assert.equal(await reason("Expiring"), "Pinned");
   });
 
-  it("neither does an older object from a backup", async () => {
+  it("restoring an older object from a backup loses neither the data nor the request to keep them", async () => {
     const {
       metadata: { name },
       spec,

@@ -11,14 +11,14 @@ const node = {
 } as ClusterNode;
 const of = (links: object[], network?: string) => transferAddresses(node, { spec: { links } } as Cluster, network);
 
-test("copies keep off the link that corosync uses, and take an optional one last", () => {
+test("replication avoids the link that corosync uses, and tries an optional link last", () => {
   assert.deepEqual(of([{}]), ["10.6.0.2"]);
   assert.deepEqual(of([{}, {}]), ["10.6.1.2", "10.6.0.2"]);
   assert.deepEqual(of([{}, { priority: 5 }]), ["10.6.0.2", "10.6.1.2"]);
   assert.deepEqual(of([{}, { optional: true }, {}]), ["10.6.2.2", "10.6.0.2", "10.6.1.2"]);
 });
 
-test("they never leave a network that was chosen for them", () => {
+test("replication uses only its configured network", () => {
   assert.deepEqual(of([{}], "10.9.0.0/24"), ["10.9.0.2"]);
   assert.deepEqual(of([{}], "fd00:9::/64"), ["fd00:9::2"]);
   assert.deepEqual(of([{}], "10.8.0.0/24"), []);

@@ -141,7 +141,7 @@ test(
 
 for (const made of [[], ["mine", "empty"]])
   test(
-    `what somebody wrote to the copy (${made.length} snapshots) is kept as a branch, and the run sends the difference`,
+    `writes to the copy (${made.length} snapshots) become a recovery point, and the run is incremental`,
     anyZfs,
     async () => {
       succeeded(await run());
@@ -185,39 +185,35 @@ if (LONG)
     assert.equal(await checksum(lab.n2, root), await checksum(lab.n1, root));
   });
 
-test(
-  "a source that was broken into cannot have its copy mounted somewhere, with all of it or with a difference",
-  zfsFiles,
-  async () => {
-    assert.equal(reasonOf(await run()), "Succeeded");
-    const parts = lab.parts(lab.n1, lab.n2);
-    // What its agent would be asked to send is sent with its properties, or with what is below it.
-    const forging = (flag: "-p" | "-R") => ({
-      ...parts,
-      host: Object.assign(Object.create(parts.host), {
-        spawn: (...[command, args, options]: Parameters<Host["spawn"]>) => {
-          const [send = "", ...rest] = args;
-          return parts.host.spawn(command, [send, flag, ...rest], options);
-        },
-      }),
-    });
-    const forged = volumeRef("forged", vmid);
-    await lab.n1.storage.ensureVolume(forged, { sizeBytes: 4 * MIB });
+test("a compromised source cannot get its copy mounted, by a full or an incremental stream", zfsFiles, async () => {
+  assert.equal(reasonOf(await run()), "Succeeded");
+  const parts = lab.parts(lab.n1, lab.n2);
+  // What its agent would be asked to send is sent with its properties, or with what is below it.
+  const forging = (flag: "-p" | "-R") => ({
+    ...parts,
+    host: Object.assign(Object.create(parts.host), {
+      spawn: (...[command, args, options]: Parameters<Host["spawn"]>) => {
+        const [send = "", ...rest] = args;
+        return parts.host.spawn(command, [send, flag, ...rest], options);
+      },
+    }),
+  });
+  const forged = volumeRef("forged", vmid);
+  await lab.n1.storage.ensureVolume(forged, { sizeBytes: 4 * MIB });
+  for (const volume of [root, forged]) {
+    await lab.n1.machine.zfs("unmount", `tank/guests/vm-${vmid}-${volume.volume}`);
+    await lab.n1.machine.zfs("set", "mountpoint=/run/forged", `tank/guests/vm-${vmid}-${volume.volume}`);
+  }
+  const before = await snapshots(lab.n2, root);
+  for (const flag of ["-p", "-R"] as const)
     for (const volume of [root, forged]) {
-      await lab.n1.machine.zfs("unmount", `tank/guests/vm-${vmid}-${volume.volume}`);
-      await lab.n1.machine.zfs("set", "mountpoint=/run/forged", `tank/guests/vm-${vmid}-${volume.volume}`);
+      const request = { job: `${vmid}-0`, source: "n1", target: "n2", volumes: [volume] };
+      assert.equal(reasonOf(await replicate(request, forging(flag))), "StreamRefused", `${flag} ${volume.volume}`);
     }
-    const before = await snapshots(lab.n2, root);
-    for (const flag of ["-p", "-R"] as const)
-      for (const volume of [root, forged]) {
-        const request = { job: `${vmid}-0`, source: "n1", target: "n2", volumes: [volume] };
-        assert.equal(reasonOf(await replicate(request, forging(flag))), "StreamRefused", `${flag} ${volume.volume}`);
-      }
-    assert.deepEqual(await snapshots(lab.n2, root), before);
-    assert.deepEqual((await lab.n2.storage.inspect([forged]))[0]?.exists, false);
-    assert.equal(await shell(lab.n2, "grep -c forged /proc/mounts || true"), "0");
-  },
-);
+  assert.deepEqual(await snapshots(lab.n2, root), before);
+  assert.deepEqual((await lab.n2.storage.inspect([forged]))[0]?.exists, false);
+  assert.equal(await shell(lab.n2, "grep -c forged /proc/mounts || true"), "0");
+});
 
 test("properties of the source stay there; the copy inherits from where it lies", anyZfs, async () => {
   await lab.n1.machine.zfs("set", "compression=gzip", dataset());

@@ -116,26 +116,30 @@ for (const [slow, fast] of [
   );
 
 for (const written of ["nothing", "between the runs", "after the runs"])
-  test(`after an orderly end, only what the guest lacks becomes a branch: written ${written}`, anyStorage, async () => {
-    const [n1, n2] = [lab.node("n1"), lab.node("n2")];
-    await n1.storage.replication?.stamp(root, stampOfRun(1, systemClock.wallMs()));
-    for (const [number, target] of ["n2", "n3"].entries()) {
-      const request = { job: `${vmid}-${number}`, source: "n1", target, volumes: [root], nodes };
-      succeeded(await replicate(request, { ...lab.parts(n1, lab.node(target)), isAtRest: async () => true }));
-      // On zfs-fuse this leaves a reservation, which must hinder neither a receive nor a branch.
-      const newest = (await n1.storage.inspect([root]))[0]?.versions.at(-1) ?? assert.fail();
-      assert.equal(await isUnchanged(n1, root, newest), true);
-      // As if somebody had started the guest by hand.
-      if (written === ["between the runs", "after the runs"][number]) await scribble(n1, root, { mib: 1 });
-    }
-    const left = await checksum(n1, root);
-    await n2.storage.activate(root, root.guest);
-    await run(0, "n2", "n1");
-    await run(1, "n2", "n3");
-    const sums = async (node: string) => (await kept(node)).map((branch) => branch.checksum);
-    assert.deepEqual(await sums("n1"), written === "nothing" ? [] : [left]);
-    assert.deepEqual(await sums("n3"), written === "between the runs" ? [left] : []);
-  });
+  test(
+    `after a clean stop, only what the guest lacks becomes a recovery point: written ${written}`,
+    anyStorage,
+    async () => {
+      const [n1, n2] = [lab.node("n1"), lab.node("n2")];
+      await n1.storage.replication?.stamp(root, stampOfRun(1, systemClock.wallMs()));
+      for (const [number, target] of ["n2", "n3"].entries()) {
+        const request = { job: `${vmid}-${number}`, source: "n1", target, volumes: [root], nodes };
+        succeeded(await replicate(request, { ...lab.parts(n1, lab.node(target)), isAtRest: async () => true }));
+        // On zfs-fuse this leaves a reservation, which must hinder neither a receive nor a branch.
+        const newest = (await n1.storage.inspect([root]))[0]?.versions.at(-1) ?? assert.fail();
+        assert.equal(await isUnchanged(n1, root, newest), true);
+        // As if somebody had started the guest by hand.
+        if (written === ["between the runs", "after the runs"][number]) await scribble(n1, root, { mib: 1 });
+      }
+      const left = await checksum(n1, root);
+      await n2.storage.activate(root, root.guest);
+      await run(0, "n2", "n1");
+      await run(1, "n2", "n3");
+      const sums = async (node: string) => (await kept(node)).map((branch) => branch.checksum);
+      assert.deepEqual(await sums("n1"), written === "nothing" ? [] : [left]);
+      assert.deepEqual(await sums("n3"), written === "between the runs" ? [left] : []);
+    },
+  );
 
 // It needs many fast runs.
 if (underTest.name === "btrfs")
@@ -189,7 +193,7 @@ describe("the guest is recovered on n2 after n1 died", { skip }, () => {
     "n3, for the first time": [0, 1],
     "n3, which was ahead": [0, 1, 0, 1],
   }))
-    test(`the last that n1 copied to was ${last}: the job to n3 continues from n2 with the difference only`, async () => {
+    test(`n1 last replicated to ${last}: the job to n3 continues incrementally from n2`, async () => {
       for (const number of runs) await run(number, "n1", number === 0 ? "n2" : "n3");
       const ahead = runs.at(-1) === 1;
       const before = ahead ? await checksum(lab.node("n3"), root) : "";
@@ -214,7 +218,7 @@ describe("the guest is recovered on n2 after n1 died", { skip }, () => {
     });
 });
 
-test("a lost node is back with what the guest wrote last: that is kept there, and the job continues with the difference", {
+test("a lost node returns with the guest's last writes: they are kept, and the job continues incrementally", {
   skip,
 }, async () => {
   await run(0, "n1", "n2");
@@ -242,7 +246,7 @@ test("a lost node is back with what the guest wrote last: that is kept there, an
   }
 });
 
-test("a guest goes n1, n2, n1, n3, n1: the job to n2 continues with the difference", { skip }, async () => {
+test("a guest moves n1, n2, n1, n3, n1: the job to n2 continues incrementally", { skip }, async () => {
   const move = async (number: number, from: string, to: string) => {
     await run(number, from, to);
     await lab.node(from).storage.deactivate(root);
@@ -261,14 +265,14 @@ test("a guest goes n1, n2, n1, n3, n1: the job to n2 continues with the differen
   }
 });
 
-test("two failovers, the second to older data that knows nothing of the first: the job to n4 continues with the difference", {
+test("after two failovers, the second to data older than the first, the job to n4 continues incrementally", {
   skip,
 }, async () => {
   await run(1, "n1", "n3");
   await run(2, "n1", "n4");
   await run(0, "n1", "n2");
   await lab.node("n3").storage.activate(root, root.guest);
-  // n4 is taken back to what n3 had: what n2 was told of n4 is not so any more.
+  // n4 is rolled back to n3's state, so n2's record of n4 is stale.
   assert.deepEqual(kindOf(await run(2, "n3", "n4")), ["incremental"]);
   await lab.node("n2").storage.activate(root, root.guest);
   // An administrator sets aside what n3 had written.
@@ -350,7 +354,7 @@ describe("a copy that has diverged is rolled back", { skip }, () => {
   };
 
   test(
-    "broken off before the history changed hands: the next run sends all of it, the branch is there",
+    "interrupted before the history is moved: the next run is a full send, and the recovery point exists",
     zfsFiles,
     async () => {
       const older = await twoSnapshots();
@@ -399,7 +403,7 @@ describe("a copy that has diverged is rolled back", { skip }, () => {
     },
   );
 
-  test("what is nobody's copy is not", async () => {
+  test("unless the volume is not a copy", async () => {
     const older = await twoSnapshots();
     const n3 = lab.node("n3");
     await n3.storage.activate(root, root.guest);
@@ -407,7 +411,7 @@ describe("a copy that has diverged is rolled back", { skip }, () => {
     assert.deepEqual(await kept("n3"), []);
   });
 
-  test("a branch that was kept outlives the copy", async () => {
+  test("a recovery point outlives the copy", async () => {
     const older = await twoSnapshots();
     const n3 = lab.node("n3");
     const before = await checksum(n3, root);

@@ -26,7 +26,7 @@ function play(...legs: [direction: "there" | "back", at: number[]][]) {
   return { a: nodes.a.map(({ id }) => Number(id)), b: nodes.b.map(({ id }) => Number(id)) };
 }
 
-test("each side keeps the first version of its last intervals, and the base", () => {
+test("each side keeps the first snapshot of its last intervals, and the base", () => {
   assert.deepEqual(play(["there", hours(0, 101)]), { a: [98, 100, 101], b: [48, 72, 96, 99, 100, 101] });
 });
 
@@ -34,12 +34,12 @@ test("a long rest, or a run under a wrong clock, costs one interval", () => {
   assert.deepEqual(play(["there", [...hours(0, 101), 90_000]]).b, [72, 96, 100, 101, 90_000]);
 });
 
-test("a failover costs no history, and that goes in its time", () => {
+test("the history survives a failover, and expires on schedule", () => {
   assert.deepEqual(play(["there", hours(0, 101)], ["back", hours(102, 109)]).b, [48, 72, 96, 106, 108, 109]);
   assert.deepEqual(play(["there", hours(0, 101)], ["back", hours(102, 201)]).b, [198, 200, 201]);
 });
 
-test("a grid that counts back from now keeps its versions, whatever arrives later, until their time is over", () => {
+test("a grid that counts back from now keeps its snapshots until they expire, whatever arrives later", () => {
   const version = (day, hour) => ({ name: `quorate-100-mirror-202601${day}T${hour}0000Z` });
   const honest = [version(10, 10), version(11, 10), version(11, 20), version(12, 10)];
   const forged = [version(11, "00"), version(12, "00"), version(20, 10), version(21, 10), version(22, 10)];

@@ -29,7 +29,7 @@ async function run(): Promise<{ name: string; id: string }> {
 
 const onTarget = async () => (await lab.n2.storage.inspect([root]))[0];
 
-test("a copy says of which Guest object it is, whole or brought up to date, and when it is taken back", {
+test("a copy records its Guest after a full run, an incremental run and a rollback", {
   skip,
 }, async () => {
   const first = await run();
@@ -50,7 +50,7 @@ test("a copy says of which Guest object it is, whole or brought up to date, and 
   await assert.rejects(lab.n2.storage.requireGuest(root, "u601"), { reason: "OtherGuest" });
 });
 
-test("a copy that lost its name while it was taken back gets it again, wherever that was broken off", {
+test("a copy regains its name wherever its rollback was interrupted", {
   skip,
 }, async () => {
   const dataset = "tank/guests/vm-600-root";
@@ -76,7 +76,7 @@ test("a copy that lost its name while it was taken back gets it again, wherever 
   }
 });
 
-test("a receive that was broken off is no copy that lost its name", { skip }, async () => {
+test("an interrupted receive is not mistaken for a copy that lost its name", { skip }, async () => {
   await lab.n2.machine.zfs("create", "tank/guests/.quorate-recv/vm-600-root");
   assert.equal(await lab.n2.storage.replication?.finishBranch(root), false);
   assert.equal((await onTarget())?.exists, false);

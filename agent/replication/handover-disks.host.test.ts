@@ -18,7 +18,7 @@ test("a failover in the first reverse run has all writes up to the handover, als
   await using lab = await TwoNodes.start({ n1: 256 * MIB, n2: 256 * MIB });
   const { n1, n2 } = lab;
   const { storage, machine } = n1;
-  // Branches are named after their second.
+  // Recovery point names have a resolution of one second.
   let wallMs = Date.now();
   const clock = { wallMs: () => (wallMs += 1000) };
   const parts = { host: machine.host, clock, log: { warn: assert.fail }, storages: { of: () => storage } };

@@ -7,8 +7,8 @@ import { toldVersion } from "../storage/testing/told-version.ts";
 import { leftovers, planCleanup, planVolume } from "./planner.ts";
 
 /**
- * Four nodes as far as the versions of one volume go. A run does what `replicate` does, by the same plans, and may be
- * broken off after each of its steps.
+ * Models one volume's snapshots on four nodes. A run follows the same plans as `replicate`, and can be interrupted
+ * after each step.
  */
 interface Node {
   readonly name: string;
@@ -16,17 +16,13 @@ interface Node {
   versions: Version[];
   /** The job that brought the copy; none: the node's own disk. */
   replicaOf?: string | undefined;
-  /**
-   * Who began the first copy there, until a whole run has arrived: if that node dies, it has to be begun anew by hand.
-   */
+  /** The sender of an unfinished first copy. If that node dies, the copy must be restarted by hand. */
   begunBy?: string | undefined;
-  /** Who brought the first copy there whole, until it heard so: if that node dies before, nobody knows of the copy. */
+  /** The sender of a complete but unacknowledged first copy. If that node dies, no other knows of the copy. */
   unheardBy?: string | undefined;
   /** Written to after its newest snapshot. */
   modified: boolean;
-  /**
-   * By job: versions that came with runs which were broken off before their cleanup. The next cleanup removes as many.
-   */
+  /** By job: the snapshots left by runs that were interrupted before cleanup. The next cleanup removes as many. */
   readonly untidy: Map<string, number>;
   tookOverAt?: number;
   down: boolean;
@@ -35,20 +31,20 @@ interface Node {
 const NAMES = ["n1", "n2", "n3", "n4"] as const;
 type Name = (typeof NAMES)[number];
 const JOBS = ["100-0", "100-1", "100-2"] as const;
-/** The one of moves to nodes that no job copies to. */
+/** The job id for moves to nodes that no job targets. */
 const MOVE = "100-9999";
 const id = { vmid: 100, volume: "root" };
 
 class World {
   readonly nodes = new Map(NAMES.map((name) => [name, node(name)] as const));
   owner: Name = "n1";
-  /** Which node each job copies to: as users make them, and as they turn round. */
+  /** Each job's target, as configured or after a reversal. */
   readonly targets = new Map<string, Name>([
     ["100-0", "n2"],
     ["100-1", "n3"],
   ]);
   readonly setAside: string[] = [];
-  /** As `status.copies` of the jobs tells: where a run brought a copy once. */
+  /** The nodes that have received a copy, as in the jobs' `status.copies`. */
   readonly known = new Set<string>();
   takeOvers = 0;
   #next = 0;
@@ -87,7 +83,7 @@ class World {
         unheardBy: undefined,
         modified: false,
       });
-      // What it had begun to send elsewhere, it can go on with no more.
+      // It cannot resume its partial sends to other nodes.
       for (const other of this.nodes.values()) {
         if (other.begunBy === to) other.begunBy = "set aside";
         if (other.unheardBy === to) other.unheardBy = "set aside";
@@ -158,7 +154,7 @@ class World {
     return true;
   }
 
-  /** The guest goes there with its last difference, as by `migrate`. */
+  /** Moves the guest with a final sync, as `migrate` does. */
   move(to: Name): void {
     const from = this.owner;
     const job = [...this.targets].find(([, target]) => target === to)?.[0] ?? MOVE;
@@ -238,8 +234,7 @@ test("wherever the guest has been, every copy can be updated incrementally, and 
           world.targets.set(one.job, one.to);
       }
       everyCopyContinues(world);
-      // One a job and a move (its newest), two for each other node (what it has, and what it may have), one to go on
-      // from.
+      // The newest of each job and of the move, two for each other node (confirmed and possible), and one base.
       const needed = JOBS.length + 1 + 2 * (NAMES.length - 1) + 1;
       // And each time that the guest changed its node, what its jobs and the move had sent last: until all were sent
       // to.
@@ -289,7 +284,7 @@ for (const last of ["n2", "n3"] as const) {
   });
 }
 
-/** So often that what was in the way is set aside, and that each has heard what the others have. */
+/** Repeats until conflicting data are set aside and every node knows the others' snapshots. */
 function sendToAll(world: World): void {
   for (const node of world.nodes.values()) node.down = false;
   for (let round = 0; round < 5; round += 1)
@@ -320,9 +315,7 @@ function everyCopyContinues(world: World): void {
   }
 }
 
-/**
- * What another node began there, or brought there without anybody hearing of it: it is refused, and set aside by hand.
- */
+/** Whether another node left an unfinished or unacknowledged first copy, which must be set aside by hand. */
 function isForlorn({ begunBy, unheardBy }: Node, source: Node): boolean {
   return [begunBy, unheardBy].some((by) => by !== undefined && by !== source.name);
 }

@@ -92,7 +92,7 @@ describe("the status of a job on a real API server", { skip }, () => {
   const runNow = (value: string) =>
     client.mergePatch(REPLICATION_JOBS, { namespace, name }, { spec: { runNow: value } }, { fieldManager: "user" });
 
-  it("a run's is accepted whole", async () => {
+  it("is accepted in full after a run", async () => {
     await turn("n1", "n2");
     await runNow("1");
     const status = await tick("n1", new FakeCopies());
@@ -147,7 +147,7 @@ describe("the status of a job on a real API server", { skip }, () => {
     assert.deepEqual([lastRun?.outcome, lastRun?.reason, lastRun?.message], ["Succeeded", undefined, undefined]);
   });
 
-  it("deleted, it gets its answer and keeps it until the finalizer goes", async () => {
+  it("of a deleted job keeps the agent's answer until the finalizer is removed", async () => {
     await client.delete(REPLICATION_JOBS, { namespace, name });
     const untouched = new FakeCopies();
     await tick("n2", untouched);

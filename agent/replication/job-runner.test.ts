@@ -28,7 +28,7 @@ class Lab extends FakeCopies {
   cluster: Cluster | undefined = cluster();
   readonly locks = new GuestLocks(this.clock);
   fails: QuorateError | undefined;
-  /** How long the API server takes for a word of progress. */
+  /** Delays the API server's reply to a progress update. */
   progressWritten: Promise<void> | undefined;
   isApiAway = false;
   readonly runner: JobRunner;
@@ -93,7 +93,7 @@ class Lab extends FakeCopies {
     };
   }
 
-  /** The last difference before the guest leaves for n2. */
+  /** The final sync before the guest moves to n2. */
   async move(job: string): Promise<void> {
     await this.clock.advance(60_000);
     const order = { job, target: "n2", volumes: [root] };
@@ -157,14 +157,14 @@ beforeEach(() => {
 });
 
 describe("the log of a run", () => {
-  test("is kept of one that succeeded, to its last line", async () => {
+  test("is kept in full after a success", async () => {
     await lab.run();
     assert.equal(lab.status.state, "Idle");
     assert.match(lab.status.log?.[0] ?? "", /^2026-01-01T00:01:00.000Z job 100-0 from n1 to n2$/);
     assert.match(lab.status.log?.at(-1) ?? "", / is on n2: 1000 bytes in 0 s$/);
   });
 
-  test("is that of the last run alone, and short, however much there is to say", async () => {
+  test("covers only the last run, and has a bounded size", async () => {
     await lab.run();
     lab.fails = new QuorateError("NetworkUnreachable", "n2 is away");
     await lab.run();
@@ -178,7 +178,7 @@ describe("the log of a run", () => {
   });
 });
 
-describe("what is written of a run", () => {
+describe("the status writes of a run", () => {
   const shown = () => lab.written.map(({ state, progress }) => [state, progress?.bytes]);
   /** By schedule, after an earlier run. */
   const due = async () => {
@@ -189,7 +189,7 @@ describe("what is written of a run", () => {
     lab.written.length = 0;
   };
 
-  test("by schedule is its outcome, once", async () => {
+  test("a scheduled run writes only its outcome", async () => {
     await due();
     const before = lab.job;
     await lab.tick();
@@ -203,7 +203,7 @@ describe("what is written of a run", () => {
     assert.equal(lab.written.length, 2, "a run that never was written is made up for");
   });
 
-  test("that is the job's first, or was asked for, is also that it began", async () => {
+  test("a first or requested run also writes its start", async () => {
     await lab.run();
     await lab.run();
     assert.deepEqual(
@@ -212,7 +212,7 @@ describe("what is written of a run", () => {
     );
   });
 
-  test("that takes long is how far it is, seldom", async () => {
+  test("a long run occasionally writes its progress", async () => {
     await due();
     lab.beforePiece = () => lab.clock.advance(12_000);
     lab.afterPiece = () => lab.clock.advance(3_600);
@@ -252,7 +252,7 @@ describe("a job with an interval", () => {
     assert.deepEqual([sent, lab.written.length], [24, 2]);
   });
 
-  test("tells of a failure at once, and of the next good run", async () => {
+  test("reports a failure and the next success immediately", async () => {
     lab.fails = new QuorateError("NoSpace", "full");
     await pass(64);
     assert.deepEqual([lab.written.length, lab.status.state], [1, "Failed"]);
@@ -269,7 +269,7 @@ describe("a job with an interval", () => {
     assert.equal(sent, 3);
   });
 
-  test("shares too few places evenly, and gets a free one without a tick", async () => {
+  test("shares scarce slots evenly, and takes a free one without a tick", async () => {
     lab.cluster = { ...cluster(), spec: { ...cluster().spec, replication: { maxParallelRuns: 1 } } };
     const status = { ...lab.job.status, jobId: "100-3", targetNodeName: "n3", lastSyncTime: undefined };
     lab.others = [{ ...lab.job, metadata: { name: "web1.n3", namespace: "lab", uid: "j3" }, status }];
@@ -300,7 +300,7 @@ test("a job runs at once when its guest has started or stopped, and once only", 
   }
 });
 
-test("the last difference takes the place of a run that hangs, and is on record when it returns", async () => {
+test("a final sync replaces a hung run, and is recorded before it returns", async () => {
   await lab.run();
   const sending = Promise.withResolvers<void>();
   lab.send = (signal) => {
@@ -317,12 +317,12 @@ test("the last difference takes the place of a run that hangs, and is on record 
   assert.deepEqual([lab.status.state, lab.status.snapshot?.name], ["Idle", lab.there.get("n2")?.at(-1)?.name]);
 });
 
-test("a copy says of which Guest object it is", async () => {
+test("a copy records its Guest", async () => {
   await lab.run();
   assert.equal(lab.sentAs, "u1");
 });
 
-describe("what is kept", () => {
+describe("snapshot retention", () => {
   const destroyed = () => lab.calls.filter((call) => call.includes("destroys"));
   beforeEach(async () => {
     const retention = { source: { last: 5 }, target: { last: 5 } };
@@ -332,7 +332,7 @@ describe("what is kept", () => {
     lab.calls.length = 0;
   });
 
-  test("on the source, of a copy that is gone, is what the retention says", async () => {
+  test("applies on the source when the copy is gone", async () => {
     lab.there.delete("n2");
     lab.send = async () => {
       assert.deepEqual(destroyed(), []);
@@ -346,13 +346,13 @@ describe("what is kept", () => {
     assert.equal(lab.here.length, 5);
   });
 
-  test("when the guest moves, is what its job says", async () => {
+  test("follows the job when the guest moves", async () => {
     await lab.move("100-0");
     assert.deepEqual(destroyed(), ["n2: 100-0 destroys 1 snapshots", "n1: 100-0 destroys 1 snapshots"]);
     assert.deepEqual([lab.here.length, lab.there.get("n2")?.length], [5, 5]);
   });
 
-  test("when the guest moves where none of its jobs goes, is all that jobs made", async () => {
+  test("keeps all snapshots of jobs when the guest moves to a node that no job targets", async () => {
     lab.here.shift();
     await lab.move("100-9999");
     await lab.move("100-9999");
@@ -412,10 +412,10 @@ test("a run continues beside the bulk of a migration, and is aborted by name for
   assert.match(lab.status.log?.at(-1) ?? "", /was aborted by migration to n3/);
 });
 
-describe("what the status says of the copies", () => {
+describe("the status of the copies", () => {
   const made = "2026-11-21T00:00:30Z";
 
-  test("is of when the data is, and of which node has it", async () => {
+  test("has the time of the data, and its node", async () => {
     await lab.run();
     const { lastSyncTime, copies, snapshot } = lab.status;
     assert.equal(lastSyncTime, made);
@@ -424,7 +424,7 @@ describe("what the status says of the copies", () => {
     ]);
   });
 
-  test("is of the consistency of the newest snapshot, which a failed run leaves as it is", async () => {
+  test("has the consistency of the newest snapshot, unchanged by a failed run", async () => {
     for (const consistency of ["Frozen", "Stopped", "Crash"] as const) {
       lab.held = { consistency };
       await lab.run();
@@ -473,7 +473,7 @@ describe("a job that is deleted", () => {
     };
     lab.calls.length = 0;
   };
-  /** The controllers' word that it was deleted alone. */
+  /** The controllers' confirmation that only the job was deleted. */
   const unwanted: Condition = {
     type: "CopiesUnwanted",
     status: "True",
@@ -484,7 +484,7 @@ describe("a job that is deleted", () => {
   const ending = { deletionTimestamp: "2026-11-21T01:00:00Z" };
   const answer = () => lab.job.status?.conditions?.find(({ type }) => type === "CopiesRemoved");
 
-  test("takes its copies with it, on every node it copied to, then what is left of it here", async () => {
+  test("removes its copies on every node, then its remains on the source", async () => {
     await lab.run();
     remove({
       status: {
@@ -547,7 +547,7 @@ describe("a job that is deleted", () => {
       assert.deepEqual([lab.calls, lab.written.length], [[], writes]);
     });
 
-  test("a copy that is no copy of this job is left alone, and that is said", async () => {
+  test("keeps and reports a copy that is not this job's", async () => {
     await lab.run();
     remove();
     lab.refuses = new QuorateError("NotOurs", "tank/guests/vm-100-root is not the target of job 100-0");
@@ -572,7 +572,7 @@ describe("a job that is deleted", () => {
     await ticking;
   });
 
-  test("a target that cannot be asked is asked again, and what to do is said; nothing is removed here before", async () => {
+  test("retries an unreachable target, reports the remedy, and removes nothing locally until then", async () => {
     await lab.run();
     remove();
     lab.fails = new QuorateError("NetworkUnreachable", "n2 is away");
@@ -611,7 +611,7 @@ describe("a job that is deleted", () => {
     assert.equal(answer()?.status, "True");
   });
 
-  test("during its run: the run is broken off first", async () => {
+  test("aborts its active run first", async () => {
     const sending = Promise.withResolvers<void>();
     lab.send = (signal) => {
       sending.resolve();

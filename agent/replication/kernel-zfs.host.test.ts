@@ -70,7 +70,7 @@ async function cutRun(): Promise<void> {
 describe("a stream that was cut", kernelZfs, () => {
   beforeEach(makeVolume);
 
-  test("is resumed, three times, whole or as a difference; nothing of it is visible, and nobody can take its snapshot away", async () => {
+  test("resumes three times, full or incremental, stays invisible, and holds its snapshot", async () => {
     for (const kind of ["full", "incremental"]) {
       await scribble(lab.n1, root, { mib: 4 });
       const had = await snapshots(lab.n2, root);

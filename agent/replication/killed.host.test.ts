@@ -35,8 +35,8 @@ after(async () => {
 const run = (parts: ReplicationParts) => replicate({ job, source: "n1", target: "n2", volumes }, parts);
 
 /**
- * An agent that is killed right after the effect with this number happened: nothing it does afterwards has an effect.
- * Before an effect is after the one before it, for a run keeps nothing but what the storages hold.
+ * Kills the agent after the nth side effect, and drops all later ones. That covers every point of a run, because its
+ * only state is in the storages.
  */
 class Killer {
   readonly effects: string[] = [];

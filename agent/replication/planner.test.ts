@@ -249,7 +249,7 @@ describe("what is removed", () => {
   };
   const ONE = { source: 1, target: 1 };
 
-  test("the old base on both sides, never the new one", () => {
+  test("the old base on both sides, never the new base", () => {
     assert.deepEqual(cleanup(side("1", "2"), replica("1", "2")), [["1"], ["1"]]);
     assert.deepEqual(cleanup(side("2"), replica("2")), [[], []]);
   });
@@ -333,7 +333,7 @@ describe("what is removed", () => {
     assert.deepEqual(old(), [["1"], ["1"]], "not known which jobs there are");
   });
 
-  test("nothing of other jobs goes, also not where the source has it no more, when that is not this run's task", () => {
+  test("no snapshot of other jobs unless the run is asked to, even if the source lacks it", () => {
     const target = replica("1", `5:${others(0)}`, "2");
     const { source: here, target: there } = planCleanup("100-9999", side("1", "2"), target, ONE);
     assert.deepEqual([here, there], [[], []]);

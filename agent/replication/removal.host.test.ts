@@ -42,7 +42,7 @@ const remove = (number: number, to: string) =>
     client: async (target) => lab.client(lab.node("n1"), lab.node(target)),
   });
 
-test("the copy of a deleted job and its snapshots go; the other job continues with differences", { skip }, async () => {
+test("a deleted job's copy and snapshots are removed, and the other job stays incremental", { skip }, async () => {
   await lab.node("n1").storage.ensureVolume(root, { sizeBytes: 8 * MIB });
   await lab.node("n1").machine.zfs("snapshot", "tank/guests/vm-100-root@mine");
   await run(1, "n3");

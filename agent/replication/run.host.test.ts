@@ -94,7 +94,7 @@ describe("a run", { skip }, () => {
     }
   });
 
-  test("pauses the guest for volumes that cannot be snapshot at once, and lets it go before anything is sent", async () => {
+  test("pauses the guest for non-atomic snapshots, and resumes it before sending", async () => {
     const events: string[] = [];
     const parts = lab.parts(lab.n1, lab.n2);
     const target = {
@@ -203,7 +203,7 @@ describe("a refusal", { skip }, () => {
     );
   });
 
-  test("a node that owns the guest takes nothing from others", async () => {
+  test("a node that owns the guest accepts no streams for it", async () => {
     lab.n2.verdict = () => ({ allowed: false, reason: "GuestIsHere", message: "the guest is bound to n2" });
     failed(await run(), "GuestIsHere");
     const all = anyZfs.skip ? "find /run/pool/guests" : "zfs list -H -o name";
@@ -213,7 +213,7 @@ describe("a refusal", { skip }, () => {
 
 describe("a broken run", { skip }, () => {
   if (LONG)
-    test("the receiving command is killed: said so, nothing to be seen on the target, the next run is right", async () => {
+    test("the receiver is killed: the run reports it, the target shows nothing, and the next run succeeds", async () => {
       const result = run({ onProgress: () => {} }, request({ volumes: [root], bytesPerSecond: 2_000_000 }));
       await until("the receive", async () => (await receivers()).length > 0);
       for (const pid of await receivers()) await shell(lab.n2, `kill -KILL ${pid}`);
@@ -223,7 +223,7 @@ describe("a broken run", { skip }, () => {
       await same(root);
     });
 
-  test("the receiving command is killed in a difference: the target stays as it was, the next run is right", async () => {
+  test("the receiver is killed in an incremental stream: the target is unchanged, and the next run succeeds", async () => {
     succeeded(await run());
     const before = await checksum(lab.n2, root);
     await scribble(lab.n1, root, { mib: 3, at: 4 });
@@ -262,14 +262,14 @@ describe("a broken run", { skip }, () => {
       await same(data);
     });
 
-  test("the target is not there: unreachable, and no snapshot was made for nothing", async () => {
+  test("the target is down: it is reported as unreachable, and no snapshot is taken", async () => {
     const { client } = lab;
     const target = client.call(lab, lab.n1, { ...lab.n2, server: { ...lab.n2.server, port: 1 } });
     assert.equal(failed(await run({ target }), "NetworkUnreachable").class, "transient");
     assert.deepEqual(await snapshots(lab.n1, root), []);
   });
 
-  test("a stream that ends too early is refused by the receiving side, though everybody calls it complete", async () => {
+  test("the receiver rejects a truncated stream that is announced as complete", async () => {
     const name = `quorate-${vmid}-0-20261121T000000Z`;
     await lab.n1.storage.replication?.snapshot([root], name, `${vmid}-0`);
     const [state] = await lab.n1.storage.inspect([root]);
@@ -294,7 +294,7 @@ describe("a broken run", { skip }, () => {
     await same(root);
   });
 
-  test("it breaks between two volumes: what a guest may be recovered to is the last whole set", async () => {
+  test("it fails between two volumes: the guest can be recovered to the last complete set", async () => {
     const whole = succeeded(await run());
     await scribble(lab.n1, root, { mib: 1 });
     const parts = lab.parts(lab.n1, lab.n2);
@@ -341,7 +341,7 @@ function bind(target: ReplicationParts["target"]): ReplicationParts["target"] {
   };
 }
 
-describe("the surroundings", { skip }, () => {
+describe("the state of the pool", { skip }, () => {
   if (LONG)
     test("a full target is reported as full, keeps its old copy, and catches up when there is free space", async () => {
       await using small = await TwoNodes.start({ n2: (underTest.isKernelZfs ? 256 : 128) * MIB });

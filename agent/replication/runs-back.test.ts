@@ -48,7 +48,7 @@ function leftBehind() {
   return { world, runs, arrives, lists: (from = "n2") => runs.begins(100, from, () => world.mayChange) };
 }
 
-test("the disks that a migration has left are branches until all volumes of its run have come back", async () => {
+test("the disks that a migration left are recovery points until all volumes of its run are replicated back", async () => {
   const { world, lists, arrives } = leftBehind();
   await lists("n3");
   assert.deepEqual(world.kept, []);
@@ -60,7 +60,7 @@ test("the disks that a migration has left are branches until all volumes of its 
   assert.deepEqual(world.kept, []);
 });
 
-test("the branches stay for data of a later run, and for a person", async () => {
+test("the recovery points are kept for data of a later run, and for a user", async () => {
   const { world, lists, arrives } = leftBehind();
   await lists();
   for (const volume of ["root", "data"]) await arrives(volume, 8);

@@ -51,7 +51,7 @@ for (const kind of ["full", "incremental"])
     assert.equal(await nodes.takeOver(n2), "sound");
   });
 
-test("a copy that refuses each difference is set aside only with consent, and everything is sent again", async () => {
+test("a copy that rejects every incremental stream is set aside only with consent, then sent in full", async () => {
   await using nodes = await ToyNodes.start();
   const { n1, n2 } = nodes;
   const parts = nodes.parts(n1, n2, (await nodes.serve(n2)).port);

@@ -6,7 +6,7 @@ import { isPreparingForShutdown, kindOfJobs, shutdownKind } from "./kind.ts";
 
 const jobs = (...lines: string[]) => lines.map((line, i) => `${i + 1} ${line}`).join("\n");
 
-test("a reboot and a power-off are told apart by what systemd is to reach", () => {
+test("distinguishes reboot from power-off by systemd's target", () => {
   assert.equal(kindOfJobs(jobs("web.service stop running", "reboot.target start waiting")), "reboot");
   assert.equal(kindOfJobs(jobs("kexec.target start waiting", "shutdown.target start waiting")), "reboot");
   assert.equal(kindOfJobs(jobs("poweroff.target start waiting")), "power-off");
@@ -27,7 +27,7 @@ test("a systemd that is stopping and does not say why keeps no guests for the ho
   assert.equal(await shutdownKind(host), "power-off");
 });
 
-test("a kubelet with a graceful shutdown ends its pods before systemd has a job: not told apart, Conditional is Failover", async () => {
+test("a kubelet's graceful shutdown precedes systemd's job, so its kind is unknown and Conditional means Failover", async () => {
   using host = new FakeHost()
     .on(["busctl"], "b true\n")
     .on(["systemctl", "list-jobs"], "")
@@ -41,7 +41,7 @@ test("a kubelet with a graceful shutdown ends its pods before systemd has a job:
   );
 });
 
-test("only a clear yes of logind is one", async () => {
+test("only an explicit yes from logind counts as a shutdown", async () => {
   for (const [answer, expected] of [
     ["b true\n", true],
     ["b false\n", false],

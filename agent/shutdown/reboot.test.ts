@@ -13,7 +13,7 @@ function clusterNode(name: string, request?: string, availability = "Maintenance
   };
 }
 
-/** @returns the commands and warnings of three looks */
+/** @returns the commands and warnings of three polls */
 async function outcome({
   self = clusterNode("n1", `boot-n1/${NOW}`),
   other = clusterNode("n2"),

@@ -62,7 +62,7 @@ test("an invalid request is ignored and reported", async () => {
 
 const show = (state: string) => `ActiveState=${state}\nLoadState=loaded\n`;
 
-test("a shutdown that did not come is taken back only when the host is wholly up", async () => {
+test("a shutdown that never happened is withdrawn only when the host is fully up", async () => {
   for (const [unit, system, restarted] of [
     ["inactive", "running", true],
     ["inactive", "stopping", false],

@@ -89,7 +89,7 @@ const until = async <T>(what: string, poll: () => Promise<T | undefined> | T | u
   }
 };
 
-describe("a systemd that goes down", { skip: MISSING }, () => {
+describe("a systemd shutdown", { skip: MISSING }, () => {
   let folder = "";
   let group = "";
   let manager: ChildProcess;
@@ -173,7 +173,7 @@ describe("a systemd that goes down", { skip: MISSING }, () => {
     assert.equal(await readShutdownRequest(host), undefined);
   });
 
-  test("knows nothing of it any more once the unit is removed", async () => {
+  test("does not find the unit after its removal, which is idempotent", async () => {
     await removeShutdownUnit(host);
     assert.equal(await systemctl("show", "--property=LoadState", "--value", SHUTDOWN_UNIT), "not-found");
     await removeShutdownUnit(host);

@@ -15,7 +15,7 @@ test("systemd waits longer than the program does, and its job longer than both",
 
 const hasVerify = spawnSync("systemd-analyze", ["--version"]).status === 0;
 
-test("systemd has nothing to say against it", { skip: hasVerify ? false : "needs systemd-analyze" }, () => {
+test("systemd accepts the unit", { skip: hasVerify ? false : "needs systemd-analyze" }, () => {
   const folder = mkdtempSync(join(tmpdir(), "quorate-unit-"));
   try {
     writeFileSync(join(folder, SHUTDOWN_UNIT), shutdownUnit(["/bin/true", "host-shutdown"]));

@@ -1,6 +1,6 @@
 /**
- * One story on real btrfs: the snapshots, backups and RecoveryPoints of a volume that moves. The test does the steps of
- * the move itself.
+ * Ordered tests on real btrfs: the snapshots, backups and RecoveryPoints of a volume that moves. The test performs the
+ * steps of the move itself.
  */
 import assert from "node:assert/strict";
 import { after, before, describe, it } from "node:test";

@@ -25,7 +25,7 @@ const [root, data] = [volumeRef("root"), volumeRef("data")];
 const volumes = [root, data];
 const { signal } = new AbortController();
 
-describe("the sets of a user", anyStorage, () => {
+describe("a user's snapshot sets", anyStorage, () => {
   let lab: TwoNodes;
   const taken: { name: string; sums: string[] }[] = [];
   const setsOn = ({ machine: { host }, storage }: TestNode) =>
@@ -70,7 +70,7 @@ describe("the sets of a user", anyStorage, () => {
   });
   after(() => lab?.[Symbol.asyncDispose]());
 
-  it("go along with a first copy and with differences, outlast the job's clean-up, and can be read on the copy", async () => {
+  it("are sent with full and incremental runs, survive the job's cleanup, and can be read on the copy", async () => {
     await take(lab.n1);
     succeeded(await run(lab.n1, lab.n2));
     await take(lab.n1);
@@ -108,7 +108,7 @@ describe("the sets of a user", anyStorage, () => {
     assert.deepEqual(await sums(lab.n2), set(1).sums);
   });
 
-  it("are restored after a move, also when that is interrupted, and the next run is a difference", async () => {
+  it("are restored after a move, even if interrupted, and the next run is incremental", async () => {
     const { n1, n2 } = lab;
     succeeded(await run(n1, n2));
     for (const volume of volumes) await n1.storage.deactivate(volume);

@@ -98,7 +98,7 @@ describe("disks from a backup", { skip: btrfsMissing() }, () => {
     [201, "tank"],
     [202, "nas"],
   ] as const)
-    it(`go with the clone of a drill, on ${storage}`, async () => {
+    it(`are removed with the clone of a drill, on ${storage}`, async () => {
       const metadata = await add("drill-1", vmid, storage, { [DRILL_LABEL]: "drill" });
       await untilFilled("drill-1");
       assert.deepEqual(await disks(storage, vmid), names);
@@ -108,7 +108,7 @@ describe("disks from a backup", { skip: btrfsMissing() }, () => {
       assert.deepEqual(await disks(storage, vmid), []);
     });
 
-  it("go with the clone of a drill that still runs when its Guest is deleted, while other guests keep running", async () => {
+  it("are removed with a running drill clone whose Guest is deleted, while other guests keep running", async () => {
     const guests = [await add("kept", 212, "nas"), await add("drill-2", 213, "nas", { [DRILL_LABEL]: "drill" })];
     for (const metadata of guests) {
       await untilFilled(metadata.name);

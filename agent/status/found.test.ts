@@ -16,7 +16,7 @@ const volume = (vmid: number, more: Partial<FoundVolume> = {}, name = "root"): F
   ...more,
 });
 
-describe("what a host has of a cluster whose objects are gone", () => {
+describe("a host's report on a cluster whose objects are gone", () => {
   let host: FakeHost;
   let clock: ManualClock;
   let running: string[];
@@ -54,7 +54,7 @@ describe("what a host has of a cluster whose objects are gone", () => {
   });
   afterEach(() => host[Symbol.dispose]());
 
-  it("is nothing on a new host", async () => {
+  it("is empty on a new host", async () => {
     assert.deepEqual(await found.observe(), { guests: [], disks: [] });
   });
 
@@ -65,7 +65,7 @@ describe("what a host has of a cluster whose objects are gone", () => {
     assert.equal((await found.observe()).disks.length, 1);
   });
 
-  it("is corosync's configuration, and of its key no more than tells it from others", async () => {
+  it("has corosync's configuration, and only a fingerprint of its key", async () => {
     await host.writeFileAtomic("/etc/corosync/corosync.conf", "totem {\n\tkey: secret\n}\n", { mode: 0o644 });
     await host.writeFileAtomic("/etc/corosync/authkey", "secret key", { mode: 0o400 });
     const { corosyncConf, keyFingerprint } = await found.observe();
@@ -73,7 +73,7 @@ describe("what a host has of a cluster whose objects are gone", () => {
     assert.equal(keyFingerprint, createHash("sha256").update("secret key").digest("hex"));
   });
 
-  it("is an own guest that runs, with the id and the objects it ran for, and its disk", async () => {
+  it("has a running guest with its id, its former objects and its disk", async () => {
     running = ["web"];
     await remember(host, "lab", { guest: "web", vmid: 100, uids: ["u2", "u1"] });
     storages = { tank: [volume(100, { guest: "u2" })] };
@@ -83,17 +83,17 @@ describe("what a host has of a cluster whose objects are gone", () => {
     });
   });
 
-  it("is a guest that ran here and does not any more, disk or not", async () => {
+  it("has a guest that ran here earlier, with or without a disk", async () => {
     await remember(host, "lab", { guest: "gone", vmid: 101, uids: ["u1"] });
     assert.deepEqual((await found.observe()).guests, [{ name: "gone", running: false, vmid: 101, uids: ["u1"] }]);
   });
 
-  it("is a guest that runs and is not remembered: its id is not made up", async () => {
+  it("has a running guest without a record, and invents no id for it", async () => {
     running = ["new"];
     assert.deepEqual((await found.observe()).guests, [{ name: "new", running: true }]);
   });
 
-  it("is a copy, told from a disk by its job, and a volume that all nodes see, told as shared", async () => {
+  it("identifies a copy by its job, and marks shared volumes", async () => {
     storages = { nfs: [volume(103)], tank: [volume(102, { guest: "u5", replicaOf: "102-0" })] };
     assert.deepEqual((await found.observe()).disks, [
       { vmid: 102, volume: "root", storageName: "tank", uid: "u5", replicaOf: "102-0" },
@@ -101,7 +101,7 @@ describe("what a host has of a cluster whose objects are gone", () => {
     ]);
   });
 
-  it("is what is foreign too, as it says: a disk of another object, two guests that claim one id", async () => {
+  it("includes a disk of another object, and two guests that claim one id", async () => {
     await remember(host, "lab", { guest: "a", vmid: 100, uids: ["u1"] });
     await remember(host, "lab", { guest: "b", vmid: 100, uids: ["u9"] });
     storages = { tank: [volume(100, { guest: "stranger" }), volume(100, {}, "data")] };
@@ -120,13 +120,13 @@ describe("what a host has of a cluster whose objects are gone", () => {
     ]);
   });
 
-  it("is nothing of another namespace, whatever its name begins with", async () => {
+  it("excludes other namespaces, even with the same prefix", async () => {
     await remember(host, "lab-2", { guest: "web", vmid: 100, uids: ["u1"] });
     await remember(host, "other", { guest: "web", vmid: 100, uids: ["u1"] });
     assert.deepEqual((await found.observe()).guests, []);
   });
 
-  it("of Guests without a node is what their names, uids and numbers lead to, and no more", async () => {
+  it("for unbound Guests has only what matches their names, uids and vmids", async () => {
     running = ["web"];
     await remember(host, "lab", { guest: "db", vmid: 101, uids: ["u1"] });
     await remember(host, "lab", { guest: "other", vmid: 102, uids: ["u2"] });
@@ -145,7 +145,7 @@ describe("what a host has of a cluster whose objects are gone", () => {
     );
   });
 
-  it("is not told at all while a storage does not answer: what it has would be taken for nothing", async () => {
+  it("is withheld while a storage does not answer, which would appear empty", async () => {
     storages = { tank: [volume(100)], nas: "StorageFailed" };
     await assert.rejects(found.observe(), { reason: "StorageFailed" });
     storages = { tank: [volume(100)], nas: "StorageMissing", far: "elsewhere" };
@@ -158,7 +158,7 @@ describe("what a host has of a cluster whose objects are gone", () => {
     assert.deepEqual((await found.searchFor([])).missingStorages, ["tank"]);
   });
 
-  it("is searched for on disks every ten seconds, and among processes each time", async () => {
+  it("scans disks every ten seconds, and processes each time", async () => {
     await found.observe();
     storages = { tank: [volume(100)] };
     running = ["web"];

@@ -25,7 +25,7 @@ const boots = [1, 2, 3].map((n) => `00000000-0000-4000-8000-000000000001.${n}`);
 const STATE_PATH = "/var/lib/quorate/keeper-state.json";
 const MINUTE_MS = 60_000;
 
-describe("what a node tells of itself", { skip }, () => {
+describe("a node reports", { skip }, () => {
   let controlPlane: ControlPlane;
   let admin: KubeClient;
   const host = new FakeHost();
@@ -101,7 +101,7 @@ describe("what a node tells of itself", { skip }, () => {
     assert.deepEqual(await told(), once);
   });
 
-  it("that its agent can't sign in for much longer, once, and which file it is about", async () => {
+  it("that its agent's credentials expire soon, once, with the file name", async () => {
     await admin.delete(EVENTS, {
       namespace,
       name: (await admin.list(EVENTS, { namespace })).items[0]?.metadata.name ?? "",

@@ -24,7 +24,7 @@ const facts: NodeFacts = {
 const report = (changes: Partial<NodeFacts>, before?: ClusterNodeStatus) =>
   nodeStatus({ ...facts, ...changes }, before, 1, WALL);
 
-describe("what corosync runs with", () => {
+describe("corosync's running configuration", () => {
   const running = (times: object): CorosyncStatus => ({
     quorum: {
       state: "Running",
@@ -38,13 +38,13 @@ describe("what corosync runs with", () => {
   const times = ({ corosync }: ClusterNodeStatus) => [corosync?.tokenMilliseconds, corosync?.consensusMilliseconds];
   const slow = { tokenMilliseconds: 10_650, consensusMilliseconds: 12_780 };
 
-  test("is reported as corosync itself says, not as its file does", () => {
+  test("is reported from corosync, not from its file", () => {
     assert.deepEqual(times(report({ corosync: running(slow) })), [10_650, 12_780]);
     const fast = { tokenMilliseconds: 1650, consensusMilliseconds: 1980 };
     assert.deepEqual(times(report({ corosync: running(fast) }, report({ corosync: running(slow) }))), [1650, 1980]);
   });
 
-  test("stands while corosync does not say: it may run with that still, or again", () => {
+  test("is kept while corosync does not answer, since it may still apply", () => {
     const before = report({ corosync: running(slow) });
     const none = [undefined, { quorum: { state: "Stopped" } as CorosyncStatus["quorum"] }, running({})];
     for (const corosync of none) assert.deepEqual(times(report({ corosync }, before)), [10_650, 12_780]);
@@ -52,7 +52,7 @@ describe("what corosync runs with", () => {
   });
 });
 
-test("a condition says until when the agent can sign in, where that is by a certificate", () => {
+test("a condition shows when the agent's client certificate expires", () => {
   const said = (changes: Partial<NodeFacts>) =>
     report(changes).conditions?.flatMap(({ type, status, reason }) =>
       type === "SignInLasts" ? [`${status} ${reason}`] : [],
@@ -69,7 +69,7 @@ describe("the time-out of the watchdog", () => {
 
   test("is what was read back", () => assert.deepEqual(of(armed), [60, true]));
 
-  test("stands while the keeper does not answer, and while a restarted one has not opened the device: it counts on", () => {
+  test("is kept while the keeper does not answer, or has not reopened the running device", () => {
     const silent = report({ watchdog: undefined }, armed);
     assert.deepEqual(of(silent), [60, false]);
     const restarted = report({ watchdog: { device, armed: true } }, silent);
@@ -84,7 +84,7 @@ describe("the time-out of the watchdog", () => {
     assert.equal(report({ watchdog: { device, armed: false } }, known).watchdog?.identity, undefined);
   });
 
-  test("is no guard on a host that outlived a time in which it had to be reset, and the condition says so", () => {
+  test("does not guard a host that outlived its reset deadline, as the condition reports", () => {
     const { watchdog, conditions } = report({
       watchdog: { device, timeoutSeconds: 60, armed: true, outlived: true, message: "it was suspended" },
     });
@@ -96,7 +96,7 @@ describe("the time-out of the watchdog", () => {
     );
   });
 
-  test("goes when the keeper says that it is not armed, or gives another one", () => {
+  test("is dropped when the keeper reports that it is disarmed, or reports another timeout", () => {
     assert.deepEqual(of(report({ watchdog: { device, armed: false } }, armed)), [undefined, false]);
     assert.deepEqual(of(report({ watchdog: { device, timeoutSeconds: 10, armed: true } }, armed)), [10, true]);
   });
@@ -137,7 +137,7 @@ describe("the links", () => {
     assert.equal(seen([1], false, { 2: false, 3: false }, { 2: false, 3: false }), "0/2 False PeersDown");
   });
 
-  test("that may be down are told of, and no problem", () => {
+  test("that are optional are reported, but not as a problem", () => {
     more = { optionalLinks: new Set([1]) };
     assert.equal(seen([1, 2, 3], true, { 2: true, 3: true }, { 2: false, 3: false }), "1/2 True OptionalLinkDown");
     assert.equal(said, "links that may be down do not reach every member: node 2 not by link 1; n3 not by link 1");
@@ -161,7 +161,7 @@ describe("the links", () => {
     assert.equal(healthy("10.6.1.2/24", new Set([0]))?.reason, "NoLinks");
   });
 
-  test("say whom they do not reach: by name, and by which link", () => {
+  test("name the unreachable nodes for each link", () => {
     seen([1, 2, 3], true, { 2: true, 3: false }, { 2: false, 3: false });
     assert.equal(said, "2 of 2 links do not reach every member: node 2 not by link 1; n3 not by link 0, 1");
   });
@@ -176,7 +176,7 @@ test("a node without links is healthy only if it has no configured peer", () => 
   assert.deepEqual([[1], [1, 2], []].map(healthy), ["True", "False", "False"]);
 });
 
-test("of a link it is said whom it does not reach, and who answers late", () => {
+test("a link reports its unreachable and its slow peers", () => {
   const peer = (nodeId: number, latencyMicroseconds: number) => ({
     nodeId,
     connected: true,
@@ -208,7 +208,7 @@ test("a watchdog that was tried and cannot be armed has a reason of its own, wit
   assert.deepEqual(of(report({ watchdog })), ["NotArmed", "EBUSY"]);
 });
 
-test("whatever is known of a host, only conditions are written that the agents' policy lets through: one more, and nothing of the status is written", () => {
+test("writes only conditions that the agents' policy admits, since any other blocks the whole status", () => {
   const policy = readFileSync(new URL("../../crds/admission/agents-own-node.yaml", import.meta.url), "utf8");
   const allowed: readonly string[] =
     /name: ownConditions\n\s+expression: "\[(.*)\]"/.exec(policy)?.[1]?.match(/[A-Za-z]+/g) ?? [];

@@ -9,7 +9,7 @@ const state = (more: object = {}) =>
   JSON.stringify({ armed: true, expiring: false, since: "2026-12-01T00:00:00Z", bootId: "b1", ...more });
 const known = (bootId: string): ClusterNodeStatus => ({ agent: { bootId } }) as ClusterNodeStatus;
 
-/** What the agent of boot b2 tells where the keeper left this and the API server knows that of the node. */
+/** What the agent of boot b2 reports, given the keeper's state file and the node's status. */
 async function told(left: string | undefined, before: ClusterNodeStatus | undefined, bootId = "b2") {
   using host = new FakeHost();
   if (left !== undefined) await host.writeFileAtomic(STATE_PATH, left, { mode: 0o600 });
@@ -18,7 +18,7 @@ async function told(left: string | undefined, before: ClusterNodeStatus | undefi
   return watch.resetOf("n1", before, bootId);
 }
 
-describe("that a host was reset is told", () => {
+describe("a host reset is reported", () => {
   test("by the first agent of the new boot, with what the keeper left", async () => {
     assert.match(
       (await told(state(), known("b1"))) ?? "",

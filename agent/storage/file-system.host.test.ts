@@ -262,7 +262,7 @@ describe("a replicated file system", anyStorage, () => {
     assert.equal(await fits(lab.n2, path, 24), true);
   });
 
-  it("goes back beyond the old quota, and what was lost there is a branch that can take its place", async () => {
+  it("fails back beyond the old quota, and the lost writes become a recovery point that can be promoted", async () => {
     const { storage } = lab.n1;
     const branches = storage.branches ?? assert.fail();
     const lost = await list(lab.n1, await start(lab.n1, volume));
@@ -288,7 +288,7 @@ describe("a replicated file system", anyStorage, () => {
     await run(lab.n1, lab.n2);
   });
 
-  it("is restored to a snapshot, also twice, and the next run is a small difference", async () => {
+  it("is restored to a snapshot, also twice, and the next run is a small increment", async () => {
     const path = await start(lab.n1, volume, 64 * MIB);
     const wanted = await list(lab.n1, path);
     const { name } = await setsOn(lab.n1).take("user", [volume], { quiesce: async () => async () => {} });

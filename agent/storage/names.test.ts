@@ -36,7 +36,7 @@ test("the longest legal volume and job make a dataset name within the limit of Z
   assert.ok(Buffer.byteLength(`${"d".repeat(150)}/${volume}@`) < 256);
 });
 
-test("a snapshot of a user is no job's, however close its name comes", () => {
+test("a user's snapshot never counts as a job's, however similar its name", () => {
   assert.equal(snapshotJob("quorate-100-0-20261121T090507Z"), "100-0");
   assert.equal(jobVmid("100-12"), 100);
   for (const name of [

@@ -67,7 +67,7 @@ describe("the storages of a cluster on a node", () => {
     assert.deepEqual([await replication?.setAside(id, 0), await replication?.usedBytes?.(id)], ["kept", 2]);
   });
 
-  it("may be of a driver that nobody else knows of", () => {
+  it("may use a driver that no other code knows", () => {
     using host = new FakeHost();
     const trees = { name: "trees", type: "Btrfs", shared: false } as StorageDriver;
     const storages = new Storages({ host, node: "n1", cluster: () => cluster, drivers: { Btrfs: () => trees } });

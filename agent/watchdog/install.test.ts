@@ -215,7 +215,7 @@ describe("the keeper is installed", () => {
     assert.equal(host.restarts(), 0);
   });
 
-  test("a release that does not pet within half the time-out is taken back", async () => {
+  test("a release that does not pet within half the timeout is rolled back", async () => {
     host.status = { armed: true, petAgeMs: 100 };
     await installKeeper(host, options("1.0"));
     host.mute = "1.1";
@@ -228,7 +228,7 @@ describe("the keeper is installed", () => {
     assert.match(await unit(), /versions\/1.0/);
   });
 
-  test("a release that does not believe corosync yet is not taken back before the watchdog would have fired", async () => {
+  test("a release that does not trust corosync yet is not rolled back before the watchdog would have fired", async () => {
     host.status = { armed: true, petAgeMs: 100 };
     await installKeeper(host, options("1.0"));
     host.status = { armed: true, settling: true };
@@ -265,7 +265,7 @@ describe("the keeper is installed", () => {
     assert.deepEqual(printed.trim().split("\n"), units.slice(0, spared.length));
   });
 
-  test("one that was stopped while armed in this boot stays: nobody knows any more how its watchdog is", async () => {
+  test("a keeper that was stopped while armed in this boot is kept, since its watchdog's state is unknown", async () => {
     await installKeeper(host, options("1.0"));
     const state = (bootId: string) => JSON.stringify({ armed: true, expiring: false, since: "", bootId });
     const path = "/var/lib/quorate/keeper-state.json";
@@ -277,7 +277,7 @@ describe("the keeper is installed", () => {
     assert.equal(await host.readFile(path), undefined);
   });
 
-  test("what would reach a command or a path is checked first", async () => {
+  test("validates values before they reach a command or a path", async () => {
     await assert.rejects(installKeeper(host, options("../1.0")), { reason: "InvalidRelease" });
     await assert.rejects(installKeeper(host, options("1.0", { device: "/etc/passwd" })), { reason: "InvalidWatchdog" });
     await assert.rejects(installKeeper(host, options("1.0", { timeoutSeconds: 1 })), {

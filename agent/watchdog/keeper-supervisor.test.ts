@@ -35,7 +35,7 @@ describe("the keeper of a node", () => {
   const connections: Socket[] = [];
   let self: Record<string, unknown> = {};
   let allowed: number | undefined = 10;
-  /** What was said before each order that arms or sets more. */
+  /** The timeout announced before each request that arms the watchdog or lengthens its timeout. */
   let announced: (number | undefined)[] = [];
   const clock: Clock = {
     elapsedMs: () => now,
@@ -188,7 +188,7 @@ describe("the keeper of a node", () => {
     assert.deepEqual(asked, ["arm"]);
   });
 
-  it("is not armed without a device; the way out is shown, and the driver is not asked for all the time", async () => {
+  it("is not armed without a device, shows the remedy, and limits attempts to load the driver", async () => {
     host.on(["modprobe"], { exitCode: 1, stderr: "Module softdog not found" });
     const made = supervisor();
     await assert.rejects(made.arm(), { reason: "WatchdogMissing" });
@@ -203,7 +203,7 @@ describe("the keeper of a node", () => {
     assert.deepEqual(asked, ["arm"]);
   });
 
-  it("is armed with what was said before, and only while hosts may have it", async () => {
+  it("is armed with the announced timeout, and only while that is allowed", async () => {
     await host.writeFileAtomic("/dev/watchdog0", "", { mode: 0o600 });
     await host.writeFileAtomic("/etc/quorate/keeper.json", '{"timeoutSeconds": 60}', { mode: 0o644 });
     const made = supervisor();
@@ -280,7 +280,7 @@ describe("the keeper of a node", () => {
     assert.equal(await renew(), 2);
   });
 
-  it("says why its device cannot be armed, until it can, and not that corosync is waited for", async () => {
+  it("reports why its device cannot be armed until it can, but not a wait for corosync", async () => {
     await host.writeFileAtomic("/dev/watchdog0", "", { mode: 0o600 });
     const made = supervisor();
     refusal = { reason: "NoQuorumProof", message: "in use" };
@@ -357,7 +357,7 @@ describe("the keeper of a node", () => {
     assert.equal(await host.readFile(AUTHKEY_PATH), undefined);
   });
 
-  it("is asked to close the watchdog whatever it said last", async () => {
+  it("is asked to close the watchdog regardless of its last status", async () => {
     const { made } = await leaving([]);
     armed = true;
     await made.follow();
@@ -412,7 +412,7 @@ describe("the keeper of a node", () => {
     assert.equal(armed, false);
   });
 
-  it("stays while it is armed, whatever was thought of it", async () => {
+  it("is kept while it is armed, whatever the agent assumed", async () => {
     const { keeper } = await leaving([]);
     armed = true;
     await assert.rejects(keeper.remove(), { reason: "KeeperArmed" });

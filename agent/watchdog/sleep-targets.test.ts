@@ -6,7 +6,7 @@ import { allowSleep, forbidSleep } from "./sleep-targets.ts";
 
 const FOLDER = "/run/systemd/system";
 
-test("sleep is masked for this boot, twice is once, and given back", async () => {
+test("masks sleep for this boot idempotently, and unmasks it", async () => {
   using host = new FakeHost();
   for (let round = 0; round < 2; round++) await forbidSleep(host);
   const names = readdirSync(host.path(FOLDER)).sort();

@@ -4,7 +4,7 @@ import { test } from "node:test";
 import { FakeHost } from "../host/testing/fake-host.ts";
 import { watchdogHolder } from "./watchdog-holder.ts";
 
-test("who has the watchdog open is named, by either name of the device", async () => {
+test("names the process that holds the watchdog, by either device name", async () => {
   using host = new FakeHost();
   const opens = async (pid: number, comm: string, path: string) => {
     await host.writeFileAtomic(`/proc/${pid}/comm`, `${comm}\n`, { mode: 0o444 });

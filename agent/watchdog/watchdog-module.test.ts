@@ -51,7 +51,7 @@ test("a host without it gets the driver, now and at every boot", async () => {
   assert.equal(String(await host.readFile(BOOT_FILE)), "softdog\n");
 });
 
-test("a driver that cannot be loaded, or brings no device, is said; and not loaded at every boot", async () => {
+test("reports a driver that fails to load or creates no device, and does not load it at boot", async () => {
   for (const [answer, message] of [
     [{ exitCode: 1, stderr: "Module softdog not found" }, /Module softdog not found.*spec.watchdog/],
     ["", /the device did not appear/],
@@ -73,7 +73,7 @@ test("invalid names reach no command", async () => {
   assert.deepEqual(host.commands, []);
 });
 
-test("a softdog that is told not to reset the host is refused; one that is loaded here is told to", async () => {
+test("rejects a softdog configured not to reset the host, and loads softdog with resets enabled", async () => {
   using host = new FakeHost();
   await host.writeFileAtomic("/dev/watchdog0", "", { mode: 0o600 });
   await host.writeFileAtomic("/sys/class/watchdog/watchdog0/identity", "Software Watchdog\n", { mode: 0o444 });

@@ -254,7 +254,7 @@ describe("a container of LXC", { skip }, () => {
     assert.match(await inside("cat /proc/self/uid_map"), /^0 +0 +4294967295$/);
   });
 
-  test("gets no link of its own or of the host followed", async () => {
+  test("has no symbolic link followed, whether its own or the host's", async () => {
     const folder = { name: "link", hostPath: "/run/link", mountPath: "/mnt" };
     await assert.rejects(start({ hostFolders: [folder] }), /has a symbolic link/);
     await sh("mkdir /run/films/old");
@@ -281,7 +281,7 @@ describe("a container of LXC", { skip }, () => {
     assert.equal(await inside("hostname"), "other");
   });
 
-  test("tells why it does not start", async () => {
+  test("reports why it does not start", async () => {
     await assert.rejects(start({ networks: [{ ...eth0, bridge: "br9" }] }), { reason: "BridgeMissing" });
     await assert.rejects(start({ hostFolders: [{ name: "x", hostPath: "/run", mountPath: "/x" }] }), /does not allow/);
     await sh("mv /run/private/pool/root/sbin/init /run/private/pool/root/init");

@@ -45,7 +45,7 @@ function rootWith(t, files) {
   };
 }
 
-test("no text of a user becomes a line of its own, or leaves the root", () => {
+test("user input cannot inject a line or escape the root", () => {
   const line = "x\nlxc.hook.pre-start = y";
   const folder = { name: "f", hostPath: "/srv/f", mountPath: "/f" };
   for (const spec of [
@@ -133,7 +133,7 @@ test("the file for networkd goes when its interface is not managed", async (t) =
   assert.deepEqual(await files({ ...eth0, dhcp: false }), ["own.network"]);
 });
 
-test("a pipe or a link in its root is told, and neither opened nor followed", async (t) => {
+test("a pipe or link in the container's root is reported, and neither opened nor followed", async (t) => {
   const outside = rootWith(t, { "/file": "precious" });
   const root = rootWith(t, { "/etc/systemd/system/multi-user.target.wants/systemd-networkd.service": "" });
   execFileSync("mkfifo", [`${root.top}/etc/hosts`]);
@@ -144,7 +144,7 @@ test("a pipe or a link in its root is told, and neither opened nor followed", as
   assert.deepEqual([outside.read("/file"), root.read("/etc/hostname")], ["precious", "ct\n"]);
 });
 
-test("the Cluster decides what a container has of its host", () => {
+test("the Cluster controls a container's access to its host", () => {
   const mounts = (hostPath, readOnly) => ({ hostFolders: [{ hostPath, readOnly }] });
   const allowed = { hostFolders: [{ path: "/srv/a" }, { path: "/srv/b", readOnly: true }] };
   for (const spec of [{}, mounts("/srv/a"), mounts("/srv/b", true)])

@@ -36,7 +36,7 @@ test("disks and controllers lose their I/O threads on a QEMU that drops their in
   assert.doesNotMatch(String(filled(`${disk}<controller><driver iothread='1'/></controller>`).domain), /iothread/);
 });
 
-test("what is of the host is found, and what every host has is not", () => {
+test("detects host-specific resources, and ignores those that every host has", () => {
   const disk = (attributes: string) => `<disk ${attributes}><source/><target dev='vdb'/></disk>`;
   for (const device of [
     ...["<hostdev/>", "<filesystem/>", "<interface type='hostdev'/>", "<input type='evdev'/>"],
@@ -105,7 +105,7 @@ test("for a disk of the host, a volume is advised before nodeNames", () => {
   assert.throws(refusal(["<hostdev>"]), /from the host; list the nodes/);
 });
 
-test("state that would stay on one host is refused, and so is what is no domain", () => {
+test("rejects state that would stay on one host, and XML that is not a domain", () => {
   assert.throws(() => filled("<tpm><backend type='emulator'/></tpm>"), /set machine.tpm/);
   assert.throws(() => filled("", guestWith(), "<os firmware='efi'/>"), /set machine.firmware/);
   assert.throws(() => filled("<disk>"), /a.xml:1: not XML/);
@@ -113,7 +113,7 @@ test("state that would stay on one host is refused, and so is what is no domain"
   assert.throws(() => parseDomain("a.xml", "<!DOCTYPE d><domain/>"), /DOCTYPE/);
 });
 
-test("a value of the Guest stays text", () => {
+test("escapes values from the Guest", () => {
   const commandLine = `"></cmdline><hostdev/>&amp;`;
   const { domain } = filled("", guestWith({ kernel: "k", commandLine }));
   assert.equal(parseDomain("", String(domain)).one("os").one("cmdline").text, commandLine);

@@ -40,7 +40,7 @@ async function startHost() {
     "mknod -m 666 /run/tun c 10 200; mount --bind /run/tun /dev/net/tun; ip link add br0 up type bridge",
     'for d in etc var; do mkdir /run/$d.u /run/$d.w; mount -t overlay -o "lowerdir=/$d,upperdir=/run/$d.u,workdir=/run/$d.w" overlay /$d; done',
     `rm -rf /var/lib/quorate; mkdir -p ${IMAGES} /run/pool`,
-    // With a KVM that only root can use, libvirt would probe QEMU anew at each call.
+    // With a KVM that only root can use, libvirt would probe QEMU again at each call.
     "if [ -e /dev/kvm ]; then install -m 600 /dev/null /run/kvm; mount --bind /run/kvm /dev/kvm; fi",
     SET_UP_LIBVIRT,
     "exec sleep infinity",
@@ -242,7 +242,7 @@ describe("a domain", { skip }, () => {
     assert.match(await killedAsHung(n1.guests, guest), /^Hung: /);
   });
 
-  test("is ended when its watchdog has paused it, and the failure is told", async () => {
+  test("is killed when its watchdog has paused it, and the failure is reported", async () => {
     await putXml(n1, xmlWith("<watchdog model='ib700' action='pause'/>"));
     await start();
     await monitor(n1, "o/b 0x443 15");
@@ -268,7 +268,7 @@ describe("a domain", { skip }, () => {
     await n1.virsh("undefine ledger");
   });
 
-  test("gets something of the host only on the nodes that its Guest lists, and does not move live", async () => {
+  test("gets host resources only on the nodes that its Guest lists, and does not migrate live", async () => {
     await n1.sh("truncate -s 1M /run/own.raw");
     await putXml(n1, xmlWith("<disk type='file'><source file='/run/own.raw'/><target dev='vdx'/></disk>"));
     for (const nodeNames of [undefined, ["n2"]])

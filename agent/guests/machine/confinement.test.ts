@@ -37,7 +37,7 @@ test("a unit gets its own files, two devices, and nothing else of its host", asy
   assert.equal(probes(host).length, 1, "a host that can is asked once");
 });
 
-test("where the host gives no view of its own, the rest holds, it is told, and asked again", async () => {
+test("without a private view of the host, the other restrictions apply, and the lack is reported and rechecked", async () => {
   const output = { exitCode: 226, stdout: "", stderr: "Failed to set up mount namespacing" };
   const failure = new CommandError("CommandFailed", "Failed to set up mount namespacing", output);
   using host = new FakeHost().on(["mkdir"], "").on(["systemd-run"], failure);

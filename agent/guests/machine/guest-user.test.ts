@@ -17,7 +17,7 @@ const able = () =>
     .on(["stat"], "0\n108\n108\n")
     .on(["stat", "-c", "%u"], "0\n");
 
-test("every vmid has a number of its own, which no account, dynamic user or container is given", () => {
+test("every vmid has its own uid, outside the ranges of accounts, dynamic users and containers", () => {
   assert.equal(userOf(100), 2_010_000_100);
   assert.ok(userOf(1) > 2_000_200_000, "above the ranges of directory services");
   assert.ok(userOf(137_483_647) < 2 ** 31);
@@ -26,7 +26,7 @@ test("every vmid has a number of its own, which no account, dynamic user or cont
     assert.throws(() => userOf(vmid), { reason: "InvalidDefinition" }, String(vmid));
 });
 
-test("a guest's user gets its files, and no group but those its devices are lent by", async () => {
+test("a guest's user owns its files, and has only the groups that its devices require", async () => {
   using host = able();
   const devices = ["/dev/a", "/dev/kvm", "/dev/net/tun"];
   const as = await new GuestUsers(host).of(100, { ...opens, reads: ["/boot/k"], devices });
@@ -48,7 +48,7 @@ test("a guest's user gets its files, and no group but those its devices are lent
     );
 });
 
-test("where files cannot be given away the guest is root, and nothing of them is changed", async () => {
+test("if chown is impossible, the guest runs as root and its files are unchanged", async () => {
   const output = { exitCode: 1, stdout: "", stderr: "Operation not permitted" };
   using host = able().on(["chown", "-h"], new CommandError("CommandFailed", "chown: not permitted", output));
   const users = new GuestUsers(host);
@@ -64,7 +64,7 @@ test("where files cannot be given away the guest is root, and nothing of them is
   assert.equal(users.problem, undefined);
 });
 
-test("a disk that is an account's is left to it, and one that was another guest's is taken over", async () => {
+test("a disk owned by an account keeps its owner, and one owned by another guest is taken over", async () => {
   for (const [owner, expected] of [
     ["65534", undefined],
     ["1000", undefined],
@@ -78,14 +78,14 @@ test("a disk that is an account's is left to it, and one that was another guest'
   }
 });
 
-test("a device that is root's alone leaves the guest root", async () => {
+test("a root-only device makes the guest run as root", async () => {
   using host = able().on(["setpriv"], { exitCode: 1 });
   const { user, problem } = await new GuestUsers(host).of(100, { ...opens, disks: [], devices: ["/dev/kvm"] });
   assert.equal(user, undefined);
   assert.match(problem ?? "", /\/dev\/kvm/);
 });
 
-test("a device that is root's alone is replaced by a node of the guest's own", async () => {
+test("a root-only device is replaced by the guest's own device node", async () => {
   using host = able().on(["setpriv"], (args) => ({ exitCode: args.includes("/dev/net/tun") ? 1 : 0 }));
   const ownNode = async () => "/dev/own/tun";
   const { user, nodes } = await new GuestUsers(host).of(100, { ...opens, devices: ["/dev/net/tun"], ownNode });

@@ -14,7 +14,7 @@ function waits(main, other, { cgroup = "/guests/web1.service", frozen = "" } = {
   return waitsForHost({ readFile: async (path) => files[path], folders: { list: async () => ["7", "8"] } }, 7);
 }
 
-test("a deadlock, also beside a spinning CPU, and SIGSTOP have no excuse", async () => {
+test("a deadlock, even beside a spinning CPU, and SIGSTOP do not count as waiting for the host", async () => {
   assert.deepEqual([await waits("S", "S"), await waits("S", "R"), await waits("T", "T")], [false, false, false]);
 });
 

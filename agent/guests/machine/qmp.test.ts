@@ -62,7 +62,7 @@ test("commands get their own answers, in whatever order and pieces they come", a
   );
 });
 
-test("events are told apart from answers, and QEMU's refusal is an error of its own", async () => {
+test("separates events from replies, and raises a distinct error when QEMU refuses", async () => {
   answer = ({ execute, id }, socket) => {
     socket.write('{"event": "STOP", "data": {"x": 1}, "timestamp": {}}\r\n');
     socket.write(
@@ -77,7 +77,7 @@ test("events are told apart from answers, and QEMU's refusal is an error of its 
   assert.deepEqual(events[0], { event: "STOP", data: { x: 1 } });
 });
 
-test("silence is no answer: to the connection, to the greeting, to a command", async () => {
+test("times out on the connection, the greeting and a command", async () => {
   onConnect = () => {};
   await assert.rejects(connect({ timeoutMs: 500 }), { reason: "NoAnswer", message: /another client/ });
   onConnect = (socket) => socket.write(GREETING);
@@ -92,7 +92,7 @@ test("silence is no answer: to the connection, to the greeting, to a command", a
   await assert.rejects(QmpClient.connect(`${folder}/none`, "qmp.sock"), { reason: "NoAnswer" });
 });
 
-test("a machine that dies in the middle fails what waits, and nothing else", async () => {
+test("a machine that dies fails only the pending commands", async () => {
   answer = ({ execute, id }, socket) => {
     if (execute === "qmp_capabilities") socket.write(`{"return": {}, "id": ${id}}\r\n`);
     else socket.destroy();

@@ -136,7 +136,7 @@ test("of what a guest agent says, only reachable addresses of the machine's own 
   );
 });
 
-test("a card with a slot is there, and the other devices stay on the root bus", () => {
+test("a card uses its assigned slot, and the other devices stay on the root bus", () => {
   const networks = [{ name: "lan", slot: 18 }, { name: "dmz" }];
   const withCards = (cards) => testMachine({ volumes: [{ volume: "root" }], spec: { networks: cards } });
   const onBridge = ({ devices }) =>

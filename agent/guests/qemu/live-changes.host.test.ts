@@ -360,7 +360,7 @@ describe("a running machine", { skip }, () => {
     await fc.assert(fc.asyncProperty(specs, holds), { numRuns: 5, endOnFailure: true });
   });
 
-  test("of Linux uses a new card and a new disk, also after a migration, and releases them", {
+  test("with Linux uses a new card and a new disk, also after a migration, and releases them", {
     skip: !tinyImages(),
   }, async () => {
     const without = await start(n1, tinyMachine({ hotPlug: "Enabled" }));
@@ -381,7 +381,7 @@ describe("a running machine", { skip }, () => {
     assert.equal(await n2.inGuest("echo $(ls /sys/class/net; ls /dev/vd?)"), "lo /dev/vda");
   });
 
-  test("of Linux writes throughout repeated switches of its disks", {
+  test("with Linux writes throughout repeated switches of its disks", {
     skip: !tinyImages(),
   }, async () => {
     const plain = tinyMachine({ hotPlug: "Enabled" });

@@ -203,7 +203,7 @@ describe("a machine's network", { skip }, () => {
       assert.doesNotMatch(await sh("ip link"), /q100n0/);
     });
 
-  test("is plugged in again when its bridge is recreated, and what cannot be repaired is told", async () => {
+  test("is reconnected when its bridge is recreated, and reports what cannot be repaired", async () => {
     const guest = onBridge({ address: "192.0.2.7/24" });
     await sh("ip link add br0 up type bridge");
     await start(guest);

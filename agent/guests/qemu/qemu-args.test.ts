@@ -53,7 +53,7 @@ test("disks and the SCSI controller have an I/O thread only before QEMU 8.2", ()
   for (const version of ["8.2.2", "10.0.13"]) assert.deepEqual(threaded(version), []);
 });
 
-test("a disk is written past the host's memory where its storage says so, and the guest's flushes always count", () => {
+test("a disk bypasses the host's cache if its storage asks for that, and always honours flushes", () => {
   const disks = [disk, { ...disk, volume: "data", direct: false }];
   const files = (ioUring) =>
     after(argumentsOf({}, disks, { ioUring }), "-blockdev").map((json) => JSON.parse(json).file);
@@ -123,7 +123,7 @@ test("an image is a file in the image folder and nothing else", () => {
   }
 });
 
-test("what cannot be a machine is refused with what to write instead", () => {
+test("rejects an invalid machine spec with a remedy", () => {
   const refused = (change, message: RegExp) =>
     assert.throws(() => argumentsOf({}, [], { guest: change }), {
       class: "user",
@@ -145,7 +145,7 @@ test("what cannot be a machine is refused with what to write instead", () => {
   refused({ spec: { cpuModel: "host,x=y" } }, /no CPU model/);
 });
 
-test("no two guests share a unit, and a unit tells its guest", () => {
+test("no two guests share a unit, and a unit's name identifies its guest", () => {
   const label = fc.stringMatching(/^[a-z0-9]([a-z0-9-]{0,20}[a-z0-9])?$/);
   const key = fc.record({ namespace: label, name: label }, { noNullPrototype: true });
   fc.assert(

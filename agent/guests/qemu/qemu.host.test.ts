@@ -88,7 +88,7 @@ const consoleSays = (text: string) =>
   );
 
 describe("a machine", { skip }, () => {
-  test("boots from its ZFS volume, tells its state, and shuts itself down when asked", async () => {
+  test("boots from its ZFS volume, reports its state, and shuts down on request", async () => {
     assert.deepEqual(await stateOf(web1), { state: "Stopped" });
     await start(web1);
     const running = await stateOf(web1);
@@ -125,7 +125,7 @@ describe("a machine", { skip }, () => {
     await guests.stop(machine, { timeoutSeconds: 0 });
   });
 
-  test("gets what a user wrote as it was written, though systemd would put variables in", async () => {
+  test("gets user input verbatim, without systemd's variable expansion", async () => {
     await start(web1);
     const { pid } = await stateOf(web1);
     assert.ok((await sh(`tr '\\0' '\\n' </proc/${pid}/cmdline`)).split("\n").includes(web1.spec?.commandLine ?? ""));
@@ -138,7 +138,7 @@ describe("a machine", { skip }, () => {
       assert.ok(unit.includes(`--property=${property}`), property);
   });
 
-  test("is a user of its own, which writes its own disk and reads no other's", async () => {
+  test("runs as its own user, which can write its disk and read no other", async () => {
     const web2 = {
       ...web1,
       ...machineProcess({ namespace: "lab", name: "web2" }),
@@ -185,7 +185,7 @@ describe("a machine", { skip }, () => {
     assert.deepEqual(guests.confinement, {});
   });
 
-  test("runs as root where its disk is out of its user's reach, which is told until it has another start", async () => {
+  test("runs as root if its user cannot reach the disk, and reports that until the next start", async () => {
     const { path } = await storage.activate(web1.volumes[0] as never);
     const above = dirname(dirname(path));
     const uid = async () => await sh(`awk '/^Uid:/ { print $2 }' /proc/${(await stateOf(web1)).pid}/status`);
@@ -210,7 +210,7 @@ describe("a machine", { skip }, () => {
   });
 
   test("is ended when it does not shut itself down, and at once with a time of 0", async () => {
-    // No system in it: nobody hears the power button.
+    // The guest has no operating system to handle the power button.
     const deaf = { ...web1, spec: {} };
     await start(deaf);
     await guests.stop(deaf, { timeoutSeconds: 1 });
@@ -239,7 +239,7 @@ describe("a machine", { skip }, () => {
     assert.deepEqual(changes.at(-1), ["systemctl", "reset-failed", "--", web1.unit], "no failed unit stays");
   });
 
-  test("that dies by itself is stopped, and it is said how", async () => {
+  test("that crashes is reported as stopped, with the cause", async () => {
     await start(web1);
     const { pid } = await stateOf(web1);
     assert.ok(pid !== undefined);
@@ -250,7 +250,7 @@ describe("a machine", { skip }, () => {
     assert.equal((await stateOf(web1)).state, "Running", "and can be started again");
   });
 
-  test("is unknown when systemd does not answer; what runs is not told as nothing", async () => {
+  test("is unknown, not absent, when systemd does not answer", async () => {
     await start(web1);
     host.silence(true);
     try {
@@ -279,7 +279,7 @@ describe("a pause", { skip }, () => {
     const next = new Guests({ host, storage: () => storage, accelerator: "TCG" });
     assert.deepEqual(await next.resumeForgotten(), ["lab.web1"]);
     assert.equal((await stateOf(web1)).state, "Running");
-    // A person paused it: that is not ours to end.
+    // The agent must not end a user's pause.
     const qmp = await QmpClient.connect(host.path(FOLDER), "qmp.sock");
     await qmp.command("stop");
     qmp[Symbol.dispose]();
@@ -287,7 +287,7 @@ describe("a pause", { skip }, () => {
     assert.equal((await stateOf(web1)).state, "Paused");
   });
 
-  test("of a guest that does not run is nothing", async () => {
+  test("does nothing to a stopped guest", async () => {
     await (await guests.quiesce(web1, "Pause"))();
     assert.equal((await stateOf(web1)).state, "Stopped");
   });
@@ -332,7 +332,7 @@ if (LONG)
     assert.deepEqual([(await stateOf(guest)).state, await isClean(path)], ["Paused", true]);
     assert.deepEqual(await patient().resumeForgotten(), ["lab.web1"]);
 
-    // The freeze works only after it was given up. Nobody looks for forgotten guests here.
+    // The freeze completes only after its timeout. No scan for forgotten guests runs here.
     await type("printf '#!/bin/sh\\n[ $1 = thaw ] && echo THAWED >/dev/console || sleep 2' >/etc/freeze-hook");
     await sh(`truncate -s 0 ${FOLDER}/console.log`);
     assert.match((await (await guests.quiesce(guest, "Freeze"))()).note, /kept running; not frozen: .* did not answer/);
@@ -383,7 +383,7 @@ describe("a start is refused", { skip }, () => {
     assert.rejects(start({ ...web1, ...change }), { reason });
   const nothingRuns = async () => assert.deepEqual(await guests.remaining(), []);
 
-  test("without its data, whatever else is there", async () => {
+  test("without its data, whatever else exists", async () => {
     await refused(
       { volumes: [...web1.volumes, { storage: "tank", vmid: 100, volume: "gone", sizeBytes: MIB }] },
       "DataMissing",
@@ -397,7 +397,7 @@ describe("a start is refused", { skip }, () => {
     await nothingRuns();
   });
 
-  test("and what the emulator said about it is in the error", async () => {
+  test("with QEMU's message in the error", async () => {
     await assert.rejects(start({ ...web1, cpus: 1024 }), { reason: "StartFailed", message: /ended at once.*CPUs/ });
     await assert.rejects(start({ ...web1, spec: { machineType: "pc-q35-99.0" } }), { message: /no machine type/ });
     await nothingRuns();
@@ -405,7 +405,7 @@ describe("a start is refused", { skip }, () => {
 });
 
 if (LONG)
-  test("a guest that prints without end fills what is its own, and nothing of the host", { skip }, async () => {
+  test("endless console output fills only the guest's own space, not the host's", { skip }, async () => {
     // Whoever is root in it: its first process writes to the console for ever.
     const loud = {
       ...web1,

@@ -14,11 +14,11 @@ const UNIT = "quorate-guest-lab.web1.service";
 const FOLDER = "/run/quorate/guests/lab.web1";
 const web1 = testMachine();
 
-/** QEMU as far as pausing goes, behind a real socket. */
+/** A fake QEMU that supports pausing, behind a real socket. */
 class PlayedQemu {
   status = "running";
   readonly heard: string[] = [];
-  /** How many times it closes the connection instead of going on. */
+  /** How many times it closes the connection instead of resuming. */
   deaf = 0;
   /** Answers to `cont` wait for it. */
   slow: Promise<void> = Promise.resolve();
@@ -196,7 +196,7 @@ test("a machine that cannot be held gets only an atomic snapshot", async () => {
   assert.match((await (await guests.quiesce(web1, "Freeze"))()).note, /not held: .*debug/);
 });
 
-test("snapshots between which a machine wakes up are no set", async () => {
+test("snapshots are inconsistent if the machine wakes up between them", async () => {
   qemu.status = "suspended";
   const release = await guests.quiesce(web1, "Pause");
   qemu.status = "running";

@@ -34,7 +34,7 @@ async function stateOf(guests: Guests, guest: GuestDefinition): Promise<GuestSta
   return state;
 }
 
-test("a service is what systemd says it is, and unknown when systemd says nothing", async () => {
+test("a service has the state that systemd reports, or unknown without a reply", async () => {
   const states: [string, string][] = [
     [shown("active"), "Running"],
     [shown("inactive"), "Stopped"],
@@ -56,7 +56,7 @@ test("a service is what systemd says it is, and unknown when systemd says nothin
   assert.equal((await stateOf(guests, web)).state, "Unknown");
 });
 
-test("all are asked for at once, and one that systemd does not tell of leaves the others known", async () => {
+test("services are queried together, and one missing from the reply does not affect the others", async () => {
   const other = { ...web, name: "other", unit: "other.service" };
   const wrong = { ...web, name: "wrong", unit: "wrong" };
   const { host, guests } = on(`${shown("active")}\nId=alias.service\nActiveState=active\n`);
@@ -70,7 +70,7 @@ test("all are asked for at once, and one that systemd does not tell of leaves th
   assert.match(host.commands[0] ?? "", / -- web@1\.service other\.service$/);
 });
 
-test("a running one tells its process and since when", async () => {
+test("a running service reports its process and start time", async () => {
   const { host, guests } = on(shown("active"));
   using _ = host;
   assert.deepEqual(await stateOf(guests, web), {
@@ -80,7 +80,7 @@ test("a running one tells its process and since when", async () => {
   });
 });
 
-test("one that is not on the host is not started, and the error says what to do", async () => {
+test("a service that is not installed is not started, and the error has the remedy", async () => {
   const { host, guests } = on(shown("inactive", "not-found"));
   using _ = host;
   await assert.rejects(guests.start(web, { disks: [] }), {
@@ -90,7 +90,7 @@ test("one that is not on the host is not started, and the error says what to do"
   assert.ok(!host.commands.some((line) => line.includes(" start ")));
 });
 
-test("its start is asked for last, when all it needs is there, and refused then it is not made", async () => {
+test("permission to start is requested last, and a refusal prevents the start", async () => {
   let asked = 0;
   const launch = async () => {
     asked += 1;
@@ -131,7 +131,7 @@ test("a unit that an older Guest has is started and stopped for that one alone",
   assert.ok(host.commands.some((line) => line.includes(" start ")));
 });
 
-test("one with volumes is started when each of them is this node's own, and not without one", async () => {
+test("a service starts only if this node owns all its volumes", async () => {
   const { host } = on(shown("inactive"));
   using _ = host;
   host.on(["stat"], "block special file:e6:10\n");
@@ -164,7 +164,7 @@ test("one with volumes is started when each of them is this node's own, and not 
   assert.equal(isStarted(), true);
 });
 
-test("one whose Guest was deleted keeps running, and this host keeps reporting it, also after an agent restart", async () => {
+test("a service whose Guest was deleted keeps running and is still reported, also after an agent restart", async () => {
   const { host, guests } = on(shown("active"));
   using _ = host;
   await guests.start(web, { disks: [] });
@@ -177,14 +177,14 @@ test("one whose Guest was deleted keeps running, and this host keeps reporting i
   assert.deepEqual(await here(next), []);
 });
 
-test("one that does not end is killed, and is never called stopped while it runs", async () => {
+test("a service that does not exit is killed, and is never reported as stopped while it runs", async () => {
   const { host, guests } = on(shown("active"));
   using _ = host;
   await assert.rejects(guests.stop(web, { timeoutSeconds: 1 }), { reason: "StopFailed" });
   assert.ok(host.commands.includes("systemctl kill --signal=SIGKILL -- web@1.service"));
 });
 
-test("one that runs is refused a pause, which nothing could give it; its moment is its own when one snapshot is enough", async () => {
+test("a running service cannot be paused, and is consistent only if one snapshot suffices", async () => {
   for (const active of ["active", "activating", "deactivating", "maintenance"]) {
     const { host, guests } = on(shown(active));
     using _ = host;
@@ -197,7 +197,7 @@ test("one that runs is refused a pause, which nothing could give it; its moment 
   await assert.rejects(guests.quiesce(web, "Pause"), { reason: "UnitUnknown" });
 });
 
-test("one that does not run writes nothing, so it needs no pause", async () => {
+test("a stopped service needs no pause", async () => {
   for (const active of ["inactive", "failed"]) {
     const { host, guests } = on(shown(active));
     using _ = host;
@@ -205,7 +205,7 @@ test("one that does not run writes nothing, so it needs no pause", async () => {
   }
 });
 
-test("only the name of a service is taken, and only a driver of this host", async () => {
+test("accepts only service unit names, and only this host's drivers", async () => {
   const { host, guests } = on(shown("active"));
   using _ = host;
   for (const unit of ["", "--force.service", "web", "a b.service", "../x.service", "shutdown.target"]) {

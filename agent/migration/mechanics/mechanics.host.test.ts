@@ -91,9 +91,9 @@ async function privateHost(...setUp: string[]) {
 }
 
 /**
- * Only systemd and the protocol are played.
+ * Only systemd and the protocol are faked.
  * @param share a folder that both hosts see.
- * @param guest the present Guest
+ * @param guest the current Guest
  */
 async function twoHosts(kind: keyof typeof STORAGES, share: string, guest) {
   const authority = await testAuthority();
@@ -350,7 +350,7 @@ for (const kind of KINDS)
     const disksOn = (node) => node.storage("tank").inspect(definition().volumes);
     const kindsOf = (run) => [...new Set(run.volumes.map((volume) => volume.kind))];
 
-    test("everything goes there, only the difference comes back, and the old disks are copies", async (t) => {
+    test("the first move sends everything, the return is incremental, and the old disks become copies", async (t) => {
       const networks = kind === "btrfs" ? [{ name: "lan", bridge: "br0" }] : [];
       const seed = Buffer.alloc(1_474_560, "seed");
       const media = { cds: { cd: `${share}/cd.iso` }, seed: await n1.media.seeds.put("web1", seed) };

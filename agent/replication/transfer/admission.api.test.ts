@@ -14,18 +14,18 @@ import { Admission, OUT_OF_TOUCH_MS } from "./admission.ts";
 
 const skip = whyNoControlPlane() ?? false;
 const namespace = "lab";
-/** Not more: a watch has 5 s of this clock to be opened anew, also on a busy machine. */
+/** The upper limit: a watch must reopen within 5 s of this clock, even on a busy machine. */
 const HURRY = 3;
 
 let skippedMs = 0;
-/** Three seconds in one: what is waited for here is only time. */
+/** Runs three times as fast, because these tests wait only for time to pass. */
 const hurried: Clock = {
   elapsedMs: () => systemClock.elapsedMs() * HURRY + skippedMs,
   wallMs: () => systemClock.wallMs(),
   sleep: (ms, signal) => systemClock.sleep(ms / HURRY, signal),
 };
 
-describe("who is let in, by watches of a real API server", { skip }, () => {
+describe("admission, with watches of a real API server", { skip }, () => {
   let controlPlane: ControlPlane;
   let client: KubeClient;
   let nodes: WatchCache<ClusterNode>;
@@ -82,7 +82,7 @@ describe("who is let in, by watches of a real API server", { skip }, () => {
   });
 
   if (LONG)
-    it("lets the members in while nothing happens for long", async () => {
+    it("admits members after a long idle period", async () => {
       const end = hurried.elapsedMs() + 2 * OUT_OF_TOUCH_MS;
       while (hurried.elapsedMs() < end) {
         assert.equal(verdict("n2"), "member");
@@ -90,7 +90,7 @@ describe("who is let in, by watches of a real API server", { skip }, () => {
       }
     });
 
-  it("lets nobody in once the API server has been away for the bound, and the members when it is back", async () => {
+  it("admits nobody after too long an API server outage, and members again after it", async () => {
     await controlPlane.stopApiServer("SIGKILL");
     await timePasses(200, "what the server had sent is read");
     skippedMs += OUT_OF_TOUCH_MS + 1;

@@ -68,7 +68,7 @@ test("a guest is known by its uid; its vmid is what this node knows", () => {
   assert.throws(() => admission.vmidOf("u1"), { reason: "OutOfTouch" });
 });
 
-describe("who is told what snapshots there are", () => {
+describe("who may list snapshots", () => {
   const told = (from = "n1") => {
     const found = admission.mayList(100, from);
     return found.allowed ? "allowed" : found.reason;
@@ -95,7 +95,7 @@ describe("who is told what snapshots there are", () => {
 });
 
 describe("who may connect", () => {
-  test("a node of the cluster, until its ClusterNode is gone: then not one moment longer", () => {
+  test("a node of the cluster, only while its ClusterNode exists", () => {
     assert.equal(admission.isMember("n1"), true);
     members = ["n2"];
     assert.equal(admission.isMember("n1"), false);
@@ -114,7 +114,7 @@ describe("who may connect", () => {
 });
 
 describe("who may change a copy", () => {
-  test("the owner alone, and it may", () => {
+  test("only the owner", () => {
     assert.equal(verdict(), "allowed");
     assert.equal(verdict("n3"), "NotOwner");
     guests = [guest("n2", "n1")];

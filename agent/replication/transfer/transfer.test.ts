@@ -40,7 +40,7 @@ const to = { id: "42", name: "quorate-100-0-20261121T000000Z" };
 const sending = { job: "100-0", volume, step: { to }, failure: (error: QuorateError) => error };
 const quiet: Logger = Object.assign(processLog("test"), { level: "silent" });
 
-/** A storage whose streams are files: what a receive command does is the test's to say. */
+/** A storage whose streams are files. Each test defines the receive command. */
 class FileStorage {
   receive: Command = { command: "false", args: [] };
   readonly calls: string[] = [];
@@ -189,12 +189,12 @@ for (const isInsecure of [false, true])
       );
     });
 
-    test("an empty stream is a stream", async () => {
+    test("may be empty", async () => {
       storage.receive = shell("wc -c | grep -qx 0");
       assert.equal(await client().receive({ ...sending, produce: produce("true") }), 0);
     });
 
-    test("its head is checked before anything of it reaches the command, however it comes in pieces", async () => {
+    test("has its header checked before the command gets any byte, however it is split", async () => {
       storage.receive = shell(`cat > ${folder}/checked`);
       const said = "0123456789abcdefghijklmnopqrstuvwxyz".repeat(2);
       const slowly = `for c in ${[...said].join(" ")}; do printf %s $c; done`;
@@ -217,9 +217,9 @@ for (const isInsecure of [false, true])
       assert.deepEqual(storage.calls, ["begin full", "discard"]);
     });
 
-    test("a receiver that knows the end of the stream from the stream itself may be gone before the end is announced", async () => {
+    test("succeeds if the receiver detects its end and exits before the end is announced", async () => {
       storage.receive = shell(`head -c ${MIB} >${folder}/whole`);
-      // The sender goes on for a while after its last byte: so long the end is not announced.
+      // The sender runs for a while after its last byte, which delays the end announcement.
       const bytes = await client().receive({ ...sending, produce: produce(`head -c ${MIB} /dev/zero; sleep 0.5`) });
       assert.equal(bytes, MIB);
       assert.equal(readFileSync(join(folder, "whole")).length, MIB);
@@ -242,7 +242,7 @@ for (const isInsecure of [false, true])
       assert.ok(process.memoryUsage().rss - before < 150 * MIB);
     });
 
-    test("the receiver's failure is the error that is shown, and ends a sender that has no end", async () => {
+    test("reports the receiver's failure, and stops an endless sender", async () => {
       storage.receive = shell("head -c 1000000 >/dev/null; echo 'cannot receive: no space' >&2; exit 1");
       await assert.rejects(client().receive({ ...sending, produce: produce("exec cat /dev/zero") }), {
         reason: "NoSpace",
@@ -291,7 +291,7 @@ for (const isInsecure of [false, true])
       });
     });
 
-    test("an abort ends both ends", async () => {
+    test("an abort stops both sides", async () => {
       storage.receive = shell("exec cat >/dev/null");
       const abort = new AbortController();
       const sent = client().receive({
@@ -306,7 +306,7 @@ for (const isInsecure of [false, true])
       assert.deepEqual(childrenOf("cat"), []);
     });
 
-    test("the receiving node can end it, for the guest is about to start there", async () => {
+    test("can be aborted by the receiving node when the guest is about to start there", async () => {
       storage.receive = shell("exec cat >/dev/null");
       let started = () => {};
       const running = new Promise<void>((resolve) => (started = resolve));
@@ -391,7 +391,7 @@ describe("a stream", () => {
       assert.deepEqual(taken, { "out 127.0.0.2": MIB, "in 127.0.0.2": MIB });
     });
 
-  test("says of which Guest object it is", async () => {
+  test("identifies its Guest", async () => {
     storage.receive = shell("cat >/dev/null");
     const guest = "0b3e4f5a-0000-4000-8000-000000000001";
     const of = (uid: string) => ({ ...sending, volume: { ...volume, guest: uid }, produce: produce("true") });
@@ -402,7 +402,7 @@ describe("a stream", () => {
     assert.deepEqual(storage.calls, ["begin full", "finish full 100-0 42"]);
   });
 
-  test("a second stream onto the same volume is told to come again", async () => {
+  test("a second stream to the same volume is asked to retry", async () => {
     storage.receive = shell("exec cat >/dev/null");
     let started = () => {};
     const running = new Promise<void>((resolve) => (started = resolve));
@@ -550,7 +550,7 @@ describe("who is admitted", () => {
     await assert.rejects(new Promise((_, reject) => socket.on("error", reject)), /protocol version/i);
   });
 
-  test("and a client talks to the node it meant, and to no other", async () => {
+  test("a client accepts only the intended node", async () => {
     await assert.rejects(clientOf(n1, "n3").describe([]), { reason: "NotAMember", message: /is not node "n3" but n2/ });
     const impostor = await (await testAuthority()).identity("n2");
     server.setIdentity(impostor);
@@ -584,8 +584,8 @@ const ask = async (bytes: Buffer) => {
   return JSON.stringify(frame);
 };
 
-describe("what may be asked", () => {
-  test("nothing is changed without permission, nor when the question fails", async () => {
+describe("request limits", () => {
+  test("nothing changes without permission, or when the permission check fails", async () => {
     verdict = async () => ({ allowed: false, reason: "GuestIsHere", message: "guest 100 runs on n2" });
     await assert.rejects(clientOf(n1).receive({ ...sending, produce: produce("true") }), {
       reason: "GuestIsHere",
@@ -604,7 +604,7 @@ describe("what may be asked", () => {
     assert.deepEqual(storage.calls, []);
   });
 
-  test("only volumes of storages the node has, under names that are names", async () => {
+  test("accepts only valid volume names on the node's storages", async () => {
     await assert.rejects(clientOf(n1).describe([{ ...volume, storage: "other" }]), {
       reason: "StorageMissing",
     });
@@ -629,7 +629,7 @@ describe("what may be asked", () => {
     assert.deepEqual(storage.calls, []);
   });
 
-  test("nobody for long, or often, without a certificate", async () => {
+  test("limits the duration and number of connections without a certificate", async () => {
     const ended = (socket: Socket) => new Promise<void>((resolve) => socket.once("close", () => resolve()));
     const open = () => {
       const socket = connectTcp({ host: "127.0.0.1", port: server.port });
@@ -651,7 +651,7 @@ describe("what may be asked", () => {
     await Promise.all(idle.map((socket) => socket.destroyed || ended(socket)));
   });
 
-  test("a node with a certificate has so many connections and no more, and others have theirs", async () => {
+  test("limits connections separately for each authenticated node", async () => {
     const open = async () => {
       const socket = connect({ ...n1, host: "127.0.0.1", port: server.port, checkServerIdentity: () => undefined });
       socket.on("error", () => {}).resume();
@@ -679,7 +679,7 @@ describe("what may be asked", () => {
     socket.destroy();
   });
 
-  test("only who may is told what snapshots there are of a guest", async () => {
+  test("lists a guest's snapshots only for authorized nodes", async () => {
     assert.equal((await clientOf(n1).describe([volume])).length, 1);
     mayList = async () => ({ allowed: false, reason: "NotOwner", message: "it is owned by n3" });
     const refused = { reason: "NotOwner", message: /node "n1" may not list guest 100 here: it is owned by n3/ };
@@ -690,7 +690,7 @@ describe("what may be asked", () => {
     await assert.rejects(clientOf(n1).describe([volume]), { reason: "NotAllowed" });
   });
 
-  test("whoever shows no certificate in time is sent away", { timeout: 120_000 }, async () => {
+  test("disconnects a client that presents no certificate in time", { timeout: 120_000 }, async () => {
     await server.close();
     server = await startServer({ handshakeWithinMs: 1_000 });
     const socket = connectTcp({ host: "127.0.0.1", port: server.port });
@@ -727,7 +727,7 @@ test("the rate limit is not exceeded, and changes nothing of the data", async ()
     bytesPerSecond: 3_000_000,
   });
   const seconds = (performance.now() - started) / 1000;
-  // How much longer it takes is the machine's affair; rate-limit.test.ts holds the rate to 5 % on a clock of its own.
+  // The upper bound depends on the machine. rate-limit.test.ts checks the rate to 5 % on a fake clock.
   assert.ok(seconds > 1.8, `6 MB at 3 MB/s took ${seconds} s`);
   const expected = await localHost().run("sh", ["-c", "head -c 6000000 /dev/zero | sha256sum"], {
     timeoutMs: PATIENT_MS,

@@ -57,7 +57,7 @@ describe("btrfs", { skip }, () => {
   after(() => on?.close());
   const sh = async (line: string) => (await on.host.run("sh", ["-ec", line], { timeoutMs: 60_000 })).stdout.trim();
 
-  it("never takes the half of a stream for a version, also when nobody noticed the failure", async () => {
+  it("never treats a partial stream as a snapshot, even if the failure went unnoticed", async () => {
     const { root, path } = await made(on, 141);
     await sh(`dd if=/dev/urandom of=${path} bs=1M count=1 conv=notrunc`);
     const first = await snapshot(on.here, root, 1);
@@ -102,7 +102,7 @@ describe("btrfs", { skip }, () => {
     await assert.rejects(carry(on, root, { to: await snapshot(on.here, root, 1) }), { reason: "StreamRefused" });
   });
 
-  it("sends differences there and back, over a disk that only changed its owner, and not over one with a new hole", async () => {
+  it("sends incrementally in both directions over a disk with a new owner, but not over one with a new hole", async () => {
     let { root, path } = await made(on, 143);
     let from = await snapshot(on.here, root, 1);
     await carry(on, root, { to: from });
@@ -120,7 +120,7 @@ describe("btrfs", { skip }, () => {
     assert.equal(await sh(`head -c 6 ${path}`), "fi2345");
   });
 
-  it("takes back a difference that clones from a base of its own", async () => {
+  it("reverts an incremental stream that clones from a base of its own", async () => {
     const { root, path } = await made(on, 145);
     await sh(`dd if=/dev/urandom of=${path} bs=1M count=1 conv=notrunc`);
     const from = await snapshot(on.here, root, 1);
@@ -146,7 +146,7 @@ describe("btrfs", { skip }, () => {
   });
 
   if (LONG)
-    it("is ended at every step of a failover and of the way back: the next agent continues, and nothing is lost", async () => {
+    it("loses nothing if the agent is killed at any step of a failover or failback", async () => {
       for (let step = 0, isEnded = true; isEnded; step++) {
         const { root, path } = await made(on, 200 + step);
         const from = await snapshot(on.here, root, 1);

@@ -37,7 +37,7 @@ const open = async () => {
 storageConformance("Directory", open);
 retirementConformance("Directory", open);
 
-test("a shared volume that several nodes retire at once is a branch of exactly one of them", async () => {
+test("a shared volume that several nodes retire at once becomes a recovery point of exactly one", async () => {
   const shared = { name: "nfs", type: "Directory", path: folder, shared: true } as const;
   const nodes = ["n1", "n2", "n3"].map((node) => openStorage(localHost(), shared, node));
   const id = { vmid: 160, volume: "root" };
@@ -59,7 +59,7 @@ test("a volume is made once, sparse, of its size, and never again over its data"
   assert.equal((await storage.activate(root, "u1")).path, path);
 });
 
-test("a disk that a deleted guest left is not the disk of a new one with its vmid, until somebody says so", async () => {
+test("a new guest gets a deleted guest's disk with its vmid only by explicit assignment", async () => {
   const id = { vmid: 102, volume: "root" };
   const { path } = await storage.ensureVolume(id, { sizeBytes: MIB, guest: "u1" });
   const adopt = { reason: "OtherGuest", message: new RegExp(`echo u2 > ${folder}/vm-102-root/guest.uid`) };
@@ -83,7 +83,7 @@ test("a disk of an earlier version is assigned to the guest that has data, which
   await assert.rejects(storage.activate(id, "u2"), { reason: "OtherGuest" });
 });
 
-test("what is found says whose it is; it is given only from one that it names", async () => {
+test("a found volume names its owner, and is reassigned only from that owner", async () => {
   const path = join(folder, "found");
   mkdirSync(path);
   const found = openStorage(localHost(), { name: "found", type: "Directory", path });

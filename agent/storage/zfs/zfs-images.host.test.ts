@@ -34,7 +34,7 @@ describe("volumes as clones of an image", anyZfs, () => {
     assert.deepEqual((await lab.n1.storage.list()).map(({ guest }) => guest).sort(), ["u101", "u102"]);
   });
 
-  it("fail over and back, with what was lost kept as a branch", async () => {
+  it("fail over and back, and keep lost writes as a recovery point", async () => {
     succeeded(await run(lab.n1, lab.n2));
     assert.equal(await checksum(lab.n2, a), await checksum(lab.n1, a));
     await scribble(lab.n1, a, { mib: 1, at: 2 });

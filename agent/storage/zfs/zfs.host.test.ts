@@ -75,7 +75,7 @@ test("a disk that is a link to a file of the host is neither started nor read", 
   await storage.destroy?.(id);
 });
 
-test("a small write makes a small difference, unless the storage has a record size of its own", { skip }, async (t) => {
+test("a small write makes a small incremental stream, unless the storage sets a record size", { skip }, async (t) => {
   await zfs.zfs("create", "-o", "recordsize=128K", "tank/large");
   const differences = [];
   for (const dataset of ["tank/guests", "tank/large"]) {
@@ -113,7 +113,7 @@ test("a volume is filled from an image and has the size that was asked for", { s
   await storage.ensureVolume(other, { sizeBytes: 8 * MIB, image: "/run/images/debian.raw" });
 });
 
-test("a dataset that a deleted guest left is not the disk of a new one with its vmid, until somebody says so", {
+test("a new guest gets a deleted guest's dataset with its vmid only by explicit assignment", {
   skip,
 }, async () => {
   const id = { vmid: 103, volume: "root" };
@@ -167,7 +167,7 @@ test("a volume has a GUID of its own that a roll back does not change, and a new
   assert.notEqual(await guid(), first);
 });
 
-test("GUIDs are exact, and a missing volume is told from a missing storage", { skip }, async () => {
+test("GUIDs are exact, and a missing volume is distinguished from a missing storage", { skip }, async () => {
   await replication().snapshot([root], "quorate-100-0-20261121T000000Z", "100-0");
   const [state, missing] = await storage.inspect([root, { vmid: 7, volume: "nope" }]);
   const exact = await zfs.zfs(
@@ -189,7 +189,7 @@ test("GUIDs are exact, and a missing volume is told from a missing storage", { s
   await assert.rejects(storage.activate({ vmid: 7, volume: "nope" }), { reason: "DataMissing" });
 });
 
-test("of what ZFS writes only the stream of one snapshot is let in, whole or as a difference", { skip }, async () => {
+test("accepts only a full or incremental stream of a single snapshot", { skip }, async () => {
   const [first, second] = ["quorate-100-1-20261121T000000Z", "quorate-100-1-20261121T000001Z"] as const;
   for (const name of [first, second]) await replication().snapshot([root], name, "100-1");
   // The whole stream is taken: a send that is cut off goes on holding its snapshots in userland ZFS.
@@ -234,7 +234,7 @@ test("of what ZFS writes only the stream of one snapshot is let in, whole or as 
   await replication().discard(root, "100-1", own);
 });
 
-test("a hold keeps a snapshot from everybody but its job", { skip }, async () => {
+test("a held snapshot can be destroyed only by its job", { skip }, async () => {
   const name = "quorate-100-0-20261121T000000Z";
   await replication().hold(root, "100-0", [name]);
   await replication().hold(root, "100-0", [name]);
@@ -251,7 +251,7 @@ test("a hold keeps a snapshot from everybody but its job", { skip }, async () =>
   assert.deepEqual(await replication().discard(root, "100-0", [{ name, id: guid }]), { kept: [] });
 });
 
-test("snapshots of the user are refused to be destroyed, and none of the others before the refusal", {
+test("refuses to destroy a user's snapshot, before it destroys any other", {
   skip,
 }, async () => {
   const name = "quorate-100-0-20261121T000001Z";

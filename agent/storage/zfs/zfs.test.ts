@@ -8,7 +8,7 @@ import { requireStreamOf } from "./zfs-stream.ts";
 const root = { vmid: 100, volume: "root" };
 const data = { vmid: 100, volume: "data" };
 
-/** A host with kernel ZFS, as far as asking goes; what it changes is only recorded. */
+/** A fake host that answers queries like kernel ZFS, and only records changes. */
 function openZfs(): FakeHost {
   return new FakeHost().on(["zpool"], "").on(["zfs"], "").on(["zfs", "version"], "zfs-2.3.1-1\nzfs-kmod-2.3.1-1\n");
 }
@@ -33,7 +33,7 @@ test("kernel ZFS snapshots all volumes of a guest in one transaction", async () 
   );
 });
 
-test("userland ZFS snapshots one after the other, which is said before", async () => {
+test("userland ZFS declares its snapshots non-atomic, and takes them one by one", async () => {
   using host = new FakeHost()
     .on(["zfs"], "")
     .on(["zfs", "version"], { exitCode: 2, stderr: "unrecognized command 'version'\nusage: zfs command args ..." });
@@ -43,7 +43,7 @@ test("userland ZFS snapshots one after the other, which is said before", async (
   assert.equal(host.commands.filter((line) => line.startsWith("zfs snapshot")).length, 2);
 });
 
-test("a ZFS that cannot say what it is, is asked again", async () => {
+test("retries a failed detection of the ZFS variant", async () => {
   using host = new FakeHost().on(["zfs", "version"], {
     exitCode: 1,
     stderr: "Please make sure that the zfs-fuse daemon is running.",
@@ -54,7 +54,7 @@ test("a ZFS that cannot say what it is, is asked again", async () => {
   assert.equal(await replication.atomicSnapshots(), true);
 });
 
-test("what is found says whose disk or copy it is, by what was set right there; it is given only from one that it names", async () => {
+test("a found disk or copy names its owner by local properties, and is reassigned only from that owner", async () => {
   const names = ["tank/guests", "tank/guests/vm-100-root", "tank/guests/vm-101-root", "tank/guests/.quorate-recv"];
   const property = (name: string, what: string, value: string, source: string) =>
     [`tank/guests/${name}`, `dev.quorate:${what}`, value, source].join("\t");
@@ -85,7 +85,7 @@ test("what is found says whose disk or copy it is, by what was set right there; 
   );
 });
 
-test("a stream is whole or a difference, without what lies between; never forced onto the other side", async () => {
+test("a stream is full or incremental, omits intermediate snapshots, and is never received by force", async () => {
   using host = openZfs();
   const replication = storageOn(host);
   const to = "quorate-100-0-20261121T000000Z";
@@ -103,7 +103,7 @@ test("a stream is whole or a difference, without what lies between; never forced
   });
 });
 
-test("on kernel ZFS a stream says neither where a copy is mounted nor what it may do", async () => {
+test("on kernel ZFS a stream controls neither a copy's mountpoint nor its mount options", async () => {
   using host = openZfs().on(["zfs", "list"], "tank/guests\ntank/guests/.quorate-recv");
   const { command } = await storageOn(host).receive(root, { to: "42" });
   assert.equal(
@@ -112,7 +112,7 @@ test("on kernel ZFS a stream says neither where a copy is mounted nor what it ma
   );
 });
 
-describe("of a stream's head", () => {
+describe("the stream header check", () => {
   const [to, from] = ["17580000000000000042", "7"] as const;
   interface Head {
     readonly type?: number;
@@ -141,7 +141,7 @@ describe("of a stream's head", () => {
   const refused = (bytes: Buffer, message: RegExp, fromGuid?: string) =>
     assert.throws(() => received(bytes, fromGuid), { reason: "StreamRefused", message });
 
-  test("that of one snapshot is received, in either byte order, whole or as a difference", () => {
+  test("accepts one snapshot, full or incremental, in either byte order", () => {
     for (const big of [false, true]) {
       received(head({ big }));
       received(head({ big, fromGuid: "0" }), "");
@@ -150,7 +150,7 @@ describe("of a stream's head", () => {
     }
   });
 
-  test("one with properties or other datasets is not, nor what is no stream", () => {
+  test("rejects properties, other datasets and invalid streams", () => {
     for (const big of [false, true])
       for (const kind of [0n, 2n, 3n]) refused(head({ kind, big }), /with properties, or of several/);
     refused(head({ type: 4 }), /with properties/);
@@ -158,7 +158,7 @@ describe("of a stream's head", () => {
     refused(head().subarray(0, 55), /55 bytes/);
   });
 
-  test("nor is one of other snapshots than those that were asked for", () => {
+  test("rejects snapshots that were not requested", () => {
     for (const big of [false, true]) {
       // By such a one `zfs receive` makes a clone of whatever here has the base: also of another guest's copy.
       refused(head({ flags: 1, big }), /base is of another dataset/);
@@ -171,7 +171,7 @@ describe("of a stream's head", () => {
   });
 });
 
-test("a dataset that is encrypted is known as such, and where ZFS knows no encryption it is not asked for it", async () => {
+test("detects an encrypted dataset, and skips the query if ZFS lacks encryption", async () => {
   const inspected = async (rows: string[]) => {
     using host = openZfs().on(["zfs", "get"], get(rows));
     const storage = openStorage(host, { name: "tank", type: "ZFS", dataset: "tank/guests" });
@@ -219,7 +219,7 @@ test("a copy that has a mountpoint of its own, or datasets below it, is not take
   }
 });
 
-test("where a guest's own disk is mounted is the administrator's to say, and no stream's", async () => {
+test("the administrator, never a stream, chooses the mountpoint of a guest's own disk", async () => {
   using host = openZfs()
     .on(["zfs", "get"], get([mountpoint("/srv/web1", "local")]))
     .on(["stat"], { exitCode: 1, stderr: "stat: cannot statx '/srv/web1/disk.raw': No such file or directory" });

@@ -173,7 +173,7 @@ for (const [kind, { config, startHost, skip }] of Object.entries(STORAGES))
       await (await n1.drivers.quiesce(guest, "Freeze"))();
     }
 
-    test("a killed source loses nothing, beside runs and a reboot of the target, and returns by a difference", async () => {
+    test("a killed source loses nothing, despite runs and a reboot of the target, and catches up incrementally", async () => {
       await start({ tpm: "Enabled" });
       assert.equal(await n1.source.whyUnsupported("web1"), undefined);
       await join();
@@ -206,7 +206,7 @@ for (const [kind, { config, startHost, skip }] of Object.entries(STORAGES))
       await assertEqualDisks();
     });
 
-    test("a promoted clone can be set aside as a branch", async () => {
+    test("a promoted clone can be set aside as a recovery point", async () => {
       await start();
       await join();
       await writes();

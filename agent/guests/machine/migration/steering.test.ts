@@ -30,17 +30,17 @@ test("a guest that the link keeps up with is not slowed down", () => {
   assert.deepEqual([writeLimit, failure], [0, undefined]);
 });
 
-test("one that outruns the link gets half of its rate, and arrives", () => {
+test("a guest that outruns the link is limited to half its rate, and arrives", () => {
   const { writeLimit, failure } = play({ link: 10 * MIB, writes: 50 * MIB, backlog: 200 * MIB });
   assert.deepEqual([writeLimit, failure], [5 * MIB, undefined]);
 });
 
-test("a link that carries nothing ends the move", () => {
+test("a stalled link aborts the migration", () => {
   const { failure, ms } = play({ link: 0, writes: MIB, backlog: MIB });
   assert.deepEqual([failure, ms], ["Stalled", STALL_MS]);
 });
 
-test("so does a backlog that no limit brings down", () => {
+test("a backlog that no limit reduces aborts the migration", () => {
   const { failure, ms } = play({ link: MIB, writes: 2 * MIB, backlog: MIB, heedsLimit: false });
   assert.deepEqual([failure, ms], ["NotConverging", DIVERGES_MS]);
 });
