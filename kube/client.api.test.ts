@@ -106,7 +106,7 @@ describe("the client against a real API server", { skip: whyNoControlPlane() ?? 
     assert.equal(await client.get(CONFIG_MAPS, key), undefined);
   });
 
-  it("deletes only the very object that was meant", async () => {
+  it("deletes only the intended object", async () => {
     const key = { namespace, name: "settings" };
     const { metadata } = await client.create(CONFIG_MAPS, { metadata: key });
     await assert.rejects(
@@ -181,7 +181,7 @@ describe("the client against a real API server", { skip: whyNoControlPlane() ?? 
     });
   });
 
-  it("keeps what the server says of a wrong object", async () => {
+  it("preserves the server's message about an invalid object", async () => {
     const metadata = { namespace, name: "w" };
     const invalid = (reason: string, text: RegExp) => (error: unknown) => {
       assert.ok(error instanceof InvalidError, String(error));
@@ -208,7 +208,7 @@ describe("the client against a real API server", { skip: whyNoControlPlane() ?? 
     );
   });
 
-  it("tells a missing namespace and a kind that is not served from a missing object", async () => {
+  it("distinguishes a missing namespace and an unserved kind from a missing object", async () => {
     await assert.rejects(client.create(CONFIG_MAPS, { metadata: { namespace: "nowhere", name: "x" } }), {
       name: "NotFoundError",
       reason: "NotFound",
@@ -225,7 +225,7 @@ describe("the client against a real API server", { skip: whyNoControlPlane() ?? 
     await assert.rejects(client.list(ghosts), notServed);
   });
 
-  it("lists more than a page as of one moment", async () => {
+  it("lists several pages consistently", async () => {
     const names = Array.from({ length: 1_203 }, (_, n) => `n${n}`);
     for (let i = 0; i < names.length; i += 50) {
       await Promise.all(
@@ -236,7 +236,7 @@ describe("the client against a real API server", { skip: whyNoControlPlane() ?? 
     assert.deepEqual(items.map((item) => item.metadata.name).sort(), names.sort());
   });
 
-  it("says who may not do what", async () => {
+  it("names the user and action of a forbidden request", async () => {
     const jane = KubeClient.fromKubeconfig(await controlPlane.kubeconfigFor({ name: "jane" }));
     await assert.rejects(jane.get(SECRETS, { namespace, name: "key" }), (error: unknown) => {
       assert.ok(error instanceof ForbiddenError);

@@ -17,7 +17,7 @@ class Candidate {
   readonly link: Link = { cut: false, answersLost: false, delayMs: 10 };
   readonly election: LeaderElection;
   terms = 0;
-  /** Its work goes on: between the call of onStartedLeading and the abort of its signal. */
+  /** True between the call of onStartedLeading and the abort of its signal. */
   working = false;
   readonly ended: Promise<void>;
 
@@ -156,7 +156,7 @@ describe("leader election", () => {
     assert.ok(a.terms <= 2);
   });
 
-  it("the store goes back to when another led: who leads stops first, and one leads soon", async () => {
+  it("after etcd is restored to an earlier leader's term, the current leader stops first, and one leads soon", async () => {
     const a = join("a");
     await clock.advance(100);
     const b = join("b");
@@ -191,7 +191,7 @@ describe("leader election", () => {
     );
   });
 
-  it("no server for a while: nobody leads, then one does again", async () => {
+  it("nobody leads during a server outage, and one does afterwards", async () => {
     join("a");
     await clock.advance(100);
     join("b");
@@ -204,7 +204,7 @@ describe("leader election", () => {
     assert.equal(leaders().length, 1);
   });
 
-  it("no server at the moment it ceased to lead: it does not wait for the list that hangs since then", async () => {
+  it("a former leader does not wait for a list that has hung since the outage", async () => {
     const a = join("a");
     await clock.advance(5_000);
     a.link.cut = true;

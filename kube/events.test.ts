@@ -54,7 +54,7 @@ describe("an event recorder", () => {
 
   const events = () => [...stored.values()];
 
-  it("writes what happened, to whom, by whom", async () => {
+  it("records the event with its object and source", async () => {
     recorder.event({
       ...moved,
       related: { apiVersion: "quorate.dev/v1alpha1", kind: "ClusterNode", name: "n2", namespace: "prod" },
@@ -77,7 +77,7 @@ describe("an event recorder", () => {
     assert.equal(event.series, undefined);
   });
 
-  it("counts what happens again in the same event, writing the count every 10 s", async () => {
+  it("counts repeats in one event, and writes the count every 10 s", async () => {
     for (let i = 0; i < 100; i++) {
       recorder.event(moved);
       await clock.advance(250);
@@ -151,7 +151,7 @@ describe("an event recorder", () => {
     assert.match(events()[1]?.metadata.name ?? "", /^a{199}\.[0-9a-f]{22}$/);
   });
 
-  it("stop writes what is still open, and takes no more", async () => {
+  it("stop flushes pending events, and accepts no more", async () => {
     recorder.event(moved);
     await clock.advance(1);
     recorder.event(moved);

@@ -38,7 +38,7 @@ describe("the health server", () => {
     }
   });
 
-  it("answers whoever comes while somebody else holds many connections, and holds few of them", async () => {
+  it("stays responsive while a client opens many connections, and limits them", async () => {
     const server = await serveHealth({ port: 0, host: "127.0.0.1" });
     const sockets: Socket[] = [];
     try {
@@ -60,7 +60,7 @@ describe("the health server", () => {
   });
 });
 
-it("every metric has its line in the documentation, and none is there that does not exist", () => {
+it("the documentation lists exactly the existing metrics", () => {
   const repository = join(import.meta.dirname, "..");
   const registered = globSync("{agent,controllers,kube}/**/*.ts", { cwd: repository })
     .filter((file) => !file.endsWith(".test.ts"))

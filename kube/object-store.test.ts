@@ -7,7 +7,7 @@ function configMap(namespace: string, name: string, resourceVersion: number): Co
   return { apiVersion: "v1", kind: "ConfigMap", metadata: { name, namespace, resourceVersion: `${resourceVersion}` } };
 }
 
-test("a list of a namespace is made when something changes there, and one that was given out stays as it was", () => {
+test("rebuilds a namespace's list after a change, and never mutates a returned list", () => {
   const store = new ObjectStore<ConfigMap>();
   const names = (list: readonly ConfigMap[]) =>
     list.map(({ metadata }) => `${metadata.name}${metadata.resourceVersion}`);

@@ -176,7 +176,7 @@ describe("a work queue", () => {
     }
   });
 
-  it("takes what is thrown and is no QuorateError for a bug, and tells onError", async () => {
+  it("treats anything thrown other than a QuorateError as a bug, and calls onError", async () => {
     const seen: string[] = [];
     const q = start(
       () => {
@@ -229,7 +229,7 @@ describe("a work queue", () => {
     ]);
   });
 
-  it("a run does not make void what addAfter asked for", async () => {
+  it("a run does not cancel a pending addAfter", async () => {
     const q = start(async () => undefined);
     q.addAfter("a", 1_000);
     q.add("a");

@@ -4,7 +4,7 @@ import type { Lease } from "./core-types.ts";
 import { Rival } from "./rival.ts";
 import { ManualClock } from "./testing/manual-clock.ts";
 
-describe("the Lease in another's hands", () => {
+describe("a Lease held by another candidate", () => {
   let clock: ManualClock;
   let rival: Rival;
   beforeEach(() => {
@@ -40,14 +40,14 @@ describe("the Lease in another's hands", () => {
     assert.equal(rival.leftMs(), 0);
   });
 
-  it("a store that went back hides who led until then: nobody takes it before that one has noticed", async () => {
+  it("is not taken after an etcd restore until the hidden previous leader has noticed", async () => {
     rival.observe(lease(12, "b", 2));
     await clock.advance(1_000);
     rival.read(lease(6, "", 1));
     assert.equal(rival.leftMs(), 10_000);
   });
 
-  it("what a watch brings late does not count", async () => {
+  it("ignores late watch events", async () => {
     rival.read(lease(6, "a", 1));
     await clock.advance(2_000);
     rival.observe(lease(5, "b", 1));

@@ -22,7 +22,7 @@ class JumpingClock extends ManualClock {
   }
 }
 
-/** A server that answers as the test says, to show what a real API server does only on bad days. */
+/** A scripted server, for failures that a real API server rarely shows. */
 describe("requests", () => {
   let folder: string;
   let server: Server;
@@ -117,7 +117,7 @@ describe("requests", () => {
     assert.equal(requests.length, 2);
   });
 
-  it("end at their time-out when the server does not answer, and say so with the object's name", async () => {
+  it("time out with the object's name when the server does not answer", async () => {
     answer = () => {};
     await assert.rejects(client.get(CONFIG_MAPS, KEY, { timeoutMs: 200 }), (error: unknown) => {
       assert.ok(error instanceof UnreachableError);
@@ -238,7 +238,7 @@ describe("requests", () => {
     );
   });
 
-  it("say what the server said, with an error for each kind of refusal", async () => {
+  it("report the server's message, with an error for each kind of refusal", async () => {
     const cases: [number, object | string, new (...args: never[]) => QuorateError, string, string][] = [
       [422, { message: "spec.x: must be set", reason: "Invalid" }, InvalidError, "user", "Invalid"],
       [400, { message: "bad field", reason: "BadRequest" }, InvalidError, "user", "BadRequest"],
@@ -336,7 +336,7 @@ describe("requests", () => {
 });
 
 describe("a kubeconfig", () => {
-  it("that cannot be read, or lacks the context, is the user's to repair", () => {
+  it("that is unreadable or lacks the context is a user error", () => {
     const classed = (reason: string) => (error: unknown) =>
       error instanceof QuorateError && error.class === "user" && error.reason === reason;
     assert.throws(() => KubeClient.fromKubeconfig("/nonexistent/kubeconfig"), classed("KubeconfigInvalid"));

@@ -40,7 +40,7 @@ class Consumer {
   };
 }
 
-/** Changes random objects, now and then deleting and making one anew; what fails is tried again, as a user would. */
+/** Changes random objects, sometimes deletes and recreates one, and retries failures. */
 class Writers {
   done = 0;
   readonly #client: KubeClient;
@@ -252,7 +252,7 @@ describe("a watch cache on a real API server", { skip: whyNoControlPlane() ?? fa
     assert.deepEqual(told.sort(), ["default/comes", "default/comes-too", "default/goes"]);
   });
 
-  it("an idle stream ends, and a list says then that nothing has happened", async () => {
+  it("an idle stream ends, and a relist confirms that nothing changed", async () => {
     const cache = open({ type: NAMESPACES, name: "idle", watchSeconds: 4 });
     await cache.start();
     const openedMs = systemClock.elapsedMs();

@@ -147,7 +147,7 @@ describe("a watch cache", () => {
       0,
     );
 
-  it("is synced after the first list, and tells each key of it", async () => {
+  it("is synced after the first list, and reports each key", async () => {
     source.objects = [configMap("a", 1), configMap("b", 2, "other")];
     await startWatching();
     assert.deepEqual(changed, ["default/a", "other/b"]);
@@ -190,7 +190,7 @@ describe("a watch cache", () => {
     assert.equal(await metric("relisted_total"), 2);
   });
 
-  it("comes back with growing waits while the server is unreachable, at most 5 s, and resumes without a list", async () => {
+  it("reconnects with a backoff of at most 5 s, and resumes without a list", async () => {
     await startWatching();
     await clock.advance(20_000);
     const broken = new UnreachableError("WatchBroken", 0, "connection reset");
@@ -220,7 +220,7 @@ describe("a watch cache", () => {
     }
   });
 
-  it("does not loop hot on a server that forgets its place again and again", async () => {
+  it("does not busy-loop when its resource version keeps expiring", async () => {
     await startWatching();
     for (let i = 0; i < 1_000; i++) {
       source.send(new GoneError("Gone", 410, "too old"));
@@ -254,7 +254,7 @@ describe("a watch cache", () => {
     assert.ok(source.watches.length < 20, `${source.watches.length} watches in 10 s`);
   });
 
-  it("relists every ten minutes, less a part", async () => {
+  it("relists every ten minutes, minus jitter", async () => {
     await startWatching();
     for (let i = 0; i < 60 * 60; i += 30) {
       await clock.advance(30_000);
@@ -263,7 +263,7 @@ describe("a watch cache", () => {
     assert.ok(source.lists >= 6 && source.lists <= 8, `${source.lists} lists in an hour`);
   });
 
-  it("asks a silent server for a sign of life and drops the stream of one that gives none", async () => {
+  it("probes a silent server, and drops the stream if the probe fails", async () => {
     await startWatching();
     await clock.advance(11_000);
     assert.equal(source.probes, 1);
@@ -277,7 +277,7 @@ describe("a watch cache", () => {
     assert.equal(cache.lastSeenAgeMs(), 0);
   });
 
-  it("asks no server for a sign of life that answers others, and asks one that stopped to", async () => {
+  it("probes a server only when it stops answering other requests", async () => {
     await startWatching();
     for (let i = 0; i < 10; i++) {
       source.answeredAtMs = clock.elapsedMs();
@@ -318,7 +318,7 @@ describe("a watch cache", () => {
     assert.equal(source.watching, true);
   });
 
-  it("relists, with its peers, when a server that was unreachable comes back at an earlier place", async () => {
+  it("relists, with its peers, when a server returns with an earlier resource version", async () => {
     source.objects = [configMap("a", 90), configMap("b", 95)];
     const client = source.client();
     const peer = new WatchCache({ client, type: CONFIG_MAPS, name: "peer", clock, log });
@@ -341,7 +341,7 @@ describe("a watch cache", () => {
     await Promise.all([peer.stop(), stranger.stop()]);
   });
 
-  it("a list that was under way when it was asked for one does not count", async () => {
+  it("a list already in flight does not satisfy a relist request", async () => {
     await startWatching();
     const first = cache.relist();
     await clock.advance(0);
@@ -350,7 +350,7 @@ describe("a watch cache", () => {
     assert.equal(cache.get("default/a")?.metadata.resourceVersion, "101");
   });
 
-  it("an asked list waits for a server that is unreachable, and ends with the cache", async () => {
+  it("a requested relist waits for an unreachable server, and ends with the cache", async () => {
     await startWatching();
     source.listError = new UnreachableError("ApiServerUnreachable", 0, "refused");
     const asked = cache.relist();

@@ -18,7 +18,7 @@ test("the host's clock is its uptime, read at each call", async () => {
   }
 });
 
-test("continues when what it reads from is broken, or has become another file", () => {
+test("continues when its file descriptor is broken or refers to another file", () => {
   systemClock.elapsedMs();
   const descriptor = () =>
     readdirSync("/proc/self/fd").find((fd) => {

@@ -66,7 +66,7 @@ test("a silent peer is cut off, but not while this end does not read", (t) => {
   assert.equal(socket.terminate.mock.callCount(), 1);
 });
 
-test("what is new in a log that grew, was cut, or is another", () => {
+test("finds the new part of a log that grew, was truncated, or was replaced", () => {
   const before = Array.from({ length: 3000 }, (_, line) => `${line}\n`).join("");
   const added = (log: string) => String(newInLog(Buffer.from(before), Buffer.from(log)));
   assert.equal(added(before), "");

@@ -65,7 +65,7 @@ describe("against the parser of the installed corosync", { skip: absent }, () =>
     test(name, () => void assertAgreement(readFileSync(join(files, name), "utf8")));
   }
 
-  test("texts of all kinds are taken or refused at the same line, and those that are taken, also when written again", () => {
+  test("both accept a text or reject it at the same line, and accepted texts stay valid when rewritten", () => {
     const counts = { taken: 0, refused: 0 };
     fc.assert(
       fc.property(someTexts, (text) => {

@@ -32,7 +32,7 @@ describe("the files of testdata", () => {
   }
 });
 
-test("whatever is read is written so that the same is read again", () => {
+test("every parsed file round-trips", () => {
   let taken = 0;
   fc.assert(
     fc.property(someTexts, (text) => {
@@ -46,8 +46,8 @@ test("whatever is read is written so that the same is read again", () => {
   assert.ok(taken > 500, `${taken} were taken`);
 });
 
-describe("what a file says", () => {
-  test("all that a cluster has, and what Quorate has no meaning for", () => {
+describe("the summary of a file", () => {
+  test("has all cluster settings, and those that Quorate does not interpret", () => {
     assert.deepEqual(described("qdevice-with-heuristics"), {
       clusterName: "halves",
       configVersion: 9,
@@ -88,7 +88,7 @@ describe("what a file says", () => {
     });
   });
 
-  test("older ways to say it: members in the interface, secauth, two_node", () => {
+  test("supports legacy forms: members in the interface, secauth, two_node", () => {
     const { transport, nodes, links } = described("members-in-interface");
     assert.equal(transport, "udpu");
     assert.deepEqual(
@@ -101,7 +101,7 @@ describe("what a file says", () => {
     assert.deepEqual([quorum.twoNode, quorum.waitForAll, quorum.expectedVotes], [true, true, 2]);
   });
 
-  test("of a section that stands there twice, what corosync makes of both", () => {
+  test("merges a repeated section as corosync does", () => {
     const { clusterName, tokenMilliseconds, nodes } = described("repeated-sections");
     assert.deepEqual([clusterName, tokenMilliseconds], ["second", 6000]);
     assert.deepEqual(nodes, [
@@ -115,7 +115,7 @@ describe("what a file says", () => {
     assert.deepEqual(unknown, { "totem.interface.ringnumber": "1", "totem.rrp_mode": "passive" });
   });
 
-  test("a key in the file is no part of what is shown", () => {
+  test("omits an inline key", () => {
     const shown = described("all-logging");
     assert.equal(shown.crypto.keyInConf, true);
     assert.doesNotMatch(JSON.stringify(shown), /secret/);

@@ -7,7 +7,7 @@ import stored from "./testdata/sealed-key.json" with { type: "json" };
 
 const context = { info: "a purpose", aad: "lab" };
 
-test("what RFC 9180 encrypted is read: its vector A.2.1", async () => {
+test("decrypts test vector A.2.1 of RFC 9180", async () => {
   const hex = (text: string) => Buffer.from(text, "hex");
   const publicKey = hex("4310ee97d88cc1f088a5576c77ab0cf5c3ac797f3d95139c6c84b5429c59662a");
   const d = hex("8057991eef8f1f1af18f4a9491d16a1ce333f695d4db8e38da75975c4478e0fb").toString("base64url");
@@ -25,7 +25,7 @@ test("what RFC 9180 encrypted is read: its vector A.2.1", async () => {
   assert.equal(opened?.toString(), "Beauty is truth, truth beauty");
 });
 
-test("only the recipient reads it, for the same purpose, and unchanged", async () => {
+test("decryption needs the recipient's key, the same purpose and an unchanged message", async () => {
   const recipient = makeRecipient();
   const text = Buffer.alloc(256, 7);
   const sealed = await seal(text, recipient.publicKey, context);
@@ -41,7 +41,7 @@ test("only the recipient reads it, for the same purpose, and unchanged", async (
   await assert.rejects(seal(text, "AAAA", context));
 });
 
-test("the same text is never encrypted to the same", async () => {
+test("encrypting the same text twice gives different results", async () => {
   const { publicKey } = makeRecipient();
   assert.notEqual(
     await seal(Buffer.from("key"), publicKey, context),

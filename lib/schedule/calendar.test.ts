@@ -100,7 +100,7 @@ describe("the examples of the grammar", () => {
   ];
   for (const [text, expected] of examples) test(text, () => assert.deepEqual(times(text, expected.length), expected));
 
-  test("the API server takes all of them", () => {
+  test("the API server accepts all of them", () => {
     for (const [schedule] of examples) {
       const spec = { guestName: "web1", targetNodeName: "n2", schedule };
       assert.deepEqual(
@@ -176,7 +176,7 @@ describe("when clocks change", () => {
     return found === undefined ? undefined : new Date(found * 1000).toISOString().replace(":00.000", "");
   };
   // Vienna: 2026-03-29 02:00 -> 03:00 (01:00 UTC), 2026-10-25 03:00 -> 02:00 (01:00 UTC).
-  test("a time left out fires at the change, and not again", () => {
+  test("a skipped time fires once, at the change", () => {
     assert.equal(next("2:30", "Europe/Vienna", "2026-03-28T02:00:00Z"), "2026-03-29T01:00Z");
     assert.equal(next("2:30", "Europe/Vienna", "2026-03-29T01:00:00Z"), "2026-03-30T00:30Z");
     assert.equal(next("sun 2:0/15", "Europe/Vienna", "2026-03-28T02:00:00Z"), "2026-03-29T01:00Z");
@@ -244,7 +244,7 @@ describe("properties", () => {
     );
   });
 
-  test("near a clock change it is what walking minute by minute finds", () => {
+  test("near a clock change, the next run matches a minute-by-minute search", () => {
     const changes: [string, number][] = [
       ["Europe/Vienna", Date.parse("2026-03-29T01:00:00Z")],
       ["Europe/Vienna", Date.parse("2026-10-25T01:00:00Z")],

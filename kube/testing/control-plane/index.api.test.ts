@@ -33,7 +33,7 @@ describe("a control plane", { skip }, () => {
     assert.notEqual(serverVersion.major, "0");
   });
 
-  it("puts a backup back: what was made since is gone", async () => {
+  it("restores a backup, which drops later objects", async () => {
     const folder = mkdtempSync(join(tmpdir(), "quorate-backup-"));
     const names = async () => (await controlPlane.kubectl(["get", "configmaps", "-o", "name"])).stdout.split("\n");
     try {
@@ -113,7 +113,7 @@ describe("a control plane", { skip }, () => {
     await controlPlane.kubectl(["get", "namespaces"]);
   });
 
-  it("can be the existing cluster of somebody else, who keeps it", async () => {
+  it("can use an existing cluster, and leaves it running", async () => {
     const before = process.env.KUBECONFIG;
     process.env.KUBECONFIG = controlPlane.kubeconfig;
     try {
@@ -130,7 +130,7 @@ describe("a control plane", { skip }, () => {
     }
   });
 
-  it("says what a server said that does not come up", async () => {
+  it("reports the output of a server that fails to start", async () => {
     const apiPort = Number(new URL(controlPlane.url).port);
     await assert.rejects(
       startControlPlane({ useExisting: false, network: { apiPort } }),

@@ -23,7 +23,7 @@ describe("a pool of control planes", { skip: whyNoControlPlane() ?? false }, () 
   const close = openPool();
   after(close);
 
-  it("lends one again without what was added, a new one after a change of what was prepared, and ends them", async () => {
+  it("reuses a cleaned control plane, replaces one whose prepared objects changed, and stops them", async () => {
     const fill = ["create namespace lab", "create configmap added -n lab"];
     const first = await borrower(...fill, "delete namespace lab --wait=false");
     const second = await borrower(...fill, "label configmap prepared changed=yes");
