@@ -20,11 +20,11 @@ const problemOf = (changes: Partial<LinkQuestion>) => {
 
 describe("the address of a node on a link", () => {
   test("is the one it has in the network", () => assert.deepEqual(chooseAddress(question()), { address: "10.6.1.3" }));
-  test("of IPv6 too, in one spelling", () => {
+  test("may be IPv6, and is normalized", () => {
     const reported = ["10.6.1.3/24", "fd00:6:0:0::0003/64", "fd00:6::3/128"];
     assert.deepEqual(chooseAddress(question({ network: "fd00:6::/64", reported })), { address: "fd00:6::3" });
   });
-  test("given is taken as it is, reported or not", () => {
+  test("is used as specified, whether reported or not", () => {
     assert.deepEqual(chooseAddress(question({ given: "10.6.1.33" })), { address: "10.6.1.33" });
     assert.deepEqual(chooseAddress(question({ given: "172.16.0.3", network: undefined })), { address: "172.16.0.3" });
   });
@@ -36,14 +36,14 @@ describe("the address of a node on a link", () => {
     const current = { address: "172.16.0.3" };
     assert.deepEqual(chooseAddress(question({ given: "172.16.0.3", current })), current);
   });
-  test("missing names the node, the network, what the node has and what to do", () => {
+  test("if missing, is reported with the node, the network, the node's addresses and the remedy", () => {
     assert.equal(
       problemOf({ reported: ["192.168.1.3/24"] }),
       'NoAddress: ClusterNode "n3", link 1: no address in 10.6.1.0/24; it has 192.168.1.3; give the host one there, or set spec.links[number 1].address',
     );
     assert.match(problemOf({ reported: [] }), /its agent has reported no addresses yet/);
   });
-  test("ambiguous names both", () =>
+  test("if ambiguous, is reported with both candidates", () =>
     assert.match(
       problemOf({ reported: ["10.6.1.3/24", "10.6.1.33/24"] }),
       /AmbiguousAddress: .*10\.6\.1\.3 and 10\.6\.1\.33 are both in 10\.6\.1\.0\/24; set spec\.links/,
@@ -70,7 +70,7 @@ describe("a host name", () => {
       address: "10.6.1.3",
       hostName: "n3.lab",
     }));
-  test("is resolved once: what it says later is shown, not used", () => {
+  test("is resolved once, and later results are only shown", () => {
     const current = { address: "10.6.1.3", hostName: "n3.lab" };
     assert.deepEqual(chooseAddress(question({ given: "n3.lab", resolved: "10.6.1.7", current })), {
       ...current,

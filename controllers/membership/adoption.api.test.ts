@@ -25,9 +25,7 @@ import { applyAll, condition, eventually, FakeAgent, FakeRing, must, startMember
 const skip = whyNoControlPlane({ cluster: true }) ?? false;
 const namespace = "lab";
 
-/**
- * One story: a namespace that is deleted with all that is in it, while its hosts and guests run on, and applied again.
- */
+/** Ordered tests: a namespace is deleted while its hosts and guests keep running, and is then applied again. */
 describe("a cluster whose objects are deleted and applied again", { skip }, () => {
   let controlPlane: ControlPlane;
   let client: KubeClient;
@@ -104,7 +102,7 @@ describe("a cluster whose objects are deleted and applied again", { skip }, () =
     await controlPlane?.stop();
   });
 
-  it("begins as any: nobody had it before", async () => {
+  it("first forms as a new cluster", async () => {
     for (const [index, name] of ["n1", "n2", "n3"].entries())
       agents.set(name, new FakeAgent({ client, ring, namespace, node: name, addresses: [`10.6.0.${index + 1}/24`] }));
     // In an order that gives ids which a second time would not.
@@ -175,7 +173,7 @@ describe("a cluster whose objects are deleted and applied again", { skip }, () =
     for (const [name, agent] of agents) agent.onHost = { keyFingerprint, ...has[name] };
   });
 
-  it("is deleted with its namespace: no host is told anything, and no object holds the namespace up", async () => {
+  it("is deleted with its namespace, without changing a host or blocking the deletion", async () => {
     const before = loads();
     await controlPlane.kubectl(["delete", "namespace", namespace, "--wait", "--timeout=120s"]);
     assert.equal(loads(), before);
@@ -184,7 +182,7 @@ describe("a cluster whose objects are deleted and applied again", { skip }, () =
     assert.equal(kept?.data?.[namespace], old.key, "the key that its hosts run with is kept");
   });
 
-  it("applied again it takes nothing without consent, and says what it would take", async () => {
+  it("adopts nothing without consent, and reports what it would adopt", async () => {
     // The backup has manifests alone.
     const keys = { namespace: RELEASE_NAMESPACE, name: COROSYNC_KEYS };
     await client.delete(SECRETS, keys);
@@ -219,7 +217,7 @@ describe("a cluster whose objects are deleted and applied again", { skip }, () =
     );
   });
 
-  it("is not taken by a consent that came out of a backup", async () => {
+  it("ignores a consent that was restored from a backup", async () => {
     const annotate = `quorate.dev/adopt=${old.cluster}`;
     await controlPlane.kubectl(["annotate", "cluster", "lab", "-n", namespace, annotate]);
     await applyAll(controlPlane, namespace, [{ ...guest("web2") }]);

@@ -179,7 +179,7 @@ describe("the membership controller", { skip }, () => {
     const before = await revisions();
     await controller.stop();
     controller = await startMembership(await asControllers());
-    // Several looks of the new controller, seen by the renewals of the agents.
+    // Waits for several reconciles of the new controller, measured by the agents' renewals.
     const seen = agents.get("n1")?.loaded.length;
     await eventually(
       "looks",
@@ -196,7 +196,7 @@ describe("the membership controller", { skip }, () => {
     assert.equal(agents.get("n1")?.loaded.length, seen);
   });
 
-  it("takes in a fourth node: members first, it starts, it votes", async () => {
+  it("adds a fourth node: the members load it first, then it starts, then it votes", async () => {
     history.length = 0;
     await applyAll(controlPlane, namespace, [node("n4")]);
     await nodeIs("n4", "AgentReady", "False NoAgent");
@@ -230,7 +230,7 @@ describe("the membership controller", { skip }, () => {
     await clusterIs("True Ready");
   });
 
-  it("does not let a node go that a guest needs, then removes it in order, and gives its id to nobody", async () => {
+  it("keeps a node that a guest needs, then removes it cleanly, and never reuses its id", async () => {
     const guest = {
       kind: "Guest",
       metadata: { name: "web1" },
@@ -288,7 +288,7 @@ describe("the membership controller", { skip }, () => {
     assert.deepEqual(status?.links?.at(1), { number: 1, address: "10.6.9.1" });
   });
 
-  it("leaves a second Cluster alone, and says so", async () => {
+  it("ignores and reports a second Cluster", async () => {
     await applyAll(controlPlane, namespace, [
       { kind: "Cluster", metadata: { name: "other" }, spec: { links: [{ network: "10.7.0.0/24" }] } },
     ]);
@@ -329,7 +329,7 @@ describe("the membership controller", { skip }, () => {
     await clusterIs("True Ready");
   });
 
-  it("takes nothing that the CRM writes to a fenced node's Lease for a sign of its agent", async () => {
+  it("does not count the CRM's writes to a fenced node's Lease as heartbeats", async () => {
     const seen: string[] = [];
     const nodes = new WatchCache({
       client,
@@ -419,7 +419,7 @@ describe("the membership controller", { skip }, () => {
     await clusterIs("True Ready");
   });
 
-  it("makes what was published again from what runs, when it is lost", async () => {
+  it("rebuilds a lost published configuration from the running one", async () => {
     const before = await published();
     await client.delete(CONFIG_MAPS, { namespace, name: COROSYNC_CONFIG });
     const now = await eventually("published again", published, (found) => assert.ok(found));
@@ -431,7 +431,7 @@ describe("the membership controller", { skip }, () => {
     await clusterIs("True Ready");
   });
 
-  it("takes fields of the status away where an object that had some is applied empty", async () => {
+  it("removes status fields when their object is applied empty", async () => {
     const apply = async (timings: object) => {
       const metadata = { namespace, name: "lab" };
       return client.applyStatus(CLUSTERS, { metadata, status: { timings } }, { fieldManager: "test", force: true });
@@ -455,7 +455,7 @@ describe("the membership controller", { skip }, () => {
     assert.deepEqual(await published(), before);
   });
 
-  it("lets ClusterNodes go when there is no Cluster any more", async () => {
+  it("releases ClusterNodes when the Cluster is gone", async () => {
     await controlPlane.kubectl(["delete", "cluster", "other", "-n", namespace]);
     await controlPlane.kubectl(["delete", "clusternode", "--all", "-n", namespace, "--timeout=120s"]);
   });

@@ -10,7 +10,7 @@ function quorate(args: readonly string[], input = "") {
   return spawnSync(process.execPath, [...node, ...args], { cwd: root, input, encoding: "utf8", timeout: 60_000 });
 }
 
-test("quorate corosync-conf prints what a file says, and its exit status tells why it does not", () => {
+test("quorate corosync-conf prints a file's settings, or exits with the status for the failure", () => {
   const good = quorate(["-"], "totem {\n  cluster_name: lab\n  odd: 1\n}");
   const { clusterName, unknown } = JSON.parse(good.stdout);
   assert.deepEqual([good.status, clusterName, unknown], [0, "lab", { "totem.odd": "1" }]);

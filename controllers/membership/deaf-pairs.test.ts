@@ -46,14 +46,14 @@ describe("a pair of hosts that cannot reach each other", () => {
     assert.deepEqual(pairs(nodes, ["n3"]), ["n1-n3 n2"]);
     assert.deepEqual(pairs(nodes, ["n2", "n3"]), [], "nobody knows whether n3 is there");
   });
-  test("with an agent that does not say whom it reaches, is not guessed at", () => {
+  test("is not inferred if an agent does not report reachability", () => {
     const older = host(3, []);
     older.status = { corosync: { running: true }, linkStatus: [{ number: 0, peersUp: 1, peersTotal: 2 }] };
     assert.deepEqual(pairs([host(1, []), host(2, []), older]), []);
   });
 });
 
-describe("a pair is told of", () => {
+describe("a pair is reported", () => {
   const pair = { names: ["n1", "n3"], heardBy: ["n2"] } as const;
   const observe = (nowMs: number, before?: Parameters<typeof lastingPairs>[1], said = "") => {
     const { memory, lasting } = lastingPairs([pair], before, said, nowMs);

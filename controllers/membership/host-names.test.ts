@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { ManualClock } from "../../kube/testing/index.ts";
 import { HostNames } from "./host-names.ts";
 
-test("a name is asked for once a minute, and one that does not resolve is left out", async () => {
+test("resolves a name once a minute, and omits one that fails", async () => {
   const clock = new ManualClock();
   const asked: string[] = [];
   const names = new HostNames(async (name) => {

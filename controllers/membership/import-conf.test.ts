@@ -43,7 +43,7 @@ logging {
 const file = (name: string) =>
   readFileSync(new URL(`../../corosync/conf/testdata/${name}.conf`, import.meta.url), "utf8");
 
-test("a cluster of others, as Quorate would write it, and all that would change", () => {
+test("converts a foreign cluster's configuration, and lists all changes", () => {
   const found = readForeignCluster(THEIRS);
   assert.deepEqual(found?.config, {
     clusterName: "web",
@@ -103,7 +103,7 @@ test("capitals, underscores, defaults that are spelled out and a QDevice are no 
   assert.equal(config.qdevice, undefined);
 });
 
-describe("what cannot be taken over while it runs is said, with the way", () => {
+describe("reports what cannot be adopted while it runs, with the remedy", () => {
   const cases: [string, string, RegExp][] = [
     ["transport: knet", "transport: udpu", /transport is udpu.*all hosts must stop corosync/],
     ["crypto_cipher: aes256", "crypto_cipher: none", /not encrypted.*corosync-keygen/],

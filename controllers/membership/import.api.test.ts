@@ -31,8 +31,8 @@ quorum {
 }
 `;
 
-/** One story: hosts run a corosync cluster, and Quorate is installed beside it. */
-describe("a corosync cluster that others made is imported", { skip }, () => {
+/** Ordered tests: hosts run a corosync cluster, and Quorate is installed beside it. */
+describe("importing a foreign corosync cluster", { skip }, () => {
   let controlPlane: ControlPlane;
   let client: KubeClient;
   let membership: RunningController;

@@ -33,7 +33,7 @@ describe("a cluster whose key is lost while it runs", { skip }, () => {
   let version: string | undefined;
   const ring = new FakeRing();
   const agents: FakeAgent[] = [];
-  /** A key is believed to be there for half a minute. */
+  /** The key's presence is cached for half a minute. */
   let aheadMs = 0;
   const clock: Clock = {
     elapsedMs: () => systemClock.elapsedMs() + aheadMs,
@@ -87,7 +87,7 @@ describe("a cluster whose key is lost while it runs", { skip }, () => {
     await comesBack({ [namespace]: key });
   });
 
-  it("gets it so where only its entry is gone, also when one host gives another key", async () => {
+  it("recovers it when only its entry is gone, even if one host supplies another key", async () => {
     const [liar] = agents;
     assert.ok(liar);
     liar.key.bytes = randomBytes(256);

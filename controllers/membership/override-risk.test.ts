@@ -6,7 +6,7 @@ import type { Published } from "./rollout-types.ts";
 
 const ALL = ["n1", "n2", "n3"];
 
-/** The status after a look at this published version. @param runs the versions that n1, n2 and n3 report */
+/** The status after a reconcile of this published version. @param runs the versions that n1, n2 and n3 report */
 function reconcile(before: ConfigStatus, version: number, runs: (number | undefined)[], expectedVotes?: number) {
   const published = {
     version,

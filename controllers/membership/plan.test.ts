@@ -195,7 +195,7 @@ describe("agents", () => {
     assert.match(found(plan, "Ready") ?? "", /^False NodesMissing: 2 of 3 nodes are online; no agent responds on n3/);
     assert.equal(plan.decision.publish, undefined);
   });
-  test("of one whose host is no member, nobody says that its guests run on", () => {
+  test("the status does not claim that guests keep running on a host that is not a member", () => {
     const liveness = { state: "Silent", forSeconds: 10 } as const;
     const agents = new Map([1, 2].map((n) => [`n${n}`, alive(n, [1, 2])])).set("n3", { liveness, fenced: false });
     const said = found(planMembership({ ...settled(), agents }), "AgentReady", "n3") ?? "";
@@ -203,7 +203,7 @@ describe("agents", () => {
   });
   test("one whose lease was taken is Fenced", () =>
     assert.match(found(silent({ state: "Fenced" }, true), "AgentReady", "n3") ?? "", /^False Fenced/));
-  test("one that says that its host was not given to the cluster is believed: no agent is missing", () => {
+  test("one that reports an unassigned host does not count as missing", () => {
     const start = settled();
     const lastTransitionTime = "2026-11-30T00:00:00Z";
     const message =
@@ -268,7 +268,7 @@ describe("problems are named", () => {
       /^False DuplicateAddress: .*10\.6\.0\.1 is the address of "n1" already/,
     );
   });
-  test("an address for a link that there is not", () => {
+  test("an address for a nonexistent link", () => {
     const lost = node(4, { links: [{ number: 7, address: "10.6.7.4" }] });
     const start = settled();
     const plan = planMembership({ ...start, nodes: [...start.nodes, lost] });
@@ -490,12 +490,12 @@ describe("problems are named", () => {
       ["5405 fd00:6::/64 fd00:6::/64", "5406 nodes nodes"],
     );
   });
-  test("while a node is missing, those are named whose loss ends the quorum", () => {
+  test("while a node is missing, names the nodes whose loss would end quorum", () => {
     const agents = new Map([1, 2].map((n) => [`n${n}`, alive(n, [1, 2])]));
     const said = problem({ nodes: [1, 2, 3].map((n) => node(n, {}, runs(1))), agents }, "Quorate");
     assert.equal(said, "True Quorate: 2 of 3 votes, 2 needed; the loss of n1 or n2 would end the quorum");
   });
-  test("a QDevice counts for as much as members say that it votes", () => {
+  test("a QDevice has the votes that members report", () => {
     const start = settled({ nodes: [1, 2].map((n) => node(n, {}, runs(1))) });
     assert.ok(start.published);
     const qdevice = { host: "q", port: 5403, algorithm: "ffsplit", tieBreaker: "lowest", votes: 1 } as const;
@@ -550,19 +550,19 @@ describe("the longest time until a host notices a cut", () => {
       nodes,
     });
   };
-  test("falls when every node has said that it runs a shorter token", () => {
+  test("falls when every node reports a shorter token timeout", () => {
     assert.deepEqual(shown(lowered([1, 2, 3].map((n) => says(n, 1, slow)))), [23_430, 23_430]);
     assert.deepEqual(shown(lowered([says(1, 1, slow), says(2, 2, fast), says(3, 2, fast)])), [23_430, 23_430]);
     assert.deepEqual(shown(lowered([1, 2, 3].map((n) => says(n, 2, fast)))), [3630, 3630]);
   });
-  test("stays while one is silent, however long, and however little it has ever said", () => {
+  test("stays while a node is silent, whatever it reported before", () => {
     const silent: [string, AgentReport] = ["n1", { liveness: { state: "Silent", forSeconds: 60 }, fenced: false }];
     const rest = [says(2, 2, fast), says(3, 2, fast)];
     // It may have loaded the longer one since it spoke, when that was published in between.
     for (const n1 of [says(1, 1, slow), says(1, 1, fast), says(1, 1), node(1)])
       assert.deepEqual(shown(lowered([n1, ...rest], [silent])), [23_430, 23_430]);
   });
-  test("stays when one says that it runs the newest, and not with which token", () => {
+  test("stays when a node reports the newest version without its token timeout", () => {
     assert.deepEqual(shown(lowered([says(1, 2), says(2, 2, fast), says(3, 2, fast)])), [23_430, 23_430]);
   });
   test("is remembered while what was published cannot be read, and while settings are refused", () => {
@@ -634,19 +634,19 @@ describe("a second Cluster in the namespace", () => {
   });
 });
 
-describe("a Cluster beside or after the one that hosts are run by", () => {
+describe("a Cluster other than the one that owns the hosts", () => {
   const first = cluster({}, "lab", { uid: "first", creationTimestamp: "2026-11-21T00:30:00Z" });
   const other = cluster({ links: [{ network: "10.9.0.0/24" }] }, "other", { uid: "second" });
   const start = settled({ clusters: [first] });
   const running = (clusters: Cluster[]) => planMembership({ ...start, clusters });
 
-  test("is not it, also when it is the older one", () => {
+  test("does not own them, even if it is older", () => {
     assert.equal(start.published?.cluster, "first");
     const plan = running([other, first]);
     assert.deepEqual([plan.cluster?.metadata.name, plan.decision.step], ["lab", "Stable"]);
     assert.match(plan.clusterStatuses.get("other")?.conditions?.[0]?.message ?? "", /belongs to Cluster "lab"/);
   });
-  test("never takes its place when that is deleted: nothing is changed, and it says so", () => {
+  test("never replaces a deleted owner, changes nothing, and reports that", () => {
     const plan = running([other]);
     assert.deepEqual([plan.decision.publish, plan.takes], [undefined, undefined]);
     const status = plan.clusterStatuses.get("other");
@@ -662,7 +662,7 @@ describe("a Cluster beside or after the one that hosts are run by", () => {
     const again = running([{ ...first, metadata: { ...first.metadata, uid: "again" } }]);
     assert.deepEqual([again.decision.publish, again.takes, again.shortensWatchdog], [undefined, undefined, false]);
   });
-  test("is held until every host has said what it has, and notes nothing of their configuration meanwhile", () => {
+  test("waits until every host has reported, and records none of their configuration meanwhile", () => {
     const again = { ...first, metadata: { ...first.metadata, uid: "again" } };
     const found = (of: (name: string) => boolean) =>
       start.nodes.map((node) => (of(node.metadata.name) ? { ...node, status: { ...node.status, found: {} } } : node));
@@ -674,7 +674,7 @@ describe("a Cluster beside or after the one that hosts are run by", () => {
     const free = planMembership({ ...start, clusters: [again], nodes: found(() => true) });
     assert.notEqual(free.decision.step, "HostsNotHeard");
   });
-  test("is written down as the one whose the configuration is, where a version before this one did not", () => {
+  test("is recorded as the configuration's owner if an earlier release recorded none", () => {
     const { cluster: _, ...published } = start.published ?? assert.fail();
     const plan = planMembership({ ...start, published, clusters: [first] });
     assert.deepEqual(plan.decision.publish, { ...published, cluster: "first" });
@@ -682,7 +682,7 @@ describe("a Cluster beside or after the one that hosts are run by", () => {
   });
 });
 
-describe("a Cluster for hosts that run a cluster of its name that others made", () => {
+describe("a Cluster whose hosts run a foreign cluster of the same name", () => {
   const theirs = (crypto: string, comment = "") =>
     `${comment}totem {\n version: 2\n cluster_name: lab\n config_version: 6\n crypto_cipher: ${crypto}\n crypto_hash: sha256\n}\nnodelist {\n${[
       1, 2,
@@ -702,7 +702,7 @@ describe("a Cluster for hosts that run a cluster of its name that others made", 
       }),
     );
 
-  test("changes nothing before a person consents, and says what it would take", () => {
+  test("changes nothing without consent, and reports what it would adopt", () => {
     const plan = runsTheirs("aes256");
     assert.equal(plan.decision.publish, undefined);
     assert.match(
@@ -723,7 +723,7 @@ describe("a Cluster for hosts that run a cluster of its name that others made", 
     assert.deepEqual([decision.publish.formed, decision.publish.admitted], [true, ["n1", "n2"]]);
     assert.notEqual(takes, undefined);
   });
-  test("is held, with the way out, where the change would part the members", () => {
+  test("is blocked, with a remedy, if the change would partition the members", () => {
     const plan = runsTheirs("none", { annotations: { "quorate.dev/adopt": "c1" } });
     assert.equal(plan.decision.publish, undefined);
     assert.match(found(plan, "Adopted") ?? "", /^False CannotImport: n1 has .* its traffic is not encrypted; write/);
@@ -892,7 +892,7 @@ describe("ids before the first configuration", () => {
     assert.deepEqual(given({ agentsForMs: 0, agents: unheard("n2") }), []);
     assert.equal(given({ agentsForMs: 60_000, agents: unheard("n2") }).length, 3);
   });
-  test("wait for a host that has said nothing, for those that have too", () => {
+  test("wait for all hosts while one has not reported", () => {
     const [first, ...others] = unnumbered;
     const silent = first === undefined ? [] : [{ ...first, status: {} }];
     assert.deepEqual(given({ agentsForMs: 0, nodes: [...silent, ...others] }), []);
@@ -914,7 +914,7 @@ describe("a ClusterNode that was applied again while its corosync runs", () => {
     const recovered = planMembership({ ...lost, published: undefined, nodes, agents });
     assert.equal(recovered.nodeStatuses.get("n2")?.nodeId, 2);
   });
-  test("that asks for another id stays as it runs, and is told", () => {
+  test("keeps its running id if it requests another, and reports that", () => {
     const nodes = [node(1, {}, runs(1)), { ...node(2, { nodeId: 7, votes: 2 }, runs(1)) }, node(3, {}, runs(1))];
     const plan = planMembership({ ...start, nodes });
     assert.deepEqual([plan.decision.step, plan.decision.publish], ["Stable", undefined]);
@@ -935,7 +935,7 @@ describe("votes of which a proof needs more than half", () => {
     assert.equal(expected({ clusters: before(5) }), 3);
   });
 
-  test("stay as many as they were while any node of it does not say so", () => {
+  test("keep their previous count until every node reports the configuration", () => {
     const nodes = [node(1, {}, { corosync: { running: false, configVersion: 1 } }), node(2, {}, runs(1)), node(3)];
     assert.equal(expected({ clusters: before(5), nodes }), 5);
     assert.equal(expected({ clusters: before(2), nodes }), 3);
@@ -974,7 +974,7 @@ describe("nodes in a namespace without a Cluster", () => {
     assert.equal(plan([node(1)], { ends: true }).nodeStatuses.size, 0);
   });
 
-  test("keep what fences are judged by, and nothing is added to it", () => {
+  test("keep the data that fencing relies on unchanged", () => {
     const judgedBy = { observedGeneration: 1, nodeId: 1, votes: 2, links: [{ number: 0, address: "10.6.0.1" }] };
     for (const status of [judgedBy, {}]) {
       const { conditions: _, ...kept } = plan([{ ...node(1), status }]).nodeStatuses.get("n1") ?? {};

@@ -12,5 +12,5 @@ describe("a plan that found nothing to do", () => {
     assert.equal(holds(rest, "this", QUIET_PLAN_MS), false);
   });
 
-  it("does not hold when something else is known", () => assert.equal(holds(rest, "that", 1), false));
+  it("is invalid once its input changes", () => assert.equal(holds(rest, "that", 1), false));
 });

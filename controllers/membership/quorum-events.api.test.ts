@@ -90,7 +90,7 @@ describe("a cluster that loses its quorum", { skip }, () => {
     await controlPlane?.stop();
   });
 
-  it("says nothing while it is formed", async () => {
+  it("emits no event while it forms", async () => {
     assert.deepEqual(await told(), []);
   });
 
@@ -118,7 +118,7 @@ describe("a cluster that loses its quorum", { skip }, () => {
     );
   });
 
-  it("is told once, also when the controllers are started again meanwhile", async () => {
+  it("is reported once, even across a restart of the controllers", async () => {
     await agents.get("n2")?.die();
     await agents.get("n3")?.die();
     await quorateIs("False NotQuorate");
@@ -141,7 +141,7 @@ describe("a cluster that loses its quorum", { skip }, () => {
     );
   });
 
-  it("is told of as unknown when all agents fall silent while their corosync is quorate", async () => {
+  it("is reported as unknown when all agents fall silent while their corosync is quorate", async () => {
     await eventually(
       "all hosts say that they are quorate",
       async () => (await client.list(CLUSTER_NODES, { namespace })).items,

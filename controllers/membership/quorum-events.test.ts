@@ -25,13 +25,13 @@ class QuorumWatch {
   }
 }
 
-/** What is told by controllers that begin with this condition and then see these. */
+/** The events of controllers that start with the condition `first` and then observe `seen`. */
 const told = (first: string | undefined, seen: readonly string[], nodes = alike) => {
   const watch = new QuorumWatch();
   return seen.flatMap((reason) => watch.observe(cluster(first), status(reason), nodes)?.reason ?? []);
 };
 
-describe("people are told of the quorum", () => {
+describe("quorum events are emitted", () => {
   test("when it is lost and when it is there again, once each, whatever the cache still shows", () => {
     assert.deepEqual(told("Quorate", ["Quorate", "NotQuorate", "NotQuorate", "NoReports", "Quorate", "Quorate"]), [
       "QuorumLost",
@@ -51,7 +51,7 @@ describe("people are told of the quorum", () => {
     assert.deepEqual(told("Quorate", ["NotQuorate", "ReportsInMinority", "Quorate"]), ["QuorumLost", "Quorate"]);
   });
 
-  test("where all agents are silent, by what corosync of the hosts said last", () => {
+  test("from corosync's last reports when all agents are silent", () => {
     assert.deepEqual(told("Quorate", ["NoReports", "NoReports", "Quorate"]), ["QuorumUnknown", "Quorate"]);
     assert.deepEqual(told("Quorate", ["NoReports"], [node("n2", false), node("n1", false)]), ["QuorumLost"]);
     const watch = new QuorumWatch();
@@ -60,7 +60,7 @@ describe("people are told of the quorum", () => {
     assert.match(news?.note ?? "", /^the cluster has lost its quorum \(corosync of n1, n2 last reported no quorum\)/);
   });
 
-  test("of another Cluster object by itself", () => {
+  test("separately for another Cluster object", () => {
     const watch = new QuorumWatch();
     assert.equal(watch.observe(cluster("Quorate"), status("Quorate"), alike), undefined);
     assert.equal(watch.observe(cluster(undefined, "u2"), status("NotQuorate"), alike), undefined);

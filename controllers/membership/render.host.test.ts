@@ -76,12 +76,12 @@ function refusal(text: string): string | undefined {
 }
 
 for (const [name, config] of variants) {
-  test(`corosync takes the text: ${name}`, { skip: absent }, () =>
+  test(`corosync accepts the text: ${name}`, { skip: absent }, () =>
     assert.equal(refusal(renderCorosync(config, 3)), undefined),
   );
 }
 
-test("and refuses a text that is wrong, so that the tests above mean something", { skip: absent }, () => {
+test("corosync rejects an invalid text, as a control for the tests above", { skip: absent }, () => {
   assert.match(
     refusal(renderCorosync(base, 3).replace("crypto_cipher: aes256", "crypto_cipher: rot13")) ?? "",
     /Invalid cipher/,

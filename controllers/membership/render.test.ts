@@ -99,7 +99,7 @@ logging {
   );
 });
 
-describe("what is only there when asked for", () => {
+describe("optional settings", () => {
   test("a QDevice, with TLS required", () => {
     const text = renderCorosync(
       { ...config, qdevice: { host: "qnetd.lab", port: 5403, algorithm: "ffsplit", tieBreaker: "2", votes: 1 } },
@@ -139,7 +139,7 @@ test("nodes that left are remembered on the hosts, so that their ids outlive all
   assert.deepEqual(parseCorosync(text)?.config.formerNodes, formerNodes);
 });
 
-test("nothing can be smuggled in: whatever a name holds, the text has the lines it should, or it is refused", () => {
+test("no name can inject a line into the configuration", () => {
   const [first, ...others] = config.nodes;
   assert.ok(first);
   const lines = renderCorosync(config, 1).split("\n").length;

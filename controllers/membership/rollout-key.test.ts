@@ -16,7 +16,7 @@ interface Host {
   revision: number;
   /** File and order, as its agent reported them last. */
   reported: { file: string; revision: number };
-  /** The key that its corosync runs with. Hosts with the same hear each other. */
+  /** The key that its corosync runs with. Only hosts with the same key can communicate. */
   key: string;
 }
 
@@ -62,7 +62,7 @@ class World {
     return host;
   }
 
-  /** The hosts that hear each other and are a majority. */
+  /** The hosts that can communicate and form a majority. */
   get ring(): string[] {
     const running = NAMES.filter((name) => this.host(name).running);
     const rings = ["old", "new"].map((key) => running.filter((name) => this.host(name).key === key));
@@ -248,7 +248,7 @@ describe("a key is rotated", () => {
   });
 });
 
-test("in any order of reports, restarts and silent agents, no reload parts the members, and all end with one key", () => {
+test("in any order of reports, restarts and silent agents, no reload partitions the members, and all end with one key", () => {
   const name = fc.constantFrom(...NAMES);
   const event = fc.oneof(
     fc.record({ what: fc.constant("decide" as const), name }),

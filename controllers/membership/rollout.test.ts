@@ -82,7 +82,7 @@ class World {
     };
   }
 
-  /** The controller looks once. */
+  /** Runs one reconcile. */
   decide() {
     const decision = decideRollout(this.published, this.desired, this.observe());
     const { step, node, publish } = decision;
@@ -203,7 +203,7 @@ describe("forming a cluster", () => {
     assert.equal(networksOf(world.config), "0=9");
     assert.equal(world.published?.version, 2);
   });
-  test("without nodes nothing happens, and it says so", () => {
+  test("does nothing without nodes, and reports that", () => {
     const { step, reason, publish } = decideRollout(undefined, desired(0), new World(0).observe());
     assert.deepEqual([step, publish], ["WaitForAgents", undefined]);
     assert.match(reason, /apply one for each host/);
@@ -347,7 +347,7 @@ describe("links", () => {
     world.settle();
     assert.deepEqual(networks(world, before), ["1=1", "0=9 1=1"]);
   });
-  test("the last that works is not taken away", () => {
+  test("the last working link is not removed", () => {
     const world = new World(3);
     world.settle();
     world.host("n2").brokenLinks.add(1);
@@ -355,7 +355,7 @@ describe("links", () => {
     assert.match(world.decide().reason, /repair link 1 first/);
     assert.equal(world.published?.version, 1);
   });
-  test("one that may be down holds nothing up: it is added, and the others change as if it were not there", () => {
+  test("an optional link is added without blocking changes to the others", () => {
     const optional = (networks: Record<number, number>) =>
       linksOf(ALL, networks).map((link) => (link.number === 1 ? { ...link, optional: true as const } : link));
     const world = new World(3, { links: linksOf(ALL, { 0: 0 }) });
@@ -368,7 +368,7 @@ describe("links", () => {
     world.settle();
     assert.deepEqual(networks(world, before), ["0=0 1=1", ...["0=0 1=1 7=9", "1=1 7=9", "0=9 1=1 7=9", "0=9 1=1"]]);
   });
-  test("a new one that does not reach a node is taken back, and not tried again at once", () => {
+  test("a new link that does not reach a node is reverted, and not retried at once", () => {
     const world = new World(3, { links: linksOf(ALL, { 0: 0 }) });
     world.settle();
     world.host("n3").brokenLinks.add(1);
@@ -419,7 +419,7 @@ describe("cipher and hash", () => {
   });
 });
 
-describe("a member that does not take a change", () => {
+describe("a member that does not load a change", () => {
   test("makes it revert after a while, and other changes continue", () => {
     const world = new World(3);
     world.settle();
@@ -511,7 +511,7 @@ describe("quorum", () => {
     assert.match(world.decide().reason, /no node would have a vote/);
     assert.equal(totalVotes(world.config), 5, "nor is it begun: the last one would be the only one with a vote");
   });
-  test("a change that would take it from the nodes that are there is held", () => {
+  test("a change that would cost the present nodes their quorum is blocked", () => {
     const world = new World(3);
     world.settle();
     Object.assign(world.host("n3"), { alive: false, running: false });
@@ -568,7 +568,7 @@ describe("a QDevice", () => {
 });
 
 describe("what was published is lost", () => {
-  test("it is made again from what runs, with a greater version", () => {
+  test("it is rebuilt from the running configuration, with a higher version", () => {
     const world = new World(3);
     world.settle();
     const { config } = world;
@@ -593,7 +593,7 @@ describe("what was published is lost", () => {
   });
 });
 
-describe("whatever happens in whatever order", () => {
+describe("in any order of events", () => {
   type Act = (world: World) => void;
   const names = fc.constantFrom(...ALL);
   const acts: fc.Arbitrary<Act> = fc.oneof(
@@ -651,7 +651,7 @@ describe("whatever happens in whatever order", () => {
     }),
   );
 
-  test("versions grow by one, majorities of neighbours meet, a common link stays, and in the end all is as asked", () => {
+  test("versions grow by one, consecutive majorities overlap, a common link remains, and the cluster converges", () => {
     fc.assert(
       fc.property(fc.integer({ min: 1, max: 4 }), fc.array(acts, { maxLength: 60, size: "max" }), (nodes, sequence) => {
         const world = new World(nodes);
@@ -705,7 +705,7 @@ describe("whatever happens in whatever order", () => {
       );
   }
 
-  /** Everything is repaired: then everything asked for comes about. */
+  /** Repairs all faults, after which the cluster must reach the desired state. */
   function converge(world: World): void {
     const nodes = world.desired.nodes.map((node) =>
       node.leaving ? node : { ...node, votes: Math.max(1, node.votes) },

@@ -33,22 +33,22 @@ const judge = (of: Shape) => {
   return `${status} ${reason}: ${message}`;
 };
 
-describe("the shape of a cluster", () => {
+describe("the topology of a cluster", () => {
   test("is sound when any node or site may be lost", () => {
     assert.equal(judge(shape(["", "", ""])), "True Sound: the loss of any one node leaves a majority");
     assert.match(judge(shape(["a", "b", "c"])), /^True Sound: the loss of any one node or any one of 3 sites/);
   });
 
-  test("names the link on which everything hangs", () => {
+  test("names a link that is a single point of failure", () => {
     assert.match(judge(shape(["", "", ""], {}, [2])), /^False SingleLink: link 2 is the only one, .*switch stops all/);
   });
 
-  test("names every weakness, and is called after the worst", () => {
+  test("names every weakness, and takes its reason from the worst", () => {
     const said = judge(shape(["a", "a", "b"], {}, [0]));
     assert.match(said, /^False TwoSites: .*"a".*; also: link 0 is the only one/);
   });
 
-  test("names the two hosts that answer each other the latest, and their sites", () => {
+  test("names the two hosts with the highest latency, and their sites", () => {
     const far = (nodeId: number, milliseconds: number) => ({
       linkStatus: [{ number: 1, slowPeers: [{ nodeId, milliseconds }] }],
     });

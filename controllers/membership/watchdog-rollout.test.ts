@@ -37,13 +37,13 @@ const next = (of: Cluster, all: ClusterNode[], accepted = true) => {
 
 describe("the time-out of the watchdog", () => {
   const tens = nodes(has(10), has(10));
-  test("that is longer is waited for by the leader before hosts get it", () => {
+  test("is raised at the leader before the hosts", () => {
     assert.equal(next(cluster(60, given(10, 10, 10)), tens), "10 60");
     assert.equal(next(cluster(60, given(10, 60, 10)), tens), "10 60", "the leader has not heard of it");
     assert.equal(next(cluster(60, given(10, 60, 60)), tens), "60 60");
     assert.equal(next(cluster(60, given(10, 10, 60)), tens), "10 10", "the leader speaks of an older note");
   });
-  test("that is shorter goes to hosts first, and is waited for when each has said that it has nothing longer", () => {
+  test("is lowered on the hosts first, and at the leader once no host reports a longer one", () => {
     const lowered = cluster(10, given(10, 60, 60));
     assert.equal(next(cluster(10, given(60, 60, 60)), nodes(has(60), has(60))), "10 60");
     assert.equal(next(lowered, nodes(has(10), has(60))), "10 60");
@@ -67,7 +67,7 @@ describe("the time-out of the watchdog", () => {
     for (const asked of [5, 60]) assert.equal(next(cluster(asked, given(10, 10, 10)), tens, false), "10 10");
     assert.equal(next(cluster(60), nodes(closed, closed), false), "undefined 300");
   });
-  test("may be any where the status was lost, until every host has said which it has", () => {
+  test("is unknown after a lost status, until every host has reported its own", () => {
     assert.equal(next(cluster(10), tens), "undefined 300");
     assert.equal(next(cluster(10, given(10, 300, 300)), nodes(has(60), undefined)), "10 300");
     assert.equal(next(cluster(10, given(10, 300, 300)), nodes(has(60), has(10))), "10 60");
@@ -157,7 +157,7 @@ class ServerModel {
   }
 }
 
-/** What comes often in a history stands here often. */
+/** Repeated entries occur more often in a history. */
 const PARTS = [
   "hostRound",
   "hostRound",
@@ -189,7 +189,7 @@ type Part = (typeof PARTS)[number];
 class HistoryModel {
   readonly server = new ServerModel();
   readonly hosts = NAMES.map((_, n) => new HostModel(this.server, n));
-  /** W in the fence delay of the CRM, in seconds; undefined: it takes nobody for off. */
+  /** The watchdog timeout in the CRM's fence delay, in seconds. If undefined, the CRM presumes no host off. */
   waits: number | undefined;
   #awaited: number | undefined;
   #crmCluster = this.server.cluster;
@@ -353,7 +353,7 @@ describe("in any order of edits, statuses, reports, refusals, losses and restart
       ["armRound", 0, 3],
     ] satisfies Step[]),
   ];
-  /** What it has said of the longer one is not in the caches when a shorter one is asked for. */
+  /** A host's report of the longer timeout has not reached the caches when a shorter one is requested. */
   const saidUnheard: Step[] = [
     ...([
       ["edit", 0, 3],
@@ -372,7 +372,7 @@ describe("in any order of edits, statuses, reports, refusals, losses and restart
       ["crmSeesCluster", 0, 0],
     ] satisfies Step[]),
   ];
-  test("no host has a longer time-out than the leader waits for, and all come to what was asked for", () => {
+  test("no host has a longer timeout than the leader waits for, and all converge on the requested one", () => {
     fc.assert(
       fc.property(histories, (history) => {
         const model = new HistoryModel();
