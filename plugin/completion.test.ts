@@ -34,7 +34,7 @@ describe("shell completion", () => {
     ["disarm ", "freeze ignore :4"],
     ["check -f ", ":0"],
   ])
-    it(`of "${line}"`, async () => assert.equal(await after(line), choices));
+    it(`completes "${line}"`, async () => assert.equal(await after(line), choices));
 
   it("offers nothing when the cluster does not answer", async () =>
     assert.equal(await after("why ", () => Promise.reject(new Error("away"))), ":4"));

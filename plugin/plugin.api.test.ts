@@ -144,7 +144,7 @@ describe("kubectl quorate, against a real API server", { skip: whyNoControlPlane
     assert.match((await run(["schedule", "daily"])).stderr, /"quorate schedule"/);
   });
 
-  it("ends with 64 for wrong usage, and asks the API server nothing", async () => {
+  it("exits with 64 for wrong usage, without an API request", async () => {
     for (const args of [
       [],
       ["statu"],
@@ -164,7 +164,7 @@ describe("kubectl quorate, against a real API server", { skip: whyNoControlPlane
     assert.equal((await run(["--help"], { KUBECONFIG: "/nowhere" })).exitCode, 0);
   });
 
-  it("says that the API server does not answer, and that guests run on", async () => {
+  it("reports an unreachable API server, and that guests keep running", async () => {
     const file = join(folder, "unreachable");
     const text = readFileSync(controlPlane.kubeconfig, "utf8").replaceAll(controlPlane.url, "https://127.0.0.1:1");
     execFileSync("tee", [file], { input: text, stdio: ["pipe", "ignore", "inherit"] });
@@ -180,7 +180,7 @@ describe("kubectl quorate, against a real API server", { skip: whyNoControlPlane
     assert.match(stderr, /visitor.*cannot list.*\nYou need the role "quorate-view"/s);
   });
 
-  it("shows everything but heartbeats to who may read the cluster and no Leases", async () => {
+  it("shows everything but heartbeats to a user who cannot read Leases", async () => {
     const grant = ["-n", NAMESPACE, "reader", "--verb=get,list", "--resource=*.quorate.dev"];
     await controlPlane.kubectl(["create", "role", ...grant]);
     await controlPlane.kubectl(["create", "rolebinding", "reader", "-n", NAMESPACE, "--role=reader", "--user=reader"]);
@@ -194,7 +194,7 @@ describe("kubectl quorate, against a real API server", { skip: whyNoControlPlane
     assert.match(said?.stdout ?? "", /^n1 .* Active +- +10s armed$/m);
   });
 
-  it("why explains a guest under HA, and says of another that it is not", async () => {
+  it("why explains a guest under HA, and reports that another is not under HA", async () => {
     assert.match(await ok("why", "web1"), /^- it is in the requested state, and satisfies all placement rules$/m);
     assert.match(await ok("why", "db1"), /^db1 is not under HA: it is bound to n2/);
     const { exitCode, stderr } = await run(["why", "web9", "-n", NAMESPACE]);
@@ -214,7 +214,7 @@ describe("kubectl quorate, against a real API server", { skip: whyNoControlPlane
     assert.match(stderr, /has no ClusterNode "n9"/);
   });
 
-  it("acts on several objects, says so of each, and fails when one failed", async () => {
+  it("acts on several objects, reports each, and fails if one failed", async () => {
     assert.equal(await ok("stop", "--all"), "web1: stop requested; see kubectl quorate why web1 -n lab");
     const { stdout, stderr, exitCode } = await run(["stop", "db9", "web1", "-n", NAMESPACE]);
     assert.equal(stdout, "web1: stop already requested");
@@ -275,7 +275,7 @@ describe("kubectl quorate, against a real API server", { skip: whyNoControlPlane
     assert.equal(await field("guestsnapshots", ".items[*].metadata.name"), "db1.before-upgrade");
   });
 
-  it("prints data for programs", async () => {
+  it("prints machine-readable output", async () => {
     const status = JSON.parse(await ok("status", "-o", "json")) as { nodes: { name: string }[] };
     assert.deepEqual(
       status.nodes.map(({ name }) => name),
@@ -370,7 +370,7 @@ describe("kubectl quorate, against a real API server", { skip: whyNoControlPlane
     return name.split("/").at(-1) ?? "";
   }
 
-  it("migrate refuses what cannot be, and does nothing for a guest that is there", async () => {
+  it("migrate refuses an impossible move, and does nothing for a guest already on the target", async () => {
     assert.equal(await ok("migrate", "web1", "n1"), "web1 is on n1 already");
     for (const [guest, node, said] of [
       ["web9", "n1", /has no Guest "web9"/],
@@ -447,7 +447,7 @@ describe("kubectl quorate, against a real API server", { skip: whyNoControlPlane
       assert.doesNotMatch(readFileSync(join(parentPath, name), "utf8"), /hunter2/);
   });
 
-  it("support-bundle writes a folder when asked, and never over something", async () => {
+  it("support-bundle writes a folder on request, and overwrites nothing", async () => {
     assert.equal(await ok("support-bundle", "-o", "folder"), join(folder, "folder"));
     assert.equal(existsSync(join(folder, "folder", "cluster", "guests.yaml")), true);
     const { exitCode, stderr } = await run(["support-bundle", "-o", "folder", "-n", NAMESPACE]);

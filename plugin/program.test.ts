@@ -63,7 +63,7 @@ test("each command that starts something has --wait and --timeout", () => {
   assert.deepEqual(lacking.map(([path]) => path).sort(), START_NOTHING.toSorted());
 });
 
-test("the commands that return at once by default are these", () => {
+test("only the listed commands return at once by default", () => {
   const atOnce = leaves.filter(([, command]) => option(command, "--no-wait") && command.opts().wait === false);
   assert.equal(
     atOnce.map(([path]) => path).join(", "),

@@ -23,7 +23,7 @@ test("the consent is for this object, by its uid", async () => {
   assert.deepEqual(patches, [{ metadata: { uid: "c2", annotations: { "quorate.dev/adopt": "c2" } } }]);
 });
 
-test("nothing is consented to while something is in the way, and that is said", async () => {
+test("refuses consent while adoption is blocked, and reports why", async () => {
   const blocked = { type: "Adopted", status: "False", reason: "NodeSilent", message: "bring n3 back" } as const;
   const { client, patches } = api([clusterWith(blocked)]);
   await assert.rejects(adopt(client, "lab"), { reason: "NodeSilent", message: "bring n3 back" });
@@ -37,7 +37,7 @@ test("a cluster that has its hosts needs no consent", async () => {
   assert.deepEqual(patches, []);
 });
 
-describe("of a guest of which hosts have older disks", () => {
+describe("a guest with older disks on the hosts", () => {
   const guest = (reason: string, status: object = {}) =>
     ({
       metadata: { name: "web1", uid: "g2" },
@@ -51,7 +51,7 @@ describe("of a guest of which hosts have older disks", () => {
     return patches;
   };
 
-  test("a person decides for this object, by its uid", async () => {
+  test("the user's decision is tied to the object's uid", async () => {
     const decided = (said: string) => [{ metadata: { uid: "g2", annotations: { "quorate.dev/adopt": said } } }];
     assert.deepEqual(await decide(guest("NotAdopted")), decided("g2"));
     for (const reason of ["NotAdopted", "PlaceUnclear"])
@@ -67,7 +67,7 @@ describe("of a guest of which hosts have older disks", () => {
     assert.deepEqual(await choose([{ vmid: 100 }]), { "quorate.dev/adopt": "g2@n2" });
     await assert.rejects(choose([]), /n2 reports no disks of Guest "web1"/);
   });
-  test("nothing is decided of one that waits for something else, or has its node", async () => {
+  test("no decision is accepted if it waits for something else, or is bound", async () => {
     await assert.rejects(decide(guest("PlaceUnclear")), {
       reason: "NothingToAdopt",
       message: /waits for something else: n1 has them/,

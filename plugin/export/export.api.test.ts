@@ -62,7 +62,7 @@ describe("an export", { skip: whyNoControlPlane() ?? false }, () => {
     rmSync(folder, { recursive: true });
   });
 
-  it("has what lasts, from the Secrets to the Cluster, and nothing that would act again", () => {
+  it("has the lasting objects, from the Secrets to the Cluster, and none that would repeat an action", () => {
     const kinds = [...new Set(exported.map(({ kind }) => kind))];
     assert.deepEqual([kinds[0], kinds.at(-1)], ["Secret", "Cluster"]);
     const absent = OBJECTS.filter(({ kind, metadata }) => named(kind, metadata.name) === undefined);

@@ -93,7 +93,7 @@ Times of the last pet and of the reset are the latest that are possible.
     assert.doesNotMatch(text, /certainly off/);
   });
 
-  it("lets the host live from the last moment at which any witness reached it", () => {
+  it("shows the host as alive from the last moment at which any witness reached it", () => {
     const objects = recorded();
     const [first] = objects.node.status?.fence?.lastFence?.proof?.memberships?.[0]?.reports ?? [];
     assert.ok(first);
@@ -103,7 +103,7 @@ Times of the last pet and of the reset are the latest that are possible.
     assert.match(text, /0 s is 2026-01-01T00:01:00\.097Z/);
   });
 
-  it("is the picture in the documentation, for light and dark pages and without anything from elsewhere", () => {
+  it("matches the picture in the documentation, which is self-contained and suits light and dark pages", () => {
     const facts = findFailover(recorded(), undefined);
     assert.ok(facts);
     const svg = drawSvg(failoverPicture(facts));

@@ -34,7 +34,7 @@ test("without --yes it explains what a wrong confirmation destroys, and gives no
   assert.equal(await told(), undefined);
 });
 
-test("a host whose agent speaks is not off", async () => {
+test("refuses a host whose agent is alive", async () => {
   const { clock, client, lease, say, told } = await lab();
   const refused = assert.rejects(say(true), { reason: "HostSpeaks" });
   await clock.advance(2_000);

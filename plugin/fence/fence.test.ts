@@ -70,7 +70,7 @@ test("it is withdrawn when the devices fail, or nobody answers", async () => {
   assert.equal(await silent.annotation(), undefined);
 });
 
-test("without --yes it says what happens to the guests; without devices, what else there is", async () => {
+test("without --yes it explains the effect on guests, and without devices the alternatives", async () => {
   const { request, annotation } = await lab();
   await assert.rejects(request(false), { reason: "Usage", message: /loses its power at once.*Confirm with --yes/ });
   assert.equal(await annotation(), undefined);

@@ -31,7 +31,7 @@ table inet quorate {
     );
   });
 
-  it("or is only the rules that open them, for a chain of the host's own", () => {
+  it("can be only the accept rules, for the host's own chain", () => {
     const rules = firewallRules({ ...clusterWithPorts(), rulesOnly: true }).split("\n");
     assert.ok(rules.includes("ip saddr { 10.6.0.1, 10.6.0.2 } udp dport 5405 accept"));
     assert.ok(!rules.some((rule) => /drop|table/.test(rule)));
@@ -43,7 +43,7 @@ table inet quorate {
     assert.doesNotMatch(rules(false), /8474/);
   });
 
-  it("takes nothing from a status that is no port", () => {
+  it("uses no invalid port from a status", () => {
     const { cluster, nodes } = clusterWithPorts();
     const requiredPorts = [{ protocol: "UDP" as const, ports: "1 accept", from: "nodes", to: "nodes", purpose: "x" }];
     const changed = { ...cluster, status: { ...cluster.status, requiredPorts } };

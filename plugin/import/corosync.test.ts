@@ -48,7 +48,7 @@ const reports = (texts: Record<string, string>) =>
 const propose = (items: ClusterNode[]) =>
   proposeImport({ list: async () => ({ items }) } as unknown as Parameters<typeof proposeImport>[0], "web");
 
-test("one host tells of the whole cluster: its objects are proposed, and what would change", async () => {
+test("proposes the whole cluster's objects and changes from one host's report", async () => {
   const { manifests, next } = await propose(reports({ a: conf() }));
   assert.match(manifests, /^# Cluster "Web" as a runs it, version 4\./);
   assert.match(manifests, /^# {3}- totem.consensus: 9000$/m);
@@ -116,7 +116,7 @@ test("the objects ask for the cluster that runs: after the consent, no further c
   assert.deepEqual([after.step, after.publish], ["Stable", undefined], after.reason);
 });
 
-test("what cannot be imported is said, with the way", async () => {
+test("reports what cannot be imported, with the remedy", async () => {
   const refused = (texts: Record<string, string>, message: RegExp) =>
     assert.rejects(propose(reports(texts)), ({ message: said }: Error) => message.test(said), String(message));
   await refused({}, /no agent of namespace "web" reports.*apply a ClusterNode/);

@@ -9,7 +9,7 @@ import { fc } from "../../lib/testing/properties.ts";
 import { yamlOf } from "./manifests.ts";
 import { damagedTrees, imported, TESTDATA, VERSION_9 } from "./testing/trees.ts";
 
-describe("the API server takes what an import prints", { skip: whyNoControlPlane() ?? false }, () => {
+describe("the API server accepts the output of an import", { skip: whyNoControlPlane() ?? false }, () => {
   let controlPlane;
   const plugin = (...args: string[]) =>
     execa(join(import.meta.dirname, "../../bin/kubectl-quorate"), ["import", ...args], {

@@ -96,7 +96,7 @@ it("a card of an i440fx keeps its slot, and with it its name", () => {
   assert.deepEqual(told.match(/^d.xml:\d+(?=: the card gets another PCI address)/gm), ["d.xml:55"]);
 });
 
-it("a domain with what fields cannot say keeps its XML, and with a device of the host its node", () => {
+it("a domain keeps its XML if fields cannot express it, and its node if it has a host device", () => {
   const { spec, told } = of(DOMAIN.replace("<memballoon", "<hostdev type='pci'/><memballoon"), { node: "n1" });
   const kept = { driver: "Libvirt", xml: "ledger-2.xml", agent: "Enabled", firmware: "UEFI", tpm: "Enabled" };
   assert.deepEqual(spec.machine, { ...kept, nodeNames: ["n1"] });
@@ -128,7 +128,7 @@ it("a UEFI as a ROM, a trunk, and the files of a kept domain are not lost silent
   assert.match(of(cd, { driver: "libvirt" }).told, /does not start without "\/home\/a.iso"/);
 });
 
-it("what is no domain is refused with its line", () => {
+it("rejects an invalid domain with the line number", () => {
   assert.throws(() => of(DOMAIN.replace("</os>", "")), /d.xml:\d+: not XML/);
   assert.throws(() => of("<network/>"), /d.xml:1: not one <domain>/);
   assert.throws(() => of(`<!DOCTYPE domain [<!ENTITY a "b">]>${DOMAIN}`), /DOCTYPE/);

@@ -146,7 +146,7 @@ describe("kubectl quorate peer, mirror and promote", { skip: whyNoControlPlane()
     );
   });
 
-  it("pairs by tokens, and takes none for a name or a site that it is not of", async () => {
+  it("pairs by tokens, and rejects a token for another name or site", async () => {
     const tokenOf = async (site, words) => /--token (\S+)/.exec(await passes(site, words))[1];
     const north = await tokenOf("north", "peer pair west --address 192.0.2.9:9000");
     await Promise.all([
@@ -192,7 +192,7 @@ describe("kubectl quorate peer, mirror and promote", { skip: whyNoControlPlane()
     assert.deepEqual([exitCode, /not sent: db1\./.test(stderr)], [1, true]);
   });
 
-  it("says of a Mirror that selects no guest", async () => {
+  it("reports a Mirror that selects no guest", async () => {
     assert.match((await start("east", "mirror create none -l tier=typo").ended).stderr, /selects no Guest/);
     assert.match((await start("east", "mirror").ended).stderr, /^Mirror none has no guests/);
   });
@@ -220,7 +220,7 @@ describe("kubectl quorate peer, mirror and promote", { skip: whyNoControlPlane()
     assert.equal(metadata.annotations[WITHOUT_PEER_ANNOTATION], "first");
   });
 
-  it("says of a guest at its standby where it runs, and does not start it", async () => {
+  it("at the standby, reports where a guest runs and does not start it", async () => {
     const metadata = { annotations: { [MIRROR_ANNOTATION]: "web1" } };
     await client.mergePatch(GUESTS, { namespace: "east", name: "web1" }, { metadata }, { fieldManager: "test" });
     await status("east", "GuestMirror", "web1", { role: "Standby", phase: "Following" });
@@ -228,7 +228,7 @@ describe("kubectl quorate peer, mirror and promote", { skip: whyNoControlPlane()
     assert.match(await passes("east", "why web1"), /west is its primary/);
   });
 
-  it("promotes without the peer only with both confirmations, and tells how it ends", async () => {
+  it("promotes without the peer only with both confirmations, and reports the outcome", async () => {
     const standby = { role: "Standby", phase: "Following", dataTime: ago(3 * 86_400) };
     await putAll(client, "west", [record("web1", "east", standby), record("db1", "east", {})]);
     await Promise.all([

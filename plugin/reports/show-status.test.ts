@@ -92,7 +92,7 @@ web1.n2   100-2   web1    n1     n2   */5        41s   in 4m   Idle    -
     );
   });
 
-  it("says loudly that there is no quorum, and what no node has reported", () => {
+  it("highlights a lost quorum, and what no node has reported", () => {
     const lost = labView(NOW, (drafts) =>
       changed(drafts, "Cluster", "lab", ({ status }) => ({
         status: { ...status, quorum: { quorate: false, totalVotes: 1, expectedVotes: 3, neededVotes: 2 } },
@@ -103,7 +103,7 @@ web1.n2   100-2   web1    n1     n2   */5        41s   in 4m   Idle    -
     assert.match(statusOf(fresh, plain), /^quorum {4}no node has reported$/m);
   });
 
-  it("shows where a guest goes, a guest that HA knows but nobody made, and a job that fails", () => {
+  it("shows a guest's destination, an HAResource without a Guest, and a failing job", () => {
     const view = labView(NOW, (drafts) => {
       const moving = changed(drafts, "HAResource", "web1", ({ status }) => ({
         status: { ...status, state: "Relocate", targetNodeName: "n2", message: "moving from n1 to n2" },
@@ -124,7 +124,7 @@ web1.n2   100-2   web1    n1     n2   */5        41s   in 4m   Idle    -
     assert.match(screen, /Failed +2x NoSpace: tank on n2 is full$/m);
   });
 
-  it("says once what two conditions say, and shows no heartbeat of a Lease that was taken", () => {
+  it("shows a message of two conditions once, and no heartbeat for a Lease that was taken", () => {
     const message = "the target was written to";
     const view = labView(NOW, (drafts) =>
       changed(drafts, "ReplicationJob", "web1.n2", ({ status }) => ({
@@ -151,7 +151,7 @@ web1.n2   100-2   web1    n1     n2   */5        41s   in 4m   Idle    -
     assert.match(screen, /^n2 .* Idle +1s +not armed$/m);
   });
 
-  it("shows no heartbeat to who may not read Leases", () => {
+  it("shows no heartbeat to a user who cannot read Leases", () => {
     const screen = statusOf({ ...labView(NOW), leases: undefined }, plain);
     assert.match(screen, /^n1 .* Active +- +10s armed$/m);
   });

@@ -21,7 +21,7 @@ const api = (pods: readonly string[], log: string) =>
   }) as unknown as Parameters<typeof runsInAgentLog>[0];
 
 describe("the whole log of a job", () => {
-  it("is what the agent that sends has told of its runs, and of no other's", async () => {
+  it("has the sending agent's log lines for this job only", async () => {
     const told = [
       { job: "web1.n2", namespace: "lab", run: ["a", "b"], msg: "replicated" },
       { job: "web1.n3", namespace: "lab", run: ["of another job"] },
@@ -32,7 +32,7 @@ describe("the whole log of a job", () => {
     assert.deepEqual(await runsInAgentLog(api(["agent-x"], log), job), ["a", "b", "c"]);
   });
 
-  it("is on the host of an agent that is no pod", async () => {
+  it("is on the host if the agent does not run in a pod", async () => {
     await assert.rejects(runsInAgentLog(api([], ""), job), {
       reason: "LogNotFound",
       message: /no run of web1\.n2 is in the log of the agent of n1; .* journalctl -u quorate-agent/,

@@ -3,7 +3,7 @@ import { test } from "node:test";
 import fc from "fast-check";
 import { harmless, harmlessPieces } from "./harmless.ts";
 
-test("colours go, line ends become newlines, and other controls are spelled out", () => {
+test("strips colours, normalizes line ends, and escapes other control characters", () => {
   assert.equal(harmless("\x1b[1;31mé\x1b[0m\tb\r\r\nc\rd\x08\x9b\x1bc\u202e"), "é\tb\nc\nd\\x08\\x9b\\x1bc\\x202e");
 });
 

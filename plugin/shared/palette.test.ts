@@ -3,7 +3,7 @@ import { describe, it } from "node:test";
 import { wantsColour } from "./palette.ts";
 
 describe("colour", () => {
-  it("is for terminals whose user did not refuse it", () => {
+  it("is used on terminals unless the user disables it", () => {
     const terminal = { isTTY: true };
     assert.equal(wantsColour(terminal, { TERM: "xterm" }), true);
     assert.equal(wantsColour(terminal, { NO_COLOR: "" }), true);

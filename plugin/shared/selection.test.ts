@@ -30,7 +30,7 @@ describe("a command that acts on several objects", () => {
     list: async () => ({ items: names.map((name) => ({ metadata: { name } })), resourceVersion: "1" }) as never,
   });
 
-  it("finds those that are meant", async () => {
+  it("finds the selected objects", async () => {
     assert.deepEqual(await selectedNames(guests(), GUESTS, "lab", ["web1"], {}), ["web1"]);
     assert.deepEqual(await selectedNames(guests("web2", "web1"), GUESTS, "lab", [], { all: true }), ["web1", "web2"]);
     await assert.rejects(selectedNames(guests(), GUESTS, "lab", [], { selector: "tier=web" }), {
@@ -64,7 +64,7 @@ describe("a command that acts on several objects", () => {
     assert.deepEqual(await attempt(["a", "b"], {}), ["a done", "b done", "ok"]);
   });
 
-  it("tells the failure of a single one once, and does not try all when the API server is gone", async () => {
+  it("reports a single object's failure once, and stops early when the API server is unreachable", async () => {
     assert.deepEqual(await attempt(["a"], { a: full }), ["tank is full"]);
     const gone = new UnreachableError("ApiServerUnreachable", 0, "no answer");
     assert.deepEqual(await attempt(["a", "b", "c"], { b: gone }), ["a done", "no answer"]);

@@ -97,7 +97,7 @@ n3     Online   -          none      only when no node of group first-two can ta
     assert.match(text, /^n2 +Online +1 +41s old +possible$/m);
   });
 
-  it("says of a node that has just gone what must happen before the guest is started elsewhere", () => {
+  it("explains what must happen before the guest of a just-lost node starts elsewhere", () => {
     const view = labView(NOW, (drafts) => {
       const timed = changed(drafts, "Cluster", "lab", ({ status }) => ({
         status: { ...status, timings: { fenceDelay: { milliseconds: 19_820, derivation: "" } } },
@@ -110,7 +110,7 @@ n3     Online   -          none      only when no node of group first-two can ta
     );
   });
 
-  it("gives the way out of the state Error", () => {
+  it("explains how to leave the Error state", () => {
     const message = 'set spec.state to Disabled, then to "Started"';
     const text = why(webWith({ state: "Error", conditions: [condition("Error", "True", "Failed", message)] }));
     assert.match(text, /^- set spec\.state to Disabled, then to "Started"$/m);
@@ -131,7 +131,7 @@ n3     Online   -          none      only when no node of group first-two can ta
     assert.match(text, /^n2 .* it did not start here$/m);
   });
 
-  it("takes a result for what it answers, not for the command after it", () => {
+  it("attributes a result to its own command, not to the next", () => {
     assert.match(why(webWith({ command: { uid: "a.5", action: "Stop" } })), /^result +none yet for this command$/m);
   });
 
@@ -185,7 +185,7 @@ n3     Online   -          none      only when no node of group first-two can ta
     assert.match(text, /^n3 +Online +- +none +only when no node of group first-two can take it; needs a copy/m);
   });
 
-  it("says of a node that its copy is too old, or lacks a volume", () => {
+  it("reports a copy that is too old or lacks a volume", () => {
     const ofN2 = (maxDataAgeSeconds: number, replicate = true) => {
       const view = labView(NOW, (drafts) =>
         changed(drafts, "Guest", "web1", ({ spec, status }) => ({
@@ -201,7 +201,7 @@ n3     Online   -          none      only when no node of group first-two can ta
     assert.equal(ofN2(120, false), "volume root is not replicated, so it cannot start there");
   });
 
-  it("lets a strict rule in force go before the group", () => {
+  it("gives an active strict rule precedence over the group", () => {
     const view = labView(NOW, (drafts) => [
       ...drafts,
       {
@@ -218,7 +218,7 @@ n3     Online   -          none      only when no node of group first-two can ta
     assert.match(text, /^n3 +Online +0 +none +possible; needs a copy of its data first$/m);
   });
 
-  it("explains what holds the whole cluster", () => {
+  it("explains what blocks the whole cluster", () => {
     const view = labView(NOW, (drafts) =>
       changed(drafts, "Cluster", "lab", ({ spec }) => ({
         spec: { ...spec, ha: { disarm: "Freeze" } },
@@ -271,7 +271,7 @@ n3     Online   -          none      only when no node of group first-two can ta
     );
   });
 
-  it("tells of a move that failed, although the guest runs again, with the newest of its warnings", () => {
+  it("reports a failed move with its newest warning, although the guest runs again", () => {
     const warning = (secondsAgo: number, note: string): Event => ({
       apiVersion: "events.k8s.io/v1",
       kind: "Event",

@@ -167,7 +167,7 @@ describe("a tree of versions 6 and 7", () => {
     });
   });
 
-  it("tells what stays behind, with file and line", () => {
+  it("reports what is not imported, with file and line", () => {
     told(
       /100.conf:42: snapshot "with_ram".*vm-100-state-with_ram/,
       /101.conf:23: .*pending changes \(cores: 6, delete: net1, memory: 16384\)/,
@@ -395,13 +395,13 @@ it("a host that is in no cluster is a cluster of one", () => {
   told(/^corosync.conf:1: there is no such file/, /add a storage named local-lvm/);
 });
 
-it("tells that a volume without ACLs gets them", () => {
+it("reports that a volume without ACLs gets them", () => {
   const withAcl = (acl) => resultOf({ "nodes/a/lxc/200.conf": `rootfs: local:200/a.raw,acl=${acl},size=8G` });
   withAcl(0).told(/200.conf:1: rootfs acl: not taken over; each volume has ACLs/);
   assert.doesNotMatch(withAcl(1).text, /rootfs acl/);
 });
 
-it("tells of a disk that two machines have, one too large to upload, and a card without an address", () => {
+it("reports a disk shared by two machines, one too large to upload, and a card without an address", () => {
   const { told, text } = resultOf({
     ...VERSION_9,
     "nodes/alder/qemu-server/310.conf": [
@@ -447,7 +447,7 @@ describe("the files", () => {
       }
     }));
 
-  it("that are not read are told, and one that is too large or no file is refused", () =>
+  it("are reported if unread, and rejected if too large or not regular files", () =>
     inCopy(async (folder) => {
       await mkdir(join(folder, "firewall"));
       await writeFile(join(folder, "firewall/100.fw"), "[RULES]\n");
@@ -474,7 +474,7 @@ describe("properties", () => {
     fc.assert(fc.property(damagedTrees, holds), { numRuns: LONG ? 1000 : 50 });
   });
 
-  it("each line of any text is a comment, a section, or is told while nobody reads it", () => {
+  it("each line of any text is a comment, a section, or reported if unused", () => {
     const line = fc.oneof(
       fc.stringMatching(/^\t?[a-c]{1,2}[: ]{1,2}[a-c,=]{0,3}$/),
       fc.stringMatching(/^[^\n#[]{0,8}$/),
