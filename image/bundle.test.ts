@@ -9,7 +9,7 @@ import { test } from "node:test";
 import { promisify } from "node:util";
 import { bundleProgram } from "./bundle.ts";
 
-test("the bundle signs in as a kubeconfig says, by a program and by a token, without the clients that it leaves out", async () => {
+test("the bundle authenticates by exec plugin and by token, without the clients that it omits", async () => {
   const folder = mkdtempSync(join(tmpdir(), "quorate-bundle-"));
   const signedInAs: (string | undefined)[] = [];
   const server = createServer((request, response) => {

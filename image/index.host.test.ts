@@ -77,7 +77,7 @@ describe("the container image", { skip }, () => {
     assert.equal(inImage("/bin/sh", "-c", database), "cert9.db\nkey4.db\npkcs11.txt\n");
   });
 
-  it("says that parts for development are not in it", () => {
+  it("reports that development commands are not included", () => {
     assert.throws(
       () => execFileSync("chroot", [root, "/opt/quorate/bin/quorate", "lab"], { stdio: "pipe" }),
       (error: { status: number; stderr: Buffer }) =>
@@ -103,7 +103,7 @@ describe("the container image", { skip }, () => {
     assert.match(execFileSync(link, ["--help"], { encoding: "utf8" }), /^usage: quorate PART/);
   });
 
-  it("is the same bytes when it is made again from the same packages and programs", async () => {
+  it("is reproducible from the same packages and programs", async () => {
     const realCache = process.env.QUORATE_CACHE;
     // A restic that was built here differs from that of conda-forge.
     const inputs = ["debian", "tools"].map((name) => [name, cacheFolder(name)]);
@@ -119,7 +119,7 @@ describe("the container image", { skip }, () => {
     }
   });
 
-  it("is taken by containerd under the name pods give", {
+  it("is imported by containerd under the name that pods use", {
     skip: whyNotAvailable(["containerd", "ctr"]) ?? false,
   }, async () => {
     const { containerd, ctr } = await ensureBinaries(["containerd", "ctr"]);

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { hierarchies } from "./cgroups.ts";
 
-test("hybrid: the unified hierarchy and those of version 1 beside it", () => {
+test("finds the unified and the version 1 hierarchies of a hybrid layout", () => {
   const mounts = [
     "cgroup /sys/fs/cgroup/cpu cgroup rw,cpu 0 0",
     "cgroup /sys/fs/cgroup/freezer cgroup rw,freezer 0 0",
@@ -14,7 +14,7 @@ test("hybrid: the unified hierarchy and those of version 1 beside it", () => {
   });
 });
 
-test("unified alone", () => {
+test("finds a unified hierarchy alone", () => {
   assert.deepEqual(hierarchies("cgroup2 /sys/fs/cgroup cgroup2 rw 0 0\n"), { unified: "/sys/fs/cgroup", v1: [] });
 });
 

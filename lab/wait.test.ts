@@ -15,7 +15,7 @@ function sleepingClock(): Clock {
   };
 }
 
-test("gives back what the condition found, looking again until it did", async () => {
+test("polls until the condition holds, and returns its result", async () => {
   let polls = 0;
   const poll = () => (++polls === 3 ? "found" : undefined);
   assert.equal(await waitFor(poll, 1000, "something", { clock: sleepingClock() }), "found");

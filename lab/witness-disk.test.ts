@@ -9,11 +9,11 @@ function disk(claim: string, mark: string): Buffer {
   return content;
 }
 
-test("a disk nobody wrote on tells of no boot and no mark", () => {
+test("a blank disk has no boot and no mark", () => {
   assert.deepEqual(parseWitnessDisk(disk("", "")), { boots: 0 });
 });
 
-test("the last claim tells how many boots there were and who writes", () => {
+test("the last claim gives the boot count and the writer", () => {
   const content = disk("QUORATE-WITNESS boots=3 boot=487a8bb4 count=17\n", "");
   assert.deepEqual(parseWitnessDisk(content), { boots: 3, boot: "487a8bb4", count: 17 });
 });

@@ -14,7 +14,7 @@ describe("a lock between processes", () => {
   after(() => rmSync(folder, { recursive: true, force: true }));
   const silent = () => {};
 
-  it("lets one in after the other", async () => {
+  it("admits one holder at a time", async () => {
     const file = join(folder, "order");
     const seen: string[] = [];
     const work = (name: string) => async () => {

@@ -191,7 +191,7 @@ describe("with the chart's roles and policies", { skip }, () => {
     assert.equal(await api.call("q-admin", "POST", migrations, forced), undefined);
   });
 
-  it("controllers that were broken into make no Secret that Kubernetes fills with another's token", async () => {
+  it("compromised controllers cannot create a Secret that Kubernetes fills with another account's token", async () => {
     const secret = (more: object, name = "quorate-authorities", namespace = RELEASE_NAMESPACE) => ({
       apiVersion: "v1",
       kind: "Secret",
@@ -216,7 +216,7 @@ describe("with the chart's roles and policies", { skip }, () => {
     }
   });
 
-  it("a namespace that ends takes all of it along", async () => {
+  it("deleting a namespace deletes all its objects", async () => {
     await controlPlane.kubectl(["delete", "cluster,clusternode,guest", "--all", "-n", "lab", "--wait=false"]);
     await controlPlane.kubectl(["delete", "namespace", "lab", "--timeout=120s"]);
   });
@@ -234,9 +234,9 @@ interface Thing {
   /** Path of the collection. */
   collection: string;
   object: { apiVersion: string; kind: string; metadata: { name: string; namespace: string }; [field: string]: unknown };
-  /** Made by the one who tries. */
+  /** The user under test creates the object. */
   absent?: boolean;
-  /** Who makes it before; otherwise the administrator of the test. */
+  /** Who creates the object beforehand. The default is the test's administrator. */
   by?: string;
   /** A part of the status that an agent writes, and one that controllers write. */
   report?: object;
@@ -359,10 +359,7 @@ function binding(user: string, role: string, namespace?: string): object {
   };
 }
 
-/**
- * The API server, asked as somebody. Nothing is changed by an attempt: they are dry runs, which are admitted like
- * others.
- */
+/** Sends requests as a given user. They are dry runs, which go through admission but change nothing. */
 class Api {
   readonly #server: string;
   readonly #agent: https.Agent;

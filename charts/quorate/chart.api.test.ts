@@ -244,7 +244,7 @@ describe("the chart with helm", { skip }, () => {
     });
 
   if (LONG)
-    it("takes up what it kept when it is installed again", async () => {
+    it("adopts the kept objects when it is reinstalled", async () => {
       await install();
       assert.match(await kubectl("get", "clusters", "--namespace=default"), /lab/);
     });
@@ -302,7 +302,7 @@ describe("the chart with helm", { skip }, () => {
       assert.match(await columns(), /Quorate/);
     });
 
-  it("serves metrics of agents at the address of the node, or where it is told, and the kubelet asks there", async () => {
+  it("serves agent metrics at the node's address or the configured one, where the kubelet probes", async () => {
     const agent = async (...args: string[]) => {
       const found = (await template(...args)).find(({ kind }) => kind === "DaemonSet");
       const pod = found?.spec?.template?.spec as AgentPod | undefined;
@@ -371,7 +371,7 @@ describe("the chart with helm", { skip }, () => {
     ]);
   });
 
-  it("has the leader chosen where it is told, and gives rights for nothing else there", async () => {
+  it("elects the leader in the configured place, and grants no other rights there", async () => {
     const made = await template("--set=leaderElection.namespace=elections");
     const there = made.filter(({ metadata }) => metadata.namespace === "elections");
     assert.deepEqual(
@@ -409,7 +409,7 @@ describe("the chart with helm", { skip }, () => {
     });
   });
 
-  it("has a test that says what it saw", async () => {
+  it("has a helm test that reports its findings", async () => {
     const pod = (await template()).find(({ kind }) => kind === "Pod") as unknown as TestPod;
     const [program, ...args] = pod.spec.containers[0]?.command ?? [];
     assert.equal(program, "/opt/quorate/bin/node", "the image has no other program that can ask");
@@ -517,7 +517,7 @@ describe("the chart with helm", { skip }, () => {
     assert.equal(await said([...remove, `--as=${account("controllers")}`]), "accepted");
   });
 
-  it("shows clusters to who may view a namespace, and lets only who is bound to quorate-admin change them", async () => {
+  it("lets namespace viewers see clusters, and only quorate-admin change them", async () => {
     await kubectl("create", "rolebinding", "editor", "--clusterrole=edit", "--user=ed", "--namespace=default");
     await kubectl(
       "create",

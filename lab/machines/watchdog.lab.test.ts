@@ -18,7 +18,7 @@ const TOKEN_MS = 3000;
 const COARSE: Watchdog = { module: "ib700wdt", device: "/dev/watchdog", timeoutSeconds: 5, replaces: "i6300esb" };
 /** Of the inequality in docs/internals/fencing-protocol.md. */
 const GUARD_MS = 500;
-/** So long nothing must happen where no reset is expected. */
+/** How long to watch a host that must not be reset. */
 const QUIET_MS = 20_000;
 
 const WATCHDOGS: readonly Watchdog[] = [
@@ -69,7 +69,7 @@ describe("a real watchdog", { skip }, () => {
       }
     });
 
-  it("that takes another time-out than asked is refused, with the one to ask for", async () => {
+  it("that sets another timeout than requested is refused, with the value to request", async () => {
     await machine.restore("member");
     await startKeeper(machine, COARSE, TOKEN_MS);
     const isRefused = () =>
