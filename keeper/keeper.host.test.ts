@@ -20,8 +20,8 @@ const PROOF_MAX_AGE_MS = 1000;
 const POLL_MS = 500;
 
 /**
- * The keeper's process on a host with a real corosync, a ring of one. Its device is a FIFO, read by the test; sysfs is
- * made of files, as no ioctl works on a FIFO. The tests are one story, in order.
+ * The keeper's process with a real single-node corosync. Its device is a FIFO that the test reads, and sysfs is made of
+ * files, because no watchdog ioctl works on a FIFO. The tests depend on their order.
  */
 describe("the keeper's process", { skip: ringUnavailable() }, () => {
   let ring: Ring;

@@ -43,7 +43,7 @@ describe("petting", () => {
     assert.equal((await statusOf(world)).error, undefined);
   });
 
-  test("quorum that corosync remembers is no proof when nobody answers its pings", async () => {
+  test("corosync's quorum is not a proof when no peer answers its pings", async () => {
     const world = await new World().armed();
     world.corosync = { ...yes, inTouch: false };
     assert.deepEqual(await world.pingsOf(() => world.tick(5)), []);
