@@ -9,7 +9,9 @@ import { quickRepository, storeAt } from "./testing/index.ts";
 
 const DAY_MS = 86_400_000;
 
-test("an export is read back by its time, and is no backup of a guest", { skip: btrfsMissing() }, async () => {
+test("an export is read back by its time, and is not listed as a guest's backup", {
+  skip: btrfsMissing(),
+}, async () => {
   await using node = await startBtrfsNode(256 * 2 ** 20);
   const { host } = node;
   await host.run("mount", ["-t", "tmpfs", "tmpfs", "/var/cache"], { timeoutMs: 60_000 });

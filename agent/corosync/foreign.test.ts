@@ -123,7 +123,7 @@ ${[1, 2].map((n) => `  node {\n    name: n${n}\n    nodeid: ${n}\n    ring0_addr
   });
 });
 
-test("a host that was in no cluster gets its first configuration; the key that is in the way is kept", async () => {
+test("a host that was in no cluster gets its first configuration, and its previous key is preserved", async () => {
   for (const conf of [undefined, ...EMPTY.map(text), "\0".repeat(700)]) {
     using host = await hostWith(conf);
     assert.deepEqual(await applyConfig(host, wanted), { outcome: "Written", version: 1 });

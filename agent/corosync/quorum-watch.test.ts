@@ -69,7 +69,7 @@ test("updates the query time of the last answer even without a change", async ()
   assert.equal(last?.askedAtMs, 1000);
 });
 
-test("an answer that cannot be read is no answer, and the watch continues", async () => {
+test("treats an unparsable answer as missing, and continues", async () => {
   const { reports, last } = await watch([QUORATE, "garbage", cut]);
   assert.equal(reports.length, 2);
   assert.equal(last?.askedAtMs, 1000);

@@ -51,7 +51,7 @@ class SlowServices extends ServiceDriver {
   }
 }
 
-/** Each test has its own, and the guests that it says are those of the cluster. */
+/** One instance for each test. Its `guests` are the cluster's Guests. */
 class SlowHost {
   readonly host = new FakeHost();
   guests: readonly Guest[] = [];

@@ -29,7 +29,7 @@ describe("the load of a guest", () => {
     assert.deepEqual(second, { cpuMillicores: 1500, memoryBytes: 100 * MIB });
   });
 
-  it("is smoothed: a peak of ten seconds is no load, one of three minutes is", () => {
+  it("is smoothed: it ignores a ten-second peak, but not one of three minutes", () => {
     const quiet = Array.from({ length: 10 }, () => [100, 100] as const);
     const peak = loads([...quiet, [4000, 100], ...quiet]).map((load) => load?.cpuMillicores ?? 0);
     assert.ok(Math.max(...peak) < 800, `${Math.max(...peak)}`);

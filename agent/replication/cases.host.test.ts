@@ -81,7 +81,7 @@ test("the source's clock steps back by a day: order is that of creation, and the
 });
 
 test(
-  "a snapshot of the same name and another GUID on the target is no base, and nothing there is touched",
+  "a target snapshot with the same name but another GUID is not a base, and the target is untouched",
   anyStorage,
   async () => {
     const name = snapshotName(`${vmid}-0`, Date.UTC(2026, 10, 21), new Set());

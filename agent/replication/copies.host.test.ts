@@ -125,7 +125,7 @@ for (const written of ["nothing", "between the runs", "after the runs"])
       for (const [number, target] of ["n2", "n3"].entries()) {
         const request = { job: `${vmid}-${number}`, source: "n1", target, volumes: [root], nodes };
         succeeded(await replicate(request, { ...lab.parts(n1, lab.node(target)), isAtRest: async () => true }));
-        // On zfs-fuse this leaves a reservation, which must hinder neither a receive nor a branch.
+        // On zfs-fuse this leaves a reservation, which must block neither a receive nor a recovery point.
         const newest = (await n1.storage.inspect([root]))[0]?.versions.at(-1) ?? assert.fail();
         assert.equal(await isUnchanged(n1, root, newest), true);
         // As if somebody had started the guest by hand.
@@ -210,10 +210,10 @@ describe("the guest is recovered on n2 after n1 died", { skip }, () => {
         assert.match(first.log.join("\n"), /that data is kept there as \S*guests\/kept-vm-/);
       }
       assert.deepEqual(kindOf(await run(1, "n2", "n3")), ["incremental"], "and so the next one");
-      // Consent: the administrator destroys it, and nothing of ours is in the way.
+      // The administrator destroys the recovery points. Nothing of Quorate's prevents that.
       for (const branch of branches) await destroyKept("n3", branch);
       await run(1, "n2", "n3");
-      // The new base, and what n2 had when it took over: n1 was heard of for the last time before.
+      // The new base, and n2's snapshot at the failover, which is newer than the last contact with n1.
       assert.ok((await snapshots(lab.node("n3"), root)).length <= 3, String(await snapshots(lab.node("n3"), root)));
     });
 });

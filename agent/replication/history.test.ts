@@ -59,7 +59,7 @@ class World {
     return found;
   }
 
-  /** @param until the step after which the run is broken off. @returns whether the target has the new snapshot */
+  /** @param until the step after which the run is interrupted. @returns whether the target has the new snapshot */
   run(job: string, to: Name, until = Number.POSITIVE_INFINITY): boolean {
     const [source, target] = [this.at(this.owner), this.at(to)];
     if (to === this.owner || target.down) return false;
@@ -69,7 +69,7 @@ class World {
     const others = { counts, mayHave: [...this.targets.values(), ...this.known] };
     const plan = planVolume(state(source), state(target), others);
     if (plan.kind === "conflict") {
-      // Only what somebody wrote to on its own is in the way, and that is set aside by hand: then all of it is sent.
+      // Only a copy with its own writes blocks a run. It is set aside by hand, and then sent in full.
       assert.ok(
         target.replicaOf === undefined || isForlorn(target, source),
         `${job} to ${to}: ${plan.reason}\n${plan.message}`,
@@ -302,7 +302,7 @@ function everyCopyContinues(world: World): void {
     if (from.name !== world.owner && isForlorn(from, world.at(world.owner))) continue;
     for (const to of world.nodes.values()) {
       if (to === from || !to.exists || !from.exists) continue;
-      // Whose own disks are no copy: set aside by hand, or gone on from as they are.
+      // A node's own disks are not a copy: they are set aside by hand, or used as a base.
       if (to.name === world.owner || to.replicaOf === undefined || isForlorn(to, from)) continue;
       const source =
         from.name === world.owner ? state(from) : { ...state(from), tookOverAt: from.versions.at(-1)?.order ?? 0 };

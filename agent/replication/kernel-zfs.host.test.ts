@@ -131,7 +131,7 @@ describe("a stream that was cut", kernelZfs, () => {
     await same();
   });
 
-  test("is in the way of neither a failover nor the removal of the copy", async () => {
+  test("blocks neither a failover nor the removal of the copy", async () => {
     for (const isRemoved of [true, false]) {
       succeeded(await run());
       const replicated = await checksum(lab.n1, root);
@@ -187,7 +187,7 @@ describe("a bookmark", kernelZfs, () => {
 });
 
 describe("blocks", kernelZfs, () => {
-  test("go as they are stored, compressed and large, there and back", async () => {
+  test("are sent as stored, compressed and large, in both directions", async () => {
     await shell(lab.n1, "zfs set compression=zstd recordsize=1M tank/guests");
     await makeVolume();
     await shell(lab.n1, `yes "$(seq 100)" | dd of=${diskOf(root)} bs=1M count=8 iflag=fullblock conv=notrunc,fsync`);
@@ -218,7 +218,7 @@ describe("blocks", kernelZfs, () => {
     await same();
   });
 
-  test("go plain to a pool without features, and the log says what it lacks", async () => {
+  test("are sent plain to a pool without features, and the log names the missing ones", async () => {
     await shell(lab.n2, "truncate -s 256M /srv/old; zpool create -d old /srv/old");
     configure(lab.n2, { dataset: "old" });
     await makeVolume();

@@ -106,7 +106,7 @@ async function nextRunIsRight(context: string): Promise<void> {
 }
 
 for (const history of ["the first run", "a later run"] as const) {
-  test(`the agent is killed after every step of ${history}: the next run is right, and nothing is lost`, {
+  test(`the agent is killed after every step of ${history}: the next run succeeds, and nothing is lost`, {
     skip,
   }, async () => {
     const prepare = async () => {
@@ -134,7 +134,7 @@ for (const history of ["the first run", "a later run"] as const) {
   });
 }
 
-test("the process of the agent is killed in the middle of the stream: nothing remains of it, the next run is right", {
+test("the agent is killed mid-stream: nothing of the stream remains, and the next run succeeds", {
   skip,
 }, async () => {
   // More than all buffers on the way hold.

@@ -65,7 +65,7 @@ test("a deleted job's copy and snapshots are removed, and the other job stays in
   assert.equal(await run(0, "n2"), "full", "made anew, the job begins anew");
 });
 
-test("an own disk of the target is no copy: it is left alone, and named", { skip }, async () => {
+test("the target's own disk is not a copy, and is kept and reported", { skip }, async () => {
   const own = volumeRef("root", 101);
   for (const name of ["n1", "n2"]) await lab.node(name).storage.ensureVolume(own, { sizeBytes: MIB });
   const left = await removeCopies({

@@ -40,7 +40,7 @@ test("the target is updated later than the source, in the middle of a run: that 
   const failure = await broken;
   assert.ok(failure.outcome === "Failed" && failure.class === "transient", JSON.stringify(failure));
   await nodes.serve(n2, old.port);
-  // The client that knew the old agent, as that of a run that goes on, and a new one.
+  // First the client that knew the old agent, as in an ongoing run, then a new client.
   assert.equal(await succeeds(parts), "incremental");
   assert.equal(await succeeds(nodes.parts(n1, n2, old.port)), "incremental");
   assert.equal(await nodes.takeOver(n2), "third");

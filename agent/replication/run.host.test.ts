@@ -66,7 +66,7 @@ async function same(volume: GuestVolume): Promise<void> {
 }
 
 describe("a run", { skip }, () => {
-  test("sends all of it once, then only what changed, and keeps one base on each side", async () => {
+  test("sends everything once, then only changes, and keeps one base on each side", async () => {
     const first = succeeded(await run());
     assert.ok(first.bytes > 6 * MIB && first.bytes < 8 * MIB, `${first.bytes} bytes`);
     assert.deepEqual(
@@ -143,7 +143,7 @@ describe("a run", { skip }, () => {
       assert.deepEqual(await snapshots(lab.n2, root), [...made.slice(2, 4), other.snapshot, ...made.slice(4)]);
     });
 
-  test("reverses: what was the target becomes the source and sends the difference only", async () => {
+  test("reverses: the former target becomes the source, and sends incrementally", async () => {
     succeeded(await run());
     await lab.n1.storage.deactivate(root);
     await lab.n2.storage.activate(root, root.guest);
@@ -189,7 +189,7 @@ describe("a refusal", { skip }, () => {
     assert.equal(await shell(lab.n2, `cat /run/pool/guests/vm-${vmid}-root/file`), "precious");
   });
 
-  test("a missing volume fails the run as a whole and is named; once it is there it is sent whole, the other as a difference", async () => {
+  test("a missing volume fails the run and is named; once it exists, it is sent in full and the other incrementally", async () => {
     succeeded(await run({}, request({ volumes: [root] })));
     const extra = volumeRef("extra", vmid);
     const result = failed(await run({}, request({ volumes: [root, extra] })), "DataMissing");
@@ -236,7 +236,7 @@ describe("a broken run", { skip }, () => {
     await same(root);
   });
 
-  test("it is aborted in the middle of the stream: no process remains, the next run is right", async () => {
+  test("it is aborted mid-stream: no process remains, and the next run succeeds", async () => {
     const abort = new AbortController();
     const result = run({}, request({ volumes: [root], bytesPerSecond: 2_000_000 }), abort.signal);
     await until("the receive", async () => (await receivers()).length > 0);
@@ -248,7 +248,7 @@ describe("a broken run", { skip }, () => {
   });
 
   if (LONG)
-    test("the target's storage dies in the middle: the next run after its return is right", async () => {
+    test("the target's storage fails mid-stream: the first run after its return succeeds", async () => {
       succeeded(await run({}, request({ volumes: [root] })));
       await scribble(lab.n1, root, { mib: 3, at: 4 });
       const result = run({}, request({ volumes: [root, data], bytesPerSecond: 1_000_000 }));

@@ -34,7 +34,7 @@ test("a kubelet's graceful shutdown precedes systemd's job, so its kind is unkno
     .on(["systemctl", "is-system-running"], "running\n");
   assert.equal(await isPreparingForShutdown(host), true);
   assert.equal(await shutdownKind(host), undefined, "neither a reboot nor a power-off yet");
-  // What the agent takes when it is told to end the host and nothing says how.
+  // The agent's assumption when a shutdown request does not give its kind.
   assert.deepEqual(
     (["conditional", "freeze", "failover", "migrate"] as const).map((policy) => choosePlan("power-off", policy)),
     ["stop", "freeze", "stop", "drain"],

@@ -159,7 +159,7 @@ describe("a systemd shutdown", { skip: MISSING }, () => {
     assert.deepEqual(order(), ["machine ended", "needed ended"]);
   });
 
-  test("is told apart from a power-off, and from the stop of the unit", async () => {
+  test("is distinguished from a power-off, and from stopping the unit", async () => {
     await systemctl("stop", SHUTDOWN_UNIT);
     assert.equal(await readShutdownRequest(host), undefined);
     await systemctl("start", SHUTDOWN_UNIT);

@@ -198,7 +198,7 @@ test("a host on which no keeper can be installed says why", () => {
   assert.match(message() ?? "", /does not answer/);
 });
 
-test("a watchdog that was tried and cannot be armed has a reason of its own, with what is in the way", () => {
+test("a watchdog that fails to arm has its own reason, with the cause", () => {
   const watchdog = { device: "/dev/watchdog0", armed: false, message: "EBUSY" };
   const of = ({ conditions }: ClusterNodeStatus) => {
     const { reason, message } = conditions?.find(({ type }) => type === "WatchdogArmed") ?? {};

@@ -292,7 +292,7 @@ describe("a replicated file system", anyStorage, () => {
     const path = await start(lab.n1, volume, 64 * MIB);
     const wanted = await list(lab.n1, path);
     const { name } = await setsOn(lab.n1).take("user", [volume], { quiesce: async () => async () => {} });
-    // Neither the size nor the time tells this change.
+    // This change alters neither the size nor the modification time.
     await inside(lab.n1, path, "cp -p new was; echo old >new; touch -r was new; rm -r dev; ln -s /run/outside dev");
     await inside(lab.n1, path, `ln -f bin/su bin/ping; ${IN_KERNEL ? "setfacl -b srv/moved srv/shared" : ""}`);
     await run(lab.n1, lab.n2);

@@ -16,7 +16,7 @@ test("a target stops confirming after a gap, a reboot or a restore, and never st
     assert.partialDeepStrictEqual(afterReading(after, next, 5_000), { ...copy, isConfirmed: false });
 });
 
-test("a majority counts only the members that were heard since the failure", () => {
+test("a majority counts only the members that have reported since the failure", () => {
   const heard = (ids, ...silences) => {
     const members = ids.map((nodeId) => ({ nodeId, votes: 1 }));
     silences.push([1, 60_000]);

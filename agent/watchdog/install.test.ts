@@ -255,7 +255,7 @@ describe("the keeper is installed", () => {
     assert.equal(existsSync(host.path("/opt/quorate")), false);
   });
 
-  test("needrestart, which reads its configuration as Perl, is told to leave machines and the cluster's own units alone", async () => {
+  test("needrestart's Perl configuration excludes machines and the cluster's own units", async () => {
     await installKeeper(host, options("1.0"));
     const spared = ["quorate-guest-lab.web1", "quorate-tpm-lab.web1", "quorate-keeper", "corosync", "corosync-qdevice"];
     const units = [...spared, "quorate-agent", "corosync-notifyd", "ssh"].map((name) => `${name}.service`);

@@ -266,7 +266,7 @@ describe("the keeper of a node", () => {
     await assert.rejects(made.keep(), { reason: "KeeperNotStarted" }, "tried at once");
   });
 
-  it("is told of a renewal again after an installation, which may have replaced it", async () => {
+  it("is notified of a renewal again after an installation, which may have replaced it", async () => {
     const status = { config: { watchdogTimeoutSeconds: 10 }, timings: { quorumProofAge: { milliseconds: 1000 } } };
     const made = supervisor({
       caches: { ...caches, cluster: () => ({ spec: { ha: {} }, status }) } as unknown as NodeCaches,
@@ -420,7 +420,7 @@ describe("the keeper of a node", () => {
   });
 });
 
-it("tells the keeper when a quorum override ends, and takes that back only when corosync runs a later configuration", async () => {
+it("notifies the keeper of a quorum override's end, and clears it only when corosync runs a later configuration", async () => {
   using files = new FakeHost();
   let limit: Request["override"];
   const keeper: KeeperLine = async ({ op, override }) => {

@@ -78,7 +78,7 @@ const stateOf = async (guest: GuestDefinition): Promise<GuestStatus> => {
   assert.ok(state);
   return state;
 };
-/** An agent for which no time passes: a busy machine does not end its holds. */
+/** An agent with a stopped clock, so that its holds do not time out on a busy machine. */
 const patient = () => new Guests({ host, storage: () => storage, clock: new ManualClock() });
 const consoleSays = (text: string) =>
   until(
@@ -406,7 +406,7 @@ describe("a start is refused", { skip }, () => {
 
 if (LONG)
   test("endless console output fills only the guest's own space, not the host's", { skip }, async () => {
-    // Whoever is root in it: its first process writes to the console for ever.
+    // The guest's first process writes to the console endlessly.
     const loud = {
       ...web1,
       spec: { ...web1.spec, commandLine: "console=ttyS0 mitigations=off rdinit=/bin/busybox -- yes" },

@@ -150,7 +150,7 @@ describe("a machine that was paused for a snapshot", () => {
     await releaseAgain();
   });
 
-  test("by a person stays paused", async () => {
+  test("by a user stays paused", async () => {
     qemu.status = "paused";
     await (await guests.quiesce(web1, "Pause"))();
     assert.deepEqual(await guests.resumeForgotten(), []);
@@ -276,7 +276,7 @@ describe("a guest agent", () => {
       assert.deepEqual(await release(), { consistency: "Frozen", note: "the guest was frozen for 4900 ms" });
     });
 
-  test("is told to thaw after a second, though the monitor does not answer", async () => {
+  test("gets a thaw request after a second, even if the monitor does not answer", async () => {
     const { promise, resolve } = Promise.withResolvers<void>();
     qemu.busy = promise;
     const said = held("Pause");
@@ -287,7 +287,7 @@ describe("a guest agent", () => {
     await said;
   });
 
-  test("is told to thaw until it confirms it, also by the next agent", async () => {
+  test("gets thaw requests until it confirms, also from the next agent", async () => {
     answers.thaw = "null\n";
     assert.match(await held("Freeze"), /thaw is repeated/);
     const next = new Guests({ host, storage: () => undefined, clock });
@@ -297,7 +297,7 @@ describe("a guest agent", () => {
     assert.deepEqual(await next.resumeForgotten(), []);
   });
 
-  test("that somebody else told to freeze is not thawed", async () => {
+  test("that another program froze is not thawed", async () => {
     answers.status = '{"return": "frozen"}\n';
     await held("Freeze");
     await guests.resumeForgotten();

@@ -33,7 +33,7 @@ const never = new AbortController().signal;
  * emulated, and must be spared.
  */
 const IS_NESTED = process.env.QUORATE_STORAGE === "zvol";
-/** Everything takes ten times as long there, so the limits of time must too. */
+/** Everything takes ten times as long on a nested host, so the time limits scale too. */
 const SLOWER = IS_NESTED ? 10 : 1;
 const clock = {
   elapsedMs: () => systemClock.elapsedMs() / SLOWER,

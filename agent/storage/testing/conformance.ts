@@ -33,7 +33,7 @@ export const storageConformance = suite("a storage", volumes);
 /** Additional contract tests for drivers that support replication. */
 export const replicationConformance = suite("replication of a storage", copies, keeping, lineage);
 /** Additional contract tests for drivers that support recovery points. */
-export const branchConformance = suite("kept branches of a storage", branches);
+export const branchConformance = suite("recovery points of a storage", branches);
 
 export function suite(what: string, ...parts: readonly ((on: () => StoragesUnderTest) => void)[]) {
   return (kind: string, open: () => Promise<StoragesUnderTest>, skip: string | false = false): void => {
@@ -65,7 +65,7 @@ const volumeOf = (vmid: number): GuestVolume & { guest: string } => ({
 });
 
 function volumes(on: () => StoragesUnderTest): void {
-  it("makes a volume once, sparse, for one guest, and never again over its data", async () => {
+  it("creates a sparse volume once, for one guest, and never overwrites its data", async () => {
     const { here, host } = on();
     const root = volumeOf(101);
     const { path } = await here.ensureVolume(root, { sizeBytes: MIB, guest: root.guest });
@@ -114,7 +114,7 @@ function volumes(on: () => StoragesUnderTest): void {
     await assert.rejects(here.grow(volumeOf(105), MIB), { reason: "DataMissing" });
   });
 
-  it("tells what it has, and gives a volume only from one that it names", async () => {
+  it("lists its volumes, and reassigns one only from its recorded owner", async () => {
     const { here } = on();
     const [root, none] = [volumeOf(102), volumeOf(103)];
     await here.ensureVolume(root, { sizeBytes: MIB, guest: root.guest });
@@ -190,7 +190,7 @@ export async function carry(
 }
 
 function copies(on: () => StoragesUnderTest): void {
-  it("makes versions that have one id on every copy, whole and by differences", async () => {
+  it("gives a snapshot the same id on every copy, by full and incremental streams", async () => {
     const { here, there, host } = on();
     const { root, path } = await made(on(), 111);
     const first = await snapshot(here, root, 1);
@@ -221,7 +221,7 @@ function copies(on: () => StoragesUnderTest): void {
     assert.ok(own?.versions.every(({ newestOn = [] }) => newestOn.includes(ANY_NODE)));
   });
 
-  it("carries the growth of a disk to its copy with the next difference", async () => {
+  it("grows a copy with the next incremental stream after its disk has grown", async () => {
     const { here, there, host } = on();
     const { root, path } = await made(on(), 114);
     const first = await snapshot(here, root, 1);
@@ -241,7 +241,7 @@ function copies(on: () => StoragesUnderTest): void {
     );
   });
 
-  it("receives nothing over a volume, no difference onto nothing, and no other stream than the one that was asked for", async () => {
+  it("rejects a full stream over a volume, an incremental one without a base, and one that was not requested", async () => {
     const { here, there } = on();
     const { root } = await made(on(), 112);
     const [first, second] = [await snapshot(here, root, 1), await snapshot(here, root, 2)];
@@ -252,7 +252,7 @@ function copies(on: () => StoragesUnderTest): void {
     assert.deepEqual(ids(await versionsOf(there, root)), [first.id]);
   });
 
-  it("shows nothing of a whole volume that did not arrive whole", async () => {
+  it("shows nothing of an incomplete full stream", async () => {
     const { here, there } = on();
     const { root } = await made(on(), 113);
     const first = await snapshot(here, root, 1);
@@ -265,7 +265,7 @@ function copies(on: () => StoragesUnderTest): void {
 }
 
 function keeping(on: () => StoragesUnderTest): void {
-  it("destroys only versions of jobs, by name and id, that nobody else holds", async () => {
+  it("destroys only snapshots of jobs, by name and id, that nobody else holds", async () => {
     const { here, userSnapshot } = on();
     const storage = replicationOf(here);
     const { root } = await made(on(), 121);
@@ -286,7 +286,7 @@ function keeping(on: () => StoragesUnderTest): void {
     await assert.rejects(storage.snapshot([root], "mine-too", job(121)), { reason: "NotOurs" });
   });
 
-  it("stores whose newest copy a version is", async () => {
+  it("records the nodes for which a snapshot is the newest copy", async () => {
     const { here } = on();
     const { root } = await made(on(), 122);
     const [first, second] = [await snapshot(here, root, 1), await snapshot(here, root, 2)];
@@ -345,7 +345,7 @@ function lineage(on: () => StoragesUnderTest): void {
     return [state?.stamp, ...(state?.versions.map(({ stamp }) => stamp) ?? [])];
   };
 
-  it("stores the stamps of disks and versions, and shows that of a disk only while it is no copy", async () => {
+  it("stores the stamps of disks and snapshots, and hides a disk's stamp while it is a copy", async () => {
     const { here, there } = on();
     const { root } = await made(on(), 141);
     await replicationOf(here).stamp(root, ran);
@@ -366,7 +366,7 @@ function lineage(on: () => StoragesUnderTest): void {
     assert.deepEqual(await stamps(there, root), [undefined, later]);
   });
 
-  it("turns a disk into a copy and back, and destroys a volume whose versions are held", async () => {
+  it("turns a disk into a copy and back, and destroys a volume whose snapshots are held", async () => {
     const { here, host } = on();
     const { root } = await made(on(), 142);
     const [first, second] = [await snapshot(here, root, 1), await snapshot(here, root, 2)];

@@ -22,7 +22,7 @@ function retirement(on: () => StoragesUnderTest): void {
     assert.deepEqual(await keptOf(), []);
   };
 
-  it("turns a disk and its copy into one branch each, whatever holds their versions", async () => {
+  it("turns a disk and its copy into one recovery point each, despite holds on their snapshots", async () => {
     const { here, there } = on();
     const { root } = await made(on(), 151);
     if (here.replication !== undefined) {

@@ -192,7 +192,7 @@ test("GUIDs are exact, and a missing volume is distinguished from a missing stor
 test("accepts only a full or incremental stream of a single snapshot", { skip }, async () => {
   const [first, second] = ["quorate-100-1-20261121T000000Z", "quorate-100-1-20261121T000001Z"] as const;
   for (const name of [first, second]) await replication().snapshot([root], name, "100-1");
-  // The whole stream is taken: a send that is cut off goes on holding its snapshots in userland ZFS.
+  // Reads the whole stream, because an interrupted send keeps holding its snapshots in userland ZFS.
   const head = async (args: readonly string[]) =>
     Buffer.from(
       await sh(`zfs ${args.join(" ")} > /run/stream; head -c ${STREAM_HEAD_BYTES} /run/stream | base64`),

@@ -250,7 +250,7 @@ test("failures of ZFS get the reason a user can act on", () => {
   assert.match(unreadable.message, /zpool status -v/);
 });
 
-test("a pool without zstd still sends large blocks whole, and a refusal for split ones names the way out", async () => {
+test("a pool without zstd still sends large blocks whole, and a refusal for split blocks names the remedy", async () => {
   const features = ["lz4_compress\tactive", "zstd_compress\tdisabled", "large_blocks\tenabled"];
   using host = openZfs().on(["zpool", "get"], features.map((line) => `feature@${line}\n`).join(""));
   const [state] = await openStorage(host, { name: "tank", type: "ZFS", dataset: "tank/guests" }).inspect([root]);
