@@ -102,7 +102,7 @@ describe("a client that follows the API servers", { skip: whyNoControlPlane() ??
     assert.deepEqual([written, used], [[["https://192.0.2.1:6443"]], []]);
   });
 
-  it("reads IPv6 addresses, and nothing that is no address", () => {
+  it("parses IPv6 addresses, and rejects invalid ones", () => {
     const endpoints = [{ addresses: ["fd00::2", "example.org/x"] }];
     assert.deepEqual(originsOf({ endpoints, ports: [{ port: 6443 }] }), ["https://[fd00::2]:6443"]);
     assert.deepEqual(originsOf({ endpoints: null, ports: null }), []);

@@ -167,7 +167,7 @@ describe("leader election", () => {
     assert.deepEqual(leaders(), ["b"]);
     a.link.cut = false;
     await clock.advance(5_000);
-    // It has seen that b leads, and hears nothing for longer than a lease.
+    // Candidate a has seen b lead, and is then cut off for longer than a lease.
     a.link.cut = true;
     await clock.advance(15_000);
     // The Lease says now that a holds it, and b does not notice at once.

@@ -27,7 +27,7 @@ describe("events on a real API server", { skip: whyNoControlPlane() ?? false, ti
     };
     const recorder = new EventRecorder({ client, controller: "quorate.dev/test", instance: "test-1", seriesMs: 100 });
     recorder.event(fenced);
-    // An API server that starts tells events of its own in this namespace.
+    // A starting API server emits its own events in this namespace.
     const mine = async () =>
       (await client.list(EVENTS, { namespace: "default" })).items.filter(
         ({ reportingController }) => reportingController === "quorate.dev/test",

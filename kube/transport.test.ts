@@ -204,7 +204,7 @@ describe("requests", () => {
     assert.deepEqual([requests[0]?.headers.authorization, command.defaultNamespace], ["Bearer first", "prod"]);
   });
 
-  it("ask the plugin of the kubeconfig for credentials, and do not wait for it for ever", async () => {
+  it("get credentials from the kubeconfig's plugin, with a timeout", async () => {
     answer = (response) => json(response, 200, found);
     const credential = {
       apiVersion: "client.authentication.k8s.io/v1",

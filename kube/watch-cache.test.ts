@@ -372,7 +372,7 @@ describe("a watch cache", () => {
     assert.ok(source.probes >= 2);
   });
 
-  it("an answer to a probe is no sign of life of the stream", async () => {
+  it("a successful probe does not prove that the stream is alive", async () => {
     await startWatching();
     await clock.advance(25_000);
     assert.ok(cache.lastSeenAgeMs() >= 25_000);
