@@ -71,7 +71,7 @@ describe("a cluster whose objects are deleted and applied again", { skip }, () =
       .map(({ metadata, status }) => `${metadata.name}=${status?.nodeId}`)
       .sort()
       .join(" ");
-  /** As the CRM says it of nodes that can have guests. */
+  /** Marks the nodes as online, as the CRM does. */
   const online = async (names: readonly string[]) => {
     const how = { fieldManager: "quorate-ha", subresource: "status" } as const;
     for (const name of names)

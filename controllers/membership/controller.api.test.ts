@@ -131,7 +131,7 @@ describe("the membership controller", { skip }, () => {
       tokenCoefficientMilliseconds: 125,
       membershipChangeMilliseconds: 6875,
       expectedVotes: 3,
-      // Hosts get a longer watchdog time-out when the leader of the HA part has said that it waits that long.
+      // Hosts get a longer watchdog timeout only after the CRM leader has confirmed that it waits that long.
       longestWatchdogTimeoutSeconds: 10,
       overrideRisk: { version: 0 },
     });

@@ -33,7 +33,7 @@ describe("a pair of hosts that cannot reach each other", () => {
     assert.deepEqual(pairs([host(1, [3], []), host(2, [], []), host(3, [1], [])]), []);
     assert.deepEqual(pairs([host(1, [3], [2]), host(2, [], [1]), host(3, [1], [])]), []);
   });
-  test("is no pair when one of them is cut off from all, or off", () => {
+  test("is not reported when one of them is off, or cut off from all hosts", () => {
     assert.deepEqual(pairs([host(1, [3]), host(2, [3]), host(3, [1, 2])]), []);
     assert.deepEqual(pairs([host(1, [3]), host(2, [3]), host(3)]), []);
   });

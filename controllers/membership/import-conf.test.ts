@@ -131,7 +131,7 @@ describe("reports what cannot be adopted while it runs, with the remedy", () => 
   }
 });
 
-test("the example of a package, a file that corosync refuses, and one without a name are no cluster to take over", () => {
+test("rejects a package's example, a file that corosync refuses, and one without a cluster name", () => {
   for (const name of ["example-of-debian", "refused-word", "no-version-no-name", "empty"])
     assert.equal(readForeignCluster(file(name)), undefined, name);
 });

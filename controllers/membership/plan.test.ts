@@ -867,7 +867,7 @@ describe("a node that leaves", () => {
       "it never ran",
     );
   });
-  test("goes at once when there is no Cluster", () => {
+  test("is released at once when there is no Cluster", () => {
     const plan = planMembership(view({ clusters: [], nodes: [node(1, {}, runs(1), leaving), node(2)] }));
     assert.deepEqual(
       plan.released.map(({ metadata }) => metadata.name),

@@ -312,7 +312,7 @@ describe("a node leaves", () => {
     world.change("n1", { leaving: {} });
     assert.match(world.decide().reason, /n1 is the last node; delete the Cluster/);
   });
-  test("whose object was removed by force leaves when it is no member", () => {
+  test("whose object was removed by force leaves once it is not a member", () => {
     const world = new World(3);
     world.settle();
     world.desired = { ...world.desired, nodes: world.desired.nodes.slice(0, 2) };
@@ -474,7 +474,7 @@ describe("quorum", () => {
     world.desired = { ...world.desired, tokenMilliseconds: 5000 };
     assert.deepEqual([world.decide().step, world.published?.version], ["WaitForQuorum", 1]);
   });
-  test("an override changes the votes to expect and nothing else, and is taken back", () => {
+  test("an override changes only the expected votes, and is reverted", () => {
     const world = new World(3);
     world.settle();
     for (const name of ["n2", "n3"]) Object.assign(world.host(name), { alive: false, running: false });

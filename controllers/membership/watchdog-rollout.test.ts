@@ -324,7 +324,7 @@ class HistoryModel {
     }
   }
 
-  /** What all have when nothing is in the way any more. */
+  /** The state that all parts reach once the faults have ended. */
   settled(): unknown {
     this.server.watchdogTimeoutSeconds = 30;
     this.server.tokenMilliseconds = 3000;
@@ -337,7 +337,7 @@ describe("in any order of edits, statuses, reports, refusals, losses and restart
   const steps = fc.tuple(fc.constantFrom(...PARTS), fc.nat(1), fc.nat(11));
   const histories = fc.array(steps, { maxLength: 100, size: "max" });
   type Step = [part: Part, host: number, pick: number];
-  /** One that was closed when it was shortened arms as it was told before. */
+  /** A host that was disarmed when the timeout was lowered arms with the earlier value. */
   const armsLate: Step[] = [
     ...([
       ["edit", 0, 3],
