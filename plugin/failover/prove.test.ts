@@ -68,7 +68,7 @@ The proof holds.
       const name = path.at(-1) ?? "";
       const fails = [0, 1e9].some((value) => holds((proof) => put(proof, path, value)) === false);
       assert.equal(fails, !idle.has(name), path.join("."));
-      // Without contactMilliseconds, the host may go on petting without contact.
+      // Without contactMilliseconds, the host may keep petting without contact.
       if (!forPeople.has(name))
         assert.equal(
           holds((proof) => put(proof, path, undefined)),

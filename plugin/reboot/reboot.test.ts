@@ -102,7 +102,7 @@ test("no host goes down until etcd is healthy again", async () => {
   assert.deepEqual(done, ["n1 Maintenance", "n1 reboots"]);
 });
 
-test("nothing is touched if quorum, a guest, a name or the user's role stands in the way", async () => {
+test("changes nothing if quorum, a guest, a name or the user's role prevents the reboot", async () => {
   const cases: [(view: any) => void, string, RegExp][] = [
     [(view) => Object.assign(view.cluster.status.quorum, { totalVotes: 2 }), "n1", /1 of the 2 votes/],
     [

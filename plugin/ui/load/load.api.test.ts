@@ -49,7 +49,7 @@ function samples(fromAge, toAge, size) {
 }
 
 /**
- * Real roles, relay, sessions and screens. Samples and serial ports are played. web1 came from n2 to n1, and n3 has an
+ * Real roles, relay, sessions and screens, with fake samples and serial ports. web1 moved from n2 to n1, and n3 has an
  * older agent.
  */
 describe("load, pools and consoles in Chromium", { skip }, () => {
