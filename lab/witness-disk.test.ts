@@ -24,6 +24,6 @@ test("the mark is found whatever the claim says", () => {
   }
 });
 
-test("other bytes in the place of the mark are no mark", () => {
+test("other bytes at the mark's offset are not read as a mark", () => {
   assert.equal(parseWitnessDisk(disk("", "twice\n")).twice, undefined);
 });

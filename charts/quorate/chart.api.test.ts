@@ -37,7 +37,7 @@ const RIGHTS: Record<string, [verb: string, may: "yes" | "no", what: string][]> 
     ["patch", "yes", "quorate.dev/haresources/status"],
     ["patch", "yes", "quorate.dev/replicationjobs/status"],
     ["get", "yes", "coordination.k8s.io/leases=quorate-agent-n1"],
-    // Of all nodes: nothing is started that one of them says it runs.
+    // Agents read all Leases, so that they start no guest that another node reports as running.
     ["list", "yes", "coordination.k8s.io/leases"],
     ["watch", "no", "coordination.k8s.io/leases"],
     ["create", "yes", "coordination.k8s.io/leases"],
