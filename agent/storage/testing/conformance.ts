@@ -302,7 +302,7 @@ function keeping(on: () => StoragesUnderTest): void {
     assert.deepEqual(await marks(), ["", ""]);
   });
 
-  it("takes copies back, and no guest's own data; what is kept is out of the way", async () => {
+  it("rolls back copies but never a guest's own disk, and can keep the newer data as a recovery point", async () => {
     const { here, there } = on();
     const storage = replicationOf(there);
     const { root } = await made(on(), 123);
