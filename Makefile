@@ -1,4 +1,4 @@
-# The front door. `make demo` shows a failover on this machine; `make test` passes the tests. Both set up what they need.
+# `make demo` shows a failover on this machine, and `make test` runs the tests. Both install what they need.
 .PHONY: help deps demo picture test test-unit test-api test-host test-lab test-long test-topics test-matrix test-minutes test-storages lint format generate bench search image dist model clean
 
 NODE := node_modules/.bin/node --disable-warning=ExperimentalWarning

@@ -1,7 +1,4 @@
-/**
- * One large cluster at rest, on a real kube-apiserver with played agents: memory of the controllers, writes, and what
- * watchers are sent.
- */
+/** Measures controller memory, writes and watch traffic of a large idle cluster: a real API server, fake agents. */
 
 import {
   CLUSTER_NODES,
@@ -26,7 +23,7 @@ import { machine, megabytes, number, printTable } from "./table.ts";
 export interface AtRestOptions {
   readonly nodes: number;
   readonly guests: number;
-  /** Measured for so long. The runs of the jobs are spread evenly over the minutes, so it should be whole minutes. */
+  /** The duration. Use whole minutes, because the jobs' runs are spread evenly over the minutes. */
   readonly seconds: number;
 }
 
@@ -56,7 +53,7 @@ export async function atRest({ nodes, guests, seconds }: AtRestOptions): Promise
   });
 }
 
-/** Waits until every agent has said of its guests that they run and have disks, and the controllers have noted that. */
+/** Waits until every Guest is provisioned and Ready. */
 async function untilSaid(client: KubeClient, namespace: string): Promise<void> {
   for (;;) {
     const { items } = await client.list(GUESTS, { namespace });
@@ -85,11 +82,11 @@ async function bytesWatched(
 }
 
 interface Measured {
-  /** The controllers before there was any cluster. */
+  /** The controllers' resource use before any cluster existed. */
   readonly empty: ProcessUse;
   readonly uses: readonly ProcessUse[];
   readonly requests: readonly AskedRequest[];
-  /** Sent to one watcher, of each of `WATCHED`. */
+  /** The bytes sent to one watcher, for each kind in `WATCHED`. */
   readonly bytes: readonly number[];
 }
 

@@ -1,4 +1,4 @@
-/** What an API server was asked, by kind and writer, from its audit log. */
+/** Counts an API server's requests by resource and client, from its audit log. */
 import { readFileSync, statSync } from "node:fs";
 
 export interface AskedRequest {
@@ -8,7 +8,7 @@ export interface AskedRequest {
   readonly resource: string;
   /** The field manager of a write. For one without, and for reads, the program. */
   readonly by: string;
-  /** The answer's. */
+  /** The HTTP status of the response. */
   readonly code: number;
 }
 
@@ -29,12 +29,12 @@ export class AuditLog {
     this.#file = file;
   }
 
-  /** The place of the next request, for `since`. */
+  /** The log's current end offset, for `since`. */
   get place(): number {
     return statSync(this.#file).size;
   }
 
-  /** Requests for objects that were answered since, up to `until` [now]. */
+  /** The resource requests logged between two offsets. */
   since(place: number, until = this.place): AskedRequest[] {
     const lines = readFileSync(this.#file).subarray(place, until).toString().split("\n");
     return lines.flatMap((line) => {

@@ -1,7 +1,4 @@
-/**
- * What the second backup of a disk costs: Quorate's changed pieces, beside restic on the whole file and the storage's
- * own difference.
- */
+/** Times an incremental backup, compared with restic on the whole file and with the storage's incremental send. */
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -30,7 +27,7 @@ export async function backups(sizes: Sizes): Promise<void> {
   }
 }
 
-/** All sizes and ways take turns, so that other load on the machine meets them alike. */
+/** Interleaves all sizes and methods, so that background load affects them equally. */
 async function measure(type: keyof typeof STORAGES, fullMibs: number[], { deltaMib, runs }: Sizes) {
   const folder = mkdtempSync(join(tmpdir(), "quorate-backups-"));
   try {

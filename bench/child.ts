@@ -1,4 +1,4 @@
-/** Processes of a bench of their own, which answer questions. */
+/** Child processes of benchmarks, with request/response calls over IPC. */
 import { type ChildProcess, fork } from "node:child_process";
 import { openSync } from "node:fs";
 import { QuorateError } from "../lib/errors.ts";
@@ -15,7 +15,7 @@ interface Answer {
   readonly error?: string;
 }
 
-/** In the child: from now on its parent is answered. The process ends with its parent. */
+/** Serves the parent's requests in the child process, which exits with its parent. */
 export function answerParent(answers: Readonly<Record<string, (argument: never) => Promise<unknown>>>): void {
   process.on("message", (question: Question) => {
     const work = answers[question.ask];
@@ -29,7 +29,7 @@ export function answerParent(answers: Readonly<Record<string, (argument: never) 
   process.once("disconnect", () => process.exit());
 }
 
-/** In the parent. */
+/** The parent's handle for a child process. */
 export class BenchChild {
   readonly #process: ChildProcess;
   readonly #name: string;
@@ -78,7 +78,7 @@ export class BenchChild {
     return waiting.promise as Promise<T>;
   }
 
-  /** Asks it to end in order; kills it when it does not within 20 s. */
+  /** Sends SIGTERM, and SIGKILL after 20 s. */
   async stop(): Promise<void> {
     if (this.#process.exitCode !== null || this.#process.signalCode !== null) return;
     this.#process.kill("SIGTERM");

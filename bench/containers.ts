@@ -1,7 +1,4 @@
-/**
- * How long a Debian container's web server is silent in a move and in a failover, beside plain LXC and rsync on the
- * same hosts.
- */
+/** Measures a container's HTTP downtime in a move and a failover, compared with plain LXC and rsync. */
 import { spawn } from "node:child_process";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
@@ -135,7 +132,7 @@ async function silence(lab: Lab, address: string, work: () => Promise<unknown>):
   let times: number[] = [];
   createInterface(child.stdout).on("line", () => times.push(clock.elapsedMs()));
   try {
-    // The probe starts, and the last start of the container ends.
+    // Let the probe start, and the container finish booting.
     await clock.sleep(3_000);
     times = [clock.elapsedMs()];
     await work();

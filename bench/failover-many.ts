@@ -11,7 +11,7 @@ import { machine, number, printTable } from "./table.ts";
 const LOST = "n1";
 const FOLDER = "many";
 const PATIENCE_MS = 300_000;
-/** The hosts finish their reports of the first starts. */
+/** Time for the hosts to finish reporting the initial starts. */
 const SETTLE_MS = 15_000;
 
 /** Each instance holds a lock that all hosts see, and writes the name of its host. A second instance leaves a mark. */

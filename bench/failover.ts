@@ -1,4 +1,4 @@
-/** How long a guest is away when its host is lost, for each way to lose it, again and again on the hosts of one lab. */
+/** Measures a guest's downtime for each kind of host failure, repeatedly in one lab. */
 
 import { hostOf, installSharedGuest, SHARED, untilOnline } from "../e2e/scenarios/shared-guest.ts";
 import { witnessOf } from "../e2e/scenarios/twice.ts";
@@ -8,10 +8,10 @@ import { systemClock } from "../lib/clock.ts";
 import { LOSSES, type Loss, loseHosts, lossesNamed, printRecoveries, type Recovery } from "./losses.ts";
 import { machine, number } from "./table.ts";
 
-/** These hosts still renew their Lease, so nothing may reset them. */
+/** Faults after which the host still renews its Lease, and so must not be reset. */
 const LIVES_ON: readonly Loss[] = [LOSSES.network, LOSSES.corosync];
 const RECOVERED_WITHIN_MS = 120_000;
-/** After the installation, the hosts still have much to do. */
+/** Time for the hosts to become idle after the installation. */
 const SETTLE_MS = 30_000;
 const PAIR = { folder: "examples/two-hosts", hosts: ["n1", "n2"], values: ["qnetd.enabled=true"] };
 

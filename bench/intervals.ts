@@ -13,7 +13,7 @@ import { machine, number, printTable } from "./table.ts";
 const WITHIN_MS = 180_000;
 const SETTLE_MS = 10_000;
 const STEP_MS = 100;
-/** Of the times in /proc. */
+/** The unit of CPU times in /proc. */
 const TICKS_PER_SECOND = 100;
 
 /** Writes the time ten times a second while a file exists. It starts no processes. */
@@ -124,7 +124,7 @@ async function changes(lab: Lab, kind: string, seconds: number): Promise<number>
   return stdout.split("\n").filter((line) => line !== "").length;
 }
 
-/** What the agent of n1 has spent, and what its commands have: fields 14 to 17 of proc(5) stat. */
+/** The CPU ticks of n1's agent and of its children: fields 14 to 17 of proc(5) stat. */
 function agentTicks(lab: Lab): number[] {
   const read = (pid: number, file: string) => {
     try {

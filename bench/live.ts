@@ -18,10 +18,10 @@ import { median } from "./statistics.ts";
 import { machine, number, printTable } from "./table.ts";
 
 const GUEST = "web1";
-/** That of eth0, which is limited and counted. */
+/** The network of eth0, whose traffic is shaped and counted. */
 const NETWORK = "10.6.0.0/24";
 const VIRSH = "virsh migrate --live --copy-storage-all";
-/** A copy lacks so much, beside the records. */
+/** How far a copy lags behind, in addition to the guest's records. */
 const DIFFERENCE_MIB = 10;
 const PATIENT = { timeoutMs: PATIENCE_MS };
 
@@ -41,7 +41,7 @@ interface Bench {
   readonly mac: string;
   /** The folders of the guest's volumes, the root first. */
   readonly volumes: readonly string[];
-  /** The guest is on the first. */
+  /** The guest's current host, then the other. */
   hosts: readonly [LabHost, LabHost];
 }
 
@@ -72,7 +72,7 @@ export async function live({ runs, links }: { runs: number; links: readonly numb
   }
 }
 
-/** Behind the guest's back, where it has no records. */
+/** Writes random data to the guest's disk from the host, past its records. */
 async function fill({ hosts: [host], volumes }: Bench, mib: number): Promise<void> {
   const place = [`of=${volumes[1]}/live/disk.raw`, "bs=1M", "seek=64", `count=${mib}`];
   await host.run("dd", ["if=/dev/urandom", ...place, "iflag=fullblock", "conv=notrunc,fsync"], PATIENT);
@@ -118,7 +118,7 @@ async function migrate({ installed, hosts: [, to] }: Bench, spec: Partial<Migrat
   return { reportedMs: ended.status.downtimeMilliseconds };
 }
 
-/** Meanwhile the guest writes records, and is pinged. */
+/** Measures a move while the guest writes records and is pinged. */
 async function measure({ installed: { lab }, address, hosts }: Bench, move: () => Promise<Pick<Result, "reportedMs">>) {
   const sent = async () => Number(await hosts[0].output("cat", ["/sys/class/net/eth0/statistics/tx_bytes"]));
   // What an earlier move has left in the page cache must not slow this one down.
@@ -135,7 +135,7 @@ async function measure({ installed: { lab }, address, hosts }: Bench, move: () =
   return { seconds, downtimeMs: await pings.longestGap(), linkBytes, ...reported };
 }
 
-/** By the last move, from the log of its source. */
+/** The bytes of memory that the last migration sent, from its source agent's log. */
 async function memorySent({ installed: { lab }, hosts: [from] }: Bench): Promise<number> {
   const pods = ["get", "pods", "-n", "quorate-system", "--field-selector", `spec.nodeName=${from.name}`, "-o", "name"];
   const agent = /^\S*agent\S*$/m.exec(await lab.kubectl(pods))?.[0] ?? "";

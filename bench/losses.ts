@@ -1,7 +1,4 @@
-/**
- * The ways to lose a host, and the table of how long its guest was away: the same for Quorate and for what it is
- * compared with.
- */
+/** Host faults and the downtime table, shared by the Quorate and Pacemaker benchmarks. */
 import type { LabHost } from "../lab/index.ts";
 import { QuorateError } from "../lib/errors.ts";
 import { quantile } from "./statistics.ts";
@@ -10,7 +7,7 @@ import { number, printTable } from "./table.ts";
 export interface Loss {
   readonly what: string;
   readonly begin: (host: LabHost) => Promise<void>;
-  /** What healing the network and power do not end. */
+  /** Undoes the fault, if restoring network and power is not enough. */
   readonly end?: (host: LabHost) => Promise<void>;
 }
 
@@ -42,11 +39,11 @@ export function lossesNamed(names: readonly string[]): Loss[] {
   });
 }
 
-/** What came of one loss. Times are seconds from the fault; infinite: not while the bench waited. */
+/** The result of one fault. Times are seconds since the fault, or Infinity after a timeout. */
 export interface Recovery {
   /** Until the guest's start on another host was ordered. */
   readonly ordered: number;
-  /** Until it ran there. */
+  /** The time until the guest ran on another host. */
   readonly runs: number;
   /** Whether the lost host was reset, or had no power. */
   readonly wasReset: boolean;
@@ -54,7 +51,7 @@ export interface Recovery {
 
 export interface Losing {
   readonly losses: readonly Loss[];
-  /** Of each loss. */
+  /** Repetitions per fault. */
   readonly runs: number;
   readonly progress: (line: string) => void;
 }

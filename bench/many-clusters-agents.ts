@@ -49,16 +49,16 @@ import { quantile } from "./statistics.ts";
 
 export interface AgentsProgress {
   readonly services: number;
-  /** Started, answered, reported as running, with an id. */
+  /** The services that have a vmid, are running, and have acknowledged their command. */
   readonly settled: number;
   readonly renewalsPerSecond: number;
-  /** Between two renewals of one Lease, in milliseconds, since the last time this was asked. */
+  /** The p99 of the milliseconds between a Lease's renewals, since the previous report. */
   readonly renewalGapP99: number;
   readonly failures: number;
 }
 
 export interface Losses {
-  /** Milliseconds from the end of the fence delay to what was written, of each cluster. */
+  /** Per cluster, the milliseconds from the end of the fence delay to the first recovery write. */
   readonly firstRecovery: number[];
   readonly lastRecovery: number[];
   /** From the first end of a fence delay in all clusters to the last recovery of all. */

@@ -9,7 +9,7 @@ import { answerParent } from "./child.ts";
 export interface OwnUse {
   readonly rssBytes: number;
   readonly heapBytes: number;
-  /** Since it began, without the garbage collections that the benchmark forces. */
+  /** CPU time since the start, excluding the garbage collections that the benchmark forces. */
   readonly cpuSeconds: number;
 }
 

@@ -23,9 +23,9 @@ export interface WorldSize {
   readonly renewalSeconds: number;
   /** The services run already when the controllers begin, as an earlier leader left them; else they are all new. */
   readonly running: boolean;
-  /** Another process plays the hosts: it says how guests run [false]. */
+  /** Whether a separate process simulates the hosts and reports the guests' states. Default: false. */
   readonly hosts?: boolean;
-  /** ReplicationJobs of each service, which have run before [none]. */
+  /** The number of ReplicationJobs per service, each with a past run. Default: none. */
   readonly copies?: number;
 }
 
@@ -59,10 +59,7 @@ export interface BenchService {
   readonly name: string;
   readonly node: string;
   readonly spec: Partial<Guest["spec"]> & Pick<Guest["spec"], "service">;
-  /**
-   * What controllers gave to it before. The agents of the bench do not say which guests their hosts know, so none would
-   * be placed.
-   */
+  /** The preset placement. The fake agents do not report their hosts' guests, so the controllers would place none. */
   readonly given: GuestStatus;
 }
 
@@ -86,9 +83,9 @@ export function serviceOf(index: number, size: WorldSize): BenchService {
 export interface BenchJob {
   readonly name: string;
   readonly spec: Partial<ReplicationJob["spec"]>;
-  /** Of the controllers, as an earlier leader left it. */
+  /** The controllers' part of the status, as an earlier leader left it. */
   readonly planned: ReplicationJobStatus;
-  /** Of the agent that sends, after an earlier run. */
+  /** The source agent's part of the status, after an earlier run. */
   readonly ran: ReplicationJobStatus;
 }
 
@@ -133,12 +130,12 @@ export function jobsOf(index: number, size: WorldSize, nowMs: number): BenchJob[
   });
 }
 
-/** The agent of this node has done what it was told, under an armed watchdog. */
+/** An agent's result for a successful command under an armed watchdog. */
 export function answerFrom(nodeName: string, uid: string): NonNullable<HAResourceStatus["result"]> {
   return { uid, outcome: "Ok", nodeName, armed: true };
 }
 
-/** Of a service that an earlier leader started. */
+/** The status of a service that an earlier leader started. */
 export function startedOn(node: string): HAResourceStatus {
   const uid = "0.0.1";
   return {
@@ -156,7 +153,7 @@ export function nodeSpec(index: number): Partial<ClusterNode["spec"]> {
   return { nodeId: index + 1 };
 }
 
-/** What the agent of a node says of its host. @param corosync of a node whose corosync runs */
+/** The status that a node's agent reports. @param corosync undefined if corosync is not running */
 export function nodeStatus(
   index: number,
   corosync: { readonly version: number; readonly report: NodeMembership } | undefined,

@@ -1,6 +1,4 @@
-/**
- * One controllers process and very many clusters, on a real kube-apiserver; the agents are played by another process.
- */
+/** Benchmarks one controllers process with many clusters, on a real API server with fake agents. */
 import { mkdtempSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -34,7 +32,7 @@ interface Sample extends OwnUse {
 }
 
 const SETTLE_MS = 1_800_000;
-/** Until caches, pools and compiled code are what they stay. */
+/** Time for caches, pools and JIT compilation to reach a steady state. */
 const WARM_UP_MS = 30_000;
 const SAMPLES = 10;
 

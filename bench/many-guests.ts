@@ -20,7 +20,7 @@ export interface ManyGuestsOptions {
 interface Step {
   readonly name: string;
   readonly seconds: number;
-  /** Without those for Leases, which only depend on the time. */
+  /** The step's API requests, excluding Leases, whose count depends only on the duration. */
   readonly requests: readonly AskedRequest[];
   readonly rssBytes: number;
 }

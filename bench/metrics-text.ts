@@ -1,4 +1,4 @@
-/** What a scrape of a process's metrics says, for differences between two scrapes. */
+/** Parses Prometheus metrics, and computes differences between two scrapes. */
 
 export type Scrape = ReadonlyMap<string, number>;
 
@@ -32,7 +32,7 @@ export function growth(before: Scrape, after: Scrape, name: string): number {
   return grown;
 }
 
-/** Of what a histogram took in between: the upper limit of the bucket that holds the share. */
+/** A quantile of the observations between two scrapes, as the upper bound of its bucket. */
 export function quantileBetween(before: Scrape, after: Scrape, histogram: string, share: number): number {
   const buckets = [...growthBy(before, after, `${histogram}_bucket`, "le")]
     .map(([le, count]) => ({ le: le === "+Inf" ? Number.POSITIVE_INFINITY : Number(le), count }))

@@ -16,13 +16,9 @@ const SETTLED_WITHIN_MS = 180_000;
 const COMMAND_MS = 60_000;
 
 /**
- * What has no default that recovers the service of a lost host. All else is as the packages bring it, /etc/default/sbd
- * included.
- *
- * - Without `stonith-watchdog-timeout`, Pacemaker does not count on watchdogs. -1: twice the time-out that SBD gives
- *   them.
- * - With `resource-stickiness`, the service stays where it is when the lost host returns, so that each run begins
- *   alike. 1 is what `pcs cluster setup` sets.
+ * The only changes to the packages' defaults, including /etc/default/sbd:
+ * - Without `stonith-watchdog-timeout`, Pacemaker does not rely on watchdogs. -1 means twice SBD's timeout.
+ * - `resource-stickiness` prevents failback, so that all runs begin alike. `pcs cluster setup` also sets 1.
  */
 const SETTINGS = [
   ["--type=crm_config", "--name=stonith-watchdog-timeout", "--update=-1"],
@@ -56,10 +52,7 @@ export async function startPacemaker(
   await untilSettled(lab);
 }
 
-/**
- * Starts Pacemaker, and corosync and SBD with it. It does not start with the host: so a lost one stays away until told
- * to return.
- */
+/** Starts Pacemaker, corosync and SBD. They are not enabled at boot, so a reset host rejoins only by this call. */
 export async function joinPacemaker({ arbiter }: Members, host: LabHost): Promise<void> {
   const units = ["pacemaker.service", ...(arbiter === undefined ? [] : ["corosync-qdevice.service"])];
   await host.run("systemctl", ["start", ...units], { timeoutMs: COMMAND_MS });
@@ -111,7 +104,7 @@ logging {
 `;
 }
 
-/** With Quorate's time-outs. With the QDevice's own, SBD requires a watchdog of more than 30 s. */
+/** Uses Quorate's QDevice timeouts. With the defaults, SBD requires a watchdog timeout above 30 s. */
 function qdevice(arbiter: LabHost): string {
   return `
   device {

@@ -15,7 +15,7 @@ import {
 } from "./pacemaker-hosts.ts";
 import { machine } from "./table.ts";
 
-/** Then the run counts as not recovered. */
+/** After this time, a run counts as not recovered. */
 const RECOVERED_WITHIN_MS = 180_000;
 
 /** @param options.losses keys of `LOSSES`. @param options.hosts two get a QDevice */
@@ -54,8 +54,7 @@ export async function failoverOfPacemaker(options: {
 /** Loses the host of the service once, and brings it back. @throws Error when the service ran twice */
 async function lose(loss: Loss, lab: Lab, members: Members): Promise<Recovery> {
   const host = lab.host(tickStartedOn(lab) ?? "");
-  // The path has the id of the host's first process. SBD may restart a host without its watchdog, so that it is on
-  // again.
+  // The path contains the pid of the host's init, so it reveals a reboot that SBD made without the watchdog.
   const boot = await host.livePath("/");
   const began = systemClock.wallMs() / 1000;
   await loss.begin(host);

@@ -1,4 +1,4 @@
-/** One cluster on a real kube-apiserver, with the controllers as they are released and agents that are played. */
+/** One cluster on a real kube-apiserver, with the release build of the controllers and fake agents. */
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -21,7 +21,7 @@ export interface PlayedCluster {
   readonly client: KubeClient;
   readonly audit: AuditLog;
   readonly controllers: ShippedControllers;
-  /** The controllers before there was any cluster. */
+  /** The controllers' resource use before any cluster existed. */
   readonly empty: ProcessUse;
 }
 

@@ -1,7 +1,4 @@
-/**
- * What the agents of a played cluster write besides their Leases: how guests run, the load of guests and hosts, the
- * runs of replication jobs, and that their hosts do not know a new guest.
- */
+/** Simulates the agents' status writes: guest states, load, replication runs, and lookups of new guests. */
 import { Guests, GuestWatch, HostMemory, NodeLoad } from "../agent/guests/index.ts";
 import { PlayedDriver } from "../agent/guests/testing/played-driver.ts";
 import type { Host } from "../agent/host/index.ts";
@@ -25,7 +22,7 @@ const guests = new WatchCache({ client, type: GUESTS, namespace });
 const jobs = new WatchCache({ client, type: REPLICATION_JOBS, namespace });
 const stop = new AbortController();
 
-/** A load that wanders, as that of real guests does. */
+/** A load that follows a random walk. */
 class Wandering {
   readonly #usual: number;
   readonly #spread: number;
@@ -39,14 +36,14 @@ class Wandering {
     this.#now = usual;
   }
 
-  /** It comes back to what is usual in the long run. */
+  /** Takes one random step, biased towards the usual value. */
   next(): number {
     const moved = this.#now * (1 + (Math.random() * 2 - 1) * this.#spread);
     this.#now = moved + (this.#usual - moved) * 0.2;
     return this.#now;
   }
 
-  /** Of all that was used so far. */
+  /** Takes one step, and returns the cumulative total. */
   sum(): number {
     this.#total += this.next();
     return this.#total;
@@ -117,7 +114,7 @@ function startAgent(node: string): void {
   });
 }
 
-/** While there are guests without a node, every agent says what its host has of them: nothing, because they are new. */
+/** Reports that this host has no trace of the unplaced guests, which are all new. */
 function soughtHere(): Pick<ClusterNodeStatus, "sought"> {
   const unplaced = guests.list(namespace).filter(({ status }) => status?.nodeName === undefined);
   const guestUids = unplaced.flatMap(({ metadata }) => metadata.uid ?? []);
@@ -131,7 +128,7 @@ function ofKernel(path: string, { cpu, memory }: { cpu: Wandering; memory: Wande
     : `MemTotal: 268435456 kB\nMemAvailable: ${268435456 - Math.round(memory.next())} kB\n`;
 }
 
-/** One after the other, beginning at a random moment. */
+/** Repeats the work with pauses of `ms`, after a random initial delay. */
 function every(ms: number, work: () => Promise<void>): void {
   const run = async () => {
     await systemClock.sleep(Math.random() * ms);

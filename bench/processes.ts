@@ -6,16 +6,16 @@ import { systemClock } from "../lib/clock.ts";
 export interface PartUse {
   readonly part: string;
   readonly pid: number;
-  /** Of one CPU. */
+  /** Percent of one CPU. */
   readonly cpuPercent: number;
   readonly rssBytes: number;
-  /** It started at least one process that ended meanwhile: page faults of children are counted when they end. */
+  /** A child process exited during the measurement. Detected by the children's page faults, which count at exit. */
   readonly startedAny: boolean;
 }
 
 const PART = /quorate\.mjs (controllers|agent|keeper)\b/;
 
-/** @param pids where to look; what is no part of Quorate, or ends meanwhile, is left out. */
+/** Measures the Quorate processes among `pids`, omitting any that exit meanwhile. */
 export async function measureParts(pids: readonly number[], seconds: number): Promise<PartUse[]> {
   return measure(pids, seconds, (command) => PART.exec(command.replaceAll("\0", " "))?.[1]);
 }
@@ -45,7 +45,7 @@ export async function measure(
 export interface ProcessUse {
   /** All memory that the process has in use: its own, and pages of its program's file. */
   readonly rssBytes: number;
-  /** Its own memory alone. */
+  /** Anonymous memory (RssAnon). */
   readonly ownBytes: number;
   readonly cpuSeconds: number;
 }

@@ -10,7 +10,7 @@ interface World {
   readonly virtualSeconds: number;
   readonly faults: number;
   readonly events: number;
-  /** Of what must hold in every run. */
+  /** The number of invariant violations. */
   readonly violations: number;
 }
 

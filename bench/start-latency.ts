@@ -99,7 +99,7 @@ async function applyAndWatch(lab: Lab, installed: Installed, count: number): Pro
     return {
       applied,
       fromApply: times.map(({ at }) => at - from),
-      // Both come by watches of their own: one that was told late would make a start look shorter than none.
+      // The two times come from separate watches, so a late event could make the difference negative.
       fromSeen: times.map(({ seenAt, at }) => Math.max(0, at - seenAt)),
     };
   } finally {

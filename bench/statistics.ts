@@ -1,6 +1,5 @@
-/** What a few measurements come to. */
 
-/** @param share from 0 to 1. The measurement itself, not a value between two of them; NaN of none. */
+/** The nearest-rank quantile, or NaN without values. @param share from 0 to 1 */
 export function quantile(values: readonly number[], share: number): number {
   const sorted = [...values].sort((a, b) => a - b);
   return sorted[Math.max(0, Math.ceil(share * sorted.length) - 1)] ?? Number.NaN;

@@ -97,7 +97,7 @@ async function setUp(): Promise<Installed> {
     say(`the lab "${name}" of an earlier demo is up: it is ended first`);
     await tearDown(name);
   }
-  // Its step reports a failure. Until then it is made beside the lab.
+  // Build the disk in parallel with the lab. The step that awaits it reports any failure.
   await ensureHostPackages(progress);
   const disk = imageUrl === "" ? ensureDebianGuest(progress).then((guest) => guest.disk) : download(imageUrl);
   disk.catch(() => undefined);
@@ -161,7 +161,7 @@ async function createMachine(installed: Installed, key: string): Promise<void> {
   );
 }
 
-/** The lab leaves a host off after a reset. The demo would wait long for it, and then fail for another reason. */
+/** Fails early if a host is reset during the work. The lab leaves it off, which would cause a misleading timeout. */
 async function whileHostsAreOn({ lab }: Installed, work: Promise<void>): Promise<void> {
   const done = work.then(() => true);
   while (!(await Promise.race([done, systemClock.sleep(1000)]))) {
@@ -174,7 +174,7 @@ async function whileHostsAreOn({ lab }: Installed, work: Promise<void>): Promise
   }
 }
 
-/** @returns its summary */
+/** Demonstrates a failover. @returns a one-line summary */
 async function failOver(installed: Installed, from: LabHost): Promise<string> {
   const note = `written on ${from.name} at ${new Date().toISOString()}`;
   await step(`a client writes a note to ${NOTES}, and the disk is replicated`, async () => {

@@ -6,11 +6,9 @@ import { QuorateError } from "../lib/errors.ts";
 import { waitFor } from "./wait.ts";
 
 /**
- * The control groups of a lab: they tell which processes belong to it, whatever became of their parents, and are its
- * power switch and freezer. In every hierarchy of this machine the lab has one group `quorate-lab-NAME`, below it one
- * for each host (made by LXC) and `control` for the control plane, the watchdogs and the like.
- *
- * Works on the unified hierarchy alone (cgroup v2) and where v1 hierarchies lie beside it.
+ * A lab's cgroups, which track its processes even if orphaned, and kill or freeze its hosts. Each hierarchy has a group
+ * `quorate-lab-NAME`, with a child per host and `control` for the control plane, watchdogs and other helpers. Supports
+ * pure cgroup v2 and hybrid setups.
  */
 export class LabCgroups {
   readonly #group: string;
@@ -82,8 +80,8 @@ export class LabCgroups {
   }
 
   /**
-   * Stops every process of the host in its tracks and returns when they stand still.
-   * A process that waits for another one's file system inside the kernel cannot be frozen there, but cannot run either.
+   * Freezes every process of the host, and waits until none runs. A process blocked in the kernel on another's file
+   * system cannot be frozen, but cannot run either.
    */
   async freeze(host: string): Promise<void> {
     const freezer = this.freezer(host);
@@ -138,9 +136,7 @@ export function joinGroup(procs: string): string[] {
   return ["/bin/sh", "-c", 'echo $$ >"$0" && exec "$@"', procs];
 }
 
-/**
- * Labs of another cache than the usual one may have the same name; they must not be taken for left over, nor killed.
- */
+/** A cgroup name suffix for a non-default cache, so that cleanup spares labs of the same name in other caches. */
 function cacheMark(): string {
   const other = process.env.QUORATE_CACHE;
   if (other === undefined || resolve(other) === join(homedir(), ".cache", "quorate")) return "";

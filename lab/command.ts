@@ -122,7 +122,7 @@ export async function main(args: string[]): Promise<void> {
   }
 }
 
-/** What follows `exec HOST` belongs to the command that is run, whatever it looks like. */
+/** Parses the arguments. Everything after `exec HOST` is passed through, including options. */
 function parse(args: string[]) {
   const exec = args.indexOf("exec");
   if (exec < 0) return parseArgs({ args, options: OPTIONS, allowPositionals: true });

@@ -22,8 +22,7 @@ const C_LIBRARY = ["/lib64/ld-linux-x86-64.so.2", "/lib/x86_64-linux-gnu/libc.so
 
 /** The image that holds a pod's namespaces: a busybox that sleeps. The name is that of config.toml of containerd. */
 export function ensurePauseImage(): Promise<string> {
-  // It is the first process of its namespace, which no signal ends unless it asks for it; a host's shutdown would wait
-  // for it.
+  // PID 1 ignores signals that it has no handler for, which would delay the host's shutdown.
   const script = "trap 'exit 0' TERM INT; while :; do sleep 3600 & wait; done";
   return ensureImage("docker.io/library/pause:lab", "/usr/bin/busybox", ["sh", "-c", script]);
 }

@@ -10,10 +10,7 @@ import { startWatchdog, type WatchdogState, watchdogLosesPower, watchdogState } 
 
 const HOST_PATH = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
 
-/**
- * Settings of the machine's kernel, one for all its containers, that kubelet insists on. The hosts read files in their
- * place, so that a lab changes nothing of the machine.
- */
+/** Global sysctls that kubelet requires. Hosts see bind-mounted files instead, so this machine's stay unchanged. */
 const KERNEL_SETTINGS = { "kernel/panic": "10", "kernel/panic_on_oops": "1", "vm/overcommit_memory": "1" };
 
 /** Devices of the machine that a host has too. */
@@ -73,7 +70,7 @@ function writeContainer({ lab, files, cgroups, host, number }: Slot): void {
     // The kernel lets an unprivileged container mount these only if its host has them uncovered somewhere.
     "lxc.mount.entry = proc dev/.lxc/proc proc create=dir 0 0",
     "lxc.mount.entry = sys dev/.lxc/sys sysfs create=dir 0 0",
-    // However a host ends, its watchdog device ends with it.
+    // Notify the emulated watchdog whenever the container stops.
     `lxc.hook.post-stop = /bin/sh -c 'echo stopped >${join(own.watchdog, "power")}'`,
   ];
   const folder = join(files.lxc, containerName(lab, host));

@@ -34,7 +34,7 @@ const OWN_KERNEL_PACKAGES = ["user-mode-linux", "udev", "apparmor", "zfsutils-li
 /** The component of Debian's archive that has OpenZFS. */
 export const CONTRIB = ["contrib"];
 
-/** Installed, but started by nobody unless told so: making them a cluster is Quorate's business. */
+/** Services that are installed but disabled, because Quorate configures and starts them. */
 const DISABLED = ["corosync.service", "corosync-qnetd.service", "corosync-qdevice.service"];
 const REMOVED = ["etc/corosync/corosync.conf"];
 
@@ -48,7 +48,7 @@ export function releaseNamed(name: string): DebianRelease {
 
 type Recipe = ReturnType<typeof recipeWith>;
 
-/** Everything that decides what the root holds: a change of it makes another root. */
+/** The inputs of a root file system, which form its cache key. */
 function recipeWith(release: DebianRelease, more: readonly string[], kernel: KernelMode) {
   const base =
     kernel === "own"
@@ -64,12 +64,9 @@ function recipeWith(release: DebianRelease, more: readonly string[], kernel: Ker
 }
 
 /**
- * The folder of a whole Debian with everything a host needs, as a read-only lower layer for the hosts' overlays.
- * Built once (half a minute and 350 MB), then kept in the cache.
- *
- * @param more packages that only some labs need. They get a root of their own, and nobody starts the services named
- * after them
- * @throws QuorateError `environment` when it cannot be built.
+ * Returns a Debian root for the read-only lower layer of the hosts' overlays. Built once (30 s, 350 MB), then cached.
+ * @param more extra packages, which get a separate root. Services of the same names are disabled
+ * @throws QuorateError `environment` if the build fails
  */
 export async function ensureDebianRoot(
   progress: Progress,

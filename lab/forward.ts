@@ -31,7 +31,7 @@ export async function startForwarder(
       child.once("error", reject);
       child.once("exit", () => reject(new QuorateError("NotStarted", `the forwarder ended; see ${log}`)));
       child.send("serve", server, (error) => (error ? reject(error) : undefined));
-      // The other side hangs up when it has the socket.
+      // The child disconnects once it has the socket.
       child.once("disconnect", resolve);
     });
   } finally {

@@ -107,7 +107,7 @@ async function addGuestAgent(work: string, root: string): Promise<void> {
   appendFileSync(join(root, "etc/inittab"), "::respawn:/sbin/qemu-ga -t /run -F/etc/freeze-hook -p /dev/vport*p1\n");
 }
 
-/** With the libraries that it uses on this machine. */
+/** Copies a program and its shared libraries into a root file system. */
 export async function addProgram(program: string, root: string): Promise<void> {
   copyFileSync(program, join(root, "sbin", basename(program)));
   for (const [library] of (await run(["ldd", program])).stdout.matchAll(/\/\S+/g))

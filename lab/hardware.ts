@@ -6,11 +6,11 @@ import type { LabLayout } from "./state.ts";
 import { waitFor } from "./wait.ts";
 import type { WatchdogState } from "./watchdog.ts";
 
-/** The place of one host in its lab. */
+/** Identifies one host and the resources of its lab. */
 export interface Slot {
   lab: string;
   host: string;
-  /** From 1; the last part of its addresses. */
+  /** The host's number, from 1, and the last octet of its addresses. */
   number: number;
   files: LabLayout;
   cgroups: LabCgroups;
@@ -26,7 +26,7 @@ export interface Hardware {
   powerOn(): Promise<void>;
   /** Ends all processes of the host at one instant, and cancels a pending start after a reset. */
   powerOff(): Promise<void>;
-  /** The command that runs what follows it in the host. */
+  /** The command prefix that runs a program on the host. */
   attachCommand(): string[];
   /** The path, on this machine, of the host's root disk. */
   diskRoot(): string;

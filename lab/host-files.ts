@@ -6,7 +6,7 @@ import { CONTROL_PLANE_ADDRESS, GUEST_CABLE, hostAddress, podCidr } from "./netw
 import { type CommandPrefix, run } from "./run.ts";
 import { hostNames, type LabLayout, type LabRecord } from "./state.ts";
 
-/** What all hosts have on top of Debian, as files beside this one. */
+/** Files that are overlaid on Debian on every host. */
 const SKELETON = join(import.meta.dirname, "rootfs");
 
 /** Units for every host, and those only a Kubernetes node has. */

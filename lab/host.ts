@@ -6,13 +6,13 @@ import { type RunOptions, type RunResult, run } from "./run.ts";
 import { waitFor } from "./wait.ts";
 import { type OnReset, setOnReset, type WatchdogEvent, type WatchdogState, watchdogEvents } from "./watchdog.ts";
 
-/** What may be cut off a host: everything, one link, one kind of traffic on all links, or the way to one other host. */
+/** The traffic to drop: all (default), one link, one kind on all links, or that with one other host. */
 export type CutOptions = { link?: Link; traffic?: "corosync" | "api"; from?: string };
 
-/** One host of a lab: what a test may ask it and do to it. */
+/** One lab host, with methods to run commands and inject faults. */
 export class LabHost {
   readonly name: string;
-  /** From 1; the last part of its addresses. */
+  /** The host's number, from 1, and the last octet of its addresses. */
   readonly number: number;
   readonly #slot: Slot;
   readonly #hardware: Hardware;
@@ -35,7 +35,7 @@ export class LabHost {
     return run([...this.attachCommand(), command, ...args], { shownAs, ...options });
   }
 
-  /** As `run`; standard output without the space around it. */
+  /** Like `run`, but returns the trimmed standard output. */
   async output(command: string, args: readonly string[] = [], options: RunOptions = {}): Promise<string> {
     return (await this.run(command, args, options)).stdout.trim();
   }
@@ -66,15 +66,12 @@ export class LabHost {
 
   // Network
 
-  /**
-   * Drops frames in the switch, from this moment until `heal`, also across a restart of the host. Nothing given: all
-   * cables.
-   */
+  /** Drops frames in the switch until `heal`, even across reboots. Without options, cuts all cables. */
   async cut(options: CutOptions = {}): Promise<void> {
     for (const what of cuts(options)) await cut(this.#slot.inside, this.name, what);
   }
 
-  /** Ends what `cut` with the same options began; nothing given: every cut of this host. */
+  /** Undoes `cut` with the same options. Without options, undoes every cut of this host. */
   async heal(options: CutOptions = {}): Promise<void> {
     if (Object.keys(options).length === 0) return healAll(this.#slot.inside, this.name);
     for (const what of cuts(options)) await heal(this.#slot.inside, this.name, what);
@@ -88,7 +85,7 @@ export class LabHost {
     else await signalProcesses(this, process, "STOP");
   }
 
-  /** Lets go on what `freeze` stopped. */
+  /** Resumes what `freeze` stopped. */
   async thaw(process?: string): Promise<void> {
     if (process === undefined) this.#slot.cgroups.thaw(this.name);
     else await signalProcesses(this, process, "CONT");
@@ -109,14 +106,14 @@ export class LabHost {
     return this.#slot.cgroups.isFrozen(this.name);
   }
 
-  /** Gives it power; returns when its systemd answers. */
+  /** Powers the host on, and waits until it has booted. */
   async powerOn(): Promise<void> {
     if (this.isOn()) return;
     await this.#hardware.powerOn();
     await this.waitUntilBooted();
   }
 
-  /** Takes its power at once, like pulling the plug; what was not synced to its disk by then may be lost. */
+  /** Cuts the power. Unsynced writes may be lost. */
   async powerOff(): Promise<void> {
     await this.#hardware.powerOff();
   }
@@ -159,17 +156,17 @@ export class LabHost {
     return this.#hardware.watchdog();
   }
 
-  /** Everything its watchdog noted since the lab is up, with times. */
+  /** The host's watchdog log since the lab started. */
   watchdogEvents(): WatchdogEvent[] {
     return watchdogEvents(this.#own);
   }
 
-  /** What follows when its watchdog resets it, from the next time on. */
+  /** Sets what happens after future watchdog resets. */
   setOnReset(policy: OnReset): void {
     setOnReset(this.#own, policy);
   }
 
-  /** The command line of this machine that runs what follows it in the host, for terminals. */
+  /** The command prefix that runs a program on the host, e.g. on a terminal. */
   attachCommand(): string[] {
     return this.#hardware.attachCommand();
   }

@@ -1,3 +1,4 @@
+/** Labs: Debian hosts on this machine, with fault injection. Each lab's networks and mounts are in its namespaces. */
 export { ensureDebianContainer } from "./debian-container.ts";
 export { ensureDebianGuest } from "./debian-guest.ts";
 export { bootstrapDebian, CONTRIB, ensureDebianRoot } from "./debian-root.ts";

@@ -12,13 +12,13 @@ import { basename, join } from "node:path";
 import { QuorateError } from "../lib/errors.ts";
 import { run } from "./run.ts";
 
-/** Its first program loads the drivers, mounts the first disk and starts what is there. */
+/** The initrd's sources. Its init loads the drivers, mounts the first disk and boots from it. */
 const INITRD = join(import.meta.dirname, "guest/initrd");
 
 export interface KernelRecipe {
   /** A folder with `boot` and `lib/modules`, as in a package of the kernel. */
   unpacked: string;
-  /** What the first disk needs, and more where nothing on that disk loads it. */
+  /** The modules to load in the initrd: the root disk's drivers, and any that the root does not load itself. */
   modules: readonly string[];
   /** Where the images are written. */
   kernel: string;
@@ -71,7 +71,7 @@ export async function fetchKernel(debianPackage: string, work: string, apt: read
   return target;
 }
 
-/** How kernels are compressed: the first bytes, and what unpacks them. */
+/** Decompression programs, by magic number. */
 const UNPACKERS: Record<number, string> = { 35736600: "lz4", 4248271448: "xz", 682962941: "zstd" };
 
 /**

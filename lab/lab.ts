@@ -24,7 +24,7 @@ export class Lab implements AsyncDisposable {
   /** Path of the kubeconfig of an administrator, for programs on this machine. */
   readonly kubeconfig: string;
   readonly record: LabRecord;
-  /** Runs what follows it in the network of the lab. */
+  /** The command prefix that runs a program in the lab's namespaces. */
   readonly inside: CommandPrefix;
   readonly #external: LocalControlPlane | undefined;
 
@@ -44,10 +44,7 @@ export class Lab implements AsyncDisposable {
     });
   }
 
-  /**
-   * The external API server and what may be done to it (stop, start, pause, resume). Its own kubeconfig holds only
-   * inside the lab.
-   */
+  /** The external control plane. Its own kubeconfig works only inside the lab. */
   get controlPlane(): LocalControlPlane {
     if (this.#external !== undefined) return this.#external;
     throw new QuorateError(
@@ -91,8 +88,8 @@ export class Lab implements AsyncDisposable {
   }
 
   /**
-   * What a client on the guests' network gets from a URL; with `body`, by POST.
-   * @throws QuorateError when there is no answer
+   * Fetches a URL from the guests' network, with POST if there is a `body`.
+   * @throws QuorateError if the request fails
    */
   async request(url: string, body?: string): Promise<string> {
     const post = body === undefined ? [] : ["--post-data", body];

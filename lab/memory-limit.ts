@@ -8,9 +8,8 @@ const V1 = { limit: "memory.limit_in_bytes", none: "-1", used: "total_rss" };
 const V2 = { limit: "memory.max", none: "max", used: "anon" };
 
 /**
- * Hosts share this machine's memory. This leaves one so many bytes beyond what its processes have, for them and for its
- * page cache.
- * @returns what lifts the limit
+ * Limits a host's memory, including page cache, to its current use plus `freeBytes`.
+ * @returns a function that removes the limit
  */
 export function limitMemory(lab: Lab, host: LabHost, freeBytes: number): () => void {
   const cgroups = new LabCgroups(lab.name);

@@ -84,7 +84,7 @@ export async function createNetwork(inside: CommandPrefix, hosts: number): Promi
   const lines = [
     "link set lo up",
     ...[...CABLES, SERVICE_CABLE].flatMap((link) => [
-      // Its own address: else a bridge takes that of a port, and another one when that host is reset.
+      // Without a fixed MAC address, a bridge uses a port's, which changes when that host is reset.
       `link add br${link} address 02:06:00:0${link}:00:fe type bridge forward_delay 0 mcast_snooping 0`,
       `addr add 10.6.${link}.254/24 dev br${link}`,
       `link set br${link} up`,
@@ -95,12 +95,12 @@ export async function createNetwork(inside: CommandPrefix, hosts: number): Promi
   await run([...inside, "nft", "--file", "-"], { input: RULES });
 }
 
-/** Begins a fault; nothing happens when it is there already. */
+/** Starts dropping traffic. Idempotent. */
 export async function cut(inside: CommandPrefix, host: string, what: Cut): Promise<void> {
   await change(inside, "add", elements(host, what));
 }
 
-/** Ends a fault; nothing happens when it is not there. */
+/** Stops dropping traffic. Idempotent. */
 export async function heal(inside: CommandPrefix, host: string, what: Cut): Promise<void> {
   const present = await faults(inside);
   await change(
@@ -127,7 +127,7 @@ interface Fault {
   element: string;
 }
 
-/** What is cut now. */
+/** Lists the active network faults. */
 export async function faults(inside: CommandPrefix): Promise<Fault[]> {
   const { stdout } = await run([...inside, "nft", "--json", "list", "table", "bridge", "faults"]);
   const { nftables } = JSON.parse(stdout) as { nftables: { set?: { name: Fault["set"]; elem?: unknown[] } }[] };

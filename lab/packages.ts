@@ -78,7 +78,6 @@ export async function ensureHostPackages(
   });
 }
 
-/** Those of the packages that are not installed. */
 export async function missingPackages(packages: readonly string[] = PACKAGES): Promise<string[]> {
   const format = "$" + "{binary:Package} $" + "{db:Status-Abbrev}\n";
   // Exit code 1: some are not known at all; the others are listed nevertheless.

@@ -2,16 +2,16 @@ import { execa, type Options } from "execa";
 import { QuorateError } from "../lib/errors.ts";
 
 export interface RunOptions {
-  /** Standard input [none]. */
+  /** Standard input. Default: none. */
   input?: string;
-  /** Killed after this long [30 s]. */
+  /** The command is killed after this time. Default: 30 s. */
   timeoutMs?: number;
-  /** Exit codes that are answers rather than failures [0]. */
+  /** Exit codes that count as success. Default: 0. */
   exitCodes?: readonly number[];
-  /** More environment. */
+  /** Additional environment variables. */
   env?: Record<string, string>;
   cwd?: string;
-  /** What errors call the command [the command]. */
+  /** Replaces the command line in error messages. */
   shownAs?: string;
   /** Path of a file that is read as standard input. */
   inputFile?: string;
@@ -93,6 +93,6 @@ async function tellLines(lines: AsyncIterable<unknown>, onLine: (line: string) =
   try {
     for await (const line of lines) onLine(String(line));
   } catch {
-    // The command failed: whoever awaits it is told.
+    // `run` reports the command's failure.
   }
 }

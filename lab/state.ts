@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { QuorateError } from "../lib/errors.ts";
 import { cacheFolder, type ProcessIdentity } from "../tools/index.ts";
 
-/** How the agent of Quorate comes to the hosts: as a pod of their kubelets, or as a unit on hosts that have none. */
+/** How the agent is deployed: as a pod, or as a systemd unit on hosts without a kubelet. */
 export type AgentMode = "DaemonSet" | "SystemdUnit";
 
 /** Where etcd and the API servers run: beside the hosts, where no fault of a host reaches them, or on the hosts. */
@@ -28,7 +28,7 @@ export interface LabRecord {
   controlPlane?: ControlPlaneMode;
   kernel?: KernelMode;
   createdAt: string;
-  /** The process that keeps the lab's namespaces. Gone: the lab is dead, whatever else is left. */
+  /** The process that holds the lab's namespaces. The lab is dead once it exits. */
   holder?: ProcessIdentity;
   /** Port on the machine's loopback that reaches the API server. */
   apiPort?: number;
@@ -49,7 +49,7 @@ export function layout(name: string) {
     record: join(folder, "lab.json"),
     /** kubeconfig of an administrator, for programs on this machine. */
     kubeconfig: join(folder, "kubeconfig"),
-    /** What all hosts have on top of Debian: units, settings, programs, images. */
+    /** The overlay layer that all hosts share: units, settings, programs and images. */
     layer: join(folder, "layer"),
     /** Mount point inside the lab's mount namespace only. */
     cgroups: join(folder, "cgroups"),
@@ -78,7 +78,7 @@ function hostLayout(folder: string) {
     root: join(folder, "root"),
     btrfs: join(folder, "btrfs"),
     watchdog: join(folder, "watchdog"),
-    /** Bound in, so that containerd's snapshots lie on no overlay. */
+    /** Bind-mounted, so that containerd's snapshots are not on an overlay. */
     containerd: join(folder, "containerd"),
     /** The disk of a host with its own kernel, made from `root`. */
     rootImage: join(folder, "root.img"),

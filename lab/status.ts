@@ -6,7 +6,7 @@ import { layout } from "./state.ts";
 
 type Fault = Awaited<ReturnType<Lab["faults"]>>[number];
 
-/** What an administrator of the lab wants to see at a glance. */
+/** The output of `quorate lab status`. */
 export async function describeLab(lab: Lab): Promise<string> {
   const faults = await lab.faults();
   const nodes = await nodeStates(lab);

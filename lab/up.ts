@@ -39,38 +39,30 @@ import { type OnReset, setOnReset } from "./watchdog.ts";
 export interface LabOptions {
   /** How many hosts, n1 to nN. */
   hosts: number;
-  /** One of several labs at a time ["lab"]. */
+  /** Distinguishes concurrent labs. Default: "lab". */
   name?: string;
-  /** DaemonSet: the hosts are Kubernetes nodes. SystemdUnit: they are not, and need no kubelet [DaemonSet]. */
+  /** With DaemonSet (default), the hosts are Kubernetes nodes. With SystemdUnit, they have no kubelet. */
   agent?: AgentMode;
-  /**
-   * Whether the hosts reach Services by their addresses, by a kube-proxy on each. Without it only the API server's
-   * works [no].
-   */
+  /** Runs kube-proxy on each host. By default, only the API server's Service is reachable. */
   services?: boolean;
-  /** With `hosts`, kubeadm sets it up on the first three, which takes minutes; `none` needs SystemdUnit [external]. */
+  /** Default: `external`. `hosts` runs kubeadm on the first three, which takes minutes. `none` needs SystemdUnit. */
   controlPlane?: ControlPlaneMode;
-  /** With `own`, each host runs Debian 13's kernel, with ZFS [that of QUORATE_LAB_KERNEL, or shared]. */
+  /** With `own`, each host runs Debian 13's kernel, with ZFS. Default: QUORATE_LAB_KERNEL, or `shared`. */
   kernel?: KernelMode;
-  /** The release of Debian on the hosts [that of QUORATE_LAB_DEBIAN, or 13]. */
+  /** The hosts' Debian release. Default: QUORATE_LAB_DEBIAN, or 13. */
   debian?: DebianRelease;
-  /** What follows when a watchdog resets its host [up again after 3 s]. */
+  /** What happens after a watchdog reset. Default: reboot after 3 s. */
   onReset?: OnReset;
-  /** Debian packages of the hosts, beside those that all labs have. Nobody starts their services [none]. */
+  /** Extra Debian packages for the hosts. Their services are disabled. */
   packages?: readonly string[];
-  /** Told what happens [standard error]. */
+  /** Receives progress messages. Default: standard error. */
   progress?: Progress;
 }
 
 /**
- * Brings up a lab: real hosts on this machine and a control plane for them. Installs and builds what is missing first
- * (minutes, once); then it takes 10 to 20 s for three hosts. A dead lab of that name is cleaned up before.
- *
- * The lab outlives this process: end it with `lab.down()`.
- *
- * @throws QuorateError `user` LabExists when a lab of that name is up; `environment` when a part cannot be had or does
- * not
- *   start; nothing of the lab is left then.
+ * Starts a lab's hosts and control plane, after removing a dead lab of the same name. The first call installs and
+ * builds for minutes; later ones take 10 to 20 s for three hosts. The lab outlives this process: call `lab.down()`.
+ * @throws QuorateError `user` LabExists; `environment` if a part is unavailable or fails to start, after cleaning up
  */
 export async function labUp(options: LabOptions): Promise<Lab> {
   const progress = options.progress ?? ((line) => process.stderr.write(`${line}\n`));
@@ -201,7 +193,7 @@ async function bringUp(record: LabRecord, parts: HostParts, onReset: OnReset, pr
   return lab;
 }
 
-/** Waits for all, also when one fails: nothing may go on behind a clean-up. Throws the first error. */
+/** Waits for all promises to settle, so that no work overlaps a cleanup, then throws the first error. */
 export async function all(work: readonly Promise<unknown>[]): Promise<void> {
   const failed = (await Promise.allSettled(work)).find((result) => result.status === "rejected");
   if (failed !== undefined) throw failed.reason;

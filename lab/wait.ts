@@ -6,18 +6,17 @@ import { LONG } from "../lib/testing/long.ts";
 const SLOW_MS = 20_000;
 
 export interface WaitOptions {
-  /** How often to look [100 ms]. */
+  /** The polling interval. Default: 100 ms. */
   intervalMs?: number;
-  /** Errors of the condition are "not yet" [true]; false ends the wait with the first. */
+  /** By default, polling continues if the condition throws. With false, the error is rethrown. */
   ignoreErrors?: boolean;
   clock?: Clock;
 }
 
 /**
- * Looks until the condition gives something other than false, undefined or null, and returns that.
- *
- * @param what finishes the sentence "waited in vain for …" of the error.
- * @throws QuorateError `environment` DeadlineExceeded, with the last error of the condition.
+ * Polls until the condition returns a value other than false, undefined or null, and returns that value.
+ * @param what the awaited event, for the error message
+ * @throws QuorateError `environment` DeadlineExceeded, with the condition's last error
  */
 export async function waitFor<T>(
   condition: () => T | Promise<T>,

@@ -8,18 +8,18 @@ import { waitFor } from "./wait.ts";
 export type End = 1 | 2;
 const ENDS = [1, 2] as const;
 
-/** Of both ends. The second has another name until it is in its own namespace. */
+/** The interface name at both ends. The second is called `FAR_DEVICE` until it moves to its namespace. */
 export const WAN_DEVICE = "wan";
 const FAR_DEVICE = "wan-far";
 
 export interface WanOptions {
-  /** The delay of a round trip [50]. */
+  /** Default: 50. */
   roundTripMs?: number;
-  /** Each way [100]. */
+  /** The bandwidth in each direction, in Mbit/s. Default: 100. */
   megabits?: number;
 }
 
-/** Each end has a network of 256 addresses. The last but one is that of its device. */
+/** An address in one end's /24 network. Number 254 is the link's interface. */
 export function wanAddress(end: End, number = 254): string {
   return `10.8.${end}.${number}`;
 }
@@ -31,7 +31,7 @@ export function wanAddress(end: End, number = 254): string {
 export class Wan {
   readonly #pids: Readonly<Record<End, number>>;
 
-  /** A link that exists. @param pids of a process in each namespace */
+  /** Does not create the link: see `start`. Takes the pid of a process in each namespace. */
   constructor([first, second]: readonly [number, number]) {
     this.#pids = { 1: first, 2: second };
   }
@@ -69,7 +69,7 @@ export class Wan {
     return ["nsenter", "--target", String(this.#pids[end]), "--net", "--"];
   }
 
-  /** From now on all packets are lost, and nobody is told. */
+  /** Silently drops all packets until `heal`. */
   async cut(): Promise<void> {
     for (const end of ENDS) await this.nft(end, `add rule ip wan cut iifname ${WAN_DEVICE} drop`);
   }

@@ -10,9 +10,9 @@ import { waitFor } from "./wait.ts";
 
 /** What follows when the watchdog of a host has reset it. */
 export interface OnReset {
-  /** Whether the host comes up again by itself [true]; otherwise it stays off until someone powers it on. */
+  /** Whether the host reboots (default), or stays off until it is powered on. */
   reboot: boolean;
-  /** … so long after [3]. */
+  /** The delay before the reboot. Default: 3. */
   delaySeconds: number;
 }
 
@@ -55,7 +55,7 @@ export async function startWatchdog(
     ],
     log,
   );
-  // It says so itself: requests that arrive while a FUSE server still starts may fail.
+  // Wait for the log line, because requests to a FUSE server that is still starting may fail.
   const ready = () => {
     if (readFileSync(log, "utf8").includes("ready\n")) return true;
     if (processLives(watchdog)) return false;
@@ -72,7 +72,7 @@ export function watchdogState(own: HostLayout, holder: ProcessIdentity): Watchdo
   return JSON.parse(readFileSync(insidePath(holder, join(own.watchdog, "state")), "utf8")) as WatchdogState;
 }
 
-/** Tells the device that the power switch is used: it disarms and gives up a start it had planned. */
+/** Disarms the emulated watchdog, and cancels any pending restart of its host. */
 export function watchdogLosesPower(own: HostLayout, holder: ProcessIdentity): void {
   writeFileSync(insidePath(holder, join(own.watchdog, "power")), "off");
 }

@@ -1,6 +1,4 @@
-/**
- * A mirror's run beside syncoid and an ssh pipe, by turns, between two pools of zfs-fuse with a slow link between them.
- */
+/** Compares a mirror run with syncoid and an ssh pipe, between two zfs-fuse pools over a slow link. */
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
 import { existsSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
@@ -74,7 +72,7 @@ export async function mirror(options: { deltaMib: number; runs: number }): Promi
       return stack.adopt(new BenchChild(new URL("agent.ts", import.meta.url), args, how), (child) => child.stop());
     });
     const [near, far] = [await siteIdentity("n1"), await siteIdentity("n1")];
-    // Only the one that is dialled listens, so that both pairs have the port.
+    // Only the dialled side listens, so that the two pairs do not compete for the port.
     const side = (end: 1 | 2) =>
       end === dials
         ? { own: [], addresses: [wanAddress(end === 1 ? 2 : 1)] }
@@ -88,7 +86,7 @@ export async function mirror(options: { deltaMib: number; runs: number }): Promi
   await contest(ways, pools[1], sh, options);
 }
 
-/** With the cipher of the agents, which is faster than the default. */
+/** Configures ssh with the agents' cipher, which is faster than its default. */
 async function prepareSsh(sh: Shell, folder: string): Promise<void> {
   await sh(1, `cd ${folder}; ssh-keygen -q -t ed25519 -N '' -f key`);
   for (const end of [1, 2] as const)

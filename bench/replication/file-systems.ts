@@ -1,7 +1,4 @@
-/**
- * What the bench does by hand on each file system, as scripts. A volume has the name that Quorate gives it, whoever
- * copies it.
- */
+/** Shell scripts for the baselines on each file system. All use Quorate's volume names. */
 import type { openStorage } from "../../agent/storage/testing/open-storage.ts";
 
 export type Side = "source" | "target";
@@ -9,14 +6,14 @@ export type Side = "source" | "target";
 export interface FileSystem {
   storage(side: Side): Parameters<typeof openStorage>[1];
   make(side: Side, file: string): string;
-  /** Ends when nothing is left to write or to free, so that nobody pays for the one before. */
+  /** A script that waits for pending writes and frees, so that they do not slow the next measurement. */
   readonly settle: string;
   /**
    * Makes snapshot number `n`, copies it durably, and removes the one before on both sides.
    * @param via runs a script on the target
    */
   pipe(volume: string, n: number, via: string): string;
-  /** The tool that one would use. It does the same. */
+  /** The established tool for the same task as `pipe`. */
   readonly tool: { readonly name: string; copy(volume: string): string };
   /** Removes the snapshots and the copy that `pipe` or the tool have made. */
   forget(volume: string): string;

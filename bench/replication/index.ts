@@ -1,7 +1,4 @@
-/**
- * Replication beside what one would use instead. Btrfs is measured on this machine, the kernel's ZFS in an emulated
- * one.
- */
+/** Compares replication with other tools: btrfs on this machine, and kernel ZFS in an emulated one. */
 import { copyFileSync, existsSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -47,7 +44,7 @@ async function inMachine(folder: string, contest: Contest): Promise<void> {
   const machine = await Machine.start({ name: "bench-replication", purpose: "Bench", secondDisk });
   try {
     await machine.mountSecondDisk();
-    // It reports through the console, because asking the machine would take time from what is measured.
+    // Report through the console, because polling the machine would disturb the measurement.
     const script = `(modprobe zfs && "$@"; echo "bench ended with $?") 2>&1 | while IFS= read -r line; do echo "$line" >/dev/ttyS0; done`;
     const inBackground = ["sh", "-c", `(${script}) >/dev/null 2>&1 &`, "sh"];
     await machine.run([...inBackground, ...command(SECOND_DISK, "/var/tmp", contest)]);

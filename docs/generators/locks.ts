@@ -2,7 +2,7 @@ import { conflictOf, OPERATIONS, type Operation, STATES, type State } from "../.
 
 const CELLS = ["Waits", "Refused", "Aborts"] as const;
 
-/** One row for each holder. */
+/** The lock conflict table, with one row per operation or state that holds a lock. */
 export function conflictTable(): string {
   const requests = Object.keys(OPERATIONS) as Operation[];
   const rows = [...requests, ...(Object.keys(STATES) as State[])].map((operation) => {

@@ -1,4 +1,4 @@
-/** For tests: the pages of this folder, followed as a reader does. */
+/** Runs the commands in the manual's pages, and checks their output. */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { execa } from "execa";
@@ -6,11 +6,11 @@ import { execa } from "execa";
 /** A fenced block of a page. */
 export interface Block {
   readonly page: string;
-  /** Of its first line. */
+  /** The number of the block's first line. */
   readonly line: number;
-  /** `sh`: commands to type. `text`: what the commands before it show. Others are not followed. */
+  /** `sh` for commands, `text` for their expected output. `follow` skips other languages. */
   readonly language: string;
-  /** Where to type them, as in `sh on n1 n2`. Empty: where kubectl is. */
+  /** The hosts to run the commands on, as in `sh on n1 n2`. Empty for the administrator's machine. */
   readonly hosts: readonly string[];
   readonly text: string;
 }
@@ -37,25 +37,21 @@ export function example(page: string, key: string, values: Readonly<Record<strin
   return { ...block, text: Object.entries(values).reduce((text, [from, to]) => text.replaceAll(from, to), block.text) };
 }
 
-/** What a reader has. */
+/** The environment in which a page's commands run. */
 export interface Reader {
   readonly kubeconfig: string;
   /** Folders of kubectl and of the plugin. */
   readonly path: readonly string[];
   /** Where the commands are typed, and write their files. */
   readonly folder: string;
-  /** The hosts are those of a lab. If not, what a page types on hosts is left out. */
+  /** Whether a lab provides the hosts. Otherwise, blocks for hosts are skipped. */
   readonly lab?: true;
 }
 
-/** For one block: some wait until guests have moved, or hosts are up again. */
+/** The timeout per block. Some wait for migrations or reboots. */
 const LIMIT_MS = 600_000;
 
-/**
- * Types the commands of a block, word by word.
- * @returns what they print
- * @throws when one fails, with all that was printed
- */
+/** Runs a block's commands verbatim, and returns their output. @throws with the output if one fails */
 export async function type(block: Block, { kubeconfig, path, folder }: Reader): Promise<string> {
   const env = { KUBECONFIG: kubeconfig, PATH: [...path, process.env.PATH ?? ""].join(":"), TERM: "dumb" };
   const shell = ["bash", "-e", "-o", "pipefail", "-c", block.text];
@@ -74,10 +70,10 @@ export async function type(block: Block, { kubeconfig, path, folder }: Reader): 
 }
 
 /**
- * Follows a page from its first block to its last.
+ * Runs all blocks of a page in order.
  * @param substitutes run in place of the block that contains their key, such as one that needs the internet
- * @returns what the page shows and did not come, with what came instead
- * @throws when a command fails
+ * @returns the mismatches between documented and actual output
+ * @throws if a command fails
  */
 export async function follow(
   page: string,
@@ -100,8 +96,8 @@ export async function follow(
 }
 
 /**
- * The lines that a page shows and that did not come, in this order. Numbers, ages, random parts of names, and the width
- * of columns do not count. A page may leave lines out, and cut a line with `…`.
+ * The documented lines that the output lacks, matched in order. Ignores numbers, ages, random name suffixes and column
+ * widths. A page may omit lines, and truncate one with `…`.
  */
 export function missing(shown: string, printed: string): string[] {
   const came = printed.split("\n").map(plain);

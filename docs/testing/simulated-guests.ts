@@ -10,7 +10,7 @@ import type { KubeApi } from "../../kube/index.ts";
 import { systemClock } from "../../lib/clock.ts";
 import { classify } from "../../lib/errors.ts";
 
-/** Of Conflict and the like: the next look sees what is. */
+/** Error classes, such as that of a Conflict, that the next poll retries. */
 const PASSES = new Set(["transient"]);
 const POLL_MS = 200;
 
@@ -59,7 +59,7 @@ export class SimulatedGuests {
     await this.#client.applyStatus(HA_RESOURCES, { metadata: key, status: { result: answer } }, how);
   }
 
-  /** As an agent does: at each change of the guest, or of its object. */
+  /** Writes the Guest's status when its state, node or generation has changed, as an agent does. */
   async #report({ metadata, spec, status }: Guest, state: "Running" | "Stopped", node: string): Promise<void> {
     const { name, generation = 0 } = metadata;
     if (status?.state === state && status.lastNodeName === node && status.observedGeneration === generation) return;

@@ -53,6 +53,6 @@ export async function restore(api: ControlPlane, namespace: string, recorded: re
     metadata: { ...metadata, namespace },
   }));
   await api.kubectl(["create", "-f", "-"], listOf(objects));
-  // The creation has taken all fields. A write that changes none leaves the managers that it brings.
+  // The create made kubectl the manager of all fields. A no-op replace restores the recorded managedFields.
   await api.kubectl(["replace", "-f", "-"], listOf(objects));
 }

@@ -37,9 +37,9 @@ const SEEN = "/run/seen";
 const FIND_FILES = `find /etc/quorate/keeper.json /etc/corosync/corosync.conf ${STATE} /run/quorate ${SEEN} /srv/btrfs \\
   \\( -name identity -o -name images -o -name live -o -name last -path '/srv/*' -o -name base -o -name versions -o -name '.*' -o -path /run/quorate/backups \\) -prune \\
   -o -type f -size -64k ! -name '*.log' ! -name '*.lock' ! -name '*.psk' -exec grep -Il . {} + 2>/dev/null || true`;
-/** Those that do not change while the cluster runs on. */
+/** Plugin reports whose output stays constant while the cluster runs. */
 const REPORTS = ["prove n1", `timeline ${MACHINE}`];
-/** No host may be reset because this machine is busy. */
+/** Long timeouts, so that load on this machine resets no host. */
 const TIMINGS = { tokenMilliseconds: 15_000, ha: { watchdogTimeoutSeconds: 60 } };
 
 async function record(lab: Lab, commit: string): Promise<Fixture> {

@@ -100,7 +100,7 @@ export function reportEntries(sources: readonly Source[]): string[] {
       (node) =>
         (node.type === "TSInterfaceDeclaration" || node.type === "TSTypeAliasDeclaration") && node.id.name === name,
     );
-  /** Types of the API end the way: their fields have entries of their own. */
+  /** Lists a type's JSON paths. Stops at API types, whose fields have their own entries. */
   const keys = (node: Node | null | undefined, path: string): string[] => {
     switch (node?.type) {
       case "TSInterfaceDeclaration":

@@ -4,7 +4,7 @@ import { callsOf, type Node, nameOf, propertiesOf, resolved, type Source, textOf
 
 const CAMEL_CASE = /^[A-Z][A-Za-z0-9]+$/;
 
-/** What writes conditions and events. */
+/** The sources that write conditions and events. */
 const writers = (sources: readonly Source[]) =>
   sources.filter(
     ({ file }) =>
@@ -28,10 +28,7 @@ export function annotationEntries(sources: readonly Source[]): string[] {
   return texts.filter((text) => /^quorate\.dev\/[a-z-]+$/.test(text)).map((text) => `annotation ${text}`);
 }
 
-/**
- * Every word in CamelCase that the writers of conditions and events spell. A listed reason is there for as long as it
- * is among these.
- */
+/** All CamelCase string literals in code that writes conditions and events. A reason among them counts as kept. */
 export function spelledWords(sources: readonly Source[]): Set<string> {
   const texts = writers(sources).flatMap(({ nodes }) => nodes.flatMap((node) => textOf(node) ?? []));
   return new Set(texts.filter((text) => CAMEL_CASE.test(text)));

@@ -18,7 +18,7 @@ const HEADER =
 
 export interface Surface {
   readonly entries: ReadonlySet<string>;
-  /** Whether the checkout still has what an entry of the list says. */
+  /** Whether the checkout still provides an entry of surface.txt. */
   keeps(entry: string): boolean;
 }
 
@@ -41,9 +41,7 @@ export async function surfaceOf(root: string): Promise<Surface> {
   return { entries, keeps: (entry) => entries.has(entry) || isSpelled(entry) };
 }
 
-/**
- * Without the header, and without the markers of a merge conflict: the result of a merge has the lines of both sides.
- */
+/** The entries of surface.txt. Skips the header and conflict markers, so a merge keeps both sides' lines. */
 export function listed(): string[] {
   return readFileSync(LIST, "utf8")
     .split(/\r?\n/)

@@ -37,7 +37,7 @@ export function textsIn(value: unknown): string[] {
   return below(value).flatMap((node) => textOf(node) ?? []);
 }
 
-/** Of an identifier, of a quoted key, or of the member that is called. */
+/** The name of an identifier, a quoted key, or an accessed member. */
 export function nameOf(node: Node | null | undefined): string | undefined {
   if (node?.type === "MemberExpression") return nameOf(node.property);
   return node?.type === "Identifier" || node?.type === "PrivateIdentifier" ? node.name : textOf(node);

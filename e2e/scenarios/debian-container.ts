@@ -18,7 +18,7 @@ runuser -u nobody -- ./setuid -u; runuser -u nobody -- ./capable /etc/shadow | g
 export async function installContainer(lab: Lab): Promise<Installed> {
   const [installed, archive] = await Promise.all([Installed.install(lab), ensureDebianContainer(console.log)]);
   for (const host of lab.hosts) await host.run("sh", ["-c", `mkdir -p ${FOLDER}; hostname >${FOLDER}/host`]);
-  // Its own unit does not start in a container, as the hosts of a lab are.
+  // The lxcfs unit refuses to start in a container, and lab hosts are containers.
   await lab.host("n1").run("systemd-run", ["--quiet", "lxcfs", "/var/lib/lxcfs"]);
   await installed.offerImage("debian-13-root", archive);
   await installed.applyCluster({ storages: STORAGES, containers: { hostFolders: [{ path: FOLDER }] } });

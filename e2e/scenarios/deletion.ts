@@ -10,12 +10,12 @@ import { applyThreeGuests, processesOf, ranTwice, THREE_GUESTS, untilStartedOn }
 import { Timeline } from "./timeline.ts";
 import type { ProcessWatch } from "./twice.ts";
 
-/** Longer than the watchdog's time-out and a proof. A wrong reset or move would have happened by then. */
+/** Longer than the watchdog timeout plus fencing, so any wrong reset or move would have happened. */
 const AFTERMATH_MS = 45_000;
 
 /**
- * Somebody deletes a cluster's namespace by force, or all of its objects come back from a backup with new uids. Hosts
- * and guests must not notice, and one consent takes them up again as they are.
+ * A cluster's namespace is force-deleted, or its objects are restored with new uids. Hosts and guests must be
+ * unaffected, and one confirmation must adopt them.
  */
 export function deletionScenarios(scene: () => Scene): void {
   let lab: Lab;
@@ -26,7 +26,7 @@ export function deletionScenarios(scene: () => Scene): void {
     ({ lab, installed, watch } = scene());
   });
 
-  /** The parts of an object that must be the same after it was made anew. */
+  /** The node ids and vmids, which must survive the objects' recreation. */
   async function allocated() {
     const nodes = await Promise.all(
       lab.hosts.map(async ({ name }) => [name, (await installed.node(name)).status?.nodeId]),
@@ -40,7 +40,7 @@ export function deletionScenarios(scene: () => Scene): void {
   const quorate = async () =>
     (await lab.hosts[0]?.output("corosync-quorumtool", ["-s"]))?.includes("Quorate:          Yes");
 
-  /** Gives the consent when the condition proposes it. Until then nothing is changed. */
+  /** Waits for NotAdopted, checks that nothing has changed, and confirms the adoption. */
   async function adopt(): Promise<void> {
     const before = await processesOf(lab);
     const adopted = async () => (await installed.cluster()).status?.conditions?.find(({ type }) => type === "Adopted");
@@ -123,7 +123,7 @@ export function deletionScenarios(scene: () => Scene): void {
     await lab.kubectl(["annotate", "namespace", "lab", "quorate.dev/allow-deletion=lab", "--overwrite"]);
     await lab.kubectl(["delete", "namespace", "lab", "--timeout=150s"], { timeoutMs: 160_000 });
     await lab.kubectl(["create", "namespace", "lab"]);
-    // As backup programs do: what the API server gave, and the status, are not restored.
+    // Like backup tools, drop the status and the server-assigned metadata.
     const items = backup.items.map(({ apiVersion, kind, spec, metadata: { name, namespace, annotations } }) => ({
       apiVersion,
       kind,

@@ -195,7 +195,7 @@ export function engineScenarios(scene: () => Scene): void {
     timeline.record();
     await host.powerOn();
     await untilOnline(installed, host);
-    // Its Lease was free: nothing had to be waited for.
+    // The host released its Lease, so no fence delay was needed.
     assert.equal((await installed.node(host.name)).status?.fence?.lastFence?.by, "Released");
     assert.deepEqual(expirations(host), expired, "the watchdog fired");
   });

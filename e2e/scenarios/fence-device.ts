@@ -10,10 +10,10 @@ import { Timeline, untilRecovered } from "./timeline.ts";
 import { witnessOf } from "./twice.ts";
 
 const ACCOUNT = { username: "quorate", password: "geheim-7" };
-/** Of the lab's control plane, which every host reaches. */
+/** The address of the lab's control plane, which every host reaches. */
 const ADDRESS = "10.6.0.254";
 
-/** A host whose power a fence device has, with the fence agents of the distribution on the others. */
+/** Fences a host through IPMI, with Debian's fence agents on the other hosts. */
 export function fenceDeviceScenarios(scene: () => Scene): void {
   it("a host that is cut off is switched off by its fence device, and its guest starts elsewhere at once", async () => {
     const { lab, installed, watch } = scene();

@@ -29,7 +29,7 @@ export function isolationScenarios(scene: () => Scene): void {
     assert.equal(witnessOf(lab, SHARED).twice, undefined, "the guest met itself");
   }
 
-  /** The host gives its guest up, which starts elsewhere. */
+  /** Injects a fault, and checks that the guest stops and restarts elsewhere without a host reset. */
   async function givesUp(
     what: string,
     fault: (host: LabHost) => Promise<void>,

@@ -32,10 +32,10 @@ function killControllers(lab: Lab): Promise<unknown> {
       if (readFileSync(`/proc/${pid}/cmdline`, "utf8").includes("quorate.mjs\0controllers"))
         process.kill(pid, "SIGKILL");
     } catch {
-      // It has ended.
+      // The process has exited.
     }
   }
-  // A kubelet waits longer and longer before it starts the same pod again.
+  // Replace the pods to avoid the kubelet's restart backoff.
   const pods = ["pods", "-n", "quorate-system", "-l", "app.kubernetes.io/component=controllers"];
   return lab.kubectl(["delete", ...pods, "--grace-period=1", "--wait=false"]);
 }

@@ -43,13 +43,13 @@ export class TinyGuest {
     await once(socket.resume(), "close", { signal: AbortSignal.timeout(SOCKET_TIMEOUT_MS) });
   }
 
-  /** Waits until it printed this text since the last boot. What is typed is printed too. */
+  /** Waits until the console shows the text in the current boot. Echoed input counts too. */
   async shows(text: string): Promise<void> {
     const printed = async () => (await this.console()).slice(this.#seen).includes(text);
     await waitFor(printed, 40_000, `guest ${this.#name} to print "${text}"`);
   }
 
-  /** All it ever printed. */
+  /** The console log of all boots. */
   async console(): Promise<string> {
     try {
       return readFileSync(await this.#host.livePath(`/run/${this.#unit}.log`), "latin1");

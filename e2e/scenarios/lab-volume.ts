@@ -3,7 +3,7 @@ import { createHash } from "node:crypto";
 import { open } from "node:fs/promises";
 import { type LabHost, waitFor } from "../../lab/index.ts";
 
-/** For `Cluster.spec.storages`: what each host of a lab has. */
+/** The storages of every lab host, for `Cluster.spec.storages`. */
 export const STORAGES = [
   { name: "tank", type: "ZFS", dataset: "tank/guests" },
   { name: "trees", type: "Btrfs", path: "/srv/btrfs" },
@@ -15,7 +15,7 @@ const PATIENT = { timeoutMs: 180_000 };
 /** ZFS in user space shows a snapshot only as a clone. This one is outside of the storage. */
 const CLONE = "tank/look";
 
-/** The volume `root` of a guest and its copies, as the tools of the hosts show them. No code of the agent is asked. */
+/** Inspects a guest's `root` volume and its copies with the hosts' tools, independently of the agent. */
 export class LabVolume {
   readonly isZfs: boolean;
   /** Its dataset or folder. */
@@ -31,7 +31,7 @@ export class LabVolume {
     this.disk = this.isZfs ? `/srv/tank/${this.#name}/disk.raw` : `${this.place}/live/disk.raw`;
   }
 
-  /** Whether a stream of it arrives on the host now. */
+  /** Whether the host is receiving a stream of this volume. */
   async arrivesOn(host: LabHost): Promise<boolean> {
     const pattern = `^[^ ]*(zfs|btrfs) receive .*${this.#name}`;
     return (await host.run("pgrep", ["-f", pattern], { exitCodes: [0, 1] })).exitCode === 0;
@@ -49,7 +49,7 @@ export class LabVolume {
   /** A checksum of the disk in a snapshot. @param stride one of so many blocks is read */
   async digest(host: LabHost, snapshot: string, stride = 1): Promise<string> {
     if (!this.isZfs) return digestOf(await host.livePath(`${this.place}/versions/${snapshot}/disk.raw`), stride);
-    // It is busy for some moments after its last use.
+    // The clone stays busy briefly after its last use.
     const isGone = async () => {
       const { exitCode, stderr } = await host.run("zfs", ["destroy", CLONE], { ...PATIENT, exitCodes: [0, 1] });
       return exitCode === 0 || stderr.includes("does not exist");
@@ -67,8 +67,8 @@ export class LabVolume {
   }
 
   /**
-   * Each snapshot that the target shows equals the source's. Runs may remove some meanwhile.
-   * @returns those that were compared
+   * Asserts that each snapshot on the target equals the source's, unless a run removes it meanwhile.
+   * @returns the names of the compared snapshots
    */
   async requireWhole(source: LabHost, target: LabHost, stride = 1): Promise<string[]> {
     const compared: string[] = [];

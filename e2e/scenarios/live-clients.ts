@@ -17,7 +17,7 @@ function busybox(lab: Lab, ...args: string[]): ChildProcessWithoutNullStreams {
 }
 
 export interface Pace {
-  /** Between two records. */
+  /** The pause between two records. */
   readonly pauseMs: number;
   /** The connection ends after this long without an answer. */
   readonly silenceMs: number;
@@ -30,12 +30,9 @@ export interface Records {
   readonly last: readonly number[];
 }
 
-/**
- * One TCP connection, over which the guest is told to write record after record. It never reconnects. See
- * lab/witness/records.go.
- */
+/** Makes the guest write numbered records over one TCP connection, without reconnecting (lab/witness/records.go). */
 export class RecordClient implements Disposable {
-  /** The last record that the guest has on both volumes, by its own word. */
+  /** The last record that the guest has acknowledged for both volumes. */
   acknowledged = 0;
   /** The longest wait for an acknowledgement. */
   slowestMs = 0;
@@ -54,7 +51,7 @@ export class RecordClient implements Disposable {
     this.#answers = createInterface(this.#child.stdout)[Symbol.asyncIterator]();
   }
 
-  /** Waits until the guest answers, and goes on after the records that it has. @returns also those */
+  /** Retries until the guest answers, then continues after its existing records (`found`). */
   static connect(lab: Lab, address: string): Promise<{ client: RecordClient; found: Records }> {
     const attempt = () =>
       RecordClient.connectOnce(lab, address, { pauseMs: BETWEEN_RECORDS_MS, silenceMs: PATIENCE_MS });
@@ -114,10 +111,7 @@ export class RecordClient implements Disposable {
   }
 }
 
-/**
- * Pings the guest every 10 ms. It goes by the numbers and times that ping prints, so delays of this process do not
- * count.
- */
+/** Pings the guest every 10 ms. Gaps are computed from ping's output, so delays in this process do not count. */
 export class Pings implements Disposable {
   readonly #child: ChildProcessWithoutNullStreams;
   #last: number | undefined;
@@ -136,7 +130,7 @@ export class Pings implements Disposable {
     });
   }
 
-  /** Waits for an answer. @returns the longest time for which a ping found none since the last call, in milliseconds */
+  /** Waits for a reply. @returns the longest gap between replies since the last call, in milliseconds */
   async longestGap(): Promise<number> {
     const before = this.#last;
     await waitFor(() => this.#last !== before, PATIENCE_MS, "an answer to a ping", { intervalMs: PING_MS });

@@ -30,9 +30,9 @@ export async function addImage(hosts: readonly LabHost[], name: string, inputFil
 export interface LiveGuest {
   readonly name: string;
   readonly storageName: string;
-  /** The nodes that get a copy: at once, and after each move [none]. */
+  /** The nodes that get a copy, initially and after each move. Default: none. */
   readonly copies?: readonly string[];
-  /** It also has a disk on shared storage, for `witnessOf`. */
+  /** Adds a disk on shared storage, for `witnessOf`. */
   readonly hasWitness?: boolean;
   /** More settings of the volume `records`, and more volumes. */
   readonly records?: object;
@@ -40,7 +40,7 @@ export interface LiveGuest {
   readonly machine?: object;
 }
 
-/** Starts it on n1, under HA. @returns its address, for `RecordClient` and `Pings` */
+/** Starts the guest on n1, under HA. @returns its address, for `RecordClient` and `Pings` */
 export async function startLiveGuest(installed: Installed, guest: LiveGuest): Promise<string> {
   const { name, storageName, copies = [], hasWitness, records, volumes = [] } = guest;
   const metadata = { name };
@@ -63,7 +63,7 @@ export async function startLiveGuest(installed: Installed, guest: LiveGuest): Pr
   return address;
 }
 
-/** With a job that no schedule starts during a test. */
+/** Creates a weekly replication job, and runs it once. */
 async function addCopy(installed: Installed, guestName: string, targetNodeName: string): Promise<void> {
   const name = `${guestName}.${targetNodeName}`;
   const spec = { guestName, targetNodeName, schedule: "sun 03:00" };

@@ -1,6 +1,6 @@
 /**
- * Halts a live migration on a lab in one of its phases. The last three take milliseconds. So when one agent begins to
- * write a mark, the other is stopped, and the first cannot get further than that mark.
+ * Halts a live migration in a given phase. The last three phases take milliseconds, so one agent is stopped as soon as
+ * the other begins to write its phase file (mark), which keeps both from advancing.
  */
 import { mkdirSync, readdirSync, readFileSync, readlinkSync, watch } from "node:fs";
 import { join } from "node:path";
@@ -17,14 +17,14 @@ export interface Ends {
   readonly target: LabHost;
 }
 
-/** Whose mark shows the phase, and its number among that agent's marks. */
+/** For each short phase: the agent that records it, and in which write of its phase file. */
 const MARK_OF = {
   Complete: ["target", 2],
   HandedOver: ["source", 2],
   Resumed: ["target", 3],
 } as const;
 
-/** The phase in the host's one mark. */
+/** The phase that the host has recorded for its only migration. */
 export function markOn(host: LabHost): string | undefined {
   const folder = host.diskPath(MARKS);
   mkdirSync(folder, { recursive: true });
@@ -33,8 +33,8 @@ export function markOn(host: LabHost): string | undefined {
 }
 
 /**
+ * Returns with both agents stopped in the phase. Disposing the result resumes the surviving agents.
  * @param begin starts the migration, and for `Disks` and `Memory` waits until they are being sent
- * @returns with both agents stopped. Disposing lets those go on that still live
  */
 export async function haltAt(phase: Phase, ends: Ends, begin: () => Promise<void>): Promise<Disposable> {
   const pids = { source: await agentOf(ends.source), target: await agentOf(ends.target) };
@@ -66,7 +66,7 @@ export async function haltAt(phase: Phase, ends: Ends, begin: () => Promise<void
   }
 }
 
-/** Its process id on this machine. The agent's pod has the PID namespace of its host. */
+/** The agent's pid on this machine. Its pod shares the host's PID namespace. */
 async function agentOf(host: LabHost): Promise<number> {
   const namespace = readlinkSync(join(await host.livePath(""), "../ns/pid"));
   const find = () =>

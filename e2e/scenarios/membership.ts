@@ -1,4 +1,4 @@
-/** What the scenarios of membership do to a cluster, and what they look at. */
+/** Actions and assertions for the membership scenarios. */
 import assert from "node:assert/strict";
 import { type Lab, type LabHost, waitFor } from "../../lab/index.ts";
 import type { Installed } from "../../lab/installed/index.ts";
@@ -26,7 +26,7 @@ export async function undisturbed(scene: Scene, names: readonly string[], work: 
   neverTwo(scene);
 }
 
-/** How often corosync said on this host that it has no quorum. */
+/** How many times this host's corosync has logged a loss of quorum. */
 export async function quorumLosses(host: LabHost): Promise<number> {
   const log = await host.output("journalctl", ["-u", "corosync.service", "-o", "cat", "--no-pager"]);
   return log.split("non-primary component").length - 1;

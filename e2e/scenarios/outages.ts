@@ -31,9 +31,8 @@ const COROSYNC_PACKAGES = [
 ];
 
 /**
- * Outages of parts on real hosts: those that must move nothing (API server, agent, keeper), and those after which a
- * host resets itself and its guest is recovered. The guest's second disk is on ground that all hosts share: the guest
- * itself claims it all the time and leaves a mark when it finds another one of itself.
+ * Outages that must move nothing (API server, agent, keeper), and outages that must reset a host and recover its guest.
+ * The guest keeps claiming a witness disk on shared storage, and records any second instance there.
  */
 export function outageScenarios(scene: () => Scene): void {
   let lab: Lab;
@@ -98,7 +97,7 @@ export function outageScenarios(scene: () => Scene): void {
     });
   });
 
-  /** After an agent's outage: it says so itself, and commands are carried out again. */
+  /** Runs an agent outage, and checks that nothing moves and that AgentReady returns. */
   async function agentOutage(work: (host: LabHost, until: number) => Promise<void>): Promise<void> {
     await undisturbed(async (host) => {
       const until = systemClock.elapsedMs() + AGENT_OUTAGE_MS;
@@ -113,7 +112,7 @@ export function outageScenarios(scene: () => Scene): void {
     await agentOutage(async (host, until) => {
       await host.freeze(AGENT);
       await waitFor(async () => (await agentReady(host)) === "False", 40_000, "AgentReady=False");
-      // A liveness probe may restart it before the time is over: that is an agent which comes back.
+      // The liveness probe may restart the agent earlier, which is a valid recovery.
       await waitFor(() => systemClock.elapsedMs() >= until, AGENT_OUTAGE_MS + 10_000, "the outage to end");
       await host.thaw(AGENT).catch(() => undefined);
     });
@@ -198,7 +197,7 @@ export function outageScenarios(scene: () => Scene): void {
         }
       } finally {
         timeline.record();
-        // One that was reset has no such unit any more.
+        // A host that was reset has lost the transient unit.
         for (const host of lab.hosts) await host.run("systemctl", ["stop", "burn"]).catch(() => undefined);
       }
     });
@@ -241,7 +240,7 @@ export function outageScenarios(scene: () => Scene): void {
     return lab.kubectl(["get", "lease", "quorate-controllers", "-n", "kube-system", "-o", path]);
   }
 
-  /** Events of one text are one object with a count. */
+  /** Counts Recovered events, including repeats that were merged into one object. */
   async function recoveries(): Promise<number> {
     const list = await installed.kubectl(["get", "events", "-o", "json", "--field-selector", "reason=Recovered"]);
     const { items } = JSON.parse(list) as { items: { count?: number; series?: { count?: number } }[] };
@@ -256,7 +255,7 @@ export function outageScenarios(scene: () => Scene): void {
       const started = () => host.output("systemctl", ["show", "quorate-keeper", "-p", "NRestarts,ActiveState"]);
       const before = await started();
       await host.kill("quorate-keeper");
-      // The one that is started now is not watched by systemd.
+      // The restarted keeper has no systemd watchdog.
       await waitFor(
         async () => {
           const now = await started();

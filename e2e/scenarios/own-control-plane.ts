@@ -53,7 +53,7 @@ async function leadingController(lab: Lab): Promise<LabHost> {
   return lab.host(await field("quorate-system", `pod/${pod}`, "nodeName"));
 }
 
-/** Agents and controllers stay with a server that works. So the others refuse them until all have moved. */
+/** Moves all agents and controllers to this host's API server, by blocking the others until they have switched. */
 async function useApiServerOf(lab: Lab, host: LabHost): Promise<void> {
   const refuse = `ip daddr != { ${host.address()}, 127.0.0.1 } tcp dport ${API_PORT} reject with tcp reset`;
   const input = `table ip steer {\n chain out {\n type filter hook output priority 0\n ${refuse}\n }\n}\n`;
@@ -79,7 +79,7 @@ async function serversInUse(host: LabHost): Promise<string[]> {
   });
 }
 
-/** If it does not, the leader is asked to hand over. */
+/** Whether the host leads etcd. If not, requests a leadership transfer to it. */
 async function leadsEtcd(lab: Lab, host: LabHost): Promise<boolean> {
   const { header, leader } = await askEtcd(host, "status", {});
   if (header.member_id === leader) return true;

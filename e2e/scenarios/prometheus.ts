@@ -13,7 +13,7 @@ export interface Series {
   readonly values: readonly (readonly [time: number, value: string])[];
 }
 
-/** For the cluster of the examples. */
+/** The dashboard's PromQL queries, for the examples' namespace. */
 export function dashboardQueries(): string[] {
   const file = join(import.meta.dirname, "../../charts/quorate/files/dashboard.json");
   const { panels } = JSON.parse(readFileSync(file, "utf8")) as { panels: { targets?: { expr: string }[] }[] };
@@ -27,7 +27,7 @@ export function isOfMirrors(query: string): boolean {
   return /quorate_(mirror|peer)_/.test(query);
 }
 
-/** It ends with the lab. @returns asks for the values of an expression since the start */
+/** Starts Prometheus for the lab's lifetime. @returns a function that runs a range query from the start until now */
 export async function startPrometheus(lab: Lab): Promise<(query: string) => Promise<Series[]>> {
   await ensureHostPackages(undefined, ["prometheus"]);
   const folder = join(dirname(lab.kubeconfig), "prometheus");

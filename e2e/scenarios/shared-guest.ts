@@ -4,10 +4,7 @@ import { type Lab, type LabHost, waitFor } from "../../lab/index.ts";
 import { Installed, type Manifest } from "../../lab/installed/index.ts";
 import { profileTimings } from "./failover-profile.ts";
 
-/**
- * Below /srv/shared of every host: the storage that all share, so that the guest can start anywhere, any number of
- * times.
- */
+/** The name of the shared storage, and of its folder below /srv/shared. */
 export const SHARED = "guests";
 
 /**
@@ -43,7 +40,7 @@ function shared(object: Manifest): Manifest {
     ];
     return { ...object, spec: { ...spec, volumes } };
   }
-  // Without a group all nodes are equal, and nothing goes back by itself.
+  // Without a group, no node is preferred, so there is no failback.
   return object.kind === "HAResource" ? { ...object, spec: { state: "Started" } } : object;
 }
 

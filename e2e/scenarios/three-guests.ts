@@ -85,7 +85,7 @@ export async function untilStartedOn(installed: Installed, guest: ThreeGuests, n
 const NAMESPACED = { namespace: "lab" };
 const API = "quorate.dev/v1alpha1";
 
-/** The examples, with the machine on shared ground and without the jobs of one that has nothing to copy. */
+/** Adapts an example manifest: the machine uses shared storage, and so needs no replication jobs. */
 function threeGuests(object: Manifest): Manifest | undefined {
   const { spec = {} } = object;
   if (object.kind === "ReplicationJob" || object.kind === "HAGroup") return undefined;

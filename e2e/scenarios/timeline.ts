@@ -32,7 +32,7 @@ export class Timeline {
     return seconds;
   }
 
-  /** Prints it, and keeps it in the file of its name in `build/timelines`, in place of what was measured before. */
+  /** Prints the timeline, and saves it in `build/timelines`, replacing any earlier result. */
   record(): void {
     const moments = this.#moments.map(({ moment, seconds }) => `${moment} ${seconds.toFixed(1)} s`);
     process.stdout.write(`    ${this.#what}: ${moments.join(", ")}\n`);
@@ -40,10 +40,7 @@ export class Timeline {
     this.#write("json", `${JSON.stringify(measured, null, 2)}\n`);
   }
 
-  /**
-   * Keeps the objects of a failover beside its times, for `kubectl quorate timeline -f`. Its proof must hold when it is
-   * checked again.
-   */
+  /** Saves a failover's objects for `kubectl quorate timeline -f`, and checks its fencing with `prove`. */
   async keepFailover(installed: Installed, from: LabHost): Promise<void> {
     const kinds = "clusternodes,haresources,events.events.k8s.io";
     const file = this.#write("yaml", await installed.kubectl(["get", kinds, "-o", "yaml"]));

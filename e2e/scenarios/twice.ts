@@ -5,8 +5,8 @@ import { type Lab, readWitnessDisk } from "../../lab/index.ts";
 const EVERY_MS = 250;
 
 /**
- * Whether a guest of these labs ever ran twice, from outside of its hosts: counts its processes in this machine's
- * process table. A frozen or cut-off one counts: it could wake up. One that stands still in a live migration does not.
+ * Detects a guest that runs twice, from this machine's process table. Frozen or partitioned instances count, since they
+ * could resume. An instance that is paused for a live migration does not.
  */
 export class ProcessWatch {
   /** The most processes of one guest that were seen at once. */
@@ -14,7 +14,7 @@ export class ProcessWatch {
   readonly #labs: readonly Lab[];
   readonly #timer = setInterval(() => {
     const most = () => Math.max(0, ...this.#counts().values());
-    // Processes and marks are not read at one moment, so a handover may fall in between.
+    // Recount, because a handover can occur between reading the processes and the phase files.
     const seen = most();
     this.most = Math.max(this.most, seen > 1 ? Math.min(seen, most()) : seen);
   }, EVERY_MS);

@@ -14,10 +14,10 @@ export const GUEST = "web1";
 export const BALLAST_BYTES = 6 * 2 ** 20;
 /** What each site accepts. The tiny machine names its kernel, which is a file of the host. */
 export const ACCEPT = `--guests ${GUEST} --storage tank,trees --bridge br0 --room 1Gi --allow HostFiles`;
-/** One host fails over to nobody, and two labs keep this machine busy. */
+/** A long watchdog timeout: a single host has no failover target, and two labs keep this machine busy. */
 const CLUSTER = { storages: STORAGES, ha: { watchdogTimeoutSeconds: 60 } };
 
-/** A site with Quorate, as its administrator has it. */
+/** An administrator's access to one site. */
 export class Place {
   readonly name: string;
   readonly site: Site;
@@ -31,12 +31,12 @@ export class Place {
     this.#say = say;
   }
 
-  /** As the other site reaches its hosts. */
+  /** The hosts' addresses as seen from the other site, separated by commas. */
   get addresses(): string {
     return this.site.lab.hosts.map((host) => this.site.addressOf(host)).join(",");
   }
 
-  /** Runs `kubectl quorate`, and shows the command and its output. @returns that */
+  /** Runs `kubectl quorate`, and prints the command and its output. @returns the output */
   async plugin(words: string): Promise<string> {
     this.#say(`${this.name}$ kubectl quorate ${words}`);
     const plugin = this.installed.startPlugin(words.split(" "), { timeout: PATIENCE_MS });
@@ -52,10 +52,7 @@ export class Place {
     return this.installed.get("guestmirror", GUEST);
   }
 
-  /**
-   * Once the guest runs here, a client goes on after the records that it has.
-   * @returns also their number on each volume
-   */
+  /** Waits until the guest runs here, and resumes writing records. `found` has the existing count per volume. */
   async write(): Promise<{ client: RecordClient; found: readonly number[] }> {
     const host = this.site.lab.host(await this.installed.untilRunning(GUEST, PATIENCE_MS));
     const address = await this.installed.addressOf(host, GUEST, PATIENCE_MS);
@@ -82,14 +79,14 @@ export async function installSites(sites: Sites, say: (line: string) => void): P
   return Promise.all([install("east", sites.first), install("west", sites.second)]);
 }
 
-/** Under HA, with volumes on ZFS and on btrfs. */
+/** Starts the guest under HA, with volumes on ZFS and btrfs. */
 export async function createGuest({ installed }: Place): Promise<void> {
   const volumes = [{ name: "ballast", storageName: "tank", size: "16Mi" }];
   await startLiveGuest(installed, { name: GUEST, storageName: "tank", records: { storageName: "trees" }, volumes });
   await fill(installed);
 }
 
-/** From the host, past the records: an emulated machine is slow at it. */
+/** Writes random data past the records, from the host because the emulated guest is slow. */
 export async function fill(installed: Installed): Promise<void> {
   const { vmid } = (await installed.guest(GUEST)).status ?? {};
   const flags = ["if=/dev/urandom", "bs=1M", "seek=9", `count=${BALLAST_BYTES / 2 ** 20}`, "conv=notrunc,fsync"];

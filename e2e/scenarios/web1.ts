@@ -5,7 +5,7 @@ import { Installed } from "../../lab/installed/index.ts";
 import { STORAGES } from "./lab-volume.ts";
 import type { Scene } from "./scene.ts";
 
-/** It runs only on demand. */
+/** The guest's replication job. Its schedule is weekly, so tests trigger the runs. */
 export const JOB = "web1.n2";
 
 const CHANGES: Record<string, object> = {
@@ -45,7 +45,7 @@ export async function stop(installed: Installed, guest: string): Promise<void> {
   await until(`${guest} to stop`, async () => (await installed.guest(guest)).status?.state === "Stopped");
 }
 
-/** Of all replicas of the controllers, which are on the hosts' network. */
+/** The metrics of all controller replicas, which use the hosts' network. */
 export async function controllerMetrics({ lab }: Scene): Promise<string> {
   const script = "exec 3<>/dev/tcp/127.0.0.1/8080; printf 'GET /metrics HTTP/1.0\\r\\n\\r\\n' >&3; cat <&3";
   return (await Promise.all(lab.hosts.map((host) => host.output("bash", ["-c", script]).catch(() => "")))).join("\n");

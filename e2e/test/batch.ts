@@ -1,4 +1,4 @@
-/** Runs a list of test files with node:test, and says what passed and what it cost. */
+/** Runs test files with node:test, and reports their results and CPU time. */
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
 import { closeSync, existsSync, mkdirSync, openSync, readFileSync, rmSync, writeFileSync } from "node:fs";
@@ -12,9 +12,9 @@ export interface Batch {
   readonly files: readonly string[];
   readonly concurrency: number;
   readonly env?: Readonly<Record<string, string>>;
-  /** Its output is shown when it has ended. */
+  /** Buffers the output until the batch ends. */
   readonly isQuiet?: boolean;
-  /** Others come first on the processors. */
+  /** Runs the batch at low CPU priority. */
   readonly isBackground?: boolean;
 }
 
@@ -39,7 +39,7 @@ interface Cost {
 const RESULTS = join(ROOT, "build/tests");
 /** Ends a file that hangs. It is far above what any file needs on a loaded machine. */
 const FILE_TIMEOUT_MS = 90 * 60_000;
-/** A batch in the background gets a tenth of a processor that others want, and all of one that they don't. */
+/** At this nice value, a batch gets about a tenth of a contended CPU. */
 const BACKGROUND_NICE = 10;
 
 export async function runBatch(batch: Batch): Promise<BatchResult> {
@@ -99,7 +99,7 @@ export function countsOf(rows: readonly Row[]): string {
     .join(", ");
 }
 
-/** With the files that cost most: where to look when the whole takes too long. */
+/** A batch's totals, and its slowest and most CPU-intensive files. */
 function summaryOf(name: string, rows: readonly Row[], costs: readonly Cost[], seconds: number): string[] {
   const cpu = costs.reduce((sum, { cpuSeconds }) => sum + cpuSeconds, 0);
   const top = (key: "cpuSeconds" | "seconds") =>
@@ -117,8 +117,8 @@ function summaryOf(name: string, rows: readonly Row[], costs: readonly Cost[], s
 }
 
 /**
- * The kernel shares processors among sessions first, then within each. So a priority alone would do nothing here: the
- * session gets one too. The session does not end with this process by itself.
+ * Lowers the priority of a detached child and of its autogroup, since the kernel divides CPU time among sessions first.
+ * Also terminates the child's process group when this process exits.
  */
 function yieldProcessors({ pid }: ChildProcess): void {
   if (pid === undefined) return;
@@ -129,7 +129,7 @@ function yieldProcessors({ pid }: ChildProcess): void {
     try {
       process.kill(-pid);
     } catch {
-      // It has ended.
+      // The process group has exited.
     }
   });
 }

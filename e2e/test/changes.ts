@@ -26,7 +26,7 @@ function textOf(file: string): string {
   return text;
 }
 
-/** With uncommitted and new files. @throws Error git does not know the revision */
+/** The files changed since a revision, including uncommitted and new ones. @throws Error for an unknown revision */
 export function changedSince(revision: string): string[] {
   const tracked = git(["diff", "--name-only", "--no-renames", "-z", "--end-of-options", revision, "--"]);
   return (tracked + git(["ls-files", "--others", "--exclude-standard", "-z"])).split("\0").filter(Boolean);
@@ -43,7 +43,7 @@ export function isTouched(topic: Topic, changed: readonly string[]): boolean {
   });
 }
 
-/** As a string in the code would end. */
+/** The file's base name and a closing quote, to match the end of a string literal. */
 function nameOf(file: string): string {
   return `${basename(file)}"`;
 }

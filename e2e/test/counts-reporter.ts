@@ -9,7 +9,7 @@ export default async function* countsReporter(source: AsyncIterable<TestEvent>):
   for await (const event of source) {
     if (event.type !== "test:pass" && event.type !== "test:fail") continue;
     const data = event.data;
-    // Its tests only say that they were cancelled. The reason is with the suite.
+    // After a failed hook, tests report only their cancellation. The suite has the cause.
     const isHookFailure = event.type === "test:fail" && failureOf(event.data.details) === "hookFailed";
     // The tests of a skipped suite are not reported at all.
     if (data.details.type === "suite" && !isHookFailure && data.skip === undefined) continue;

@@ -4,7 +4,7 @@ import { join } from "node:path";
 
 export const ROOT = join(import.meta.dirname, "../..");
 
-/** By their paths from the root. */
+/** All test files, relative to the repository's root. */
 export const TEST_FILES: readonly string[] = globSync("**/*.test.ts", {
   cwd: ROOT,
   exclude: ["node_modules", "build"],

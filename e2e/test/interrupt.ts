@@ -42,7 +42,7 @@ async function stopProcesses(): Promise<void> {
   await waitFor(() => kill(ownProcesses()) === 0, 30_000, "the processes of the tests to end");
 }
 
-/** Those with the mark, and their descendants, which may have replaced their environment. */
+/** The processes with `RUN_MARK`, and their descendants, which may have replaced their environment. */
 function ownProcesses(): number[] {
   const all = readdirSync("/proc").map(Number).filter(Number.isInteger);
   const children = Map.groupBy(all, (pid) => Number(/^PPid:\s*(\d+)/m.exec(readProc(pid, "status"))?.[1]));
@@ -56,7 +56,7 @@ function kill(pids: readonly number[]): number {
     try {
       process.kill(pid, "SIGKILL");
     } catch {
-      // It has ended.
+      // The process has exited.
     }
   }
   return pids.length;

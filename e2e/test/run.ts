@@ -23,9 +23,9 @@ import { type Group, groupOf, isInMakeTest, TIERS, tierOf } from "./tiers.ts";
 import { filesOf, runsAlone, TOPICS, type Topic } from "./topics.ts";
 
 const CONCURRENCY: Readonly<Record<Group, number>> = { pure: 2, unit: 1, api: 3, model: 1, host: 2, lab: 1 };
-/** These have limits in real time. The lab has real watchdogs, so nothing of equal priority runs beside it. */
+/** Stages with real-time deadlines. The lab has real watchdogs, so nothing of equal priority runs beside it. */
 const WAITING: readonly (readonly Group[])[] = [["lab"], ["host", "api", "unit"]];
-/** These only compute, and take what the others leave of the processors. That can be nothing for many seconds. */
+/** CPU-bound stages. They run at low priority, and may be starved for many seconds. */
 const COMPUTING: readonly (readonly Group[])[] = [["pure", "model"]];
 
 const CHANGED = "--changed=";

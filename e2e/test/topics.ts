@@ -11,7 +11,7 @@ export interface Topic {
   /** Files that `make test` runs too, in a shorter form or on another storage. */
   readonly also?: readonly string[];
   readonly env?: Readonly<Record<string, string>>;
-  /** It has limits in real time. */
+  /** The topic has real-time deadlines, so it runs alone. */
   readonly isTimed?: true;
 }
 
@@ -388,7 +388,7 @@ export const TOPICS: Readonly<Record<string, Topic>> = {
   pages: { about: "the commands of the manual, typed on a lab", only: labs("pages", "tutorial") },
 };
 
-/** A lab of hosts takes both cores. */
+/** Whether the topic needs the whole machine: it has deadlines, or a lab that uses both cores. */
 export function runsAlone(topic: Topic): boolean {
   return topic.isTimed ?? filesOf(topic).some((file) => /^e2e\/.*\.lab\.test\.ts$/.test(file));
 }

@@ -23,7 +23,7 @@ import { applyPlainClusters } from "./plain-clusters.ts";
 
 const ROOT = resolve(import.meta.dirname, "../..");
 
-/** Where the examples live: the namespace that is their cluster. */
+/** The namespace of the examples' cluster. */
 export const NAMESPACE = "lab";
 
 /** Files of a release, to install instead of the checkout. */
@@ -44,7 +44,7 @@ export class Installed {
     this.image = image;
   }
 
-  /** Builds the image, gives it to every host, and installs the chart as its documentation says. */
+  /** Builds the image, loads it on every host, and installs the chart as documented. */
   static async install(
     lab: Lab,
     options: { progress?: (line: string) => void; values?: readonly string[]; packages?: Packages | undefined } = {},
@@ -86,7 +86,7 @@ export class Installed {
     return new Installed(lab, image.archive);
   }
 
-  /** As the documentation of the chart says; objects and their kinds stay. */
+  /** Uninstalls the chart as documented. CRDs and their objects remain. */
   async uninstall(): Promise<void> {
     const { helm = "helm" } = await ensureBinaries(["helm"]);
     const command = [
@@ -147,7 +147,7 @@ export class Installed {
     return waitFor(() => this.lab.request(url), deadlineMs, `an answer from ${url}`, { intervalMs: 500 });
   }
 
-  /** Gives hosts to the cluster, and applies their ClusterNodes. Returns at once. */
+  /** Labels the hosts' Nodes for the cluster, and applies their ClusterNodes. Does not wait for them to join. */
   async addNodes(names: readonly string[]): Promise<void> {
     await this.#assign(names);
     await this.apply(...names.map((name) => ({ kind: "ClusterNode", metadata: { name } })));
@@ -157,10 +157,7 @@ export class Installed {
     await this.lab.kubectl(["label", "node", ...hosts, "--overwrite", `quorate.dev/cluster-namespace=${NAMESPACE}`]);
   }
 
-  /**
-   * Gives all hosts to the examples, or those that are named, and applies them.
-   * @param options.folder of the examples ["examples"]
-   */
+  /** Labels the hosts (default: all) for the cluster, and applies the manifests in `options.folder`. */
   async applyExamples(
     change: (object: Manifest) => Manifest | undefined = (object) => object,
     options: { folder?: string; hosts?: readonly string[] } = {},
@@ -187,8 +184,8 @@ export class Installed {
   }
 
   /**
-   * `kubectl diff` of the examples finds nothing: what users have in Git stays true.
-   * @throws QuorateError with the difference
+   * Checks that Quorate has changed no field of the applied manifests.
+   * @throws QuorateError with the output of `kubectl diff`
    */
   async requireNoDiff(folder = "examples"): Promise<void> {
     await this.lab.kubectl(["diff", "-f", join(ROOT, folder)]);
@@ -198,7 +195,7 @@ export class Installed {
     return this.untilCondition("Quorate", deadlineMs);
   }
 
-  /** Of the Cluster. */
+  /** Waits until a condition of the Cluster is True. */
   async untilCondition(type: string, deadlineMs: number): Promise<void> {
     await this.lab
       .kubectl(
@@ -253,7 +250,7 @@ export class Installed {
       .items;
   }
 
-  /** Waits until the node has at least so many, and its agent has described them. */
+  /** Waits until the node has at least `count` RecoveryPoints with a status. */
   untilRecoveryPoints(node: string, count: number): Promise<RecoveryPoint[]> {
     const found = async () => {
       const { items } = JSON.parse(await this.kubectl(["get", "recoverypoints", "-o", "json"])) as {
@@ -265,7 +262,7 @@ export class Installed {
     return waitFor(found, 60_000, `${count} RecoveryPoints`, { intervalMs: 500 });
   }
 
-  /** Waits until the guest runs under HA, on `node` when given, and its console answers. @returns the node. */
+  /** Waits until the guest's state is Running, on `node` if given. @returns the node */
   async untilRunning(name: string, deadlineMs: number, node?: string): Promise<string> {
     return waitFor(
       async () => {
@@ -280,10 +277,7 @@ export class Installed {
     ).catch((error: unknown) => this.#explain(error));
   }
 
-  /**
-   * Types a line into the shell on the guest's console and returns what it printed. The guest says when it is done, so
-   * that nothing has to be guessed from time.
-   */
+  /** Runs a shell line on the guest's console, and returns its output. A marker signals completion. */
   async inGuest(host: LabHost, guest: string, line: string, deadlineMs = 30_000): Promise<string> {
     const path = `/run/quorate/guests/${NAMESPACE}.${guest}/console.sock`;
     const answerMs = this.lab.record.kernel === "own" ? 30_000 : 5_000;
@@ -326,7 +320,7 @@ export class Installed {
     return waitFor(
       async () => {
         const object = await this.job(job);
-        // A run may fail in passing; an administrator asks again.
+        // Retry after a transient failure, as an administrator would.
         if (object.status?.observedRunNow === mark && object.status.state === "Failed") await ask();
         return object.status?.observedRunNow === mark && object.status.state === "Idle" && object;
       },
@@ -338,8 +332,8 @@ export class Installed {
 }
 
 /**
- * plain-clusters.yaml needs the schema of the kind. The API server reads that some seconds late, and refuses
- * every Cluster until then.
+ * Waits until the API server accepts Clusters. It rejects them for some seconds, until it has loaded the schema that
+ * plain-clusters.yaml needs.
  */
 export async function untilClustersAreTaken(api: {
   kubectl(args: string[], options: { input: string }): Promise<unknown>;
@@ -361,12 +355,12 @@ export interface Manifest {
   spec?: Record<string, unknown>;
 }
 
-/** What a guest says by itself once it is up: on a slow machine its shell may answer before. */
+/** The guest's boot message. On a slow machine, it can appear in a command's output. */
 const READY = /^READY boot=.*\n/gm;
 /** The kernel shares the console, and can print in the middle of a line. */
 const KERNEL_MESSAGE = /\[ *\d+\.\d{6}\] [^\n]*\n/g;
 
-/** One line, one answer: the marker is split in what is typed, so that only the shell's output holds it whole. */
+/** Runs one line on a console. Quotes split the typed markers, so that the terminal's echo does not match them. */
 async function typeInto(host: LabHost, socket: string, line: string, timeout: number): Promise<string> {
   const [program = "", ...args] = [...host.attachCommand(), "socat", "-t0", "-", `UNIX-CONNECT:${socket}`];
   const relay = spawn(program, args, { stdio: ["pipe", "pipe", "ignore"] });

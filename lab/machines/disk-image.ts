@@ -17,7 +17,7 @@ import { cacheFolder, type Progress, withLock } from "../../tools/index.ts";
 import { bootstrapDebian, buildKernel, CONTRIB, ensureDebianRoot, fetchKernel, modulesInOrder, run } from "../index.ts";
 import { ensureZfsKernel, KERNEL, SUITE } from "./zfs-kernel.ts";
 
-/** What the initial file system loads. */
+/** The modules that the initrd loads. */
 const BOOT_MODULES = ["virtio_pci", "virtio_blk", "ext4", "crc32c_generic"];
 const MODULES = [
   ...["virtio_console", "virtio_rng", "veth", "autofs4", "configfs", "zfs"],
@@ -27,10 +27,10 @@ const PACKAGES = [
   ...["systemd-sysv", "dbus", "udev", "kmod", "procps", "iproute2", "socat", "qemu-guest-agent"],
   ...["corosync", "libstdc++6"],
   ...["zfsutils-linux", "openssh-server", "zstd"],
-  // What the bench compares with, and what that uses if it is there.
+  // The benchmark's baseline, and its optional helpers.
   ...["sanoid", "openssh-client", "mbuffer", "lzop", "pv"],
 ];
-/** Started by nobody unless told so, or only slow here. */
+/** Units that must not start at boot, or that only slow it down. */
 const MASKED = [
   ...["apt-daily.timer", "apt-daily-upgrade.timer", "dpkg-db-backup.timer", "e2scrub_all.timer", "fstrim.timer"],
   ...["e2scrub_reap.service", "systemd-timesyncd.service", "systemd-update-utmp.service", "systemd-pstore.service"],
@@ -40,9 +40,9 @@ const MASKED = [
   ...["apparmor.service", "lxc.service", "lxc-net.service", "lxc-monitord.service", "systemd-logind.service"],
 ];
 const DISK_BYTES = 24 * 2 ** 30;
-/** The same for all machines, as their memory knows it. */
+/** Fixed, because machines resume from a memory snapshot that includes the disk's size. */
 export const SECOND_DISK_BYTES = 2 ** 29;
-/** Otherwise it logs each command twice. */
+/** Silences the guest agent, which would log each command twice. */
 const QUIET_AGENT = "[Service]\nStandardOutput=null\nStandardError=null\n";
 /** In the folder of the images for KVM: the content of the disk, whose QEMU also runs the machine. */
 export const KEPT_ROOT = "root";
@@ -143,7 +143,7 @@ async function makeDisk(root: string, disk: string, bytes: number): Promise<void
   await run(["mke2fs", "-q", "-t", "ext4", ...options, "-d", root, disk], { timeoutMs: 600_000 });
 }
 
-/** All modules of the kernel would be 300 MB. */
+/** Copies only the required kernel modules. All of them would take 300 MB. */
 async function addModules(unpacked: string, root: string): Promise<void> {
   const [version = ""] = readdirSync(join(unpacked, "lib/modules"));
   const folder = join("lib/modules", version);

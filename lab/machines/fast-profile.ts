@@ -1,7 +1,6 @@
 /**
- * How often does a healthy host reset for nothing with the shortest time-outs that are allowed? The processor, disk and
- * network of a machine are fully loaded, and nothing fails. So each reset is a false one. After it, the machine goes on
- * from before the load.
+ * Counts false watchdog resets with the shortest allowed timeouts, on a healthy machine under full CPU, disk and
+ * network load. After each reset, the machine resumes from a snapshot taken before the load.
  *
  * usage: node lab/machines/fast-profile.ts [--minutes 60]      (of the machine's own time)
  */

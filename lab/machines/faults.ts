@@ -5,12 +5,9 @@ import type { Mishap } from "./machine.ts";
 /** Something that ends the petting of a watchdog. */
 export interface Fault extends Mishap {
   readonly what: string;
-  /** The last pet comes at most so long after the fault [0]. */
+  /** The maximum time from the fault to the last pet. Default: 0. */
   readonly petsForMs?: number;
-  /**
-   * What else happens to softdog, a timer of the kernel that fails here: it never fires, or stands still for so many
-   * milliseconds.
-   */
+  /** The fault's effect on softdog, which is a kernel timer: it never fires, or is delayed by these milliseconds. */
   readonly softdog?: "never fires" | number;
 }
 
@@ -19,8 +16,7 @@ const find = (unit: string) => `process=$(systemctl show --property=MainPID --va
 const SLEEP_SECONDS = 20;
 
 export const FAULTS: readonly Fault[] = [
-  // On x86, a panic switches off the timer interrupts of its processor, and softdog with them. Nothing runs any more
-  // then, guests neither.
+  // On x86, a panic disables timer interrupts, and so softdog. Guests stop running too.
   { what: "kernel panic", cause: "echo c >/proc/sysrq-trigger", softdog: "never fires" },
   {
     what: "kernel panic with sysctl kernel.panic=5",
@@ -42,10 +38,10 @@ export const FAULTS: readonly Fault[] = [
   },
 ];
 
-/** What W has beyond the time-out (docs/internals/fencing-protocol.md). */
+/** The allowance for a watchdog that fires late, part of W in docs/internals/fencing-protocol.md. */
 const GRANULARITY_MS = 250;
 
-/** From the fault to the reset, at most. Undefined: nothing resets the host. */
+/** The maximum time from the fault to the reset, or undefined if nothing resets the host. */
 export function boundMs(
   { petsForMs = 0, softdog = 0 }: Fault,
   { module, timeoutSeconds }: Watchdog,

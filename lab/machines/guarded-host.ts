@@ -17,19 +17,19 @@ export interface Watchdog {
   /** The driver in the kernel. */
   readonly module: string;
   readonly device: string;
-  /** W */
+  /** W in docs/internals/fencing-protocol.md. */
   readonly timeoutSeconds: number;
-  /** Another driver that has to go first: old ones all want the same device. */
+  /** A driver to unload first, because legacy drivers all claim the same device. */
   readonly replaces?: string;
 }
 
-/** As corosync derives it from the token. */
+/** Corosync's default ratio of the consensus timeout to the token timeout. */
 const CONSENSUS_FACTOR = 1.2;
-/** F */
+/** The maximum age of the keeper's proof of quorum: F in docs/internals/fencing-protocol.md. */
 export const PROOF_AGE_MS = 1000;
-/** D */
+/** The maximum age of the keeper's contact with other members: D in docs/internals/fencing-protocol.md. */
 export const CONTACT_AGE_MS = 3500;
-/** An emulated processor may need so long to start something. */
+/** The timeout for starting a service under emulation. */
 export const START_LIMIT_MS = 300_000;
 
 /**
@@ -72,8 +72,8 @@ export async function joinCluster(machine: Machine, tokenMilliseconds: number): 
 }
 
 /**
- * Starts the keeper with the unit and settings that a host gets, or starts it anew for another watchdog. It is not
- * armed then. It runs from the program disk: a copy, as the agent makes it, takes minutes on an emulated processor.
+ * Starts or restarts the keeper, disarmed, with a real host's unit and settings. It runs from the program disk, because
+ * copying it as the agent does takes minutes under emulation.
  */
 export async function startKeeper(machine: Machine, watchdog: Watchdog, tokenMilliseconds: number): Promise<void> {
   const config: Omit<KeeperConfig, "descriptorStore" | "sysfs"> = {
@@ -105,8 +105,7 @@ export async function arm(machine: Machine): Promise<void> {
 export function keeperOf(machine: Machine): KeeperClient {
   return new KeeperClient(
     async (request, timeoutMs) => {
-      // One second for the answer. Without `shut-none`, the keeper would take the end of the question for the end of
-      // the talk.
+      // Wait one second for the reply. Without `shut-none`, socat's half-close would make the keeper disconnect.
       const command = ["socat", "-t", "1", "-", `UNIX-CONNECT:${SOCKET_PATH},shut-none`];
       return JSON.parse(
         (await machine.run(command, { input: `${JSON.stringify(request)}\n`, timeoutMs })).stdout,

@@ -10,16 +10,14 @@ const NO_INTERRUPTS = "02000000";
 const ENDLESS = "ebfe";
 
 /**
- * Lets the processor of a machine loop for ever with interrupts off, wherever it is, as a kernel or firmware that
- * hangs. Nothing in the machine can end that.
- * @param path of the socket of QEMU's server for GDB. The machine stands still while somebody is connected, until it is
- * told to continue.
+ * Puts the machine's CPU into an endless loop with interrupts off, like a hung kernel or firmware.
+ * @param path the socket of QEMU's GDB server. Connecting pauses the machine until a continue packet.
  */
 export async function hangProcessor(path: string): Promise<void> {
   const socket = connect(path).setEncoding("latin1");
   await once(socket, "connect");
   try {
-    // QEMU shows single registers only to who has asked for their description.
+    // QEMU serves single registers only after the client has read the target description.
     await ask(socket, "qXfer:features:read:target.xml:0,8");
     const place = await ask(socket, `p${RIP}`);
     const address = Buffer.from(place, "hex").readBigUInt64LE().toString(16);
@@ -37,7 +35,7 @@ async function ask(socket: Socket, request: string): Promise<string> {
   socket.write(packet(request));
   for (let said = ""; ; ) {
     said += (await once(socket, "data"))[0];
-    // QEMU may say first that the machine has stopped, and where: S05, T05thread:01;
+    // Skip stop replies, such as S05 or T05thread:01;
     const [, answer] = /\$(?![ST])([^#]*)#../.exec(said) ?? [];
     if (answer === undefined) continue;
     socket.write("+");

@@ -74,7 +74,7 @@ export class JsonChannel {
   }
 }
 
-/** A machine that was set back or reset may leave half a line. */
+/** Ignores partial lines, which a snapshot restore or a reset can leave. */
 function parsed(line: string): Answer | undefined {
   try {
     return JSON.parse(line) as Answer;

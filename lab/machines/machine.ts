@@ -27,17 +27,17 @@ const CONSOLES = resolve(import.meta.dirname, "../../build/machines");
 /** An emulated processor beside other work is slow. */
 const BOOT_LIMIT_MS = 900_000;
 const SAVE_LIMIT_MS = 120_000;
-/** A folder of the machine. */
+/** The second disk's mount point in the machine. */
 export const SECOND_DISK = "/mnt";
-/** The state in which all machines begin. */
+/** The name of the snapshot that all machines resume from. */
 const BOOTED = "first-boot";
 
 /** What a script prints on the console when it has prepared everything. */
 const BEGINS = "mishap-begins";
 
-/** What happens to a machine. */
+/** A fault to inject into a machine. */
 export interface Mishap {
-  /** A script that runs before the clock does. */
+  /** A script that runs before timing starts. */
   readonly prepare?: string;
   /** A script, or `hang`: the only processor loops with interrupts off. */
   readonly cause: string;
@@ -78,8 +78,7 @@ export class Machine {
   }
 
   /**
-   * Starts a machine and returns when it takes commands. It does not boot: the first one did, and all others go on from
-   * there.
+   * Resumes a machine from a cached snapshot of its first boot, and waits until it accepts commands.
    * @throws QuorateError
    */
   static async start(options: MachineOptions): Promise<Machine> {
@@ -99,8 +98,8 @@ export class Machine {
   }
 
   /**
-   * @param folder has the machine's disk, and is removed at its end
-   * @param state of the disk, from which it goes on; else it boots
+   * @param folder contains the machine's disk, and is removed by `end`
+   * @param state the snapshot to resume from. Without it, the machine boots
    */
   static async startIn(
     folder: string,
@@ -146,7 +145,7 @@ export class Machine {
     }
   }
 
-  /** The path of the console's log. It stays. */
+  /** The path of the console log, which outlives the machine. */
   get console(): string {
     return this.#parts.console;
   }
@@ -156,7 +155,7 @@ export class Machine {
     return this.#parts.life.hasWatchdogFired;
   }
 
-  /** Waits until it takes commands. */
+  /** Waits until the guest agent responds. */
   async untilUp(limitMs = BOOT_LIMIT_MS): Promise<void> {
     const answers = async () => {
       await this.#parts.agent.ask("guest-ping", {}, 5_000);
@@ -186,10 +185,7 @@ export class Machine {
     throw new QuorateError("CommandFailed", `${shown} in the machine: exit code ${exitCode}: ${stderr}${stdout}`);
   }
 
-  /**
-   * Begins a command in the machine and doesn't wait for its end, which may be that of the machine.
-   * @returns its process id there
-   */
+  /** Starts a command without waiting for it, since it may crash the machine. @returns its pid in the machine */
   async #begin(command: readonly string[], input?: string): Promise<number> {
     const [path, ...arg] = command;
     const given = input === undefined ? {} : { "input-data": Buffer.from(input).toString("base64") };
@@ -208,12 +204,12 @@ export class Machine {
     await this.run(["mount", "-o", "ro,noload", "/dev/vdb", SECOND_DISK]);
   }
 
-  /** Keeps the state of the whole machine, memory and disk, under a name. */
+  /** Takes a named snapshot of the machine's memory and disk. */
   async save(state: string): Promise<void> {
     await this.#monitor(`savevm ${state}`);
   }
 
-  /** Writes the disk with a state into a file, from which other machines can go on. This one stands still then. */
+  /** Pauses the machine, takes a snapshot, and copies the disk to a file that other machines can resume from. */
   async keep(state: string, file: string): Promise<void> {
     await this.#parts.control.ask("stop");
     await this.save(state);
@@ -221,7 +217,7 @@ export class Machine {
     renameSync(`${file}.unfinished`, file);
   }
 
-  /** Goes on from a kept state, also after a reset. For the machine no time has passed. */
+  /** Resumes from a snapshot, even after a reset. The machine's clock resumes from there too. */
   async restore(state: string): Promise<void> {
     const { control, life } = this.#parts;
     if (life.resetAtMs !== undefined) {
@@ -241,8 +237,8 @@ export class Machine {
   }
 
   /**
-   * Lets something happen to the machine, and waits for its next reset, whatever causes that.
-   * @returns how many milliseconds later it was reset, or undefined if it was not within the limit
+   * Injects a fault, and waits for the next reset, whatever its cause.
+   * @returns the milliseconds until the reset, or undefined if none occurred within the limit
    */
   async resetAfter({ prepare = "", cause }: Mishap, limitMs: number): Promise<number | undefined> {
     const { life } = this.#parts;
@@ -261,7 +257,7 @@ export class Machine {
     return systemClock.elapsedMs();
   }
 
-  /** Runs a script that may end the machine. @returns when it said that it begins */
+  /** Runs a script that may crash the machine. @returns the time at which it printed `BEGINS` */
   async #tell(script: string): Promise<number> {
     const before = statSync(this.console).size;
     void this.#begin(["sh", "-c", script]).catch(() => {});

@@ -7,10 +7,7 @@ import { makeSecondDisk } from "./disk-image.ts";
 /** Where the program is on the disk. */
 export const PROGRAM = "opt/quorate";
 
-/**
- * Writes a disk with the program as it ships, its Node, and the units of the other member of the cluster. Made anew for
- * each run: it takes some seconds.
- */
+/** Writes a disk with the bundled program, Node, and the other cluster member's units. Takes seconds, so not cached. */
 export async function makeProgramDisk(disk: string): Promise<void> {
   const staging = mkdtempSync(join(tmpdir(), "quorate-program-"));
   try {

@@ -2,14 +2,11 @@ import { existsSync, truncateSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { KEPT_ROOT, type MachineImages, SECOND_DISK_BYTES } from "./disk-image.ts";
 
-/**
- * Watchdogs need a clock that stays true when the machine is set back. ZFS asks for the time all the time, so it needs
- * a cheap one.
- */
+/** Settings by purpose. Watchdogs need a clock that survives snapshot restores; ZFS needs one that is cheap to read. */
 const HARDWARE = {
   Watchdogs: { mebibytes: 1024, kernel: "tsc=unstable clocksource=acpi_pm", cpu: ["Nehalem"] },
-  // Each instruction takes a nanosecond, and there are some for AES. Real time would measure the emulator, and what
-  // else this machine does.
+  // Westmere has AES instructions. With -icount, each instruction takes one virtual nanosecond, so results do not
+  // depend on the emulator's speed or on other load.
   Bench: { mebibytes: 3072, kernel: "tsc=reliable", cpu: ["Westmere", "-icount", "shift=0"] },
   // QEMU emulates only AMD's virtualization. With -icount, a nested guest can deadlock.
   KVM: { mebibytes: 2048, kernel: "quiet tsc=reliable init_on_alloc=0", cpu: ["EPYC"] },
@@ -25,12 +22,12 @@ export type Purpose = keyof typeof HARDWARE;
 interface Layout {
   readonly purpose: Purpose;
   readonly images: MachineImages;
-  /** Has the disk, and gets the sockets. */
+  /** The folder for the machine's disk and sockets. */
   readonly folder: string;
   readonly console: string;
   readonly secondDisk: string | undefined;
   readonly serverPort: number | undefined;
-  /** Of the disk. The machine has the same devices as when it was kept. */
+  /** The snapshot to resume from. The devices must be the same as when it was taken. */
   readonly state: string | undefined;
 }
 

@@ -56,7 +56,7 @@ function allowedProcessors(): number[] {
   });
 }
 
-/** Each page of a process in the kernel can be a mapping of its own on this machine. At the limit, it is killed. */
+/** Raises vm.max_map_count. Each page of a UML process can be a separate mapping, and it is killed at the limit. */
 export function allowLargeProcesses(): void {
   if (Number(readFileSync(MAP_LIMIT, "utf8")) < MAPS) writeFileSync(MAP_LIMIT, `${MAPS}`);
 }

@@ -15,7 +15,7 @@ const PLAY = `cp /srv/shared/busybox /usr/bin
   for pool; do truncate -s 4G /srv/$pool; zpool create $pool /srv/$pool; done
   QUORATE_STORAGE=zvol ${PROGRAM} 2>&1`;
 
-/** @returns what the program printed */
+/** Runs a program on a temporary host with these ZFS pools. @returns its output */
 export async function playOnZfs(program: string, pools: readonly string[]): Promise<string> {
   await using host = await ZfsHost.start();
   await addProgram(host, program);

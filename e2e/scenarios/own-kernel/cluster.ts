@@ -28,7 +28,7 @@ export const SETTINGS = {
 const CREATE_STORAGES = `zfs create -p -o mountpoint=none tank/blocks; zfs create -p -o mountpoint=/srv/secret tank/secret
 umask 077; echo "correct horse" >${KEY_FILE}; sync`;
 
-/** It polls slowly, because the hosts need the processors. */
+/** Waits for a condition, polling slowly to leave the CPUs to the hosts. */
 export function until<T>(what: string, holds: () => Promise<T>): Promise<NonNullable<Exclude<T, false>>> {
   return waitFor(holds, PATIENCE_MS, what, { intervalMs: 3_000 });
 }

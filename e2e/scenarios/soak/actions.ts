@@ -107,7 +107,7 @@ export const ACTIONS = {
     return restore(soak, subject, backup, `backup restore ${backup.name} --in-place`);
   },
 
-  /** Of the container, whose only volume has all its records. */
+  /** Uses the container, whose only volume has all its records. */
   "recovery point": async (soak) => {
     const subject = soak.subjects.find(({ name }) => name !== MACHINE) ?? assert.fail();
     const node = await soak.nodeOf(subject);
@@ -160,7 +160,7 @@ export const ACTIONS = {
 
   "promotion and return": async (soak, subject) => {
     soak.eventsOf(subject).isPromoted = true;
-    // A site hears some seconds late that its peer is armed again.
+    // A site learns only after some seconds that its peer is armed again.
     await waitFor(() => soak.west.quorate(`promote ${subject.name} --dry-run`), 15_000, "a possible promotion", {
       intervalMs: 3000,
     });

@@ -13,7 +13,7 @@ const JOURNALS = ["moves", "arriving", "restores", "sources", "takeover", "volum
   (name) => `/var/lib/quorate/${name}`,
 );
 
-/** Of a guest that was made from the machine or the container. */
+/** Counts the records on the disk of a guest that was cloned or restored from the machine or the container. */
 export async function recordsOnDisk({ east }: Soak, guest: string, isMachine: boolean): Promise<number> {
   const { nodeName = "", vmid } = (await east.get<Guest>("guest", guest)).status ?? {};
   const file = isMachine ? "records/live/disk.raw" : "root/live/records";
@@ -41,7 +41,7 @@ export async function requireRestorableBackups(soak: Soak): Promise<void> {
   }
 }
 
-/** Removes by ordinary commands all that has an object. Whatever stays after that has leaked. */
+/** Removes clones, snapshots and recovery points with ordinary commands, and asserts that nothing is left. */
 export async function requireNoLeaks(soak: Soak): Promise<void> {
   const { east, subjects } = soak;
   await east.kubectl("delete failovertests --all");

@@ -22,9 +22,9 @@ export class Ledger implements Disposable {
   /** The records that the guest had at each connection. */
   readonly found: number[] = [];
   acknowledged = 0;
-  /** No disk has ever had more records. One may be written and not acknowledged. */
+  /** An upper bound on the records on any disk, allowing for an unacknowledged write. */
   most = 0;
-  /** Of the records acknowledged at a time, those that were not lost since. */
+  /** The acknowledged record count over time, reduced by later losses. */
   #history: { ms: number; records: number }[] = [];
   #isOver = false;
 

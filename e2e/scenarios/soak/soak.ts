@@ -18,7 +18,7 @@ export interface Saved extends Span {
 export interface Subject {
   readonly name: string;
   readonly ledger: Ledger;
-  /** From earlier rounds. */
+  /** The snapshots and backups of earlier rounds. */
   saved: Saved[];
 }
 
@@ -71,7 +71,7 @@ export class Soak {
       this.#events.set(subject, { saves: [], restores: [], lastFailover: await this.#lastFailover(subject) });
   }
 
-  /** Notes what the status and the jobs' interval promise, should this host be lost at this moment. */
+  /** Records how many records a failover must preserve if this host fails now. */
   async beforeLossOf(host: string): Promise<void> {
     const jobs = await this.east.list<ReplicationJob>("replicationjobs");
     for (const subject of this.subjects) {

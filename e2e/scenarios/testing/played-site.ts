@@ -1,7 +1,6 @@
 /**
- * Sites without a lab: one API server with the chart's roles and policies, the controllers, and a namespace for each
- * site, with whole agents on real storages. Corosync, the watchdog and the guests' processes are played. The hosts'
- * addresses are on this machine's loopback.
+ * Sites without a lab: one API server with the chart's roles and policies, the controllers, and a namespace per site.
+ * Agents and storages are real, on loopback addresses. Corosync, the watchdog and guest processes are faked.
  */
 import { randomUUID } from "node:crypto";
 import { once } from "node:events";
@@ -46,7 +45,7 @@ import { systemClock as clock } from "../../../lib/clock.ts";
 import { processLog } from "../../../lib/log.ts";
 
 const TRANSFER_PORT = 8472;
-/** A Cluster takes no storage below /run. */
+/** A Cluster rejects storage paths below /run. */
 const IN_PLACE = underTest.name === "btrfs" && { path: "/srv/guests" };
 const nothing = async () => undefined;
 
@@ -79,7 +78,7 @@ class PlayedGuests extends PlayedDriver {
   }
 }
 
-/** A Cluster takes no loopback network, so its agents are shown other addresses than it has. */
+/** A Cluster rejects loopback networks, so these caches rewrite the nodes' addresses for the agents. */
 class LoopbackCaches extends NodeCaches {
   prefix = "";
 
@@ -176,7 +175,7 @@ export class PlayedHost {
       { ...options, guestDrivers: [this.guests, this.containers] },
       host as unknown as HostParts,
     );
-    // These look at the real machine.
+    // Stub the parts that would inspect this machine.
     const blind = { machines: idle, media: idle, sleep: idle, health: { check: nothing }, load: { measure: nothing } };
     return {
       ...host,
@@ -281,10 +280,7 @@ export class PlayedSite implements AsyncDisposable {
     for (const { machine } of this.hosts) await machine[Symbol.asyncDispose]();
   }
 
-  /**
-   * The played part of each agent forms the cluster. Afterwards it only reports its ClusterNode, and leaves the Lease
-   * to the real part.
-   */
+  /** Forms the cluster with fake agents. Afterwards they only report ClusterNodes; the real agents renew the Leases. */
   async #form(): Promise<void> {
     const ring = new FakeRing();
     let isFormed = false;
@@ -310,7 +306,7 @@ export class PlayedSite implements AsyncDisposable {
   }
 }
 
-/** The way to one host's port for peers, as behind NAT. It can be cut. */
+/** A TCP proxy to one host's mirror port, like a NAT forwarding, that tests can cut. */
 export class Cable implements Disposable {
   isCut = false;
   readonly #open = new Set<Socket>();
