@@ -81,7 +81,7 @@ export async function lastOrder(host: LabHost): Promise<number> {
   );
 }
 
-/** Names and versions of the packages that decide how long a service is away. */
+/** Names and versions of the packages that decide how long a service is down. */
 export async function pacemakerVersions(lab: Members): Promise<string> {
   const shown = await lab.hosts[0]?.output("dpkg-query", ["--show", "pacemaker", "sbd", "corosync"]);
   return (shown ?? "").replaceAll("\t", " ").replaceAll("\n", ", ");

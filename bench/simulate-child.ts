@@ -1,5 +1,5 @@
 /**
- * `quorate simulate` in a process of its own, which says in the end what it took.
+ * `quorate simulate` in a process of its own, which records its CPU time and peak memory at exit.
  *
  * usage: node bench/simulate-child.ts RESULT.json ARGUMENT-OF-SIMULATE ...
  */

@@ -125,7 +125,7 @@ async function simulate(folder: string, world: LargeWorld): Promise<Run> {
     ],
     { stdout: { file: output }, timeout: RUN_WITHIN_MS, reject: false },
   );
-  // 3 says that a guest ran twice, which the table shows.
+  // Exit code 3 means that a guest ran twice, which the table shows.
   if (ended.exitCode !== 0 && ended.exitCode !== 3) throw new Error(`simulate: ${ended.shortMessage}\n${ended.stderr}`);
   const seconds = (systemClock.elapsedMs() - from) / 1000;
   const events = readFileSync(output, "utf8")

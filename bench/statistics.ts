@@ -1,4 +1,3 @@
-
 /** The nearest-rank quantile, or NaN without values. @param share from 0 to 1 */
 export function quantile(values: readonly number[], share: number): number {
   const sorted = [...values].sort((a, b) => a - b);

@@ -96,7 +96,7 @@ export interface TargetStatus extends Session {
   /**
    * - `Incomplete`: `prepare` or `discard` has not finished.
    * - `Exported`: the source can write. Only the source knows whether the clones are in sync.
-   * - `Closed`: the export has ended for good. After a reboot, the clones have each write that the guest flushed.
+   * - `Closed`: the export has ended permanently. After a reboot, the clones have each write that the guest flushed.
    * - `Promoting`: some disks may be taken over. The guest must not start until `promote` or `discard` has succeeded.
    * - `Promoted`: the disks are this node's own. `discard` removes the clones and the session.
    */
