@@ -185,8 +185,9 @@ const HISTORIES: Readonly<Record<string, Shown>> = {
   },
 };
 
-for (const [name, { summary }] of Object.entries(DEFECTS)) {
+for (const [name, { summary, needs }] of Object.entries(DEFECTS)) {
   // Their histories are in the tests of their folders.
+  if (needs !== undefined) continue;
   if ([DATA_DEFECTS, LIVE_DEFECTS, SYNC_DEFECTS, STATUS_DEFECTS, SITE_DEFECTS].some((defects) => name in defects))
     continue;
   test(`${summary}: seen when it is planted, and only then`, async () => {

@@ -8,6 +8,7 @@ import { type KubeObject, LEASES, type Lease, leaseHolder, type ResourceType } f
 import { QuorateError } from "../lib/errors.ts";
 import { type Change, changed, withReport } from "./defect-objects.ts";
 import { DATA_DEFECTS } from "./disks/data-defects.ts";
+import { LEDGER_DEFECTS } from "./ledger-defects.ts";
 import { LIVE_DEFECTS } from "./live/defects.ts";
 import { STATUS_DEFECTS } from "./protection/defects.ts";
 import { RESTORED_DEFECTS } from "./safety-defects.ts";
@@ -129,6 +130,7 @@ export const DEFECTS: Readonly<Record<string, Defect>> = {
     plant: controllersSee(CLUSTER_NODES, ({ spec, status }) => ({ status: { ...status, votes: spec.votes } })),
   },
   ...RESTORED_DEFECTS,
+  ...LEDGER_DEFECTS,
   ...STATUS_DEFECTS,
   ...DATA_DEFECTS,
   ...LIVE_DEFECTS,

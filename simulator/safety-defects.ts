@@ -2,7 +2,6 @@
  * Defects that this project once had. They can be planted again, one at a time, and the search must find them. If
  * several rules now prevent the same history, the defect disables all of them.
  */
-import { PATHS } from "../agent/runtime/index.ts";
 import { deriveTimings } from "../controllers/ha/step/index.ts";
 import {
   CLUSTER_NODES,
@@ -17,7 +16,7 @@ import {
 } from "../crds/index.ts";
 import { type KubeObject, LEASES, type Lease, leaseEpoch, NAMESPACES, type ResourceType } from "../kube/index.ts";
 import { changed, of, withReport } from "./defect-objects.ts";
-import { type Seams, through } from "./seams.ts";
+import { readsAs, type Seams, through } from "./seams.ts";
 import type { Defect } from "./stage.ts";
 
 const LEASE_FILE = "/run/quorate/lease.json";
@@ -133,18 +132,6 @@ export const RESTORED_DEFECTS: Readonly<Record<string, Defect>> = {
         }),
     }),
   },
-  "ledger-forgotten": {
-    summary: "a host forgets its ledger at boot, and trusts the objects without a majority",
-    plant: (): Seams => ({
-      host: withoutFiles(PATHS.ledger),
-      agent: (client, node) => {
-        const see = changed(CLUSTER_NODES, ({ metadata, status }) =>
-          metadata.name === node ? {} : { status: { ...status, votes: 0 } },
-        );
-        return through(client, { see });
-      },
-    }),
-  },
   "store-return-unseen": {
     summary: "nobody notices that the store went back, nor what others say runs on their hosts",
     plant: (): Seams => {
@@ -188,7 +175,7 @@ export const RESTORED_DEFECTS: Readonly<Record<string, Defect>> = {
   "fenced-boot-forgets": {
     summary: "an agent that is started again does not know that its boot was fenced",
     plant: (): Seams => ({
-      host: withoutFiles(LEASE_FILE),
+      host: readsAs(LEASE_FILE, () => undefined),
     }),
   },
 };
@@ -207,16 +194,4 @@ function withoutSpentResult(type: ResourceType, object: KubeObject, how: string)
 function isLater(beat: string, last: string): boolean {
   const [[boot, at], [lastBoot, lastAt]] = [beat.split(":"), last.split(":")];
   return boot !== lastBoot || Number(at) >= Number(lastAt);
-}
-
-function withoutFiles(prefix: string): NonNullable<Seams["host"]> {
-  return (host) =>
-    new Proxy(host, {
-      get: (target, name) => {
-        if (name === "readFile")
-          return async (path: string) => (path.startsWith(prefix) ? undefined : target.readFile(path));
-        const value: unknown = Reflect.get(target, name, target);
-        return typeof value === "function" ? value.bind(target) : value;
-      },
-    });
 }

@@ -20,6 +20,8 @@ export interface Seams {
   readonly target?: (target: ReplicationTarget, source: string) => ReplicationTarget;
   /** The files and commands of a host, as its agent has them. */
   readonly host?: (host: Host) => Host;
+  /** Replaces the answers of an agent's ledger. */
+  readonly ledger?: (ledger: NodeParts["ledger"]) => void;
   /** What an agent hears of its keeper. */
   readonly keeperLine?: (line: KeeperLine) => KeeperLine;
   /** What a keeper hears of corosync. */
@@ -30,6 +32,22 @@ export interface Seams {
   readonly electsAtHome?: boolean;
   /** Watchdogs fire so many times later than they say [1]. */
   readonly watchdogSlowness?: number;
+}
+
+/** A host whose files under `prefix` have another content, or none. */
+export function readsAs(prefix: string, change: (text: string) => string | undefined): NonNullable<Seams["host"]> {
+  return (host) => {
+    const readFile = async (path: string) => {
+      const text = await host.readFile(path);
+      return text !== undefined && path.startsWith(prefix) ? change(text) : text;
+    };
+    return new Proxy(host, {
+      get: (target, name) => {
+        const value: unknown = name === "readFile" ? readFile : Reflect.get(target, name, target);
+        return typeof value === "function" ? value.bind(target) : value;
+      },
+    });
+  };
 }
 
 export interface Through {

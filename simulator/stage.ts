@@ -88,5 +88,7 @@ export interface Stage {
 
 export interface Defect {
   readonly summary: string;
+  /** Only such a world shows it. */
+  readonly needs?: "disks" | "sites";
   readonly plant: (world: Stage) => Seams;
 }

@@ -15,10 +15,11 @@ const restore = { op: "store.restore" };
 const DAILY = { jobs: { node2: { schedule: "daily" } } };
 const MOVED = { 20: { op: "store.backup" }, 22: { op: "service.move", service, target: "node2", mode: "live" } };
 
-/** Plays the steps, by virtual second, on a machine that begins on node1. Two hosts get a QDevice. */
-async function play({ hosts = THREE, guest = DAILY, steps, until }) {
-  const world = await makeWorld(
+/** A machine begins on node1, and the steps are by virtual second. Two hosts get a QDevice. */
+function worldOf({ hosts = THREE, guest = DAILY, steps, until }, defect?: string) {
+  return makeWorld(
     parseScenario({
+      defect,
       timings: "quorate",
       cluster: { transfer_network: true, qdevice: hosts.length === 2 },
       setup: {
@@ -30,6 +31,16 @@ async function play({ hosts = THREE, guest = DAILY, steps, until }) {
       end_time: until,
     }),
   );
+}
+
+/** @param planted a defect, and the rule that the same history must break with it */
+async function play(history, planted?: [defect: string, rule: string]) {
+  if (planted && LONG) {
+    const broken = await worldOf(history, planted[0]);
+    await broken.run({ untilViolation: true });
+    assert.equal(broken.recorder.violation?.kind, planted[1]);
+  }
+  const world = await worldOf(history);
   const events = await world.run();
   assert.deepEqual(
     events.filter((event) => event.class === "violation"),
@@ -49,12 +60,14 @@ async function play({ hosts = THREE, guest = DAILY, steps, until }) {
 describe("a guest that has moved since the backup of etcd", () => {
   it("starts from its disk, not from its copy, if its host reboots during the restore", async () => {
     const steps = { ...MOVED, 40: [power(false, "node2"), controllersDie(10)], 42: restore, 44: power(true, "node2") };
-    assert.deepEqual((await play({ steps, until: 95 })).starts, [["node2", 0]]);
+    const { starts } = await play({ steps, until: 95 }, ["copy-counts-as-run", "data.not-newest"]);
+    assert.deepEqual(starts, [["node2", 0]]);
   });
 
   it("starts from its disk after a power cut of all hosts", async () => {
     const steps = { ...MOVED, 35: [power(false, ...THREE), controllersDie(5)], 37: restore, 40: power(true, ...THREE) };
-    assert.deepEqual((await play({ guest: { jobs: {} }, steps, until: 85 })).starts, [["node2", 0]]);
+    const { starts } = await play({ guest: { jobs: {} }, steps, until: 85 }, ["runs-forgotten", "data.loss-not-shown"]);
+    assert.deepEqual(starts, [["node2", 0]]);
   });
 
   for (const [when, second] of Object.entries({ "with the others": 41, ...(LONG && { later: 100 }) }))
@@ -82,7 +95,7 @@ describe("a guest that has moved since the backup of etcd", () => {
       55: [power(true, "node1"), api(true, ["node1"])],
       105: api(true),
     };
-    const { starts, resource } = await play({ hosts: PAIR, steps, until: 125 });
+    const { starts, resource } = await play({ hosts: PAIR, steps, until: 125 }, ["ledger-forgotten", "guest.runs-twice"]);
     assert.deepEqual([starts, resource.status.nodeName], [[], "node2"]);
   });
 

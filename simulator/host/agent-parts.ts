@@ -62,6 +62,7 @@ export function agentParts(options: PartsOptions, simulated: SimulatedGuests): N
 function simulatedParts(options: PartsOptions, host: HostParts, simulated: SimulatedGuests): GuestParts {
   const { node, namespace } = options;
   const { disks, agent } = simulated;
+  simulated.seams.ledger?.(host.ledger);
   const access = new PoolAccess(disks.pool(node), agent, simulated.files);
   const step = (name: MoveStep, vmid: number) => disks.reached(name, disks.writerOf(vmid, node)?.name, node);
   const driverOf = ({ storage }: Pool) => new MemoryStorage(access.on(storage), ({ vmid }) => step("retire", vmid));

@@ -236,13 +236,19 @@ export const SETTINGS: readonly Motif[] = [
   ],
 ];
 
-/** The control plane is down for a restore of etcd. Each host stays up or reboots, and may return late. */
+/**
+ * The control plane is down for a restore of etcd. Hosts reboot with it: none, all, one of the guest's, or all others.
+ * Hosts with the same fate often share the cause of a late return.
+ */
 const restore: Motif = ({ random, nodes }) => {
-  const [seconds, rebooted] = [random.int(2, 20), random.pick([0, 0.5, 0.5, 1])];
+  const [seconds, one] = [random.int(2, 20), random.pick(nodes.slice(0, 2))];
+  const except = (some: readonly string[]) => nodes.filter((node) => !some.includes(node));
+  const rebooted = random.pick([[], nodes, nodes, [one], [one], except([one]), random.some(nodes, 0.5)]);
+  const delayed = random.pick([[], except(rebooted), except(rebooted), random.some(nodes, 0.4)]);
   const api: Fault = (node, up) => ({ op: "api.reach", nodes: [node], controllers: false, alone: true, up });
   const hosts = nodes.flatMap((node): Step[] => {
-    const fault = random.chance(rebooted) ? power : api;
-    const late = random.chance(0.3) ? random.between(30, 80) : random.between(0, 5);
+    const fault = rebooted.includes(node) ? power : api;
+    const late = delayed.includes(node) ? random.between(35, 80) : random.between(0, 5);
     return [
       [0, fault(node, false)],
       [seconds + late, fault(node, true)],

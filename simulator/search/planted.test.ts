@@ -1,10 +1,11 @@
 /**
  * The ordinary random search finds each way in which this project once lost data, or ran a guest twice after a quorum
- * override. All take the worlds of one seed, in their order.
+ * override or a restore of etcd. All take the worlds of one seed, in their order.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { DATA_DEFECTS } from "../disks/data-defects.ts";
+import { LEDGER_DEFECTS } from "../ledger-defects.ts";
 import { play } from "../testing/thread.ts";
 import { kindFor } from "./search.ts";
 import { randomPlan } from "./swarm.ts";
@@ -23,7 +24,10 @@ const PLANTED = [
   ["last-difference-unknown", /^data\.(not-newest|unused)/],
   ["copy-seems-newer", /^data\.(too-old|loss-not-shown)/],
   ["no-last-difference", /^data\.not-sent/],
-  ["ledger-forgotten", /^(guest\.runs-twice|data\.(not-newest|too-old|loss-not-shown))/],
+  ["ledger-forgotten", /^guest\.runs-twice/],
+  ["mirror-forgotten", /^(guest\.runs-twice|data\.(too-old|loss-not-shown))/],
+  ["runs-forgotten", /^data\.(not-newest|too-old|loss-not-shown)/],
+  ["copy-counts-as-run", /^data\.(not-newest|too-old|loss-not-shown)/],
 ] as const;
 
 for (const [defect, kind] of PLANTED) {
@@ -46,7 +50,7 @@ for (const [defect, kind] of PLANTED) {
 test("each defect that loses data is searched for", () => {
   const searched = PLANTED.map(([defect]) => defect);
   assert.deepEqual(
-    Object.keys(DATA_DEFECTS).filter((defect) => !searched.includes(defect)),
+    Object.keys({ ...DATA_DEFECTS, ...LEDGER_DEFECTS }).filter((defect) => !searched.includes(defect)),
     [],
   );
 });

@@ -1,6 +1,6 @@
 /**
  * The fault search finds nothing where nothing is broken, and finds each known defect that is planted: a search that
- * misses one of those would prove nothing. The same worlds every time; `quorate search --seed` looks at others.
+ * misses one of those would prove nothing. The same worlds every time; `quorate search --seed` plays others.
  */
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
@@ -16,7 +16,7 @@ import { scenarioOf } from "./plan.ts";
 import { search as searchHere } from "./search.ts";
 import { KINDS, randomPlan } from "./swarm.ts";
 
-/** `make search` goes on for 20 minutes, with a new seed. */
+/** `make search` runs for 20 minutes, with a new seed. */
 const FAULTS = LONG ? 1500 : 50;
 const SEED = 20260101;
 

@@ -1,5 +1,6 @@
 /** The fault search. It plays worlds until its limit, and shrinks the first world that breaks each rule. */
 import { systemClock } from "../../lib/clock.ts";
+import { DEFECTS } from "../defects.ts";
 import { DATA_DEFECTS } from "../disks/data-defects.ts";
 import { LIVE_DEFECTS } from "../live/defects.ts";
 import { STATUS_DEFECTS } from "../protection/defects.ts";
@@ -74,7 +75,7 @@ export async function search(options: SearchOptions): Promise<SearchResult> {
 export function kindFor(defect = ""): Kind {
   if (defect in SITE_DEFECTS || defect in STATUS_DEFECTS) return "sites";
   if (defect in SYNC_DEFECTS) return "sync";
-  return defect in DATA_DEFECTS || defect in LIVE_DEFECTS || defect === "ledger-forgotten" ? "disks" : "cluster";
+  return defect in DATA_DEFECTS || defect in LIVE_DEFECTS ? "disks" : (DEFECTS[defect]?.needs ?? "cluster");
 }
 
 function* randomPlans(kinds: readonly Kind[], seed: number): Generator<[string, Plan]> {

@@ -21,7 +21,7 @@ export const FEATURES = {
   failingGuests: 0.15,
   withoutHa: 0.25,
   ageLimits: 0.35,
-  lateMirrors: 0.3,
+  lateMirrors: 0.6,
 };
 export type Features = Readonly<Record<keyof typeof FEATURES, boolean>>;
 
@@ -105,7 +105,9 @@ function randomGuest(random: Random, has: Features) {
 }
 
 function randomDisks(random: Random, has: Features, others: readonly string[], isMachine: boolean) {
-  const job = () => randomJob(random, has.sync && isMachine);
+  // A failover takes the newest copy, so it meets an old one only if all jobs are rare.
+  const schedules = random.chance(0.35) ? SCHEDULES.slice(-1) : SCHEDULES;
+  const job = () => randomJob(random, has.sync && isMachine, schedules);
   const jobs = random.some(others, 0.85).slice(0, 3);
   return {
     volumes: random.pick([1, 1, 2]),
@@ -127,8 +129,8 @@ const SCHEDULES = [
   { schedule: "daily" },
 ];
 
-export function randomJob(random: Random, isSync: boolean): ScenarioJob {
-  return { ...random.pick(SCHEDULES), ...(isSync && { synchronous: random.chance(0.25) ? "Pause" : "Continue" }) };
+export function randomJob(random: Random, isSync: boolean, schedules = SCHEDULES): ScenarioJob {
+  return { ...random.pick(schedules), ...(isSync && { synchronous: random.chance(0.25) ? "Pause" : "Continue" }) };
 }
 
 /** Some hosts of each site. */

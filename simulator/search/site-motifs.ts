@@ -26,16 +26,17 @@ function disaster(restoresEtcd: boolean): Motif {
   return ({ random, nodes }) => {
     const seconds = random.between(35, 70);
     const fault = random.chance(0.85) ? sitePower : siteApi;
-    const stayOff = random.some(nodes, restoresEtcd ? 0.3 : 0.1).map((node) => power(node, false));
+    const lost = random.chance(restoresEtcd ? 0.6 : 0.2) ? ["$host"] : random.some(nodes, 0.15);
+    const stayOff = lost.map((node) => power(node, false));
     const cut: Step[] = [
       [0, link(false)],
-      [seconds + random.between(-10, 60), link(true)],
+      [seconds + random.pick([random.between(-10, 40), 60, 90]), link(true)],
     ];
     return [
       [0, fault("$primary", false)],
       [random.between(1, 15), { op: "promote", site: "$standby", all: random.chance(0.7), unplanned: true }],
       [seconds, ...(restoresEtcd ? [{ op: "store.restore" }] : []), fault("$primary", true), ...stayOff],
-      ...(random.chance(0.6) ? cut : []),
+      ...(random.chance(0.75) ? cut : []),
     ];
   };
 }
@@ -61,8 +62,9 @@ export const PROMOTIONS = [
   ),
   followed(promote, atFormerPrimary),
   disaster(false),
-  disaster(true),
 ];
+
+export const SITE_RESTORES = [disaster(true)];
 
 /** All hosts lose power. The guest's host returns without its agent. */
 const agentStaysAway: Motif = ({ random }) => [

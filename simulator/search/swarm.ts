@@ -21,7 +21,7 @@ import { duration, endOf, type Motif, type Step, shifted } from "./motif.ts";
 import { overlapping } from "./overlapping.ts";
 import { FIRST_FAULT, type Plan, withHistory } from "./plan.ts";
 import { FEATURES, type Features, randomSetup } from "./setup.ts";
-import { PROMOTIONS, SITE_FAULTS } from "./site-motifs.ts";
+import { PROMOTIONS, SITE_FAULTS, SITE_RESTORES } from "./site-motifs.ts";
 
 const SITE_OVERLAPS = [overlapping(true)];
 
@@ -30,14 +30,14 @@ const FAULTS = {
   any: [CONTROL_PLANE, AGENTS, NETWORK, HOSTS, FENCING, COMMANDS, OBJECTS, SETTINGS, RESTORES],
   disks: [COPIES, STORAGE, MIGRATIONS, STORAGE_MOVES, PROTECTION],
   sync: [SESSIONS],
-  sites: [PROMOTIONS, SITE_FAULTS, SITE_OVERLAPS],
+  sites: [PROMOTIONS, SITE_FAULTS, SITE_OVERLAPS, SITE_RESTORES],
 };
 
 /** A kind of world fixes some features, and opens with a fault that is typical of them. */
 const FOCUS = {
-  cluster: { fixed: { disks: false, sync: false }, openings: FAULTS.any },
-  disks: { fixed: {}, openings: [COPIES, COPIES, COPIES, RESTORES, ...FAULTS.disks] },
-  sites: { fixed: { sites: true }, openings: [PROMOTIONS, SITE_OVERLAPS] },
+  cluster: { fixed: { disks: false, sync: false }, openings: [...FAULTS.any, RESTORES, RESTORES] },
+  disks: { fixed: {}, openings: [COPIES, COPIES, COPIES, RESTORES, RESTORES, ...FAULTS.disks] },
+  sites: { fixed: { sites: true }, openings: [PROMOTIONS, SITE_OVERLAPS, SITE_RESTORES] },
   sync: { fixed: { sync: true }, openings: FAULTS.sync },
 };
 export type Kind = keyof typeof FOCUS;

@@ -41,6 +41,12 @@ for (const [defect, ops, kind] of LONG ? PLANTED : []) {
   });
 }
 
+if (LONG)
+  test("only the ledger holds a promoted guest whose copy and backup of etcd predate its mirror", async () => {
+    const scenario = readScenario(join(FOLDER, "etcd-from-before-mirror.json"));
+    assert.ok((await violations({ ...scenario, defect: "mirror-forgotten" })).includes("guest.runs-twice"));
+  });
+
 test("the table names the pairs of operations that have not overlapped", () => {
   const seen = Object.fromEntries(PAIRS.filter((pair) => !pair.includes("Drill")).map((pair) => [pair, 5]));
   assert.match(overlapTable({ ...seen, "Start+Drill": 1 }), /^never overlapped: Stop\+Drill, Failover\+Drill/m);
