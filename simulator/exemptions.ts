@@ -4,7 +4,7 @@
  */
 import { compileRules, type Rule } from "../controllers/ha/step/index.ts";
 import { ADOPT_ANNOTATION, GUESTS, HA_RESOURCES, nodeLeaseName } from "../crds/index.ts";
-import { LEASES, leaseHolder } from "../kube/index.ts";
+import { LEASES, leaseHolder, NAMESPACES } from "../kube/index.ts";
 import { isAdopted, NAMESPACE } from "./cluster-objects.ts";
 import type { Health } from "./disks/health.ts";
 import type { Op } from "./scenario.ts";
@@ -34,11 +34,25 @@ export interface Exemption {
 
 /** The controllers know a host, and its disks, after it has been healthy for this long. */
 export const KNOWN_MS = 15_000;
+/** Copies and statuses have caught up this long after the second history was set aside. */
+const REJOINED_MS = 60_000;
 
 const PROGRESS =
   /^(guest\.(not-running|in-error)|data\.(unused|wrong-report)|late-fence|start\.too-often|leak|progress\.)/;
 
 export const EXEMPTIONS: Readonly<Record<string, Exemption>> = {
+  "fault-within-deadline": {
+    rules: /^(data\.(unused|wrong-report)|status\.(not-fresh|forecast-false|snapshot-gone))/,
+    because: "a host or the controllers had a fault, and the deadline counts from its end",
+    see: "concepts/fencing.md#how-it-works",
+    applies: ({ details }) => details.hadFault === true,
+  },
+  unguarded: {
+    rules: /^(late-fence|data\.unused|progress\.host-without-agent)/,
+    because: "its host was lost before the agent could confirm the guest under an armed watchdog",
+    see: "concepts/fencing.md#how-it-works",
+    applies: isUnguarded,
+  },
   "broken-watchdog": {
     rules: /^(guest|data|sync)\./,
     because: "its host was fenced by timeout, and the watchdog did not fire",
@@ -55,10 +69,10 @@ export const EXEMPTIONS: Readonly<Record<string, Exemption>> = {
     applies: ({ details }) => details.isFalselyConfirmed === true,
   },
   "two-histories": {
-    rules: /^(data\.(?!last-holder-removed)|sync\.|status\.|loss\.|progress\.)/,
+    rules: /^(data\.(?!last-holder-removed|wrong-disks)|sync\.|status\.|loss\.|progress\.)/,
     because: "the guest has two histories, so none is the newest; both must still be kept",
     see: "how-to/second-site.md#when-a-site-returns",
-    applies: ({ subject, world }) => world.disks.writers.get(subject)?.hasDiverged === true,
+    applies: ({ subject, world }) => world.time.now - (world.disks.writers.get(subject)?.divergedAt ?? -Infinity) < REJOINED_MS,
   },
   "holder-unknown": {
     rules: /^data\.not-newest/,
@@ -98,13 +112,11 @@ export const EXEMPTIONS: Readonly<Record<string, Exemption>> = {
     see: "how-to/disaster-recovery.md#apply-and-adopt",
     applies: (failure) => !isAdopted(failure.world.api) || awaitsAdoption(failure),
   },
-  "members-edited": {
+  "namespace-deleted": {
     rules: PROGRESS,
-    because: "an administrator deleted a ClusterNode or changed its votes, which can block the whole cluster",
+    because: "the cluster's namespace is being deleted",
     see: "how-to/disaster-recovery.md#objects-were-deleted",
-    isHarmful: true,
-    applies: ({ ops }) =>
-      ops.some((op) => /^(node\.remake|votes\.set|namespace\.delete)/.test(op.op) || deletes(op, "ClusterNode")),
+    applies: ({ world }) => world.api.peek(NAMESPACES, { name: NAMESPACE })?.metadata.deletionTimestamp !== undefined,
   },
   "count-lost": {
     rules: /^start\.too-often/,
@@ -122,17 +134,18 @@ export const EXEMPTIONS: Readonly<Record<string, Exemption>> = {
     rules: /^data\.unused/,
     because: "no more than half of the hosts are on and all of them have rebooted, so they cannot rule out a restore",
     see: "how-to/disaster-recovery.md#etcd-was-restored",
-    applies: ({ world: { nodes, scenario } }) => {
+    applies: ({ world: { nodes, scenario }, health }) => {
       const joined = [...nodes.values()].filter(({ name }) => scenario.nodes[name]?.joined);
       const on = joined.filter(({ power }) => power);
-      return 2 * on.length <= joined.length && on.every(({ boots }) => boots > 1);
+      const areAlone = 2 * on.length <= joined.length && on.every(({ boots }) => boots > 1);
+      return areAlone && on.some(({ name }) => health.lacksWitnesses(name));
     },
   },
   "guest-fails": {
     rules: /^data\.unused/,
-    because: "the guest itself fails to start, stop or move",
+    because: "the guest itself has failed to start or stop, and has not started since",
     see: "how-to/ha.md#start-failures",
-    applies: ({ subject, world }) => world.scenario.services[subject]?.failure_model !== undefined,
+    applies: ({ subject, world }) => world.guests.failing.has(subject),
   },
   "no-eligible-node": {
     rules: /^(guest\.not-running|data\.unused|progress\.(not-running|host-without-agent))/,
@@ -153,8 +166,19 @@ function deletes(op: Op, kind: string, name = op.name): boolean {
 }
 
 function awaitsAdoption({ subject: name, world, ops }: Case): boolean {
-  const { annotations } = world.api.peek(GUESTS, { namespace: NAMESPACE, name })?.metadata ?? {};
-  return ops.some((op) => deletes(op, "Guest", name)) && annotations?.[ADOPT_ANNOTATION] === undefined;
+  const { metadata, status } = world.api.peek(GUESTS, { namespace: NAMESPACE, name }) ?? {};
+  const needsIt = status?.nodeName === undefined || world.disks.writers.has(name);
+  return needsIt && ops.some((op) => deletes(op, "Guest", name)) && !metadata?.annotations?.[ADOPT_ANNOTATION];
+}
+
+/** The status can only make this stricter: a guest that it shows as confirmed is never exempt. */
+function isUnguarded({ subject, details, world, health }: Case): boolean {
+  if (details.hadAgent !== undefined) return details.hadAgent === false;
+  const statusOf = (name: string) => world.api.peek(HA_RESOURCES, { namespace: NAMESPACE, name })?.status;
+  const isUnconfirmed = (guest: string) => !health.guards.has(guest) && statusOf(guest)?.guarded !== true;
+  if (Array.isArray(details.guests)) return details.guests.every(isUnconfirmed);
+  const { nodeName = "", result } = statusOf(subject) ?? {};
+  return world.nodes.get(nodeName)?.power === false && result === undefined && isUnconfirmed(subject);
 }
 
 function hasOutlivedFence(node: string, { api, nodes }: Stage, ops: readonly Op[]): boolean {

@@ -7,6 +7,8 @@ import { type FailureModel, failureModel, type Scenario } from "./scenario.ts";
 const NONE: ReadonlyMap<string, number> = new Map();
 
 export class Guests {
+  /** The guests whose last start, or a stop since then, failed by their failure model. */
+  readonly failing = new Set<string>();
   /** By node: guests, with when they were started. */
   readonly #running = new Map<string, Map<string, number>>();
   /** By node: processes that stand still in a live migration, with when they were started. */
@@ -135,11 +137,13 @@ export class Guests {
   /** @returns false when the start fails, "hangs" when it never ends. */
   start(id: string, node: string): boolean | "hangs" {
     const model = this.#model(id);
+    this.failing.add(id);
     if (model.start_hangs === true && !this.#hung.has(id)) {
       this.#hung.add(id);
       return "hangs";
     }
     if (this.#fails(this.#failedStarts, id, model.start_failures, model, node)) return false;
+    if (this.panicsAfter(id, node) === undefined) this.failing.delete(id);
     this.#panicked.delete(`${id}@${node}`);
     this.setRunning(id, node, true);
     return true;
@@ -163,7 +167,10 @@ export class Guests {
 
   stop(id: string, node: string): boolean {
     if (!this.runsOn(id, node)) return true;
-    if (this.#model(id).cannot_stop) return false;
+    if (this.#model(id).cannot_stop) {
+ this.failing.add(id);
+ return false;
+}
     this.setRunning(id, node, false);
     return true;
   }

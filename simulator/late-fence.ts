@@ -240,13 +240,13 @@ export class LateFence {
     if (this.#waits.get(node) !== wait) return;
     const { api, time, judge } = this.#world;
     if (this.#sendsLast(node, wait)) return void time.after(RESOLUTION, () => this.#judge(node, wait));
-    const guests = api.all(HA_RESOURCES).flatMap(({ metadata, spec, status }) => {
-      const waits = status?.nodeName === node && status.guarded === true && WAITING.has(status.state ?? "");
-      return waits && spec.state === "Started" ? [metadata.name] : [];
+    const waiting = api.all(HA_RESOURCES).filter(({ spec, status }) => {
+      const waits = status?.nodeName === node && WAITING.has(status.state ?? "");
+      return waits && spec.state === "Started";
     });
-    if (guests.length === 0) return;
+    if (waiting.length === 0) return;
     judge.check("late-fence", node, {
-      guests,
+      guests: waiting.map(({ metadata }) => metadata.name),
       gone_since: wait.since / 1000,
       bound_seconds: wait.bound / 1000,
       due: (wait.since + wait.bound) / 1000,

@@ -75,8 +75,8 @@ export class DataRules implements DiskObserver {
   readonly #copies: UsableCopies | undefined;
   readonly #sync: SyncRules;
   readonly #ends = new Map<Writer, End>();
-  /** Since when a guest could have been started, and under which circumstances. */
-  readonly #down = new Map<Writer, { readonly since: number; readonly circumstances: string }>();
+  /** Since when a guest is down, and since when the cluster is healthy and its circumstances are the same. */
+  readonly #down = new Map<Writer, { readonly downSince: number; since: number; circumstances: string }>();
   readonly #lost: { readonly at: number; readonly volume: string; readonly contents: readonly Content[] }[] = [];
 
   constructor(world: Stage, health: Health, judge: Judge) {
@@ -96,8 +96,7 @@ export class DataRules implements DiskObserver {
     this.#requireCopies();
     for (const guest of this.#world.disks.writers.values()) {
       this.#requireRunning(guest);
-      const wrong = this.#reports.wrong(guest);
-      this.#judge.check("data.wrong-report", guest.name, wrong);
+      for (const wrong of this.#reports.compare(guest)) this.#judge.check("data.wrong-report", guest.name, wrong);
       const late = heldBack(guest, this.#world, this.health);
       this.#judge.check("data.held-back", guest.name, late);
       const end = this.#ends.get(guest);
@@ -301,28 +300,26 @@ export class DataRules implements DiskObserver {
     const { guests, disks, time, nodes } = this.#world;
     const { spec, status, guest: withoutHa } = this.#resource(guest) ?? {};
     const host = nodes.get(status?.nodeName ?? "");
-    const isWanted = spec?.state === "Started" && status?.state !== "Freeze" && this.health.controls(0);
-    // A host that is neither healthy nor off may still run the guest, or come back in a moment.
-    // One that was lost before its agent answered for the guest never promised a watchdog, so only a person can fence
-    // it.
-    const isFenceable = !withoutHa && (status?.guarded === true || status?.result !== undefined);
-    const isSettled = host !== undefined && ((!host.power && isFenceable) || this.health.isOnline(host.name, 0));
-    const isDown =
-      isWanted && isSettled && this.#world.isPrimary(guest.name) && guests.nodesOf(guest.name).length === 0;
+    const isWanted = spec?.state === "Started" && status?.state !== "Freeze";
+    // A guest without HA stays on a host that is off.
+    const hasHost = host !== undefined && (host.power || !withoutHa);
+    const isDown = isWanted && hasHost && this.#world.isPrimary(guest.name) && guests.nodesOf(guest.name).length === 0;
     const holders = isDown ? this.#holders(guest).filter((holder) => this.#mayUse(guest, holder)) : [];
-    const isCalm = [...nodes.values()].every(
+    const isCalm = this.health.controls(0) && [...nodes.values()].every(
       ({ name, power }) => !power || (this.health.isOnline(name, 0) && this.health.transfers(name, 0)),
     );
-    if (holders.length === 0 || !isCalm) return void this.#down.delete(guest);
+    if (holders.length === 0) return void this.#down.delete(guest);
     const pools = disks.pools.map(({ state }) => state);
     const circumstances = JSON.stringify([pools, [...nodes.values()].map(({ life }) => life)]);
-    const known = this.#down.get(guest);
-    if (known?.circumstances !== circumstances) return void this.#down.set(guest, { since: time.now, circumstances });
+    const known = this.#down.get(guest) ?? { downSince: time.now, since: time.now, circumstances };
+    if (known.circumstances !== circumstances || !isCalm) Object.assign(known, { since: time.now, circumstances });
+    this.#down.set(guest, known);
     const backoff = withoutHa ? Math.min(known.since - (guest.newest?.at ?? 0), LONGEST_BACKOFF_MS) : 0;
     const limit = STARTS_WITHIN_MS + backoff + (pools.every((state) => state === "Available") ? 0 : POOL_REPORT_MS);
     const has = Object.fromEntries(holders.map(({ node, content }) => [node, numberOf(content)]));
     const shown = { state: status?.state, has, newest: numberOf(guest.newest) };
-    this.#judge.check("data.unused", guest.name, time.now - known.since > limit && shown);
+    const hadFault = time.now - known.since <= limit;
+    this.#judge.check("data.unused", guest.name, time.now - known.downSince > limit && { ...shown, hadFault });
   }
 
   #requireSent(guest: Writer, { node, content, at, targets }: End): void {

@@ -9,7 +9,7 @@ import type { VirtualTime } from "../virtual-time.ts";
 import { storagesOf, volumeIds } from "./objects.ts";
 import { PlacedDisks } from "./placed-disks.ts";
 import { Pool, type PoolState, type PoolSurroundings, STORAGE, type Volume } from "./pool.ts";
-import { type Content, type DataRecord, isOneMoment, numberOf, TORN } from "./records.ts";
+import { type Content, type DataRecord, includes, isOneMoment, numberOf, TORN } from "./records.ts";
 import { Transfers } from "./transfers.ts";
 
 /** A guest with local disks. */
@@ -28,8 +28,8 @@ export interface Writer {
   newest: Content;
   /** The highest number that it has used. An unplanned promotion sets `newest` back. */
   highest?: number;
-  /** It has run at two places with the same past. */
-  hasDiverged?: true;
+  /** When it last had two histories outside recovery points, in virtual milliseconds. */
+  divergedAt?: number;
   readonly restores: Restored[];
 }
 
@@ -112,6 +112,7 @@ export class Disks {
   observer: DiskObserver | undefined;
   /** By `guest@node`, of its last process there. */
   readonly #open = new Map<string, OpenDisks>();
+  readonly #diverged = new Set<Writer>();
   readonly #parts: DisksParts;
   readonly #pools = new Map<string, Pool>();
   readonly #surroundings: PoolSurroundings;
@@ -218,7 +219,14 @@ export class Disks {
 
   diverged(name: string): void {
     const guest = this.writers.get(name);
-    if (guest !== undefined) guest.hasDiverged = true;
+    if (guest === undefined) return;
+    guest.divergedAt = this.#parts.time.now;
+    this.#diverged.add(guest);
+  }
+
+  #hasOneHistory({ name, volumes: [first], newest }: Writer): boolean {
+    const disks = this.pools.flatMap((pool) => (first && pool.find(first)) ?? []);
+    return this.#parts.guests.nodesOf(name).length === 1 && disks.every(({ content }) => includes(newest, content));
   }
 
   /** A clone has got its disks. From here on it is a guest like any other. */
@@ -348,6 +356,9 @@ export class Disks {
   /** Lets the running guests write what is due. */
   tick(): void {
     const { guests, time, isFrozen } = this.#parts;
+    for (const guest of this.#diverged)
+      if (this.#hasOneHistory(guest)) this.#diverged.delete(guest);
+      else guest.divergedAt = time.now;
     for (const guest of this.writers.values()) {
       if (time.now - (guest.newest?.at ?? 0) < guest.everyMs) continue;
       for (const node of guests.nodesOf(guest.name)) if (!isFrozen(node)) this.#write(guest, node);

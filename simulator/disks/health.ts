@@ -1,4 +1,6 @@
 import type { ApiLink } from "../api/api-link.ts";
+import { isAdopted } from "../cluster-objects.ts";
+import { Guards } from "../guards.ts";
 import type { Stage } from "../stage.ts";
 
 /** An agent has reported to a restored etcd, and the controllers have read it, within this time. */
@@ -6,17 +8,21 @@ const REPORTED_MS = 30_000;
 
 /** For how long hosts and controllers have been without a fault. */
 export class Health {
+  readonly guards: Guards;
   readonly #world: Stage;
-  /** Virtual milliseconds of the last look that found a fault. */
+  /** Virtual milliseconds of the last check that found a fault. */
   readonly #faultAt = new Map<string, number>();
   readonly #lives = new Map<string, number>();
   /** The hosts that have not been healthy since the last restore of etcd. */
   readonly #unreported = new Set<string>();
+  /** By host: its last boot that met a majority, and the hosts that it saw leave and that are still off. */
+  readonly #witnessed = new Map<string, { readonly boots: number; absent: readonly string[] }>();
   /** Virtual milliseconds. */
   restoredAt = 0;
 
   constructor(world: Stage) {
     this.#world = world;
+    this.guards = new Guards(world);
   }
 
   /** Call it after each operation, and every second. */
@@ -51,13 +57,42 @@ export class Health {
         !this.#world.host(other).link.state.cut &&
         !disks.transfers.reaches(name, other);
       note(`cable ${name}`, !disks.transfers.cut.has(name) && !this.#world.names.some(isApart));
+      note(`off ${name}`, !host.power);
+    }
+    const decides = this.controls(0) && !this.isRestoreUnsettled && isAdopted(this.#world.api);
+    this.guards.check((node) => decides && this.isOnline(node, 0));
+    if (decides) this.#noteWitnesses();
+  }
+
+  #noteWitnesses(): void {
+    const joined = this.#joined;
+    const online = joined.filter((node) => this.isOnline(node, REPORTED_MS));
+    const absent = joined.filter((node) => this.#isWell(`off ${node}`, REPORTED_MS));
+    for (const known of this.#witnessed.values()) known.absent = known.absent.filter((node) => absent.includes(node));
+    for (const node of online) {
+      const { boots } = this.#world.host(node);
+      if (2 * online.length > joined.length || this.#witnessed.get(node)?.boots === boots)
+        this.#witnessed.set(node, { boots, absent });
     }
   }
 
+  get #joined(): string[] {
+    const { names, scenario } = this.#world;
+    return names.filter((node) => scenario.nodes[node]?.joined);
+  }
+
+  /** The host has met no majority since its boot, and a host that is off may have outlived its previous boot. */
+  lacksWitnesses(node: string): boolean {
+    const { boots, absent } = this.#witnessed.get(node) ?? {};
+    const mayKnowMore = (other: string) => !this.#world.host(other).power && !absent?.includes(other);
+    return boots !== this.#world.host(node).boots && this.#joined.some(mayKnowMore);
+  }
+
   storeRestored(): void {
-    const { scenario, names, time } = this.#world;
-    this.restoredAt = time.now;
-    for (const node of names) if (scenario.nodes[node]?.joined) this.#unreported.add(node);
+    this.restoredAt = this.#world.time.now;
+    this.guards.clear();
+    this.#witnessed.clear();
+    for (const node of this.#joined) this.#unreported.add(node);
   }
 
   get isRestoreUnsettled(): boolean {

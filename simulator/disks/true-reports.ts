@@ -1,6 +1,7 @@
 import { isOwnerId } from "../../agent/storage/index.ts";
 import { DISK_INVENTORIES, type DiskReport } from "../../crds/index.ts";
 import { NAMESPACE } from "../cluster-objects.ts";
+import type { Details } from "../exemptions.ts";
 import type { Stage } from "../stage.ts";
 import type { Writer } from "./disks.ts";
 import type { Health } from "./health.ts";
@@ -22,18 +23,18 @@ export class TrueReports {
     this.#health = health;
   }
 
-  /** A healthy node whose report has had time to follow its disks, and differs from them. */
-  wrong(guest: Writer): { node: string; holds: string; reports: string } | undefined {
+  /** For each node: how its report differs from its disks, if it has had time to follow them. */
+  compare(guest: Writer): (Details | undefined)[] {
     const { names, time } = this.#world;
-    for (const node of names) {
+    return names.map((node) => {
       const [key, holds, reports] = [`${guest.name} ${node}`, this.#holds(guest, node), this.#reports(guest, node)];
       const known = this.#seen.get(key);
       const withinMs = holds === "" ? MISSED_WITHIN_MS : REPORTED_WITHIN_MS;
       if (known?.holds !== holds || known.reports !== reports) this.#seen.set(key, { holds, reports, since: time.now });
       else if (holds !== reports && holds !== "a part" && time.now - known.since > withinMs)
-        if (this.#health.serves(node, withinMs)) return { node, holds, reports };
-    }
-    return undefined;
+        return { node, holds, reports, hadFault: !this.#health.serves(node, withinMs) };
+      return undefined;
+    });
   }
 
   #holds({ name, volumes, removed }: Writer, node: string): string {

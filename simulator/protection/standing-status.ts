@@ -53,6 +53,7 @@ export class StandingStatus {
   /** When each untruth was first seen. */
   #since = new Map<string, number>();
   #checkedAt = 0;
+  #healthySince = 0;
 
   constructor(world: Stage, health: Health, judge: Judge) {
     this.#world = world;
@@ -67,14 +68,16 @@ export class StandingStatus {
     this.#checkedAt = time.now;
     const isHealthy = this.#health.controls(0) && names.every((node) => this.#isHealthy(node));
     const guests = [...disks.writers.values()].filter(({ name }) => this.#world.isPrimary(name));
-    const found = isHealthy ? [...guests.flatMap((guest) => this.#fresh(guest)), ...this.#forecasts(guests)] : [];
+    if (!isHealthy) this.#healthySince = time.now + EVERY_MS;
+    const found = [...guests.flatMap((guest) => this.#fresh(guest)), ...this.#forecasts(guests)];
     const before = this.#since;
     this.#since = new Map();
-    for (const { kind, subject, shown, withinMs } of [...found, ...(isHealthy ? this.#snapshots(guests) : [])]) {
+    for (const { kind, subject, shown, withinMs } of [...found, ...this.#snapshots(guests)]) {
       const key = `${kind} ${subject} ${shown.node} ${shown.name}`;
       const since = before.get(key) ?? time.now;
       this.#since.set(key, since);
-      this.#judge.check(kind, subject, time.now - since >= withinMs && shown);
+      const hadFault = time.now - this.#healthySince < withinMs;
+      this.#judge.check(kind, subject, time.now - since >= withinMs && { ...shown, hadFault });
     }
   }
 

@@ -7,7 +7,7 @@
  * - progress.copy-behind: by then a job or a mirror has not caught up.
  * - progress.timed-out: a restore failed by a timeout, although nothing had a fault.
  * - progress.host-without-agent: a guest stays down because its host has booted without an agent, although another host
- *   has its data. A guest that came under HA only after that boot is unguarded, and must wait.
+ *   has its data.
  * - progress.promotion-downtime: a planned promotion keeps a guest down whose data have arrived, while another of its
  *   guests still runs at the peer.
  */
@@ -154,8 +154,9 @@ export class Progress {
       const here = newestOn(cluster, guest, others);
       const hasData = spec.maxDataAgeSeconds === undefined && here >= 0 && !cluster.isFarBehindPeer(guest, here);
       const isDown = spec.state === "Started" && cluster.isPrimary(guest) && guests.nodesOf(guest).length === 0;
-      const waits = isDown && hasData && this.#guardable.has(uid) && boundNode(cluster, guest) === host.name;
-      return waits ? [{ kind: "progress.host-without-agent", cluster, guest, shown: { node: host.name } }] : [];
+      const waits = isDown && hasData && boundNode(cluster, guest) === host.name;
+      const shown = { node: host.name, hadAgent: this.#guardable.has(uid) };
+      return waits ? [{ kind: "progress.host-without-agent", cluster, guest, shown }] : [];
     });
   }
 
