@@ -125,6 +125,7 @@ function hostParts({ announce, onChange, ...options }: PartsOptions) {
 interface Replaced {
   readonly storageDrivers?: Readonly<Record<string, OpenStorage>>;
   readonly guestDrivers?: readonly GuestDriver[];
+  readonly points?: (options: ConstructorParameters<typeof RecoveryPoints>[0]) => GuestParts["recoveryPoints"];
   readonly replication?: (options: NodeReplicationOptions) => NodeReplication;
   readonly peers?: PeerNetwork | undefined;
   readonly copier?: DiskCopier;
@@ -269,7 +270,8 @@ export function guestParts(given: PartsOptions & Replaced, host: HostParts): Gue
     sendLast: (guest, signal) => replication.sendLast(guest, signal),
   });
   const moves = liveMoves(parts, host);
-  const recoveryPoints = new RecoveryPoints({
+  const makePoints: Replaced["points"] = given.points ?? ((options) => new RecoveryPoints(options));
+  const recoveryPoints = makePoints({
     ...parts,
     // Branches are made when a copy is received, and when a guest starts from copies.
     news: () => [replication.branchesKept, snapshots.restores(), guests.here()],

@@ -72,7 +72,8 @@ export const EXEMPTIONS: Readonly<Record<string, Exemption>> = {
     rules: /^(data\.(?!last-holder-removed|wrong-disks)|sync\.|status\.|loss\.|progress\.)/,
     because: "the guest has two histories, so none is the newest; both must still be kept",
     see: "how-to/second-site.md#when-a-site-returns",
-    applies: ({ subject, world }) => world.time.now - (world.disks.writers.get(subject)?.divergedAt ?? -Infinity) < REJOINED_MS,
+    applies: ({ subject, world }) =>
+      world.time.now - (world.disks.writers.get(subject)?.divergedAt ?? -Infinity) < REJOINED_MS,
   },
   "holder-unknown": {
     rules: /^data\.not-newest/,

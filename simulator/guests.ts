@@ -168,9 +168,9 @@ export class Guests {
   stop(id: string, node: string): boolean {
     if (!this.runsOn(id, node)) return true;
     if (this.#model(id).cannot_stop) {
- this.failing.add(id);
- return false;
-}
+      this.failing.add(id);
+      return false;
+    }
     this.setRunning(id, node, false);
     return true;
   }

@@ -305,9 +305,11 @@ export class DataRules implements DiskObserver {
     const hasHost = host !== undefined && (host.power || !withoutHa);
     const isDown = isWanted && hasHost && this.#world.isPrimary(guest.name) && guests.nodesOf(guest.name).length === 0;
     const holders = isDown ? this.#holders(guest).filter((holder) => this.#mayUse(guest, holder)) : [];
-    const isCalm = this.health.controls(0) && [...nodes.values()].every(
-      ({ name, power }) => !power || (this.health.isOnline(name, 0) && this.health.transfers(name, 0)),
-    );
+    const isCalm =
+      this.health.controls(0) &&
+      [...nodes.values()].every(
+        ({ name, power }) => !power || (this.health.isOnline(name, 0) && this.health.transfers(name, 0)),
+      );
     if (holders.length === 0) return void this.#down.delete(guest);
     const pools = disks.pools.map(({ state }) => state);
     const circumstances = JSON.stringify([pools, [...nodes.values()].map(({ life }) => life)]);

@@ -1,4 +1,5 @@
-import type { VolumeId, VolumeRef } from "../../agent/storage/index.ts";
+import { type VolumeId, type VolumeRef, volumeName } from "../../agent/storage/index.ts";
+import type { RecoveryPoint } from "../../crds/index.ts";
 import type { Guests } from "../guests.ts";
 import { Migrations } from "../live/migrations.ts";
 import { Repository } from "../protection/repository.ts";
@@ -8,7 +9,7 @@ import { SyncLinks } from "../sync/links.ts";
 import type { VirtualTime } from "../virtual-time.ts";
 import { storagesOf, volumeIds } from "./objects.ts";
 import { PlacedDisks } from "./placed-disks.ts";
-import { Pool, type PoolState, type PoolSurroundings, STORAGE, type Volume } from "./pool.ts";
+import { contentsOf, Pool, type PoolState, type PoolSurroundings, STORAGE, type Volume } from "./pool.ts";
 import { type Content, type DataRecord, includes, isOneMoment, numberOf, TORN } from "./records.ts";
 import { Transfers } from "./transfers.ts";
 
@@ -107,8 +108,10 @@ export class Disks {
   names = 0;
   /** By host: how often it has got new, empty pools. */
   readonly emptied = new Map<string, number>();
-  /** By volume: the contents of recovery points that an administrator has discarded. */
+  /** By volume: the contents of recovery points that an administrator has discarded, or has let expire. */
   readonly discarded = new Map<string, Content[]>();
+  /** The time that has passed for recovery points alone. */
+  pointsAgedMs = 0;
   observer: DiskObserver | undefined;
   /** By `guest@node`, of its last process there. */
   readonly #open = new Map<string, OpenDisks>();
@@ -215,6 +218,15 @@ export class Disks {
     return [...this.writers.values()].find(
       ({ volumes, hosts }) => volumes[0]?.vmid === vmid && hosts?.includes(node) !== false,
     );
+  }
+
+  /** Permits the loss of the point's records. @returns false if its branch is gone */
+  giveUp({ spec: { location } }: RecoveryPoint): boolean {
+    const { kept } = this.pool(location.node, location.storage).branches.get(location.branch) ?? {};
+    if (kept === undefined) return false;
+    const volume = volumeName(kept.id);
+    this.discarded.set(volume, [...(this.discarded.get(volume) ?? []), ...contentsOf(kept)]);
+    return true;
   }
 
   diverged(name: string): void {

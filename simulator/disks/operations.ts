@@ -1,6 +1,5 @@
 /** Operations of a scenario on pools, on the network for copies, and on the objects of replication. */
 
-import { volumeName } from "../../agent/storage/index.ts";
 import {
   DATA_LOSS_ANNOTATION,
   GUESTS,
@@ -14,7 +13,8 @@ import { NAMESPACE } from "../cluster-objects.ts";
 import type { Op, ScenarioJob } from "../scenario.ts";
 import type { Stage } from "../stage.ts";
 import { jobName, jobSpec, POLICY_LABEL } from "./objects.ts";
-import { contentsOf } from "./pool.ts";
+
+const YEAR_MS = 365 * 86_400_000;
 
 const node = (op: Op): string => String(op.node);
 const guest = (op: Op): string => String(op.service);
@@ -52,16 +52,14 @@ const OPERATIONS: Readonly<Record<string, (op: Op, world: Stage) => void>> = {
   "policy.delete": (op, world) => remove(world, REPLICATION_POLICIES, guest(op)),
   "policy.unselect": (op, world) =>
     change(world, GUESTS, guest(op), { metadata: { labels: { [POLICY_LABEL]: null } } }),
-  /** Discards all RecoveryPoints, as their expiry would after a day's notice. */
   "points.discard": (_, world) => {
-    const { api, disks } = world;
-    for (const { metadata, spec } of api.all(RECOVERY_POINTS)) {
-      const { kept } = disks.pool(spec.location.node, spec.location.storage).branches.get(spec.location.branch) ?? {};
-      if (kept === undefined) continue;
-      const volume = volumeName(kept.id);
-      disks.discarded.set(volume, [...(disks.discarded.get(volume) ?? []), ...contentsOf(kept)]);
-      change(world, RECOVERY_POINTS, metadata.name, { spec: { state: "Discarded" } });
-    }
+    for (const point of world.api.all(RECOVERY_POINTS))
+      if (world.disks.giveUp(point))
+        change(world, RECOVERY_POINTS, point.metadata.name, { spec: { state: "Discarded" } });
+  },
+  /** A year passes for all RecoveryPoints. The first step announces their expiry, and the next one ends the notice. */
+  "points.age": (_, { disks }) => {
+    disks.pointsAgedMs += YEAR_MS;
   },
   /** A person accepts the loss for which the guest waits. */
   "service.consent": (op, world) => {

@@ -95,7 +95,10 @@ describe("a guest that has moved since the backup of etcd", () => {
       55: [power(true, "node1"), api(true, ["node1"])],
       105: api(true),
     };
-    const { starts, resource } = await play({ hosts: PAIR, steps, until: 125 }, ["ledger-forgotten", "guest.runs-twice"]);
+    const { starts, resource } = await play({ hosts: PAIR, steps, until: 125 }, [
+      "ledger-forgotten",
+      "guest.runs-twice",
+    ]);
     assert.deepEqual([starts, resource.status.nodeName], [[], "node2"]);
   });
 
@@ -164,6 +167,17 @@ if (LONG)
     }))
       it(`starts its guest if the other ${when}`, async () =>
         assert.deepEqual((await play({ hosts: PAIR, steps, until: 75 })).starts, [["node1", 0]]));
+  });
+
+if (LONG)
+  it("the writes that a failover left behind expire only after their notice", async () => {
+    const age = { op: "points.age" };
+    const steps = { 20: power(false, "node1"), 50: power(true, "node1"), 75: age, 85: age };
+    const world = await worldOf({ guest: { jobs: { node2: { interval: 10 } } }, steps, until: 95 });
+    const kept = [];
+    for (const at of [74_000, 84_000, 94_000]) world.time.at(at, () => kept.push(world.disks.branchesOf(service)));
+    await world.run();
+    assert.deepEqual([kept, world.recorder.violation], [[1, 1, 0], undefined]);
   });
 
 it("a source whose clock is ahead does not hide the age of its copy", async () => {

@@ -11,6 +11,7 @@ import {
 import { NodeReplication, type NodeReplicationOptions, type Transport } from "../../agent/replication/index.ts";
 import type { Guest, NodeUsage } from "../../crds/index.ts";
 import { QuorateError } from "../../lib/errors.ts";
+import { ageingPoints } from "../disks/ageing-points.ts";
 import type { Disks } from "../disks/disks.ts";
 import { MemoryStorage } from "../disks/memory-storage.ts";
 import type { Pool } from "../disks/pool.ts";
@@ -81,6 +82,7 @@ function simulatedParts(options: PartsOptions, host: HostParts, simulated: Simul
       peers: simulated.peers?.(access),
       mechanics: (given) => new MemoryMechanics(given, simulated, access),
       syncMechanics: (given) => memorySync({ ...given, disks, agent, access, machine: simulated.machine }),
+      points: (given) => ageingPoints(given, disks),
       replication: (given) => new SimulatedReplication({ ...given, transport }, simulated),
     },
     host,

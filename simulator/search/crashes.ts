@@ -10,6 +10,8 @@ import type { Player } from "./play.ts";
 
 interface Operation {
   readonly request: Op;
+  /** These precede the request by three seconds. */
+  readonly before?: readonly Op[];
   /** The guest is stopped before, and started afterwards. */
   readonly isStopped?: true;
   readonly isSync?: true;
@@ -27,6 +29,11 @@ const OPERATIONS: Readonly<Record<string, Operation>> = {
   "job-removal": { request: { op: "job.delete", target: "a2" } },
   migration: { request: move("a2", "live") },
   relocation: { request: move("a2", "restart") },
+  "slow-migration": {
+    request: move("a2", "live"),
+    before: [{ op: "migration.at", step: "memory", ops: [{ op: "transfer.link", node: "a2", seconds: 12 }] }],
+  },
+  "slow-relocation": { request: move("a2", "restart"), before: [{ op: "guest.hang" }] },
   "stopped-move": { request: move("a2", "restart"), isStopped: true },
   snapshot: { request: { op: "snapshot.take" } },
   rollback: { request: { op: "snapshot.restore" }, isStopped: true },
@@ -63,12 +70,13 @@ function crashesOf({ hasSites }: Operation): Record<string, object> {
   };
 }
 
-function planOf({ request, isStopped, isSync, hasSites }: Operation, crash?: object): Plan {
+function planOf({ request, before = [], isStopped, isSync, hasSites }: Operation, crash?: object): Plan {
   const service = "m100";
   const daily = { schedule: "daily" };
   const jobs = { a2: { ...daily, ...(isSync && { synchronous: "Continue" }) } };
   const guest = { node: "a1", machine: true, hot_plug: true, volumes: 2, jobs, ...(hasSites && { mirror: daily }) };
   const steps: Step[] = [[FIRST_FAULT + 5, { op: "change.at", ...crash }, { ...request, service }]];
+  steps.push([FIRST_FAULT + 2, ...before.map((op) => ({ ...op, service }))]);
   if (isStopped)
     steps.push([FIRST_FAULT, { ...want("stopped"), service }], [FIRST_FAULT + 20, { ...want("started"), service }]);
   const nodes = ["a1", "a2", "a3", ...(hasSites ? ["b1"] : [])];

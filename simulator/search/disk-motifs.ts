@@ -60,6 +60,7 @@ const poolLost = drawn(({ random }) =>
     170,
   ),
 );
+const pointsEnd = oneOf(once("points.discard"), followed(once("points.age"), once("points.age")));
 const hostEnds = host(powerCycle, isolation, shutdown);
 
 /** The copies come to differ in age, and then one of them is needed. */
@@ -85,7 +86,7 @@ export const STORAGE = [
   whileStopped(powerCycle, shutdown, poolLost, move),
   during(maintenance, move, restart, shutdown, whileStopped(move)),
   during(host(powerCycle), powerCycle, once("service.consent")),
-  later(host(powerCycle), followed(once("points.discard"), powerCycle)),
+  later(host(powerCycle), followed(pointsEnd, powerCycle)),
   followed(oneOf(deleteJob, once("policy.delete"), reapplied("ReplicationJob")), addJob(false), powerCycle),
 ];
 
@@ -111,7 +112,7 @@ const change = oneOf(
   followed(on("$spare", move), host(move)),
   whileStopped(move, once("snapshot.restore"), once("backup.restore")),
   once("guest.panic", () => ({ node: "$host" })),
-  once("points.discard"),
+  pointsEnd,
   oneOf(once("volume.add"), once("volume.remove"), once("volume.grow"), moveVolumes),
   followed(copy(deleteJob), copy(addJob(true))),
   maintenance,

@@ -8,11 +8,13 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
+import { GuestLocks, OPERATIONS } from "../../agent/runtime/index.ts";
 import { LONG } from "../../lib/testing/long.ts";
 import { readScenario } from "../scenario.ts";
 import { play, search, simulate } from "../testing/thread.ts";
 import { crashPlans } from "./crashes.ts";
 import { scenarioOf } from "./plan.ts";
+import { play as playHere } from "./play.ts";
 import { search as searchHere } from "./search.ts";
 import { KINDS, randomPlan } from "./swarm.ts";
 
@@ -57,7 +59,7 @@ test("a world is the same for the same seed and another for another", () => {
 test("every feature meets every fault in some world", () => {
   const worlds = KINDS.flatMap((kind) => Array.from({ length: 200 }, (_, i) => JSON.stringify(randomPlan(kind, 1, i))));
   const features = ["hasSites", "synchronous", "run_strategy", "max_data_age", 'latency_ms":40', 'watchdog_seconds":5'];
-  const faults = ["store.restore", '"Guest"', "node.freeze", "keeper.", "pool.lose", "points.discard", "clock.step"];
+  const faults = ["store.restore", '"Guest"', "node.freeze", "keeper.", "pool.lose", "points.age", "clock.step"];
   for (const feature of features)
     for (const fault of faults)
       assert.ok(
@@ -98,6 +100,34 @@ if (LONG)
         name,
       );
     }
+  });
+
+if (LONG)
+  test("the enumeration covers the operations of the conflict table", async (t) => {
+    const seen = new Set();
+    const { acquire, tryAcquire } = GuestLocks.prototype;
+    const noted = (lock, { operation }) => {
+      if (lock === undefined) return undefined;
+      seen.add(operation);
+      return { ...lock, convert: (next) => lock.convert(next).then(() => void seen.add(next.operation)) };
+    };
+    t.mock.method(GuestLocks.prototype, "acquire", async function (...given) {
+      return noted(await acquire.apply(this, given), given[1]);
+    });
+    t.mock.method(GuestLocks.prototype, "tryAcquire", function (...given) {
+      return noted(tryAcquire.apply(this, given), given[1]);
+    });
+    const player = async (plan) => {
+      const outcome = await playHere(plan);
+      assert.equal(outcome.violation, undefined);
+      return outcome;
+    };
+    await crashPlans(player, 1);
+    // The simulator has no containers, and no mounts that keep a dataset busy.
+    assert.deepEqual(
+      Object.keys(OPERATIONS).filter((name) => !seen.has(name)),
+      ["Rewind", "VolumeMoveRestart"],
+    );
   });
 
 test("the command says what it found, writes it down and exits accordingly", () => {

@@ -1,0 +1,38 @@
+import { RecoveryPoints } from "../../agent/recovery-points/index.ts";
+import type { RecoveryPoint } from "../../crds/index.ts";
+import type { Disks } from "./disks.ts";
+
+/**
+ * The shipped RecoveryPoints on a clock that `points.age` advances, because an expiry takes days. Only a point whose
+ * end was announced before such a step may take records with it.
+ */
+export function ageingPoints(
+  options: ConstructorParameters<typeof RecoveryPoints>[0],
+  disks: Disks,
+): Pick<RecoveryPoints, "close" | "reconcile"> {
+  const { clock, events } = options;
+  const announced: RecoveryPoint[] = [];
+  let agedMs = 0;
+  const points = new RecoveryPoints({
+    ...options,
+    clock: {
+      elapsedMs: () => clock.elapsedMs() + agedMs,
+      wallMs: () => clock.wallMs() + agedMs,
+      sleep: (...wait) => clock.sleep(...wait),
+    },
+    events: {
+      event: (event) => {
+        if (event.reason === "RecoveryPointExpiring") announced.push(event.regarding as RecoveryPoint);
+        events.event(event);
+      },
+    },
+  });
+  return {
+    close: () => points.close(),
+    reconcile: (signal) => {
+      if (agedMs < disks.pointsAgedMs) for (const point of announced.splice(0)) disks.giveUp(point);
+      agedMs = disks.pointsAgedMs;
+      return points.reconcile(signal);
+    },
+  };
+}
