@@ -4,6 +4,7 @@ import { test } from "node:test";
 import { EXEMPTIONS } from "./exemptions.ts";
 import { parseScenario } from "./scenario.ts";
 import { simulate } from "./testing/thread.ts";
+import { World } from "./world.ts";
 
 const nodes = Object.fromEntries(["n1", "n2", "n3"].map((name) => [name, { power: true, network: true }]));
 
@@ -34,6 +35,25 @@ test("a broken watchdog excuses a double run only on its own host", async () => 
   };
   assert.equal(await reason("n1"), EXEMPTIONS["broken-watchdog"].because);
   assert.equal(await reason("n3"), undefined);
+});
+
+test("an edit of the votes does not excuse a late fence", async () => {
+  const steps = {
+    15: [{ op: "votes.set", node: "n3", votes: 1 }],
+    20: [{ op: "node.power", node: "n1", on: false }],
+  };
+  const { kind, because } = (await play({}, steps, 70, "proof-begins-anew")).find((e) => e.class === "violation");
+  assert.deepEqual([kind, because], ["late-fence", undefined]);
+});
+
+test("a guest is exempt as unguarded only until it has run under an armed watchdog", async () => {
+  const setup = { nodes, services: { s100: { node: "n1" } } };
+  const steps = [[{ op: "disarm", mode: "freeze" }]];
+  const world = await World.make(parseScenario({ setup, steps, step_times: [45], end_time: 50 }));
+  const guarded = [];
+  for (const at of [1_000, 44_000, 49_000]) world.time.at(at, () => guarded.push(world.dataRules.health.guards.has("s100")));
+  await world.run();
+  assert.deepEqual(guarded, [false, true, false]);
 });
 
 test("a hidden loss is found although the controllers had just restarted", async () => {

@@ -7,6 +7,7 @@ import { ADOPT_ANNOTATION, GUESTS, HA_RESOURCES, nodeLeaseName } from "../crds/i
 import { LEASES, leaseHolder, NAMESPACES } from "../kube/index.ts";
 import { isAdopted, NAMESPACE } from "./cluster-objects.ts";
 import type { Health } from "./disks/health.ts";
+import { START_MS } from "./host/guest-units.ts";
 import type { Op } from "./scenario.ts";
 import type { Stage } from "./stage.ts";
 
@@ -130,6 +131,12 @@ export const EXEMPTIONS: Readonly<Record<string, Exemption>> = {
     because: "a host has not reported since the restore of etcd",
     see: "how-to/disaster-recovery.md#etcd-was-restored",
     applies: ({ health }) => health.isRestoreUnsettled,
+  },
+  "restored-during-start": {
+    rules: /^guest\.started-without-lease/,
+    because: "a restore of etcd replaced the Lease while the guest's process was starting",
+    see: "how-to/disaster-recovery.md#etcd-was-restored",
+    applies: ({ world, health }) => world.time.now - health.restoredAt < START_MS,
   },
   "booted-alone": {
     rules: /^data\.unused/,

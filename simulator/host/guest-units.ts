@@ -17,7 +17,7 @@ import type { Guests } from "../guests.ts";
 import type { Process } from "../process.ts";
 import { MemorySwitcher } from "../storage-moves/memory-switcher.ts";
 
-const START_MS = 1000;
+export const START_MS = 1000;
 const STOP_MS = 1000;
 /** A start that hangs is given up after this. */
 const START_LIMIT_MS = 60_000;

@@ -239,11 +239,13 @@ export const SETTINGS: readonly Motif[] = [
 /**
  * The control plane is down for a restore of etcd. Hosts reboot with it: none, all, one of the guest's, or all others.
  * Hosts with the same fate often share the cause of a late return.
+ * @param off hosts that are off already, and boot afterwards
  */
-const restore: Motif = ({ random, nodes }) => {
+const restore = (...off: string[]): Motif => ({ random, nodes }) => {
   const [seconds, one] = [random.int(2, 20), random.pick(nodes.slice(0, 2))];
   const except = (some: readonly string[]) => nodes.filter((node) => !some.includes(node));
-  const rebooted = random.pick([[], nodes, nodes, [one], [one], except([one]), random.some(nodes, 0.5)]);
+  const groups = [[], nodes, nodes, nodes, [one], [one], except([one]), random.some(nodes, 0.5)];
+  const rebooted = [...off, ...random.pick(groups)];
   const delayed = random.pick([[], except(rebooted), except(rebooted), random.some(nodes, 0.4)]);
   const api: Fault = (node, up) => ({ op: "api.reach", nodes: [node], controllers: false, alone: true, up });
   const hosts = nodes.flatMap((node): Step[] => {
@@ -257,7 +259,14 @@ const restore: Motif = ({ random, nodes }) => {
   return [[0, { op: "leader.crash", seconds, standby: false }], [seconds - 1, { op: "store.restore" }], ...hosts];
 };
 
-/** The guest changes between a backup of etcd and its restore. */
-export const RESTORES = [moveAway, moveAway, on("$host", powerCycle, maintenance), whileStopped(moveAway)].map(
-  (change) => later(followed(once("store.backup"), change), restore, restore, restore, once("store.restore")),
-);
+const change = oneOf(moveAway, moveAway, on("$host", powerCycle, maintenance), whileStopped(moveAway));
+const failover: Motif = () => [
+  [0, power("$host", false)],
+  [20, { op: "delay" }],
+];
+
+/** The guest changes between a backup of etcd and its restore. Its former host has seen that, or has missed it. */
+export const RESTORES = [
+  later(followed(once("store.backup"), change), restore(), restore(), restore(), once("store.restore")),
+  later(followed(once("store.backup"), failover), restore("$host")),
+];

@@ -21,7 +21,7 @@ export const FEATURES = {
   failingGuests: 0.15,
   withoutHa: 0.25,
   ageLimits: 0.35,
-  lateMirrors: 0.6,
+  lateMirrors: 0.7,
 };
 export type Features = Readonly<Record<keyof typeof FEATURES, boolean>>;
 
@@ -106,7 +106,7 @@ function randomGuest(random: Random, has: Features) {
 
 function randomDisks(random: Random, has: Features, others: readonly string[], isMachine: boolean) {
   // A failover takes the newest copy, so it meets an old one only if all jobs are rare.
-  const schedules = random.chance(0.35) ? SCHEDULES.slice(-1) : SCHEDULES;
+  const schedules = random.chance(0.4) ? SCHEDULES.slice(-1) : SCHEDULES;
   const job = () => randomJob(random, has.sync && isMachine, schedules);
   const jobs = random.some(others, 0.85).slice(0, 3);
   return {

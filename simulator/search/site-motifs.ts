@@ -26,7 +26,7 @@ function disaster(restoresEtcd: boolean): Motif {
   return ({ random, nodes }) => {
     const seconds = random.between(35, 70);
     const fault = random.chance(0.85) ? sitePower : siteApi;
-    const lost = random.chance(restoresEtcd ? 0.6 : 0.2) ? ["$host"] : random.some(nodes, 0.15);
+    const lost = random.chance(restoresEtcd ? 0.7 : 0.2) ? ["$host"] : random.some(nodes, 0.15);
     const stayOff = lost.map((node) => power(node, false));
     const cut: Step[] = [
       [0, link(false)],
@@ -36,7 +36,7 @@ function disaster(restoresEtcd: boolean): Motif {
       [0, fault("$primary", false)],
       [random.between(1, 15), { op: "promote", site: "$standby", all: random.chance(0.7), unplanned: true }],
       [seconds, ...(restoresEtcd ? [{ op: "store.restore" }] : []), fault("$primary", true), ...stayOff],
-      ...(random.chance(0.75) ? cut : []),
+      ...(random.chance(restoresEtcd ? 0.9 : 0.6) ? cut : []),
     ];
   };
 }

@@ -36,7 +36,7 @@ const FAULTS = {
 /** A kind of world fixes some features, and opens with a fault that is typical of them. */
 const FOCUS = {
   cluster: { fixed: { disks: false, sync: false }, openings: [...FAULTS.any, RESTORES, RESTORES] },
-  disks: { fixed: {}, openings: [COPIES, COPIES, COPIES, RESTORES, RESTORES, ...FAULTS.disks] },
+  disks: { fixed: {}, openings: [COPIES, COPIES, COPIES, RESTORES, RESTORES, RESTORES, ...FAULTS.disks] },
   sites: { fixed: { sites: true }, openings: [PROMOTIONS, SITE_OVERLAPS, SITE_RESTORES] },
   sync: { fixed: { sync: true }, openings: FAULTS.sync },
 };
@@ -62,7 +62,10 @@ export function randomPlan(kind: Kind, seed: number, index: number): Plan {
     const atStandby = has.sites && FAULTS.any.includes(motifs) && random.chance(0.3);
     const own = episodeOf(random.pick(motifs), { random, setup, episode, atStandby });
     steps.push(...shifted(own, at));
-    if (isCrowded) at += duration(random, random.chance(0.08) ? 45 : 3);
+    // Overlapping restores replace each other's backups, and end each other's outages.
+    const isAlone = episode === 0 && [RESTORES, SITE_RESTORES].includes(motifs) && random.chance(0.8);
+    if (isAlone) at += endOf(own) + 20;
+    else if (isCrowded) at += duration(random, random.chance(0.08) ? 45 : 3);
     else at += random.chance(0.5) ? endOf(own) + random.between(0, 25) : random.between(0, endOf(own) + 3);
   }
   // A wrong report shows only after a long time without a change.
