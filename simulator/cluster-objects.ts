@@ -318,3 +318,8 @@ export function isAdopted(api: MemoryApi): boolean {
   const cluster = api.peek(CLUSTERS, { namespace: NAMESPACE, name: CLUSTER });
   return cluster !== undefined && findCondition(cluster, "Adopted")?.status !== "False";
 }
+
+/** The schema refuses these timings, but the API server in memory stores them. The CRM then decides nothing. */
+export function hasInvalidTimings(api: MemoryApi): boolean {
+  return api.all(CLUSTERS).some(({ spec }) => spec.tokenMilliseconds < 1000 || spec.ha.watchdogTimeoutSeconds < 5);
+}

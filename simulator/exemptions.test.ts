@@ -51,7 +51,8 @@ test("a guest is exempt as unguarded only until it has run under an armed watchd
   const steps = [[{ op: "disarm", mode: "freeze" }]];
   const world = await World.make(parseScenario({ setup, steps, step_times: [45], end_time: 50 }));
   const guarded = [];
-  for (const at of [1_000, 44_000, 49_000]) world.time.at(at, () => guarded.push(world.dataRules.health.guards.has("s100")));
+  for (const at of [1_000, 44_000, 49_000])
+    world.time.at(at, () => guarded.push(world.dataRules.health.guards.has("s100")));
   await world.run();
   assert.deepEqual(guarded, [false, true, false]);
 });

@@ -330,7 +330,7 @@ export class World implements Stage {
     this.#lateFence.injected();
     if (this.disks.migrations.operate(op)) return;
     this.judge.ops.push(op);
-    if (op.op === "store.restore" && this.restore) this.#health.storeRestored();
+    if (op.op === "store.restore" && this.restore) this.dataRules.storeRestored();
     if (![administer, mishap, operateOnDisks, operateOnProtection].some((operate) => operate(op, this)))
       befall(op, this);
     this.dataRules.check();

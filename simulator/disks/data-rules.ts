@@ -72,7 +72,7 @@ export class DataRules implements DiskObserver {
   readonly losses: ShownLosses;
   readonly health: Health;
   readonly #reports: TrueReports;
-  readonly #copies: UsableCopies | undefined;
+  #copies: UsableCopies | undefined;
   readonly #sync: SyncRules;
   readonly #ends = new Map<Writer, End>();
   /** Since when a guest is down, and since when the cluster is healthy and its circumstances are the same. */
@@ -102,6 +102,12 @@ export class DataRules implements DiskObserver {
       const end = this.#ends.get(guest);
       if (end !== undefined && this.#world.time.now - end.at >= SOON_MS) this.#requireSent(guest, end);
     }
+  }
+
+  /** A restored status may name a volume's former storage, which is not the work of a move. */
+  storeRestored(): void {
+    this.health.storeRestored();
+    this.#copies &&= new UsableCopies(this.#world);
   }
 
   storageOf({ vmid, volume }: VolumeId, node: string): string | undefined {

@@ -1,5 +1,5 @@
 import type { ApiLink } from "../api/api-link.ts";
-import { isAdopted } from "../cluster-objects.ts";
+import { hasInvalidTimings, isAdopted } from "../cluster-objects.ts";
 import { Guards } from "../guards.ts";
 import type { Stage } from "../stage.ts";
 
@@ -33,7 +33,7 @@ export class Health {
       this.#lives.set(part, life);
     };
     const leader = pods.find(({ leads }) => leads);
-    note("control", leader !== undefined && isQuick(leader.link), leader?.life);
+    note("control", leader !== undefined && isQuick(leader.link) && !hasInvalidTimings(this.#world.api), leader?.life);
     note(
       "view",
       pods.every(({ link }) => isQuick(link)),

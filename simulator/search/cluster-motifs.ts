@@ -241,23 +241,25 @@ export const SETTINGS: readonly Motif[] = [
  * Hosts with the same fate often share the cause of a late return.
  * @param off hosts that are off already, and boot afterwards
  */
-const restore = (...off: string[]): Motif => ({ random, nodes }) => {
-  const [seconds, one] = [random.int(2, 20), random.pick(nodes.slice(0, 2))];
-  const except = (some: readonly string[]) => nodes.filter((node) => !some.includes(node));
-  const groups = [[], nodes, nodes, nodes, [one], [one], except([one]), random.some(nodes, 0.5)];
-  const rebooted = [...off, ...random.pick(groups)];
-  const delayed = random.pick([[], except(rebooted), except(rebooted), random.some(nodes, 0.4)]);
-  const api: Fault = (node, up) => ({ op: "api.reach", nodes: [node], controllers: false, alone: true, up });
-  const hosts = nodes.flatMap((node): Step[] => {
-    const fault = rebooted.includes(node) ? power : api;
-    const late = delayed.includes(node) ? random.between(35, 80) : random.between(0, 5);
-    return [
-      [0, fault(node, false)],
-      [seconds + late, fault(node, true)],
-    ];
-  });
-  return [[0, { op: "leader.crash", seconds, standby: false }], [seconds - 1, { op: "store.restore" }], ...hosts];
-};
+const restore =
+  (...off: string[]): Motif =>
+  ({ random, nodes }) => {
+    const [seconds, one] = [random.int(2, 20), random.pick(nodes.slice(0, 2))];
+    const except = (some: readonly string[]) => nodes.filter((node) => !some.includes(node));
+    const groups = [[], nodes, nodes, nodes, [one], [one], except([one]), random.some(nodes, 0.5)];
+    const rebooted = [...off, ...random.pick(groups)];
+    const delayed = random.pick([[], except(rebooted), except(rebooted), random.some(nodes, 0.4)]);
+    const api: Fault = (node, up) => ({ op: "api.reach", nodes: [node], controllers: false, alone: true, up });
+    const hosts = nodes.flatMap((node): Step[] => {
+      const fault = rebooted.includes(node) ? power : api;
+      const late = delayed.includes(node) ? random.between(35, 80) : random.between(0, 5);
+      return [
+        [0, fault(node, false)],
+        [seconds + late, fault(node, true)],
+      ];
+    });
+    return [[0, { op: "leader.crash", seconds, standby: false }], [seconds - 1, { op: "store.restore" }], ...hosts];
+  };
 
 const change = oneOf(moveAway, moveAway, on("$host", powerCycle, maintenance), whileStopped(moveAway));
 const failover: Motif = () => [
