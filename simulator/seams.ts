@@ -38,8 +38,10 @@ export interface Seams {
 export function readsAs(prefix: string, change: (text: string) => string | undefined): NonNullable<Seams["host"]> {
   return (host) => {
     const readFile = async (path: string) => {
-      const text = await host.readFile(path);
-      return text !== undefined && path.startsWith(prefix) ? change(text) : text;
+      const content = await host.readFile(path);
+      if (content === undefined || !path.startsWith(prefix)) return content;
+      const text = change(content.toString());
+      return text === undefined ? undefined : Buffer.from(text);
     };
     return new Proxy(host, {
       get: (target, name) => {

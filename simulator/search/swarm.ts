@@ -63,7 +63,7 @@ export function randomPlan(kind: Kind, seed: number, index: number): Plan {
     const own = episodeOf(random.pick(motifs), { random, setup, episode, atStandby });
     steps.push(...shifted(own, at));
     // Overlapping restores replace each other's backups, and end each other's outages.
-    const isAlone = episode === 0 && [RESTORES, SITE_RESTORES].includes(motifs) && random.chance(0.8);
+    const isAlone = episode === 0 && (motifs === RESTORES || motifs === SITE_RESTORES) && random.chance(0.8);
     if (isAlone) at += endOf(own) + 20;
     else if (isCrowded) at += duration(random, random.chance(0.08) ? 45 : 3);
     else at += random.chance(0.5) ? endOf(own) + random.between(0, 25) : random.between(0, endOf(own) + 3);
