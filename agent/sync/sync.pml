@@ -7,6 +7,10 @@
  * Checked: while the record and the target both say "in sync", the clone has every completed write. A start that claims no loss has them all.
  * No guest starts from a clone that was never complete. Unless etcd was restored, a clone on record has every flushed write, also after a
  * power loss.
+ *
+ * Differences from the code: a restore ends T's confirmation at once. The code ends it when the restore is detected, or after 30 s without a
+ * read; that one of these happens is the protocol's assumption. The waits for a majority and for a run only delay a step that is free here.
+ * The code may record InSync just after the process has ended, which is a late write here.
  */
 #ifndef FAULTS
 #define FAULTS 2
@@ -30,6 +34,7 @@ byte sentId = 0;
 mtype path = alone;
 byte id = 0;
 bool agentS = true, mayLeave = false;
+bool isJoining = false;                  /* InSync was never sent for this session */
 bool connected = false;
 
 /* T */
@@ -76,12 +81,12 @@ end:
   :: d_step { agentS && !boundT && path == alone && id < SESSIONS ->
        id++; rec = joining; recId = id; sameRun = true; mayLeave = false; changed() }
   :: d_step { agentS && agentT && path == alone && rec == joining && recId == id && clone != id ->
-       drop(); clone = id; witness = true; connected = true; path = copying }
+       drop(); clone = id; witness = true; connected = true; path = copying; isJoining = true }
   :: d_step { agentS && path == copying && connected -> path = coupled; whole = true; hasAll = true; hasFlushed = true }
 #ifdef RECORDS_EARLY
   :: d_step { writes && path == copying && rec == joining -> sent = insync; sentId = id }
 #endif
-  :: d_step { writes && path == coupled && rec == joining && recId == id && !mayLeave -> sent = insync; sentId = id }
+  :: d_step { writes && path == coupled && rec == joining && recId == id && !mayLeave -> sent = insync; sentId = id; isJoining = false }
   :: d_step { sent != none -> rec = sent; recId = sentId; sent = none; sentId = 0 }
 
   /* Leaving, for any reason. The write is answered, or unanswered and found by a later read. */
@@ -92,11 +97,11 @@ end:
 #elif defined(TRUSTS_JOINING)
   :: d_step { agentS && rec != insync -> mayLeave = true }
 #else
-  :: d_step { agentS && rec == out -> mayLeave = true }
+  :: d_step { agentS && (rec == out || recId != id || !sameRun) -> mayLeave = true }
 #endif
-  :: d_step { agentS && mayLeave && (path == copying || path == coupled) -> path = alone; connected = false }
-  /* A join that fails needs no record. */
-  :: d_step { agentS && path == copying -> path = alone; connected = false }
+  :: d_step { agentS && mayLeave && (path == copying || path == coupled) -> path = alone; connected = false; isJoining = false }
+  /* A join that fails needs no record, even if it has coupled the disks. */
+  :: d_step { agentS && isJoining -> path = alone; connected = false; isJoining = false }
 
   /* A start on S counts a new run, with any release of the agent. */
   :: d_step { agentS && !boundT && path == none -> sameRun = false; changed(); path = alone }
@@ -120,9 +125,9 @@ end:
 
   /* Faults and repairs. */
   :: d_step { mayFail && connected -> faults++; connected = false }
-  :: d_step { mayFail && path != none -> faults++; path = none; connected = false }
+  :: d_step { mayFail && path != none -> faults++; path = none; connected = false; isJoining = false }
   :: d_step { mayFail && agentS -> faults++; agentS = false; mayLeave = false }
-  :: d_step { mayFail -> faults++; agentS = false; mayLeave = false; path = none; connected = false }
+  :: d_step { mayFail -> faults++; agentS = false; mayLeave = false; path = none; connected = false; isJoining = false }
   :: d_step { mayFail && agentT -> faults++; agentT = false }
   :: d_step { mayFail && witness -> faults++; witness = false }
   :: d_step { mayFail -> faults++; agentT = false; connected = false; hasAll = false;

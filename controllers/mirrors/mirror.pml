@@ -1,12 +1,18 @@
 /*
  * One mirrored guest at two sites (docs/internals/mirror-protocol.md, step.ts). Within a site, the guest runs once (fencing.pml). At any step a site
  * may lose power, or its store may be restored. Nothing has to happen, so a lost link or leader is any run in which they take no step. Promotions
- * are made and deleted at will. A person confirms that the peer is off only while it is, but it may return at once.
+ * are made and deleted at will. A person confirms that the peer is off only while it is. It may return as soon as the
+ * confirmation has taken effect, and not before (RETURNS_EARLY): the code accepts one for minutes, and notices a return only over the link.
  *
  * With OUTAGES, a site may lose only its API server while the link is up, and a person may take it for off. With LOSSES, a site that
- * was off may be rebuilt from manifests that do not mention the mirror.
+ * was off may be rebuilt from manifests that do not mention the mirror. With DISPUTES, an unplanned promotion also meets a peer that answers,
+ * or ends a tie.
  *
  * Checked: the guest never runs at both sites. Without an unplanned promotion or a restore, it starts only with all that it wrote.
+ *
+ * Differences from the code: a restore ends the clearance at once. In the code it is detected before any start (ledger.pml), or the clearance
+ * names only boots that have ended. The Leases name every process, which a fence by time breaks for an unguarded guest under HA.
+ * `afterRestart: Start` is STARTS_AFTER_RESTART, and unsafe by choice.
  */
 #ifndef FAULTS
 #define FAULTS 1
@@ -21,7 +27,7 @@ typedef Statement { mtype phase; byte epoch; bool request }
 typedef Site {
   mtype phase; byte epoch; bool request; bool cleared; bool sent;  /* the GuestMirror */
   Statement peer; bool fresh;
-  bool off; bool noApi; bool noRecord; bool announced; bool allowed; bool runs;
+  bool off; bool wasOff; bool noApi; bool noRecord; bool announced; bool allowed; bool runs;
   bool hasAll;                           /* its disks have all that was written */
   byte diskEpoch; bool ownDisks
 }
@@ -42,7 +48,11 @@ mtype savedPhase[2]; byte savedEpoch[2]; bool isSaved = false, wasRestored = fal
 #else
 #define peerAnswers (!other.off)
 #endif
+#ifdef RETURNS_EARLY
+#define isConfirmedOff (other.wasOff)
+#else
 #define isConfirmedOff ((other.off || other.noApi) && !peerAnswers)
+#endif
 #ifdef TRUSTS_MANIFESTS
 #define disksAllow true
 #else
@@ -99,7 +109,7 @@ end:
        fi }
   :: d_step { decides && isPrimary(me.phase) && !me.cleared && isFresh && peerRests -> me.cleared = true }
   :: d_step { decides && me.cleared && isTie -> me.cleared = false }
-  :: d_step { decides && me.phase == Promoting && me.cleared && me.diskEpoch == me.epoch -> me.phase = Active }
+  :: d_step { decides && me.phase == Promoting && me.diskEpoch == me.epoch -> me.phase = Active }
   :: d_step { decides && me.phase == Promoting && isAsked && atRest -> become(Releasing, me.epoch + 1) }
   :: d_step { decides && me.phase == Active && isAsked -> me.phase = Stopping; me.sent = false }
   :: d_step { decides && me.phase == Stopping && atRest -> me.phase = Sending }
@@ -124,10 +134,18 @@ end:
   :: d_step { crm && !isPrimary(me.phase) -> me.request = !me.request }
   :: d_step { decides && isConfirmedOff && me.epoch < EPOCHS && (me.phase == Released || me.phase == Following) ->
        become(Promoting, (me.peer.epoch > me.epoch -> me.peer.epoch : me.epoch + 1)); me.cleared = true; mayLose = true }
+#ifdef DISPUTES
+  :: d_step { decides && me.epoch < EPOCHS && (me.phase == Released || me.phase == Following) ->
+       become(Promoting, (me.peer.epoch > me.epoch -> me.peer.epoch : me.epoch + 1)); mayLose = true }
+  :: d_step { decides && isTie && me.epoch < EPOCHS -> become(me.phase, me.epoch + 1); me.cleared = isConfirmedOff; mayLose = true }
+#endif
   :: d_step { decides && other.off && isPrimary(me.phase) && !me.cleared && !isTie -> me.cleared = true; mayLose = true }
 
   /* Faults. */
   :: d_step { !me.off && faults < FAULTS -> faults++; me.off = true; me.runs = false; me.announced = false; me.allowed = false; askAnew();
+#ifdef RETURNS_EARLY
+       me.wasOff = true;
+#endif
 #ifndef STARTS_AFTER_RESTART
        me.cleared = false
 #endif

@@ -10,7 +10,7 @@ import { search } from "./spin.ts";
 
 const model = resolve(import.meta.dirname, "../../controllers/mirrors/mirror.pml");
 
-const BOUNDS = LONG ? ["-DFAULTS=2", "-DFAULTS=1 -DRESTORES", "-DFAULTS=1 -DOUTAGES -DLOSSES"] : ["-DFAULTS=1"];
+const BOUNDS = LONG ? ["-DFAULTS=2", "-DFAULTS=1 -DRESTORES", "-DFAULTS=1 -DOUTAGES -DLOSSES", "-DFAULTS=1 -DDISPUTES"] : ["-DFAULTS=1"];
 const DEFECTS = {
   "a start that is under way is overlooked": "-DIGNORES_STARTS",
   "the guest is given up before its last run": "-DRELEASES_UNSENT",
@@ -21,6 +21,7 @@ const DEFECTS = {
   "the new primary does not ask its peer again": "-DRESTORES -DTAKES_UNASKED",
   "a peer without its API server counts as off": "-DOUTAGES -DONLY_STATEMENTS_COUNT",
   "a Guest without a record starts from mirrored disks": "-DLOSSES -DTRUSTS_MANIFESTS",
+  "the peer returns unnoticed before its confirmation takes effect": "-DRETURNS_EARLY",
 };
 
 describe("a mirror, model-checked", () => {
