@@ -412,7 +412,8 @@ function sample(
   const holder = name === CRM_HOLDER ? "crm" : name === "" ? "none" : "agent";
   const guests = guestsIn(lease);
   const runsGuests = holder === "none" && resources.some(({ metadata }) => guests?.has(metadata.name) === true);
-  return { node, token, holder, runsGuests, ...(report === undefined ? {} : { report: named(report, names) }) };
+  const beat = parseBeat(lease.metadata.annotations?.[BEAT_ANNOTATION]);
+  return { node, token, holder, runsGuests, beat, ...(report === undefined ? {} : { report: named(report, names) }) };
 }
 
 /** The age of an answer when an agent of an earlier version does not say it. Such an agent reports no older answers. */

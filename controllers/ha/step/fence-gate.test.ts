@@ -66,6 +66,25 @@ test("the gate opens when a majority has reported the node gone for M and its le
   assert.equal(ask(run(fresh(), 24, bothLack)).proven, true);
 });
 
+test("reports that a late watch delivers prove only the time until they were written", () => {
+  const afterReports = (writtenEveryMs: number) => {
+    const world = fresh();
+    for (let i = 0; i < 8; i += 1) {
+      const beat = { bootId: "b", milliseconds: i * writtenEveryMs };
+      const samples = nodes.map(
+        (node): LeaseSample =>
+          node === "n3"
+            ? { node, token: String(world.tokens.n3), holder: "agent", report: all }
+            : { node, token: `late ${i}`, holder: "agent", report: without3, beat },
+      );
+      world.now += 4000;
+      world.observations = observeLeases(world.observations, samples, nodes, world.now, gate);
+    }
+    return ask(world).proven;
+  };
+  assert.deepEqual([afterReports(4000), afterReports(2000)], [true, false]);
+});
+
 test("each reason why not yet is given", () => {
   const verdict = ask(run(fresh(), 5, bothLack));
   assert.equal(verdict.proven, false);

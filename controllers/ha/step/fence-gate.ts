@@ -1,7 +1,7 @@
 /**
  * Decides whether the CRM may take a node's Lease, and if not, why not yet. All times are measured on the CRM's own
- * monotonic clock, from the moment when the CRM saw a change. Timestamps of others are opaque tokens that only change
- * or stay. A new CRM begins with empty observations, so both times (L and M) start again.
+ * monotonic clock, from the moment when the CRM saw a change. Timestamps of others can only shorten a proof.
+ * A new CRM begins with empty observations, so both times (L and M) start again.
  *
  * It opens when a fence device confirmed that the node is off, when its agent gave the lease back in order, or when its
  * host has rebooted without an agent. Or when all of these hold:
@@ -15,6 +15,7 @@
  * A host may live by its Lease while it has no quorum, and join the others again at the last moment. So what they say
  * of the time before its last renewal has run out proves nothing.
  */
+import type { LeaseBeat } from "../../../crds/index.ts";
 import type { FenceVerdict, Milliseconds } from "./types.ts";
 
 /** The Lease of one node as just read: its heartbeat, and its agent's membership report. */
@@ -35,6 +36,7 @@ export interface LeaseSample {
   readonly runsGuests?: boolean;
   /** The membership report that the agent wrote with its last renewal. Undefined: none. */
   readonly report?: MembershipReport;
+  readonly beat?: LeaseBeat | undefined;
 }
 
 export interface MembershipReport {
@@ -76,6 +78,8 @@ interface Observation {
   readonly begunAt: Milliseconds;
   /** The newest report describes a moment after this. Absent: no report was seen before it. */
   readonly saidAfter?: Milliseconds;
+  /** The newest beat, and the latest moment at which it can have been written. */
+  readonly written?: { readonly beat: LeaseBeat; readonly by: Milliseconds };
   /** The token has changed since this CRM began to look: its agent is alive, its report is no leftover. */
   readonly renewed: boolean;
   /** As `renewed`, but also when the agent does not hold the Lease. */
@@ -185,7 +189,8 @@ function observe(
   const gap = now - old.changedAt > parameters.reportFreshness;
   const continued = !gap && old.report?.ringId === report?.ringId;
   const lacking: Record<string, Absence> = {};
-  const saidAfter = old.changedAt - (report?.ageMilliseconds ?? 0);
+  const written = sample.beat && { beat: sample.beat, by: writtenBy(sample.beat, gap ? undefined : old.written, now) };
+  const saidAfter = Math.min(old.changedAt, written?.by ?? now) - (report?.ageMilliseconds ?? 0);
   if (report?.quorate === true && report.members.includes(sample.node) && report.hasUnnamed !== true) {
     for (const node of nodes) {
       if (report.members.includes(node)) continue;
@@ -195,7 +200,25 @@ function observe(
     }
   }
   const [renewed, spoke] = [sample.holder === "agent", sample.holder !== "crm"];
-  return { ...read, changedAt: now, begunAt: old.begunAt, saidAfter, renewed, spoke, lacking };
+  return {
+    ...read,
+    changedAt: now,
+    begunAt: old.begunAt,
+    saidAfter,
+    renewed,
+    spoke,
+    lacking,
+    ...(written && { written }),
+  };
+}
+
+/** Each of two clocks may be off by 0.1 %. */
+const CLOCK_RATIO = 1.002;
+
+/** A watch that falls behind spreads reports over more time than they cover. The reporter's uptime exposes that. */
+function writtenBy(beat: LeaseBeat, last: Observation["written"], now: Milliseconds): Milliseconds {
+  if (last?.beat.bootId !== beat.bootId) return now;
+  return Math.min(now, last.by + Math.ceil((beat.milliseconds - last.beat.milliseconds) * CLOCK_RATIO));
 }
 
 /** The observations for a question about `node`, without its absence and silence before `from`. */

@@ -23,6 +23,15 @@
  * With WITH_LEASE A's host may also live by its Lease:   L > FL + W
  *
  *   FL  the word that the Lease was renewed is good for petting while the renewal was sent at most FL ticks ago
+ *
+ * Differences from the code:
+ * - WITH_RESTORE waits for a silent member without a limit, and the code for 30 s. ledger.pml checks a start that does not wait at all.
+ * - The CRM sees a report when it is written. The code's watch may be late, so it also dates a report by the reporter's uptime, and rereads
+ *   the Leases before it takes one. That leaves only a delay which all reports share, and which A's last renewal is assumed to share.
+ * - Any outage restarts the CRM's clocks. The code continues after a short one: a missed renewal or ring shows in the next read.
+ * - A start is one step. The code arms first and reads last, so a start that stalls ends with the host's reset.
+ * - The watchdog is never closed under the guest. Where the code closes it, the guest is unguarded, and no timeout moves it.
+ * - WITH_SLEEP holds the guest on waking, and the code within 250 ms. Hence the assumption that hosts are not paused.
  */
 #ifndef T
 #define T 2
