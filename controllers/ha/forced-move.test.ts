@@ -11,6 +11,7 @@ import {
   HA_RESOURCES,
   HOST_OFF_ANNOTATION,
   MIGRATIONS,
+  MOVES_ANNOTATION,
   nodeLeaseName,
   STORE_WENT_BACK_ANNOTATION,
 } from "../../crds/index.ts";
@@ -21,15 +22,15 @@ const namespace = "forced";
 const ALL = ["n1", "n2", "n3"];
 
 /** web runs on n1, and n3 has a copy that is an hour old. @param ha the spec of its HAResource, if it has one */
-async function cluster(ha?: object) {
-  const world = new CrmWorld({ server: memoryServer(), namespace, nodes: ALL });
+async function cluster(ha?: object, nodes = ALL) {
+  const world = new CrmWorld({ server: memoryServer(), namespace, nodes });
   await world.start();
   await world.guest("web", "n1", ha);
   if (ha === undefined) await world.client.delete(HA_RESOURCES, { namespace, name: "web" });
   await world.copy("web", "n3", 3_600_000);
   await world.sees("web", "n1", "Running");
   world.annotations.set("n1", { [GUESTS_ANNOTATION]: '{"web":""}' });
-  const lease = () => world.get(LEASES, nodeLeaseName("n1"));
+  const lease = (node = "n1") => world.get(LEASES, nodeLeaseName(node));
   /** The reason of the Migration and the node of the guest, some time later. */
   const seen = async (seconds = 5) => {
     await world.pass(seconds);
@@ -42,7 +43,7 @@ async function cluster(ha?: object) {
     lease,
     seen,
     lose: async () => {
-      world.membership(ALL);
+      world.membership(nodes);
       await world.pass(5);
       world.membership(["n2", "n3"]);
       await world.pass(45);
@@ -53,9 +54,9 @@ async function cluster(ha?: object) {
       await world.apply([{ kind: "Migration", metadata: { name: "m" }, spec }]);
       return seen();
     },
-    confirmOff: async () => {
-      const metadata = { annotations: { [HOST_OFF_ANNOTATION]: leaseTerm(await lease()) } };
-      await world.client.mergePatch(CLUSTER_NODES, { namespace, name: "n1" }, { metadata }, { fieldManager: "user" });
+    confirmOff: async (name = "n1") => {
+      const metadata = { annotations: { [HOST_OFF_ANNOTATION]: leaseTerm(await lease(name)) } };
+      await world.client.mergePatch(CLUSTER_NODES, { namespace, name }, { metadata }, { fieldManager: "user" });
       await world.pass(15);
     },
   };
@@ -86,6 +87,19 @@ describe("a forced Migration of a guest without HA", () => {
     await confirmOff();
     assert.equal(await seen(), "Starting n3");
     assert.equal(await seen(300), "StartFailed n3");
+  });
+
+  it("also waits for the lost target of a live migration, which may have resumed the guest", async () => {
+    const { world, lose, force, confirmOff, seen } = await cluster(undefined, [...ALL, "n4"]);
+    const guestUid = (await world.get(GUESTS, "web")).metadata.uid;
+    const web = { phase: "Incoming", uid: "u", source: "n1", target: "n4", run: 9, guestUid, armed: false };
+    world.annotations.set("n4", { [GUESTS_ANNOTATION]: '{"web":""}', [MOVES_ANNOTATION]: JSON.stringify({ web }) });
+    await lose();
+    await releaseLease(world.client, await world.get(LEASES, nodeLeaseName("n4")));
+    await confirmOff();
+    assert.equal(await force(), "SourceNotProvenOff n1");
+    await confirmOff("n4");
+    assert.equal(await seen(), "Starting n3");
   });
 
   it("trusts neither a released Lease, nor a confirmation from before the host returned", async () => {

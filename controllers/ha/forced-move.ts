@@ -6,6 +6,7 @@
 import { dataByNode, type Guest, type Migration, type NodeData, UNKNOWN_TIME } from "../../crds/index.ts";
 import { leaseEpoch } from "../../kube/index.ts";
 import { named } from "../../lib/named.ts";
+import { reportsIn } from "./live-moves.ts";
 import {
   arrivedWithoutHa,
   atTarget,
@@ -130,17 +131,32 @@ function withConsent({ metadata, status }: Migration, guest: Guest, source: stri
   );
   // Source and age can't be found once the guest has moved. So they are on record first.
   if (status?.ageOfDataSeconds === undefined) return accepted;
-  const unproven = waits(
-    "SourceNotProvenOff",
-    `"${name}" may still run on ${source}. Make sure that the host is off, then: kubectl quorate confirm-off ${source} -n ${metadata.namespace}`,
-  );
-  if (resource !== undefined) return { ...unproven, recovers: true };
+  const unproven = (node: string) =>
+    waits(
+      "SourceNotProvenOff",
+      `"${name}" may still run on ${node}. Make sure that the host is off, then: kubectl quorate confirm-off ${node} -n ${metadata.namespace}`,
+    );
+  if (resource !== undefined) return { ...unproven(source), recovers: true };
   // In Recovery, its agent has refused the start. That counts only while the agent is heard: somebody may start the
   // guest by hand.
   const { member, agentAlive, guests } = named(facts.view.nodes, source) ?? {};
   const isRefused = named(state.guests, name)?.state === "Recovery" && member && agentAlive && !guests?.has(name);
   const isOff = isRefused || isConfirmedOff(source, name, facts);
-  return isOff ? { ...accepted, recovers: true } : unproven;
+  if (!isOff) return unproven(source);
+  // The lost target of a live migration may have resumed the guest without reporting it.
+  const lost = reportsIn(objects.leases).find(
+    ({ guest: moved, node, target }) =>
+      moved === name &&
+      node === target &&
+      node !== source &&
+      isUnheard(node, facts) &&
+      !isConfirmedOff(node, name, facts),
+  );
+  return lost === undefined ? { ...accepted, recovers: true } : unproven(lost.node);
+}
+
+function isUnheard(node: string, { view }: ForceFacts): boolean {
+  return named(view.nodes, node)?.agentAlive === false;
 }
 
 /**

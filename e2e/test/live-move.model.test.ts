@@ -31,6 +31,12 @@ describe("a live migration, model-checked", () => {
     assert.ok(Number(/(\d+) states, stored/.exec(verdict)?.[1]) > 1000, verdict);
   });
 
+  if (LONG)
+    it("runs a guest without HA once, if a forced move needs both hosts confirmed off", async () => {
+      assert.match(await search(model, "-DWITHOUT_HA"), /errors: 0\n/);
+      assert.match(await search(model, "-DWITHOUT_HA", "-DCONFIRMS_ONLY_OWNER"), /assertion violated/);
+    });
+
   for (const [defect, flag] of LONG ? Object.entries(DEFECTS) : [])
     it(`fails when ${defect}`, async () =>
       assert.match(await search(model, "-DFAULTS=6", `-D${flag}`), /assertion violated/));

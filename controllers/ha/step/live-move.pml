@@ -6,6 +6,12 @@
  * Checked: the guest never runs twice. It is resumed only on disks with all its writes, and boots without them only after a fence. The target
  * never discards disks that were handed over. When nothing more can happen, no process is paused, unless the target reaches neither the source's
  * agent nor the API server. Then it cannot tell a handover from a source that gave up (RESUMES_UNTOLD).
+ *
+ * With WITHOUT_HA no watchdog guards the guest. A host then outlives its Lease, and only a confirmation that it is off frees the guest.
+ *
+ * Differences from the code: the CRM reads cached Leases. A handover stays true, the Guest is reread before it is recorded, and an early
+ * recovery is held by the start gate. That gate is one step here, and several in lifecycle.pml. Storage does not fail: the code stops
+ * reporting a mark that it cannot settle, but only without a process. There is one attempt and no etcd restore.
  */
 #ifndef FAULTS
 #define FAULTS 4
@@ -24,11 +30,14 @@ bool later = false;                    /* it has a later one */
 byte step = 0;                         /* of the transfer, in the source's memory; 9: over */
 bool told = false;                     /* in the source's memory: the target has confirmed the handover */
 bool receiving = false;                /* in the target's memory */
+mtype readS = none;                    /* in the target's memory: the source's report, read before the Guest */
+bool hasRead = false;
 bool upS = true, upT = true, agentS = true, agentT = true, link = true, api = true, leader = true;
 bool lacksAddresses = false;           /* an agent has begun without the API server */
 bool runsX = false;
 bool hasS = true, hasT = false;        /* the disks have all that was written */
 bool wasHanded = false, wasFenced = false;
+bool outlivedLease = false;            /* the source stops repeating its handover to such a target */
 byte faults = 0;
 
 #define talk (agentS && agentT && link && !lacksAddresses)
@@ -53,14 +62,25 @@ byte faults = 0;
 #else
 #define owesWord (!told && isAwaited && owner == T && !later)
 #endif
+#ifndef WITHOUT_HA
+#define lostS (!heldS)
+#define lostT (!heldT)
+#elif defined(CONFIRMS_ONLY_OWNER)
+#define lostS (!heldS && !upS)
+#define lostT (!heldT && !upT)
+#else
+#define lostS (!heldS && !upS && (!listsT || !upT))
+#define lostT (!heldT && !upT)
+#endif
 #ifdef STARTS_WITH_MARK
 #define settledS true
 #else
 #define settledS (markS == none)
 #endif
 
-inline discard() { assert(!wasHanded); procT = none; hasT = false; markT = none; receiving = false }
-inline salvage() { procT = none; markT = none; receiving = false }
+inline markTarget(phase) { markT = phase; hasRead = false; readS = none }
+inline salvage() { procT = none; markTarget(none); receiving = false }
+inline discard() { assert(!wasHanded); hasT = false; salvage() }
 inline runOnS() { assert(procT != runs && !runsX); procS = runs; hasT = false }
 inline runOnT() { assert(procS != runs && !runsX); procT = runs; hasS = false }
 inline renewS() { reportS = markS; listsS = needsS; heldS = true }
@@ -72,7 +92,9 @@ active proctype world() {
   :: d_step { agentS && api && step == 0 && procS == runs -> markS = sending; renewS(); step = 1 }
   :: d_step { talk && api && step == 1 -> markT = incoming; receiving = true; procT = waits; renewT(); step = 2 }
   :: d_step { talk && step == 2 && receiving -> procS = paused; hasT = true; step = 3 }
-  :: d_step { talk && step == 3 && receiving -> markT = complete; step = 4 }
+  :: d_step { talk && step == 3 && receiving -> markTarget(complete); step = 4 }
+  /* The request may arrive after its timeout. */
+  :: d_step { agentT && step == 9 && receiving && markT == incoming -> markTarget(complete) }
 #ifdef TELLS_BEFORE_MARK
   :: d_step { talk && step == 4 && markT == complete -> markT = resumed }
 #endif
@@ -90,7 +112,7 @@ active proctype world() {
   :: d_step { agentS && procS == paused && step == 9 -> runOnS() }
 #endif
   :: d_step { talk && step == 9 && markS == none && !wasHanded && (markT == incoming || markT == complete) -> discard() }
-  :: d_step { tells && markS == handed && markT == complete -> markT = resumed }
+  :: d_step { tells && markS == handed && markT == complete -> markTarget(resumed) }
   :: d_step { tells && markS == handed && markT == resumed && !told -> told = true }
   :: d_step { agentS && markS == handed && procS == paused -> procS = none }
 #ifdef FORGETS_UNRECORDED
@@ -109,11 +131,13 @@ active proctype world() {
 #ifdef GIVES_UP_WHEN_COMPLETE
   :: d_step { agentT && markT == complete && !link -> discard() }
 #endif
-  :: d_step { agentT && api && (markT == incoming || markT == complete) && (reportS != sending || !heldS) ->
+  :: d_step { agentT && api && (markT == incoming || markT == complete) && (reportS != sending || !heldS) && !hasRead ->
+       hasRead = true; readS = reportS }
+  :: d_step { agentT && api && hasRead ->
        if
-       :: reportS != sending && recorded && !later && owner == T || reportS == handed && !onRecord ->
-          assert(markT == complete); markT = resumed
-       :: reportS == none && !onRecord -> discard()
+       :: readS != sending && recorded && !later && owner == T || readS == handed && !onRecord ->
+          assert(markT == complete); markTarget(resumed)
+       :: readS == none && !onRecord -> discard()
        :: else -> if :: markT == complete -> salvage() :: else -> discard() fi
        fi
      }
@@ -127,11 +151,11 @@ active proctype world() {
 #ifdef RECOVERS_AT_ONCE
   :: d_step { crm && owner == S && !heldS && !isArrival ->
 #else
-  :: d_step { crm && owner == S && !heldS && !isArrival && !isAwaited ->
+  :: d_step { crm && owner == S && lostS && !isArrival && !isAwaited ->
 #endif
        /* Complete disks on a healthy target are reported by now. */
        assert(!(heldT && markT == complete)); owner = X }
-  :: d_step { crm && owner == T && !heldT -> owner = X }
+  :: d_step { crm && owner == T && lostT -> owner = X }
 
   /* Starts, each through its gate. */
   :: d_step { agentS && api && heldS && owner == S && procS == none && settledS && !(heldT && listsT) ->
@@ -142,9 +166,9 @@ active proctype world() {
        assert(procS != runs && procT != runs); runsX = true; later = true; hasS = false; hasT = false }
 
   :: d_step { faults < FAULTS && upS -> faults++; upS = false; agentS = false; procS = none; step = 9; told = false }
-  :: d_step { faults < FAULTS && upT -> faults++; upT = false; agentT = false; procT = none; receiving = false }
+  :: d_step { faults < FAULTS && upT -> faults++; upT = false; agentT = false; procT = none; receiving = false; markTarget(markT) }
   :: d_step { faults < FAULTS && agentS -> faults++; agentS = false; step = 9; told = false }
-  :: d_step { faults < FAULTS && agentT -> faults++; agentT = false; receiving = false }
+  :: d_step { faults < FAULTS && agentT -> faults++; agentT = false; receiving = false; markTarget(markT) }
   :: d_step { faults < FAULTS && link -> faults++; link = false }
   :: d_step { faults < FAULTS && api -> faults++; api = false }
   :: d_step { faults < FAULTS && leader -> faults++; leader = false }
@@ -153,11 +177,16 @@ active proctype world() {
   :: d_step { faults < FAULTS && !link -> faults++; link = true }
   :: d_step { faults < FAULTS && !api -> faults++; api = true; lacksAddresses = false }
   :: d_step { faults < FAULTS && !leader -> faults++; leader = true }
+#ifdef WITHOUT_HA
+  :: d_step { faults < FAULTS && api && heldS -> faults++; heldS = false }
+  :: d_step { faults < FAULTS && api && heldT -> faults++; heldT = false; outlivedLease = true }
+#else
   :: d_step { faults < FAULTS && api && owner != X -> faults++; owner = X }     /* the objects are deleted, and applied for another node */
+#endif
   :: faults < FAULTS -> faults = FAULTS
   :: else ->
      assert(!(agentS && procS == paused));
-     assert(!(agentS && agentT && wasHanded && procT == waits && (api || link && owner != X)));
+     assert(!(agentS && agentT && wasHanded && procT == waits && (api || link && owner != X && !outlivedLease)));
      /* With everything whole, it runs, and no mark is left. */
      assert(!(agentS && agentT && crm) || (procS == runs || procT == runs || runsX) && markS == none && markT == none);
      break
