@@ -94,7 +94,7 @@ describe("a start on a real API server", { skip }, () => {
       node: "n1",
       lease: own,
       ledger: { isAheadOf: () => false },
-      witnesses: { isVerified: true, verify: () => [] },
+      witnesses: { isVerified: true, verify: () => [], expire: () => {} },
       clock: systemClock,
       members: () => [],
       leaseMs: () => 0,

@@ -11,6 +11,7 @@ import {
 import { type KubeApi, LEASES, type Lease, UnreachableError } from "../../kube/index.ts";
 import { ManualClock } from "../../kube/testing/index.ts";
 import { StartRefused } from "../guests/index.ts";
+import { Witnesses } from "../ledger/index.ts";
 import { StartGate } from "./start-gate.ts";
 import { StraySupervisor } from "./stray-supervisor.ts";
 import { WorkTable } from "./work.ts";
@@ -37,7 +38,10 @@ const resource = (status: Partial<NonNullable<HAResource["status"]>> = {}): HARe
     status: { state: "Started", nodeName: "n1", command: { uid: "u1" }, ...status },
   }) as unknown as HAResource;
 
-const VERIFIED = { ledger: { isAheadOf: () => false }, witnesses: { isVerified: true, verify: () => [] } };
+const VERIFIED = {
+  ledger: { isAheadOf: () => false },
+  witnesses: { isVerified: true, verify: () => [], expire: () => {} },
+};
 
 function gate(leases: Lease[], asked = resource(), object = guest, isHeld = true, calls = {}): StartGate {
   const client = {
@@ -145,6 +149,33 @@ describe("the gate before a start", () => {
     await opens.begin();
     await assert.rejects(opens.confirm("web", "u1"), { reason: "NotHeardYet" });
     await clock.advance(30_000);
+    assert.equal(await opens.confirm("web", "u1"), guest);
+  });
+
+  it("needs a majority again after a gap in renewals, however long the other agents are silent", async () => {
+    const leases = [own, lease("n2", "n2/b7", "{}"), lease("n3", "n3/b9", "{}")];
+    const nodes = ["n1", "n2", "n3"].map((name) => ({ metadata: { name }, status: { votes: 1 } }));
+    const ledger = {
+      verification: { verifiedBootId: "b1", absent: [] },
+      setVerification: (verifiedBootId, absent) => Object.assign(ledger.verification, { verifiedBootId, absent }),
+      isAheadOf: () => false,
+    };
+    const host = { node: "n1", bootId: "b1", clock: new ManualClock(), ledger, members: () => ["n2", "n3"] };
+    const opens = new StartGate({
+      ...host,
+      witnesses: new Witnesses({ ...host, caches: { nodes: () => nodes, cluster: () => undefined } }),
+      client: {
+        list: async () => ({ items: leases }),
+        get: async ({ kind }) => (kind === "Guest" ? guest : resource()),
+      },
+      namespace: "lab",
+      lease: { own: { holder: "n1/b1", epoch: 3, bootId: "b1", beat: 5_000 }, isHeld: true },
+      leaseMs: () => 0,
+    });
+    await opens.begin();
+    await host.clock.advance(60_000);
+    await assert.rejects(opens.confirm("web", "u1"), { reason: "HostsNotHeard" });
+    leases[1].metadata.annotations[BEAT_ANNOTATION] = "b7:7000";
     assert.equal(await opens.confirm("web", "u1"), guest);
   });
 

@@ -29,7 +29,7 @@ export interface StartGateOptions {
   readonly node: string;
   readonly lease: Pick<NodeLease, "own" | "isHeld">;
   readonly ledger: Pick<Ledger, "isAheadOf">;
-  readonly witnesses: Pick<Witnesses, "forget" | "isVerified" | "verify">;
+  readonly witnesses: Pick<Witnesses, "expire" | "forget" | "isVerified" | "verify">;
   readonly clock: Clock;
   /** The other nodes that this host's corosync has as members. */
   readonly members: () => readonly string[];
@@ -61,7 +61,8 @@ export class StartGate {
    * only after its next renewal. @throws ApiError
    */
   async begin(): Promise<void> {
-    const { client, namespace } = this.#options;
+    const { client, namespace, witnesses } = this.#options;
+    witnesses.expire();
     this.#began = undefined;
     this.#note(await readNodeLeases(client, namespace));
   }

@@ -4,15 +4,23 @@
  * member is off.
  *
  * The guest never runs twice in the cluster. Unless a person has confirmed a host as off, it never starts while the
- * objects lack its last run or its mirror.
+ * objects lack its last run or its mirror. With DISKLESS the guest has no runs, so no ledger claims anything.
+ *
+ * Differences from the code:
+ * - No start waits for a silent member, which the code does for 30 s.
+ * - A host that was just cut off still runs. The witnesses detect the restore, and the CRM then waits for its fence.
+ * - A host that renews nothing from a backup, through a start, to the restore has a gap longer than L.
+ * - The file is written in the background, so storing is a step of its own. A restarted agent keeps its count in /run.
+ * - The hosts and their votes are fixed, and no ledger is lost.
  *
  * Each of these leaves out one rule, and must fail:
  *   NO_COUNT      a host forgets its Lease at boot
  *   NO_MAJORITY   a start does not wait for other agents
  *   NO_CLAIMS     a start ignores the claims in the Leases
  *   STAYS_SURE    a detected restore does not renew the wait for other agents (with two hosts)
+ *   IGNORES_GAP   a gap in renewals does not renew that wait (with three hosts)
  *   NO_WITNESSES  the assumption: half of the hosts have stored the last start and the mirror before the restore.
- *                 Of two hosts, one that outlives the other remembers a renewal since the backup
+ *                 Of two hosts, one that stays up or outlives the other remembers a renewal since the backup
  */
 #ifndef N
 #define N 3
@@ -26,6 +34,7 @@
 byte up = ALL, runs = 1;
 byte bound = 1, listed = 1;     /* in etcd: the binding, and the Leases that name the guest */
 byte savedBound, savedListed;
+bool fenced, savedFenced;       /* in etcd: the Lease of the bound host is taken or released */
 byte knows;                     /* the ledger has the latest fact since the backup */
 byte counted, stored;           /* remembers a renewal after the backup: in memory, on disk */
 byte flagged, claims;           /* the Lease reports the restore; it has the fact */
@@ -60,6 +69,7 @@ inline renew() {
   if :: phase == Restored -> claims = claims | (knows & me) :: else fi;
   listed = listed & ~me | runs & me;
   began = began | me;
+  fenced = fenced && bound != me;
   if :: N == 2 -> met = met | up & ~sure & ~me :: else fi;
   for (k : 0 .. N - 1) { if :: (began & (~sure | flagged)) >> k & 1 -> heard[k] = heard[k] | me :: else fi };
   k = 0
@@ -74,7 +84,7 @@ inline renew() {
 #else
 #define verified (!(heard[_pid] & flagged & up) && (2 * size(witnesses) > N || !awaited))
 #endif
-#ifdef NO_CLAIMS
+#if defined(NO_CLAIMS) || defined(DISKLESS)
 #define claimed false
 #else
 #define claimed (phase == Restored && lacks && (claims | knows & me))
@@ -99,29 +109,36 @@ end:
        if :: N == 2 && up == ALL -> absent[0] = 0; absent[1] = 0 :: else fi }
   :: d_step { acts && !(sure & me) && !(awaited & up) -> confirmed = true; sure = sure | me; heard[_pid] = 0 }
   :: d_step { acts && (sure & me) && bound == me && !(runs & me) && !(listed & ~me) && !claimed ->
-       assert(!runs); assert(confirmed || !(phase == Restored && lacks));
+       assert(!runs);
+#ifndef DISKLESS
+       assert(confirmed || !(phase == Restored && lacks));
+#endif
        runs = me; renew(); fact() }
   :: d_step { acts && (runs & me) -> renew(); fact() }
   /* A move. */
   :: d_step { acts && bound == me -> runs = runs & ~me; renew(); bound = 1 << (_pid + 1) % N }
-  /* A failover to this host. */
-  :: d_step { acts && !(bound & up) && 2 * size(reporters) >= N && !(flagged & up) -> listed = listed & ~bound; bound = me }
+  /* A fence needs reports. The failover to this host needs only its record, which a restore can bring back. */
+  :: d_step { acts && !(bound & up) && 2 * size(reporters) >= N && !(flagged & up) -> listed = listed & ~bound; fenced = true }
+  :: d_step { acts && fenced && !(flagged & up) -> fenced = false; bound = me }
   /* The restore is settled once all members have reported. The binding follows the process. */
   :: d_step { (flagged & up & me) && quorate && !(up & ~heard[_pid]) ->
-       flagged = flagged & ~me; heard[_pid] = 0; if :: runs -> bound = runs :: else fi }
+       flagged = flagged & ~me; heard[_pid] = 0; if :: runs -> bound = runs; fenced = false :: else fi }
   od
 }
 
 #define alone ((absent[0] -> 1 : 0) | (absent[1] -> 2 : 0))
 
 active proctype etcd() {
-  d_step { phase = Saved; savedBound = bound; savedListed = listed; savedMet = met };
+  d_step { phase = Saved; savedBound = bound; savedListed = listed; savedMet = met; savedFenced = fenced };
 end:
   d_step {
 #ifndef NO_WITNESSES
     !lacks || 2 * size(knows) >= N && (N > 2 || !((began | savedMet) & ~counted | alone & ~stored)) ->
 #endif
-    phase = Restored; bound = savedBound; listed = savedListed; met = savedMet;
+    phase = Restored; bound = savedBound; listed = savedListed; met = savedMet; fenced = savedFenced; savedFenced = false;
+#ifndef IGNORES_GAP
+    if :: N > 2 && lacks -> sure = sure & counted :: else fi;
+#endif
     savedBound = 0; savedListed = 0; savedMet = 0 };
 endRepair:
   d_step { claims -> lacks = false }

@@ -60,6 +60,16 @@ export class Witnesses {
     this.#rings.clear();
   }
 
+  /**
+   * Call this after a gap in renewals, which can hide both a backup and its restore. A pair is exempt, because it would
+   * start nothing while one agent is down.
+   */
+  expire(): void {
+    const { caches, ledger } = this.#options;
+    if (this.isVerified && caches.nodes().length > 2)
+      ledger.setVerification(undefined, ledger.verification.absent ?? []);
+  }
+
   /** @returns the nodes that are still awaited. With none, the objects count as verified. */
   verify(testimonies: readonly Testimony[]): string[] {
     if (this.isVerified) return [];

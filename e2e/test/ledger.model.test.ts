@@ -7,11 +7,17 @@ import { search } from "./spin.ts";
 
 const model = resolve(import.meta.dirname, "../../agent/ledger/ledger.pml");
 
+const HOSTS_BY_DEFECT = { NO_COUNT: 3, NO_MAJORITY: 2, NO_CLAIMS: 2, STAYS_SURE: 2, IGNORES_GAP: 3, NO_WITNESSES: 2 };
+
 describe("an etcd restore, model-checked", () => {
   for (const hosts of LONG ? [2, 3] : [2])
     it(`is safe with ${hosts} hosts`, async () => assert.match(await search(model, `-DN=${hosts}`), /errors: 0\n/));
 
-  for (const defect of LONG ? ["NO_COUNT", "NO_MAJORITY", "NO_CLAIMS", "STAYS_SURE", "NO_WITNESSES"] : [])
+  if (LONG)
+    it("runs a guest without volumes once", async () =>
+      assert.match(await search(model, "-DN=2", "-DDISKLESS"), /errors: 0\n/));
+
+  for (const [defect, hosts] of LONG ? Object.entries(HOSTS_BY_DEFECT) : [])
     it(`is unsafe with ${defect}`, async () =>
-      assert.match(await search(model, `-DN=${defect === "NO_COUNT" ? 3 : 2}`, `-D${defect}`), /assertion violated/));
+      assert.match(await search(model, `-DN=${hosts}`, `-D${defect}`), /assertion violated/));
 });
