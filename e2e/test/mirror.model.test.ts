@@ -10,7 +10,9 @@ import { search } from "./spin.ts";
 
 const model = resolve(import.meta.dirname, "../../controllers/mirrors/mirror.pml");
 
-const BOUNDS = LONG ? ["-DFAULTS=2", "-DFAULTS=1 -DRESTORES", "-DFAULTS=1 -DOUTAGES -DLOSSES", "-DFAULTS=1 -DDISPUTES"] : ["-DFAULTS=1"];
+const BOUNDS = LONG
+  ? ["-DFAULTS=2", "-DFAULTS=1 -DRESTORES", "-DFAULTS=1 -DOUTAGES -DLOSSES", "-DFAULTS=1 -DDISPUTES"]
+  : ["-DFAULTS=1"];
 const DEFECTS = {
   "a start that is under way is overlooked": "-DIGNORES_STARTS",
   "the guest is given up before its last run": "-DRELEASES_UNSENT",
