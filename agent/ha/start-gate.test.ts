@@ -173,6 +173,9 @@ describe("the gate before a start", () => {
       leaseMs: () => 0,
     });
     await opens.begin();
+    // This renewal precedes a second gap, so a verification that is under way must not count it.
+    leases[1].metadata.annotations[BEAT_ANNOTATION] = "b7:6000";
+    await Promise.all([opens.verify(), opens.begin()]);
     await host.clock.advance(60_000);
     await assert.rejects(opens.confirm("web", "u1"), { reason: "HostsNotHeard" });
     leases[1].metadata.annotations[BEAT_ANNOTATION] = "b7:7000";

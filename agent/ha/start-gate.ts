@@ -83,7 +83,9 @@ export class StartGate {
 
   /** @param beats noted before the Leases were read */
   #awaitedWitnesses(leases: readonly NodeLeaseFact[], beats: ReadonlyMap<string, string> | undefined): string[] {
-    return this.#options.witnesses.verify(leases.map((lease) => ({ ...lease, isRenewed: isRenewed(lease, beats) })));
+    // The read may have outlasted a gap in renewals.
+    const noted = beats === this.#began?.beats ? beats : undefined;
+    return this.#options.witnesses.verify(leases.map((lease) => ({ ...lease, isRenewed: isRenewed(lease, noted) })));
   }
 
   #note(leases: readonly LeaseFact[]): void {

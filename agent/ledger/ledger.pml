@@ -129,6 +129,7 @@ end:
 #define alone ((absent[0] -> 1 : 0) | (absent[1] -> 2 : 0))
 
 active proctype etcd() {
+  byte k;
   d_step { phase = Saved; savedBound = bound; savedListed = listed; savedMet = met; savedFenced = fenced };
 end:
   d_step {
@@ -137,7 +138,10 @@ end:
 #endif
     phase = Restored; bound = savedBound; listed = savedListed; met = savedMet; fenced = savedFenced; savedFenced = false;
 #ifndef IGNORES_GAP
-    if :: N > 2 && lacks -> sure = sure & counted :: else fi;
+    /* A gap ends the verification, and renewals that were seen before it do not count. */
+    for (k : 0 .. N - 1) {
+      if :: N > 2 && lacks && !(counted >> k & 1) -> sure = sure & ~(1 << k); heard[k] = 0 :: else fi
+    };
 #endif
     savedBound = 0; savedListed = 0; savedMet = 0 };
 endRepair:
