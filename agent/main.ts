@@ -3,9 +3,9 @@ import { parseArgs } from "node:util";
 import { CLUSTER_NODES, type ClusterNode } from "../crds/index.ts";
 import { releaseStartedPages } from "../keeper/index.ts";
 import { type HealthServer, KubeClient, serveHealth, WatchCache } from "../kube/index.ts";
-import { systemClock } from "../lib/clock.ts";
 import { classify, QuorateError } from "../lib/errors.ts";
 import { type Logger, processLog } from "../lib/log.ts";
+import { clusterClock } from "../lib/remote-clock.ts";
 import { HostAssignment } from "./assignment/index.ts";
 import { Guests, lowerGuestPriority } from "./guests/index.ts";
 import { RESUME_MS, resumeHeldGuests } from "./held-guests.ts";
@@ -144,13 +144,13 @@ class AgentProcess {
   async run(stop: AbortSignal): Promise<void> {
     const { node, mode, kubeconfig } = this.#settings;
     const log = this.#log;
-    const client = KubeClient.fromKubeconfig(kubeconfig);
+    const client = KubeClient.fromKubeconfig(kubeconfig, { clock: clusterClock });
     const memory = {
       read: () => API_SERVERS.read(this.#host, PATHS.apiServers),
       write: (origins: readonly string[]) => API_SERVERS.write(this.#host, PATHS.apiServers, origins),
     };
     void client.followServers(memory, stop);
-    const signIn = new SignInWatch(systemClock, log);
+    const signIn = new SignInWatch(clusterClock, log);
     const signInTimer = setInterval(() => signIn.check(client.clientCertificate), SIGN_IN_EVERY_MS);
     const mine = new WatchCache({
       client,
@@ -161,7 +161,7 @@ class AgentProcess {
     });
     const assignment = new HostAssignment({
       client,
-      clock: systemClock,
+      clock: clusterClock,
       log,
       node,
       configured: mode === "SystemdUnit" ? client.defaultNamespace : undefined,
@@ -178,7 +178,7 @@ class AgentProcess {
         log.warn({ err: classify(error).message }, "it is not known yet which cluster this host serves");
         return undefined;
       });
-      if (self === undefined) await systemClock.sleep(ASSIGNED_WITHIN_MS, stop).catch(() => undefined);
+      if (self === undefined) await clusterClock.sleep(ASSIGNED_WITHIN_MS, stop).catch(() => undefined);
       else await this.#serve(self, client, mine, assignment, stop);
     }
     this.#early?.unused.abort();
@@ -196,7 +196,7 @@ class AgentProcess {
       this.#resuming = this.#agent === undefined ? resumeHeldGuests(guests, this.#log) : undefined;
       await this.#resuming;
     };
-    return loop("paused-guests", RESUME_MS, resume, { clock: systemClock, log: this.#log, signal });
+    return loop("paused-guests", RESUME_MS, resume, { clock: clusterClock, log: this.#log, signal });
   }
 
   /**
@@ -214,7 +214,7 @@ class AgentProcess {
     const { node, mode } = this.#settings;
     const [host, log] = [this.#host, this.#log];
     const ofHost = { host, release: ownRelease(), accelerator: await accelerator(host) };
-    return new NodeAgent({ node, namespace, mode, client, clock: systemClock, log, ...ofHost });
+    return new NodeAgent({ node, namespace, mode, client, clock: clusterClock, log, ...ofHost });
   }
 
   /** Serves the cluster of this ClusterNode until the host leaves it. */
@@ -258,7 +258,7 @@ class AgentProcess {
       host: address,
       health: {
         lrm: () => {
-          const age = this.#agent === undefined ? 0 : systemClock.elapsedMs() - this.#agent.aliveAt;
+          const age = this.#agent === undefined ? 0 : clusterClock.elapsedMs() - this.#agent.aliveAt;
           return age > HANGS_AFTER_MS ? `the LRM has not gone round for ${Math.round(age / 1000)} s` : undefined;
         },
       },
@@ -283,7 +283,7 @@ function giveBack(log: Logger): void {
  * @returns undefined when this process was told to end meanwhile
  */
 async function theOnlyAgent(host: Host, mode: string, log: Logger, signal: AbortSignal): Promise<HostLock | undefined> {
-  const me = `process ${process.pid}, ${mode}, since ${new Date(systemClock.wallMs()).toISOString()}`;
+  const me = `process ${process.pid}, ${mode}, since ${new Date(clusterClock.wallMs()).toISOString()}`;
   for (let told = ""; !signal.aborted; ) {
     const lock = await takeHostLock(host, LOCK_PATH, me);
     if (typeof lock !== "string") return lock;
@@ -293,7 +293,7 @@ async function theOnlyAgent(host: Host, mode: string, log: Logger, signal: Abort
         `another agent serves this host (${lock}); this one begins nothing until that one has ended. If it should not be there, end it: a pod that was deleted by force may live on`,
       );
     told = lock;
-    await systemClock.sleep(LOCK_EVERY_MS, signal).catch(() => undefined);
+    await clusterClock.sleep(LOCK_EVERY_MS, signal).catch(() => undefined);
   }
   return undefined;
 }

@@ -3,8 +3,8 @@ import { hostname, tmpdir } from "node:os";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { KubeClient, type ServerMemory, serveHealth } from "../kube/index.ts";
-import { systemClock } from "../lib/clock.ts";
 import { processLog } from "../lib/log.ts";
+import { clusterClock } from "../lib/remote-clock.ts";
 import { Controllers } from "./controllers.ts";
 import { controllersElection, ELECTION_NAMESPACE } from "./election.ts";
 
@@ -38,8 +38,8 @@ export async function main(args: string[], agents: { leaseRenewalMilliseconds?: 
     return;
   }
   const log = processLog("controllers");
-  const clock = systemClock;
-  const client = KubeClient.fromKubeconfig(values.kubeconfig);
+  const clock = clusterClock;
+  const client = KubeClient.fromKubeconfig(values.kubeconfig, { clock });
   const identity = process.env.POD_NAME ?? hostname();
   const parts = { client, clock, log, identity, releaseNamespace: values.namespace };
   const election = controllersElection({ ...parts, electionNamespace: values["leader-election-namespace"] });

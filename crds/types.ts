@@ -8049,6 +8049,10 @@ export interface GuestMirrorStatus {
    */
   dataTime?: string;
   /**
+   * The dataTime by the clock of the site that wrote the data, if that clock differs from this site's.
+   */
+  sourceDataTime?: string;
+  /**
    * What the peer last reported about this guest.
    */
   peer?: PeerStatement;
@@ -8344,6 +8348,10 @@ export interface MirrorVolumes {
    * It has all that the guest wrote until then.
    */
   dataTime?: string;
+  /**
+   * The dataTime by the clock of the site that wrote the data, if that clock differs from this site's.
+   */
+  sourceDataTime?: string;
   /**
    * The highest run of the guest that they record.
    */

@@ -382,7 +382,7 @@ export const WRITERS: readonly Writer[] = [
       ...status("observedGeneration", "role", "phase", "epoch", "mirrorName", "guestUid", "vmid", "nodeNames"),
       ...status("request", "handover", "contactRequest", "clearance", "settings", "definition", "nextSyncTime"),
       ...status("copiedDefinition", "promotedDataTime", "selected", "catchUp", "caughtUp", "obstacle"),
-      ...status("volumes", "refusal", "dataTime", "conditions"),
+      ...status("volumes", "refusal", "dataTime", "sourceDataTime", "conditions"),
     ],
     creates: true,
   },

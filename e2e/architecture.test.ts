@@ -84,7 +84,7 @@ describe("the architecture rules", () => {
         only: [
           /^kube\//,
           /^crds\/index\.ts$/,
-          /^lib\/(backoff|errors|clock|live-set|log|named)\.ts$/,
+          /^lib\/(backoff|errors|clock|live-set|log|named|remote-clock)\.ts$/,
           /^node:/,
           /^(@kubernetes\/client-node(\/dist\/config\.js)?|js-yaml|prom-client\/lib\/\w+\.js|ws)$/,
         ],
@@ -121,7 +121,7 @@ describe("the architecture rules", () => {
         only: [
           /^controllers\//,
           /^(crds|kube|corosync\/(conf|key))\/index\.ts$/,
-          /^lib\/(backoff|errors|clock|live-set|log|named|schedule\/index|trust-roots)\.ts$/,
+          /^lib\/(backoff|errors|clock|live-set|log|named|remote-clock|schedule\/index|trust-roots)\.ts$/,
           /^node:/,
           /^(@peculiar\/x509|asn1js|ipaddr\.js|pkijs|reflect-metadata)$/,
         ],
@@ -132,7 +132,7 @@ describe("the architecture rules", () => {
         only: [
           /^agent\//,
           /^(crds|kube|keeper|relay|corosync\/(conf|key))\/index\.ts$/,
-          /^lib\/(errors|clock|log|named|networks|trust-roots)\.ts$/,
+          /^lib\/(errors|clock|log|named|networks|remote-clock|trust-roots)\.ts$/,
           /^node:/,
           /^(@peculiar\/x509|ajv|fast-xml-parser|koffi|reflect-metadata)$/,
         ],

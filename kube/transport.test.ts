@@ -8,6 +8,7 @@ import { Writable } from "node:stream";
 import { afterEach, beforeEach, describe, it } from "node:test";
 import { pino } from "pino";
 import { QuorateError } from "../lib/errors.ts";
+import { RemoteClock } from "../lib/remote-clock.ts";
 import { ConflictError, ForbiddenError, InvalidError, NotFoundError, UnreachableError } from "./api-errors.ts";
 import { KubeClient } from "./client.ts";
 import { CONFIG_MAPS } from "./core-types.ts";
@@ -87,6 +88,13 @@ describe("requests", () => {
     kind: "ConfigMap",
     metadata: { name: "x", namespace: "default", resourceVersion: "1" },
   };
+
+  it("set a remote clock by the server's date", async () => {
+    const [remote, date] = [new RemoteClock(clock), "Sat, 01 Jan 2050 00:00:00 GMT"];
+    answer = (response) => json(response, 200, found, { date });
+    await KubeClient.fromKubeconfig(writeKubeconfig({ token: "t" }), { clock: remote }).get(CONFIG_MAPS, KEY);
+    assert.equal(remote.wallMs(), Date.parse(date));
+  });
 
   it("carry the token and name the project; the namespace of the context is known", async () => {
     answer = (response) => json(response, 200, found);

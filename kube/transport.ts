@@ -3,6 +3,7 @@ import https from "node:https";
 import type { Clock } from "../lib/clock.ts";
 import { QuorateError } from "../lib/errors.ts";
 import type { Logger } from "../lib/log.ts";
+import { RemoteClock } from "../lib/remote-clock.ts";
 import { errorOfAnswer, UnreachableError } from "./api-errors.ts";
 import { type Credentials, dropIdle, type Target } from "./credentials.ts";
 import { counter, histogram } from "./metrics.ts";
@@ -93,6 +94,7 @@ export class Transport {
       const { server } = exchange.via ?? this;
       const target =
         server === undefined ? configured : { ...configured, base: new URL(server), servername: SERVICE_NAME };
+      const askedAt = this.#clock.elapsedMs();
       const attempt = new Attempt(exchange, target, this.#userAgent, leftMs());
       const measured = durations.startTimer({ method: exchange.method });
       try {
@@ -102,7 +104,11 @@ export class Transport {
         const status = answer.statusCode ?? 0;
         measured();
         requests.inc({ method: exchange.method, code: String(status) });
-        if (status >= 200 && status < 300) return await attempt.guard(read(answer));
+        if (status >= 200 && status < 300) {
+          // An error may come from a proxy, which has another clock.
+          if (this.#clock instanceof RemoteClock) this.#clock.observe(answer.headers.date, askedAt);
+          return await attempt.guard(read(answer));
+        }
         const error = errorOfAnswer(status, parseOrText(await attempt.guard(readAll(answer))), exchange.doing);
         const waitMs = retryAfterMs(status, answer.headers["retry-after"]);
         if (status === 401 && !reauthenticated) reauthenticated = true;

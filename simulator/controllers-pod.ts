@@ -3,6 +3,7 @@ import { controllersElection, ELECTION_NAMESPACE } from "../controllers/election
 import type { LeaderElection } from "../kube/index.ts";
 import { classify } from "../lib/errors.ts";
 import type { Logger } from "../lib/log.ts";
+import { RemoteClock } from "../lib/remote-clock.ts";
 import { ApiLink } from "./api/api-link.ts";
 import type { MemoryApi } from "./api/memory-api.ts";
 import { Process } from "./process.ts";
@@ -53,10 +54,11 @@ export class ControllersPod {
     const process = new Process(time, time.now - 1_000);
     this.#process = process;
     this.life += 1;
-    const client = api.client(this.link, process);
+    const clock = new RemoteClock(process);
+    const client = api.client(this.link, process, clock);
     const randomBytes = (size: number) => Buffer.from(Array.from({ length: size }, () => random.int(0, 255)));
     const identity = `${name}-${this.life}`;
-    const parts = { client, clock: process, log, identity, releaseNamespace, random: () => random.between(0, 1) };
+    const parts = { client, clock, log, identity, releaseNamespace, random: () => random.between(0, 1) };
     const electionNamespace = seams.electsAtHome === true ? releaseNamespace : ELECTION_NAMESPACE;
     const election = controllersElection({ ...parts, electionNamespace });
     const controllers = new Controllers({

@@ -18,6 +18,7 @@ import { isEarlierVersion, type KubeClient, rfc3339 } from "../../kube/index.ts"
 import type { Clock } from "../../lib/clock.ts";
 import { classify, QuorateError } from "../../lib/errors.ts";
 import type { Logger } from "../../lib/log.ts";
+import { hostClock } from "../../lib/remote-clock.ts";
 import { KeyedMutex, patchStatus, sharedCall, writeStatus } from "../runtime/index.ts";
 import { beginsHalt, guestFindings, newFault } from "./conditions.ts";
 import { guestProcess } from "./definition.ts";
@@ -112,7 +113,8 @@ export class GuestWatch {
     const { state, fault, startedAt } = told;
     if (fault !== undefined && (state === "Stopped" || fault.reason === CRASH_LOOP))
       return { failure: `${fault.reason}: ${fault.message}`.slice(0, 1000) };
-    const ranMs = state === "Running" && startedAt ? this.#options.clock.wallMs() - Date.parse(startedAt) : 0;
+    const ranMs =
+      state === "Running" && startedAt ? hostClock(this.#options.clock).wallMs() - Date.parse(startedAt) : 0;
     return ranMs >= STABLE_AFTER_MS ? { isStable: true } : {};
   }
 

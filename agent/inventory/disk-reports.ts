@@ -107,6 +107,6 @@ function ofOwnDisk({ stamp, versions }: VolumeState): Lineage {
   return { run: stamp.run, final: true, dataTime };
 }
 
-function withoutEpoch({ epoch: _, volumes: _count, ...stamp }: Stamp): Lineage {
+function withoutEpoch({ epoch: _, volumes: _count, sourceDataTime: _time, ...stamp }: Stamp): Lineage {
   return stamp;
 }

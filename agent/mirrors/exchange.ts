@@ -12,6 +12,7 @@ import {
 } from "../../crds/index.ts";
 import { ConflictError, create, execute, rfc3339 } from "../../kube/index.ts";
 import { classify, QuorateError } from "../../lib/errors.ts";
+import { RemoteClock } from "../../lib/remote-clock.ts";
 import {
   boolean,
   list,
@@ -80,7 +81,7 @@ const told = record({
  * record.
  */
 const question = record({ known: list(text), ended: optional(list(text)) });
-const answer = record({ guests: list(told), running: optional(list(text)) });
+const answer = record({ guests: list(told), running: optional(list(text)), time: optional(text) });
 
 type Told = Of<typeof told>;
 
@@ -92,15 +93,17 @@ export class Exchange {
   #heard = new Map<string, Told>();
   /** What could not be recorded of it. */
   refusal: QuorateError | undefined;
+  readonly peerClock: RemoteClock;
 
   constructor(parts: MirrorParts, peer: string) {
     this.#parts = parts;
     this.#peer = peer;
+    this.peerClock = new RemoteClock(parts.clock);
   }
 
   /** From a read with quorum that began after the question. So an answer is never older than its question. */
   async answer(body: unknown): Promise<Of<typeof answer>> {
-    const { client, namespace, caches } = this.#parts;
+    const { client, namespace, caches, clock } = this.#parts;
     const asked = question(body, "question");
     const known = new Set(asked.known);
     const { items } = await client.list(GUEST_MIRRORS, { namespace });
@@ -117,7 +120,7 @@ export class Exchange {
       return { ...about, digest, statement };
     });
     const uids = new Set(caches.guests().flatMap((guest) => (guest.status?.state === "Running" ? uidsOf(guest) : [])));
-    return { guests, running: asked.ended?.filter((id) => uids.has(id)) ?? [] };
+    return { guests, running: asked.ended?.filter((id) => uids.has(id)) ?? [], time: rfc3339(clock.wallMs()) };
   }
 
   /**
@@ -132,7 +135,9 @@ export class Exchange {
       one.statement || !isOfUse(one) ? (one.digest ?? []) : [],
     );
     const ended = before.flatMap(({ metadata, spec }) => (this.#heard.has(metadata.name) ? [] : spec.id));
-    const { guests, running = [] } = answer(await link.ask("statements", { known, ended }), "answer");
+    const askedAt = this.peerClock.elapsedMs();
+    const { guests, running = [], time } = answer(await link.ask("statements", { known, ended }), "answer");
+    this.peerClock.observe(time, askedAt);
     const earlier = this.#heard;
     const complete = ({ statement, ...one }: Told): Told => {
       const same = earlier.get(one.name);

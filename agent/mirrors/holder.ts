@@ -251,12 +251,14 @@ function entryOf(name: string, held: readonly Held[], wanted: number): MirrorVol
   const dataMs = Math.min(
     ...times.map(({ stamp, createdAt }) => (stamp ? Date.parse(stamp.dataTime) : createdAt * 1000)),
   );
+  const { sourceDataTime } = times.find(({ stamp }) => Date.parse(stamp?.dataTime ?? "") === dataMs)?.stamp ?? {};
   const runs = states.flatMap((state) => [state, ...state.versions.slice(-1)]).map(({ stamp }) => stamp?.run ?? 0);
   return {
     name,
     ...(role && { role }),
     epoch: epochOn(states),
     ...(snapshotName !== undefined && { snapshotName, dataTime: rfc3339(dataMs) }),
+    ...(sourceDataTime !== undefined && { sourceDataTime }),
     run: Math.max(...runs),
     volumeNames: held
       .filter((one) => isOwn(one) || set?.volumes.includes(one.state))

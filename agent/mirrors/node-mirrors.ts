@@ -75,7 +75,7 @@ export class NodeMirrors {
     this.#holder = new Holder(this.#parts, wake);
     this.#demotions = new Demotions(this.#parts);
     this.#endings = new Endings(this.#parts);
-    this.#receiver = new Receiver(this.#parts, changed);
+    this.#receiver = new Receiver(this.#parts, changed, (peer) => this.#contactOf(peer).exchange.peerClock.aheadMs());
     this.#links = (network ?? ((ends) => this.#sockets(ends, wake)))({
       answer: (link, op, body) => this.#answer(link, op, body),
       onChange: (peer) => this.#askSoon(peer),

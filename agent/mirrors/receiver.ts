@@ -1,3 +1,4 @@
+import { rfc3339 } from "../../kube/index.ts";
 import { QuorateError } from "../../lib/errors.ts";
 import { messageIn, SILENCE_MS } from "../peer/index.ts";
 import {
@@ -46,6 +47,7 @@ type Change = Exclude<Request, { op: "describe" }>;
 export class Receiver {
   readonly #parts: MirrorParts;
   readonly #onChange: (vmid: number) => void;
+  readonly #aheadMs: (peer: string) => number;
   readonly #receives = new Map<string, Receive>();
   readonly #quota: Quota;
   /** By vmid. */
@@ -53,8 +55,12 @@ export class Receiver {
   /** By vmid: what the last request has found, if that was a `describe`. */
   readonly #described = new Map<number, VolumeState[] | undefined>();
 
-  /** @param onChange the volumes of the guest may have changed */
-  constructor(parts: MirrorParts, onChange: (vmid: number) => void) {
+  /**
+   * @param onChange the volumes of the guest may have changed
+   * @param aheadMs by how much a peer's clock is ahead of this site's
+   */
+  constructor(parts: MirrorParts, onChange: (vmid: number) => void, aheadMs: (peer: string) => number) {
+    this.#aheadMs = aheadMs;
     this.#parts = parts;
     this.#onChange = onChange;
     this.#quota = new Quota(parts);
@@ -215,8 +221,9 @@ export class Receiver {
     // The Guest's number follows the disks, so it counts only until something has come in this epoch.
     const counted = this.#parts.guestOf(grant.mirror)?.status?.run?.number ?? 0;
     const run = versions.some((one) => hasCome(one) && one.stamp?.run === last) ? last : Math.max(counted, last) + 1;
-    const { dataTime, volumes } = told;
-    const stamp = asStamp({ run, sequence: sequenceOf(name), dataTime, epoch: sender.epoch, volumes });
+    const { dataTime: sourceDataTime, volumes } = told;
+    const dataTime = rfc3339(Date.parse(sourceDataTime) - this.#aheadMs(sender.peer));
+    const stamp = asStamp({ run, sequence: sequenceOf(name), dataTime, sourceDataTime, epoch: sender.epoch, volumes });
     if (stamp !== undefined && stamp.sequence > 0) return stamp;
     throw new QuorateError("ProtocolError", `snapshot ${name} has no valid time; is the sender's clock right?`);
   }

@@ -2,6 +2,7 @@ import { isDeepStrictEqual } from "node:util";
 import { type ClusterNode, decidedOf, isLeaving, type Precheck } from "../../crds/index.ts";
 import type { ConfigMap } from "../../kube/index.ts";
 import type { Clock } from "../../lib/clock.ts";
+import { hostClock } from "../../lib/remote-clock.ts";
 import type { NodeCaches } from "../caches.ts";
 import { CONF_PATH, type CorosyncObserver, readVersion } from "../corosync/index.ts";
 import type { Guests } from "../guests/index.ts";
@@ -43,7 +44,7 @@ export class Prechecks {
   constructor(options: PrechecksOptions) {
     const { clock, host } = options;
     this.#options = options;
-    this.#probes = new Probes(clock, (ends) => host.openPort(ends));
+    this.#probes = new Probes(hostClock(clock), (ends) => host.openPort(ends));
     this.#host = new Recheck(clock, HOST_MS);
   }
 

@@ -117,6 +117,7 @@ export class Reception {
     const admission = new Admission({ node, ...caches.admission, running, ledger: this.#options.ledger });
     this.#server = await this.#options.transport.serve({
       host,
+      clock: this.#options.clock,
       storage: (name) => storages.of(name),
       identity,
       listen: { address, port: DEFAULT_PORT },

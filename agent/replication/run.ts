@@ -189,7 +189,8 @@ class Run {
     if (stamp === undefined || disks.some(({ replicaOf }) => replicaOf !== undefined))
       throw new QuorateError("TargetNotReady", `job ${job}: the disks here are not yet those of the guest's last run`);
     const epoch = epochOn(disks);
-    if (epoch <= mirror.epoch) return { ...stamp, ...mirror, volumes: disks.length, dataTime: rfc3339(wallMs) };
+    const { sourceDataTime: _, ...lineage } = stamp;
+    if (epoch <= mirror.epoch) return { ...lineage, ...mirror, volumes: disks.length, dataTime: rfc3339(wallMs) };
     throw new QuorateError(
       "StaleEpoch",
       `job ${job}: the disks here are of epoch ${epoch}, but their GuestMirror is of epoch ${mirror.epoch}. Is it from a backup?`,

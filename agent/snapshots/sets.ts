@@ -205,9 +205,14 @@ function setsOf(volumes: readonly GuestVolume[], states: readonly VolumeState[])
   });
   return [...Map.groupBy(all, ({ version }) => version.name)].map(([name, those]) => ({
     name,
-    createdAt: those[0]?.version.createdAt ?? 0,
+    createdAt: those[0] === undefined ? 0 : timeOf(those[0].version),
     volumes: those.map(({ ref, version }) => ({ ...ref, id: version.id })),
   }));
+}
+
+/** In seconds, by this site's clock. A peer's snapshot has that time only in its stamp. */
+function timeOf({ stamp, createdAt }: Version): number {
+  return stamp?.sourceDataTime === undefined ? createdAt : Date.parse(stamp.dataTime) / 1000;
 }
 
 /** Whether replication has no other base: the snapshot is a copy's newest, or the oldest that a target may have. */

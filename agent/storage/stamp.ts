@@ -13,6 +13,8 @@ export interface Stamp {
   readonly final?: true;
   /** The data includes all guest writes up to this time. With sequence 0, this is when the guest run began. */
   readonly dataTime: string;
+  /** Of a mirror's snapshot: `dataTime` by the clock of the site that made it, if that differs. */
+  readonly sourceDataTime?: string;
   /** Set on a disk received by live migration: the earlier guest run whose writes it fully includes. */
   readonly continues?: number;
   /** For a mirror's snapshot: `GuestMirror.status.epoch` at the site that took it. */
@@ -65,15 +67,23 @@ export function nextStamp(
 
 /** Validates a stamp read from a disk or received from another node. Undefined if it is malformed. */
 export function asStamp(value: unknown): Stamp | undefined {
-  const { run, sequence, final, dataTime, epoch, volumes, continues } = (value ?? {}) as Record<string, unknown>;
-  const time = typeof dataTime === "string" && /^\d{4}-/.test(dataTime) ? Date.parse(dataTime) : Number.NaN;
+  const { run, sequence, final, dataTime, sourceDataTime, epoch, volumes, continues } = (value ?? {}) as Record<
+    string,
+    unknown
+  >;
+  const [time, sourceTime] = [timeOf(dataTime), timeOf(sourceDataTime)];
   if (!isWithin(run, 1, MAX_RUN) || !isWithin(sequence, 0, MAX_SEQUENCE) || Number.isNaN(time)) return undefined;
   const ofMirror = isWithin(epoch, 1, Number.MAX_SAFE_INTEGER) && {
     epoch,
     ...(isWithin(volumes, 1, MAX_RUN) && { volumes }),
+    ...(!Number.isNaN(sourceTime) && sourceTime !== time && { sourceDataTime: rfc3339(sourceTime) }),
   };
   const ofMigration = isWithin(continues, 1, MAX_RUN) && { continues };
   return { run, sequence, ...(final === true && { final }), dataTime: rfc3339(time), ...ofMirror, ...ofMigration };
+}
+
+function timeOf(value: unknown): number {
+  return typeof value === "string" && /^\d{4}-/.test(value) ? Date.parse(value) : Number.NaN;
 }
 
 function isWithin(value: unknown, least: number, most: number): value is number {

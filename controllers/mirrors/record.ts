@@ -77,6 +77,7 @@ export function nextStatus(site: Site, record: GuestMirror, given: Given): Guest
     factsOf(site, record, guest, given),
   );
   const { phase, epoch, handover } = standing;
+  const place = placeOf(site, record, guest, standing, given);
   const status = {
     observedGeneration: record.metadata.generation,
     role: roleOf(phase),
@@ -91,7 +92,8 @@ export function nextStatus(site: Site, record: GuestMirror, given: Given): Guest
     contactRequest: contactRequest(site, epoch, given.promotionRequest),
     clearance: clearanceOf(site, record, standing),
     ...scheduleOf(site, record, guest, standing),
-    ...placeOf(site, record, guest, standing, given),
+    ...place,
+    sourceDataTime: [...(was.nodes ?? []), was].find(({ dataTime }) => dataTime === place.dataTime)?.sourceDataTime,
     definition: definitionOf(site, record, guest, standing),
     copiedDefinition: roleOf(phase) === "Standby" || phase === "Promoting" ? copiedDefinition(site, record) : undefined,
     promotedDataTime: promotedDataTime(site, record, standing),

@@ -189,7 +189,7 @@ function take({ epoch }: Standing, { peer, held, isFresh }: Facts): Change {
   // A peer that gives back what it never ran has sent nothing, and the copy here may be an old one.
   const hasAll =
     peer.snapshotName === undefined
-      ? Date.parse(held.dataTime ?? "") >= Date.parse(peer.dataTime ?? "")
+      ? Date.parse(held.sourceDataTime ?? held.dataTime ?? "") >= Date.parse(peer.dataTime ?? "")
       : held.snapshotName === peer.snapshotName;
   return hasAll ? { phase: "Promoting", epoch: peer.epoch, handover: undefined, isFromCopy: true } : undefined;
 }

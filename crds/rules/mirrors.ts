@@ -85,7 +85,9 @@ export interface MirroredDefinition {
  */
 export function statementOf(mirror: GuestMirror, guest: Guest | undefined): Statement | undefined {
   const { role, phase, epoch = 0, request, sent, mirrorName, settings, definition, nodes = [] } = mirror.status ?? {};
-  const { refusal, dataTime, handover, catchUp, caughtUp, obstacle, nodeNames: [nodeName] = [] } = mirror.status ?? {};
+  const { refusal, handover, catchUp, caughtUp, obstacle, nodeNames: [nodeName] = [] } = mirror.status ?? {};
+  // Both sites must name one copy by the same time, whatever their clocks show.
+  const dataTime = mirror.status?.sourceDataTime ?? mirror.status?.dataTime;
   if (nodes.some((node) => (node.epoch ?? 0) > epoch)) return undefined;
   const running = guest !== undefined && isGuestOf(mirror, guest) && guest.status?.state === "Running";
   // A standby names only the last run of its handover: the peer waits for that snapshot.

@@ -1,13 +1,14 @@
 import { type Command, InvalidArgumentError, Option } from "commander";
 import { dump } from "js-yaml";
-import { type Clock, systemClock } from "../../lib/clock.ts";
+import type { Clock } from "../../lib/clock.ts";
+import { clusterClock } from "../../lib/remote-clock.ts";
 import { type Connection, type ConnectionFlags, connectTo } from "./connection.ts";
 import { harmless, makeHarmless } from "./harmless.ts";
 import type { Style } from "./palette.ts";
 import { palette, wantsColour } from "./palette.ts";
 
 /** The clock that all commands use. */
-export const clock: Clock = systemClock;
+export const clock: Clock = clusterClock;
 
 /** Wraps a commander action, passing the connection first and dropping the Command that commander appends. */
 export function withConnection<A extends unknown[]>(run: (connection: Connection, ...args: A) => Promise<void>) {

@@ -1,6 +1,7 @@
 import { type Command, InvalidArgumentError } from "commander";
 import { KubeClient } from "../../kube/index.ts";
 import { processLog } from "../../lib/log.ts";
+import { clusterClock } from "../../lib/remote-clock.ts";
 
 /** The flags that kubectl has too, with the same names and meaning. */
 export interface ConnectionFlags {
@@ -36,6 +37,7 @@ export function connectTo(flags: ConnectionFlags): Connection {
   if (process.env.QUORATE_LOG_LEVEL === undefined) log.level = "silent";
   const client = KubeClient.fromKubeconfig(flags.kubeconfig || undefined, {
     log,
+    clock: clusterClock,
     likeKubectl: true,
     userAgent: "kubectl-quorate",
     ...(flags.context === undefined ? {} : { context: flags.context }),

@@ -11,6 +11,7 @@ import {
   UnreachableError,
 } from "../../kube/index.ts";
 import type { Clock } from "../../lib/clock.ts";
+import type { RemoteClock } from "../../lib/remote-clock.ts";
 import { ApiLink } from "./api-link.ts";
 import { askBadly, type Call, type Caller } from "./bad-link.ts";
 import { conflicts, fieldsOf, isEqual, merged, type Owner, withoutPath } from "./owned-fields.ts";
@@ -149,13 +150,13 @@ export class MemoryApi {
     this.#store.compact();
   }
 
-  client(link: ApiLink = new ApiLink(), caller: Caller = ALIVE): KubeApi {
+  client(link: ApiLink = new ApiLink(), caller: Caller = ALIVE, clock?: RemoteClock): KubeApi {
     let answeredAtMs: number | undefined;
     const heard = () => {
+      if (!isSameSecond(answeredAtMs, this.#clock.elapsedMs())) clock?.observe(this.#wall(), clock.elapsedMs());
       answeredAtMs = this.#clock.elapsedMs();
     };
-    const ask = <T>(doing: () => string, call: Call, work: () => T): Promise<T> =>
-      this.#ask(link, caller, doing, call, work, heard);
+    const ask = <T>(doing: () => string, call: Call, run: () => T) => this.#ask(link, caller, doing, call, run, heard);
     return {
       defaultNamespace: "default",
       clientCertificate: undefined,
@@ -450,4 +451,8 @@ export class MemoryApi {
   #wall(): string {
     return new Date(this.#clock.wallMs()).toISOString().replace(/\.\d+Z$/, "Z");
   }
+}
+
+function isSameSecond(beforeMs: number | undefined, nowMs: number): boolean {
+  return beforeMs !== undefined && Math.floor(beforeMs / 1000) === Math.floor(nowMs / 1000);
 }

@@ -15,6 +15,7 @@ import {
   type Step,
   type StorageDriver,
   type StreamOf,
+  timeInName,
   type Version,
   type VersionRef,
   type VolumeId,
@@ -43,7 +44,7 @@ export class MemoryReplication implements ReplicationStorage {
     const volumes = ids.map((id) => pool.get(id));
     if (volumes.some(({ snapshots }) => snapshots.some((snapshot) => snapshot.name === name)))
       throw new QuorateError("NameTaken", `a snapshot ${name} exists already`);
-    const wallMs = this.#access.agent.wallMs();
+    const wallMs = timeInName(name) || this.#access.agent.wallMs();
     for (const volume of volumes) takeSnapshot(pool, volume, name, wallMs).stamp = stamp;
   }
 

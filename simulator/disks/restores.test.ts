@@ -192,3 +192,13 @@ it("a source whose clock is ahead does not hide the age of its copy", async () =
   });
   assert.deepEqual([starts, findCondition(resource, "Fresh").reason], [[], "ConsentNeeded"]);
 });
+
+it("a source whose clock is behind causes no needless consent", async () => {
+  const { starts, resource } = await play({
+    guest: { jobs: { node2: { interval: 5 } }, max_data_age: 30 },
+    steps: { 15: { op: "clock.step", node: "node1", seconds: -3600 }, 30: power(false, "node1") },
+    until: 60,
+  });
+  assert.equal(starts[0][0], "node2");
+  assert.ok(resource.status.lastFailover.ageOfDataSeconds <= 30);
+});

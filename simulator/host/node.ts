@@ -5,6 +5,7 @@ import { CLUSTER_NODES } from "../../crds/index.ts";
 import { KeeperClient, UNIT_NAME } from "../../keeper/index.ts";
 import type { KubeClient } from "../../kube/index.ts";
 import type { Logger } from "../../lib/log.ts";
+import { RemoteClock } from "../../lib/remote-clock.ts";
 import { ApiLink } from "../api/api-link.ts";
 import type { MemoryApi } from "../api/memory-api.ts";
 import type { Corosync } from "../corosync.ts";
@@ -199,7 +200,8 @@ export class SimulatedNode {
     this.life += 1;
     const process = this.#process();
     const started: Agent = { process, stop: new AbortController(), forget: () => undefined, isFrozen: false };
-    const client = api.client(this.link, process);
+    const clock = new RemoteClock(process);
+    const client = api.client(this.link, process, clock);
     const agent = new NodeAgent(
       {
         node: name,
@@ -207,7 +209,7 @@ export class SimulatedNode {
         mode: "SystemdUnit",
         host: this.#host(process),
         client: (seams.agent?.(client, name) ?? client) as unknown as KubeClient,
-        clock: process,
+        clock,
         log,
         accelerator: "TCG",
         release: RELEASE,

@@ -22,7 +22,7 @@ import { createMirrors, pair } from "./objects.ts";
 import { castAtSites, operate } from "./operations.ts";
 import { Overlaps } from "./overlaps.ts";
 import { Progress } from "./progress.ts";
-import { BEHIND_PEER_MS, clockError, newestOn, type Sites } from "./sites.ts";
+import { BEHIND_PEER_MS, newestOn, type Sites } from "./sites.ts";
 
 const CHECK_MS = 1_000;
 
@@ -169,8 +169,7 @@ export class SiteWorld implements Sites {
         isPrimary: (guest) => clusters.size === 2 && this.#isActive(cluster, guest),
         isAtPeer: (guest) => clusters.size === 2 && this.primaryOf(guest) !== cluster,
         isFarBehindPeer: (guest, dataAt) =>
-          clusters.size === 2 &&
-          dataAt - clockError(cluster) < newestOn(cluster, guest, this.peerOf(cluster).names) - BEHIND_PEER_MS,
+          clusters.size === 2 && dataAt < newestOn(cluster, guest, this.peerOf(cluster).names) - BEHIND_PEER_MS,
         written: (write) => clusters.size === 2 && this.#written(cluster, write),
       },
     );

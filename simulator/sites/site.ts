@@ -43,6 +43,8 @@ export class Site {
   readonly name: string;
   readonly api: MemoryApi;
   readonly admin: KubeApi;
+  /** The error of the API server's clock. */
+  wallOffset = 0;
   readonly network = new Network();
   readonly nodes: SimulatedNode[];
   readonly pods: ControllersPod[];
@@ -54,7 +56,7 @@ export class Site {
     const now = () => time.now / 1000;
     this.name = name;
     this.#scenario = scenario;
-    this.api = new MemoryApi(new Process(time, 0), {
+    this.api = new MemoryApi(new Process(time, 0, () => this.wallOffset), {
       random: () => random.between(0, 1),
       admit: (write) => admit(this.api, write),
       withDefaults,

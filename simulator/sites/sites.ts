@@ -70,9 +70,3 @@ export function newestOn({ disks }: World, guest: string, hosts: readonly string
     ...hosts.flatMap((node) => disks.at(node).startable(volumes) ?? []).map(({ content }) => content?.at ?? 0),
   );
 }
-
-/** Copies are dated by the clock of their source. Two of these dates may be wrong against each other by so much. */
-export function clockError({ nodes }: World): number {
-  const offsets = [0, ...[...nodes.values()].map(({ wallOffset }) => wallOffset)];
-  return Math.max(...offsets) - Math.min(...offsets);
-}

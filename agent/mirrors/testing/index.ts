@@ -55,7 +55,11 @@ export class FixedSite {
       storages: { of: () => this.storage },
       replication: { surroundings: () => ({ nodes: [node], mayHave: [] }), saveClones: async () => {} },
     };
-    const receiver = new Receiver(parts as unknown as MirrorParts, () => {});
+    const receiver = new Receiver(
+      parts as unknown as MirrorParts,
+      () => {},
+      () => 0,
+    );
     const receive = receiver.serve.bind(receiver);
     this.links = new Links({ clock, log, port, receive, answer: async () => ({}), onChange: () => {} });
   }

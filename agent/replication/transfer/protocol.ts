@@ -37,6 +37,7 @@ const stamp = record({
   sequence: number,
   final: optional(only(true)),
   dataTime: text,
+  sourceDataTime: optional(text),
   epoch: optional(number),
   volumes: optional(number),
 });

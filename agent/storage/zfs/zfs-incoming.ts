@@ -1,5 +1,5 @@
-import { systemClock } from "../../../lib/clock.ts";
 import { QuorateError } from "../../../lib/errors.ts";
+import { clusterClock } from "../../../lib/remote-clock.ts";
 import type { ActiveVolume, IncomingCopies } from "../incoming.ts";
 import type { VolumeId } from "../names.ts";
 import type { Stamp } from "../stamp.ts";
@@ -94,7 +94,7 @@ export class ZfsIncoming implements IncomingCopies {
   async setAsideUnsettled(id: VolumeId): Promise<boolean> {
     const { state, base } = await this.#read(id);
     if (base === undefined || state.replicaOf === undefined) return false;
-    await this.#branches.branchOff(id, state.replicaOf, state, base, systemClock.wallMs());
+    await this.#branches.branchOff(id, state.replicaOf, state, base, clusterClock.wallMs());
     return true;
   }
 

@@ -1,6 +1,6 @@
 import { QuorateError } from "../../../lib/errors.ts";
 import type { VolumeState } from "../driver.ts";
-import { makerOf, type VolumeId } from "../names.ts";
+import { makerOf, timeInName, type VolumeId } from "../names.ts";
 import { asStamp, type Stamp } from "../stamp.ts";
 import type { Version } from "../version.ts";
 import { GUEST_PROPERTY, type Properties, REPLICA_PROPERTY, STAMP_PROPERTY, TOOK_OVER_PROPERTY } from "./zfs-cli.ts";
@@ -63,7 +63,8 @@ function versionOf(id: VolumeId, name: string, properties: Properties): Version 
     name,
     id: guid,
     order: Number(value("createtxg")),
-    createdAt: Number(value("creation")),
+    // The kernel dates a snapshot by the host's clock. Quorate's names have the cluster's time.
+    createdAt: (job !== undefined && timeInName(name) / 1000) || Number(value("creation")),
     holds: Number(value("userrefs")),
     ...(/^[0-9]+$/.test(value("written")) ? { writtenBytes: Number(value("written")) } : {}),
     ...(job === undefined ? {} : { job }),

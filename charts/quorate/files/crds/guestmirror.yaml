@@ -344,6 +344,10 @@ spec:
                   type: string
                   format: date-time
                   description: The standby's copy has all that the guest wrote until then.
+                sourceDataTime:
+                  type: string
+                  format: date-time
+                  description: The dataTime by the clock of the site that wrote the data, if that clock differs from this site's.
                 peer:
                   title: PeerStatement
                   type: object
@@ -637,6 +641,10 @@ spec:
                         type: string
                         format: date-time
                         description: It has all that the guest wrote until then.
+                      sourceDataTime:
+                        type: string
+                        format: date-time
+                        description: The dataTime by the clock of the site that wrote the data, if that clock differs from this site's.
                       run:
                         type: integer
                         format: int64
