@@ -103,7 +103,10 @@ export function recordAfter(record: GuestRecord, change: Change, now: Millisecon
     if (value === undefined) delete after[key];
     else after[key] = value;
   }
-  if (to !== undefined || change.reissuesCommand) delete after.processed;
+  if (to !== undefined || change.reissuesCommand) {
+    delete after.processed;
+    delete after.reboundAt;
+  }
   if (to !== undefined) {
     delete after.queued;
     // The cause outlasts the next attempt of a live migration, and nothing else.

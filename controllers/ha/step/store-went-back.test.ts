@@ -138,6 +138,15 @@ describe("after an etcd restore", () => {
   });
 });
 
+test("a changed binding is an error only after a restore has had time to show", () => {
+  const rebound = view({ guests: { web: guest("n2", { runsOn: ["n1"] }) } });
+  const seen = step(state(record("Started", "n1")), rebound, 60_000).state;
+  assert.equal(step(seen, rebound, 65_000).state.guests.web.state, "Started");
+  assert.equal(step(seen, rebound, 71_000).state.guests.web.state, "Error");
+  const repaired = step(seen, view({ guests: { web: guest("n1") } }), 65_000).state;
+  assert.equal(step(repaired, rebound, 90_000).state.guests.web.state, "Started");
+});
+
 describe("a guest of which another node says that it runs there", () => {
   const said = (runsOn: readonly string[], more: Partial<GuestView> = {}) =>
     view({ guests: { web: guest("n1", { runsOn, ...more }) } });

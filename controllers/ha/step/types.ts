@@ -134,6 +134,8 @@ export interface GuestRecord {
   readonly moveBackoff?: { readonly failures: number; readonly notBefore: Milliseconds };
   /** Volatile: how many moves in a row ended in a failed start. Before this time it is not moved for the balance. */
   readonly balanceBackoff?: { readonly failures: number; readonly notBefore: Milliseconds };
+  /** Volatile: when its Guest was first seen bound to another node. */
+  readonly reboundAt?: Milliseconds;
   /** Volatile: when the balance last chose it. */
   readonly balancedAt?: Milliseconds;
   /**

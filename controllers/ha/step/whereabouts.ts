@@ -45,7 +45,11 @@ export function waitWhileOnlyElsewhere(guest: Case, world: World): Change | unde
  * Somebody bound the guest to another node by hand, or made its Guest object anew. A person has to say where it runs.
  */
 export function giveUpBoundElsewhere({ id, record, view }: Case, world: World): Change | undefined {
-  const { node, since } = record;
-  if (!world.policy.heedsBindings || view.owner === node || world.now - since <= BINDING_GRACE) return undefined;
+  const { node, since, reboundAt } = record;
+  if (!world.policy.heedsBindings || view.owner === node || world.now - since <= BINDING_GRACE)
+    return reboundAt === undefined ? undefined : { record: { reboundAt: undefined }, continues: true };
+  // A restored Guest may reach the view before the Leases that reveal the restore.
+  if (reboundAt === undefined && view.runsOn?.includes(node)) return { record: { reboundAt: world.now } };
+  if (reboundAt !== undefined && world.now - reboundAt <= BINDING_GRACE) return WAIT;
   return { events: [haEvent("guest.bound-elsewhere", id, { node, owner: view.owner })], to: "Error" };
 }
