@@ -234,7 +234,7 @@ function keyInUse(): QuorateError {
 function keyOfMember(): QuorateError {
   return new QuorateError(
     "AuthKeyInUse",
-    "this host was a member with another authentication key than the one that is kept for the cluster, and keeps its own; put the members' key back (docs/how-to/disaster-recovery.md), or, if this host is the one that is wrong, remove /etc/corosync/authkey here",
+    "this host was a member with another authentication key than the one that is kept for the cluster, and keeps its own; put the members' key back (docs/reference/recovery.md), or, if this host is the one that is wrong, remove /etc/corosync/authkey here",
   );
 }
 

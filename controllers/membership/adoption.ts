@@ -216,7 +216,7 @@ function problemOf(
   }
   const [host] = keys;
   if (host !== undefined && host[0] !== keyFingerprint) {
-    const message = `the key of corosync that is kept for namespace "${namespace}" is not the one on ${host[1]}; remove it from its Secret, and the hosts' key is taken (docs/how-to/disaster-recovery.md); ${held}`;
+    const message = `the key of corosync that is kept for namespace "${namespace}" is not the one on ${host[1]}; remove it from its Secret, and the hosts' key is taken (docs/reference/recovery.md); ${held}`;
     return { reason: "KeyDiffers", message };
   }
   return undefined;

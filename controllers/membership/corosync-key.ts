@@ -140,7 +140,7 @@ function write({ releaseNamespace }: KeyQuestion, keys: Keys, data: Record<strin
 function keyMissing({ namespace, releaseNamespace, members }: KeyQuestion): QuorateError {
   const then =
     members === undefined
-      ? "it is taken from the members as soon as they are quorate, and the agents of more than half of them report the same key; bring them back, or restore it by hand (docs/how-to/disaster-recovery.md)"
+      ? "it is taken from the members as soon as they are quorate, and the agents of more than half of them report the same key; bring them back, or restore it by hand (docs/reference/recovery.md)"
       : "it is being taken from the members";
   return new QuorateError(
     "KeyMissing",
