@@ -2,7 +2,7 @@ import { CLUSTERS } from "../crds/index.ts";
 import { classify, QuorateError } from "../lib/errors.ts";
 import type { Logger } from "../lib/log.ts";
 import { StartRefused } from "./guests/index.ts";
-import { NodeLrm, otherMembers, surroundings } from "./ha/index.ts";
+import { NodeLrm, otherMembers, readInputs } from "./ha/index.ts";
 import { RESUME_MS, resumeHeldGuests } from "./held-guests.ts";
 import { type NodeParts, nodeParts, type PartsOptions } from "./node-parts.ts";
 import type { NodeAgentOptions } from "./options.ts";
@@ -50,9 +50,9 @@ export class NodeAgent {
       onGuestChange: (guest) => this.#changed(guest),
       announce: () => this.#announceWatchdog(),
       renewedAt: () => this.#lrm?.renewedAt,
-      sayNow: async (signal) => {
+      renewLeaseNow: async (signal) => {
         if (this.#lrm === undefined) throw new QuorateError("LeaseNotHeld", "the agent does not hold its Lease yet");
-        await this.#lrm.sayNow(signal);
+        await this.#lrm.renewLeaseNow(signal);
       },
       permit: () => {
         if (this.#lrm === undefined) throw new StartRefused("AgentStarts", "the agent does not decide anything yet");
@@ -212,11 +212,11 @@ export class NodeAgent {
       moves: this.#parts.moves,
       observe: () => {
         this.#aliveAt = clock.elapsedMs();
-        return surroundings({ ...this.#parts, node });
+        return readInputs({ ...this.#parts, node });
       },
       members: () => otherMembers(corosync.quorum, caches.nodes()),
       corosyncAnswers: () => corosync.quorum?.state === "Running",
-      onMode: (mode, epoch) => report.lrmIs(mode, epoch),
+      onMode: (mode, epoch) => report.setLrmState(mode, epoch),
     });
   }
 

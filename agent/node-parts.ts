@@ -11,15 +11,15 @@ import { Fencing } from "./fencing/index.ts";
 import {
   type GuestDriver,
   GuestHealth,
-  GuestHold,
+  GuestRecords,
   Guests,
   GuestWatch,
   guestProcess,
-  HostMemory,
   MachineSupport,
   NodeLoad,
-  remembered,
+  readGuestRecords,
   SleepWatch,
+  UnitFreezer,
   whyHangIsSpared,
 } from "./guests/index.ts";
 import { otherMembers } from "./ha/index.ts";
@@ -27,18 +27,18 @@ import { Images } from "./images/index.ts";
 import { Inventory } from "./inventory/index.ts";
 import { Ledger } from "./ledger/index.ts";
 import { CorosyncKey, KeyReport, Membership } from "./membership/index.ts";
-import { clusterRecords, HostMechanics, LiveMoves, Marks, type Mechanics } from "./migration/index.ts";
+import { clusterRecords, HostMechanics, LiveMoves, type Mechanics, MigrationMarks } from "./migration/index.ts";
 import { NodeMirrors, type PeerNetwork } from "./mirrors/index.ts";
 import type { NodeAgentOptions } from "./options.ts";
 import { Departures, GuestMedia, GuestOwner, HotVolumes, type StartPermit, stoppedGuests } from "./owner/index.ts";
 import { Prechecks } from "./prechecks/index.ts";
 import { QDevice } from "./qdevice/index.ts";
 import { RecoveryPoints } from "./recovery-points/index.ts";
-import { NodeReplication, type NodeReplicationOptions, SourceTurns } from "./replication/index.ts";
+import { NodeReplication, type NodeReplicationOptions, SnapshotMutex } from "./replication/index.ts";
 import { GuestLocks, TransferSlots } from "./runtime/index.ts";
 import { ShutdownWatch } from "./shutdown/index.ts";
 import { ConsistentSets, nodeSnapshots } from "./snapshots/index.ts";
-import { FoundHere, hostAddresses, NodeEvents, NodeReport, ResetWatch } from "./status/index.ts";
+import { AdoptionScanner, hostAddresses, NodeEvents, NodeReport, ResetWatch } from "./status/index.ts";
 import { type OpenStorage, Storages, StorageTrials } from "./storage/index.ts";
 import { NodeSync, SyncCopies, type SyncMechanics, type SyncParts } from "./sync/index.ts";
 import { NodeHistory } from "./usage/index.ts";
@@ -56,8 +56,8 @@ export interface PartsOptions extends NodeAgentOptions {
   /** See `SleepWatchOptions.renewedAt`. */
   readonly renewedAt: () => number | undefined;
   readonly permit: () => StartPermit;
-  /** See `Lrm.sayNow`. */
-  readonly sayNow: (signal: AbortSignal) => Promise<void>;
+  /** See `Lrm.renewLeaseNow`. */
+  readonly renewLeaseNow: (signal: AbortSignal) => Promise<void>;
 }
 
 export type NodeParts = HostParts & GuestParts & ReturnType<typeof reportParts>;
@@ -181,7 +181,7 @@ function observedParts(options: PartsOptions & Replaced, parts: HostParts) {
   const made = driverParts(options, parts, () => machineEvents.emit("change"));
   const { drivers } = made;
   const load = new NodeLoad({ namespace, host, clock, drivers });
-  const memory = new HostMemory(host, namespace);
+  const memory = new GuestRecords(host, namespace);
   const isKeptRunning = (name: string) => caches.resource(name)?.spec.state === "Started";
   const volumes = new HotVolumes({ ...options, ...made, caches, memory });
   const keepsDevices = (guest: Guest) => memory.keepsDevices(guest, caches.cluster());
@@ -194,12 +194,12 @@ function observedParts(options: PartsOptions & Replaced, parts: HostParts) {
     forget: (removal) => memory.forget(removal),
     isInUse: async (vmid) => {
       if (await made.syncCopies.ofVmid(vmid)) return true;
-      const known = (await remembered(host, namespace)).filter((each) => each.vmid === vmid);
+      const known = (await readGuestRecords(host, namespace)).filter((each) => each.vmid === vmid);
       const here = known.length === 0 ? undefined : await drivers.here(caches.guests(), namespace, options.node);
       return known.some(({ guest }) => (here?.get(guest)?.state ?? "Stopped") !== "Stopped");
     },
   });
-  const marks = new Marks(host, namespace);
+  const marks = new MigrationMarks(host, namespace);
   const moveReports = new MoveReports(clock);
   const guests = new GuestWatch({
     ...options,
@@ -243,15 +243,15 @@ function sharedParts(given: PartsOptions & Replaced, host: HostParts) {
 
 type SharedParts = ReturnType<typeof sharedParts> & {
   readonly replication: NodeReplication;
-  readonly sendLast: NodeReplication["sendLast"];
+  readonly finalSync: NodeReplication["finalSync"];
 };
 
 export function guestParts(given: PartsOptions & Replaced, host: HostParts): GuestParts {
   const shared = sharedParts(given, host);
   const { caches, consoles, drivers, guests, health, inventory, load, locks, machines, media, storages } = shared;
   const replication = given.replication?.(shared) ?? new NodeReplication(shared);
-  const sendLast = (guest: Guest, signal: AbortSignal) => replication.sendLast(guests.latest(guest), signal);
-  const parts = { ...shared, replication, sendLast };
+  const finalSync = (guest: Guest, signal: AbortSignal) => replication.finalSync(guests.latest(guest), signal);
+  const parts = { ...shared, replication, finalSync };
   // A simulated host has no sockets, so it has peers only with a simulated network.
   const hasPeers = given.replication === undefined || given.peers !== undefined;
   const mirrors = hasPeers ? new NodeMirrors({ ...parts, shutdown: host.shutdown }, given.peers) : undefined;
@@ -267,15 +267,15 @@ export function guestParts(given: PartsOptions & Replaced, host: HostParts): Gue
     twinsOf: (name) => caches.twinsOf(name),
     abortReceives: (vmid) => replication.abortReceives(vmid),
     sendVolumes: (guest, target, signal) => replication.sendVolumes(guest, target, signal),
-    sendLast: (guest, signal) => replication.sendLast(guest, signal),
+    finalSync: (guest, signal) => replication.finalSync(guest, signal),
   });
   const moves = liveMoves(parts, host);
   const makePoints: Replaced["points"] = given.points ?? ((options) => new RecoveryPoints(options));
   const recoveryPoints = makePoints({
     ...parts,
-    // Branches are made when a copy is received, and when a guest starts from copies.
-    news: () => [replication.branchesKept, snapshots.restores(), guests.here()],
-    hasNoBranches: (storage) => inventory.hasNoBranches(storage),
+    // Recovery points are made when a copy is received, and when a guest starts from copies.
+    news: () => [replication.recoveryPointsCreated, snapshots.restores(), guests.here()],
+    hasNoRecoveryPoints: (storage) => inventory.hasNoRecoveryPoints(storage),
     standbys: () => mirrors?.standbyUids() ?? [],
     retainedMs: (vmid) => mirrors?.retainedMs(vmid) ?? 0,
   });
@@ -304,7 +304,7 @@ export function guestParts(given: PartsOptions & Replaced, host: HostParts): Gue
     volumeMoves: new VolumeMoves({
       ...parts,
       copier: given.copier ?? new HostCopier(parts),
-      onRetired: replication.onKept,
+      onRetired: replication.onRecoveryPoint,
     }),
   };
 }
@@ -314,7 +314,7 @@ function liveMoves(parts: SharedParts, { caches, corosync, keeper, shutdown }: H
   const mechanics = mechanicsOf({ ...parts, guest: (name) => caches.guest(name) });
   const records = clusterRecords({
     ...parts,
-    announce: parts.sayNow,
+    announce: parts.renewLeaseNow,
     migration: (uid) => parts.replication.migration(uid),
     isArmed: () => keeper.isGuarding,
     goesDown: () => shutdown.requested,
@@ -334,7 +334,7 @@ function sleepWatch(
     log,
     renewedAt,
     awakeMs: () => performance.now(),
-    hold: new GuestHold(host, namespace),
+    hold: new UnitFreezer(host, namespace),
     units: () => drivers.runningUnits(namespace, processes()),
   });
 }
@@ -344,7 +344,7 @@ function snapshotParts(shared: SharedParts, { shutdown }: HostParts) {
   const sets = new ConsistentSets({
     ...shared,
     storage: (name) => storages.of(name),
-    turns: (vmid) => SourceTurns.of(host, vmid),
+    snapshotMutex: (vmid) => SnapshotMutex.of(host, vmid),
   });
   const parts = { ...shared, sets };
   const backups = new NodeBackups({ ...parts, restic: `${programOnHost(release)}/bin/restic` });
@@ -387,7 +387,7 @@ function reportParts(
   const { caches, corosync, keeper, qdevice, events, reset } = parts;
   const { membership, keyReport } = membershipParts(options, parts, guests);
   const news = new NodeEvents({ events, reset, self: () => caches.self() });
-  const found = new FoundHere({
+  const found = new AdoptionScanner({
     namespace,
     host,
     clock,

@@ -9,7 +9,7 @@ import { type ControlPlane, startControlPlane, whyNoControlPlane } from "../kube
 import { timePasses, until } from "../kube/testing/until.ts";
 import { systemClock } from "../lib/clock.ts";
 import { GuestWatch } from "./guests/guest-watch.ts";
-import { type Guests, HostMemory } from "./guests/index.ts";
+import { GuestRecords, type Guests } from "./guests/index.ts";
 import { LeaseFile, NodeLease, StartGate } from "./ha/index.ts";
 import { FakeHost } from "./host/testing/fake-host.ts";
 
@@ -114,7 +114,7 @@ describe("a start on a real API server", { skip }, () => {
       clock: systemClock,
       log: pino({ level: "silent" }),
       drivers: { conflict: () => undefined } as unknown as Guests,
-      memory: new HostMemory(host, namespace),
+      memory: new GuestRecords(host, namespace),
       guests: () => [],
       renewedAt: () => undefined,
       onChange: () => undefined,

@@ -1,8 +1,8 @@
 /** Simulates the agents' status writes: guest states, load, replication runs, and lookups of new guests. */
-import { Guests, GuestWatch, HostMemory, NodeLoad } from "../agent/guests/index.ts";
-import { PlayedDriver } from "../agent/guests/testing/played-driver.ts";
+import { GuestRecords, Guests, GuestWatch, NodeLoad } from "../agent/guests/index.ts";
+import { FakeDriver } from "../agent/guests/testing/fake-driver.ts";
 import type { Host } from "../agent/host/index.ts";
-import { playedJobs } from "../agent/replication/testing/played-jobs.ts";
+import { jobRunnerWithFakes } from "../agent/replication/testing/fake-jobs.ts";
 import { agentManager, CLUSTER_NODES, type ClusterNodeStatus, GUESTS, REPLICATION_JOBS } from "../crds/index.ts";
 import { KubeClient, WatchCache } from "../kube/index.ts";
 import { systemClock } from "../lib/clock.ts";
@@ -51,7 +51,7 @@ class Wandering {
 }
 
 function startAgent(node: string): void {
-  const driver = new PlayedDriver();
+  const driver = new FakeDriver();
   const drivers = new Guests({ drivers: [driver] } as unknown as ConstructorParameters<typeof Guests>[0]);
   const loads = new Map<string, { cpu: Wandering; memory: Wandering }>();
   const host = { cpu: new Wandering(LOAD_MS * 8, 0.1), memory: new Wandering(64 * 1024 ** 2, 0.01) };
@@ -81,12 +81,12 @@ function startAgent(node: string): void {
     clock: systemClock,
     log,
     drivers,
-    memory: new HostMemory({ readFile: async () => undefined } as unknown as Host, namespace),
+    memory: new GuestRecords({ readFile: async () => undefined } as unknown as Host, namespace),
     guests: () => guests.list(namespace),
     renewedAt: () => undefined,
     onChange: () => undefined,
   });
-  const runner = playedJobs({
+  const runner = jobRunnerWithFakes({
     node,
     namespace,
     client,

@@ -2,7 +2,7 @@ import { GUESTS, type Guest, type GuestStatus } from "../crds/index.ts";
 import { patch, type Write } from "../kube/index.ts";
 
 /** The values that controllers give to a guest. */
-export type Given = Pick<
+export type AssignedStatus = Pick<
   GuestStatus,
   "nodeName" | "vmid" | "adoptedFrom" | "migrationUid" | "lastNodeName" | "run" | "volumes"
 >;
@@ -13,7 +13,7 @@ export type Given = Pick<
  * The write holds only for the revision of the Guest that was judged. Any change since then may matter: another
  * binding, a run, a status that was lost, or an object that was made anew.
  */
-export function bind(guest: Guest, given: Given, manager: string): Write {
+export function bind(guest: Guest, given: AssignedStatus, manager: string): Write {
   const { uid, resourceVersion } = guest.metadata;
   return patch(GUESTS, guest.metadata, { metadata: { uid, resourceVersion }, status: given }, manager, "status");
 }

@@ -1,7 +1,7 @@
 /** Keeps a Role and its RoleBinding that grant "get" of named Secrets and ConfigMaps in a cluster's namespace. */
 import { isDeepStrictEqual } from "node:util";
 import { apply, type KubeApi, type KubeObject, type ResourceType, remove } from "../kube/index.ts";
-import { type Controller, inOrder, type Plan, type Snapshot } from "./runtime/index.ts";
+import { type CacheSnapshot, type Controller, inOrder, type Plan } from "./runtime/index.ts";
 
 export const RBAC = "rbac.authorization.k8s.io";
 /** Roles are not watched. One that somebody deleted or changed is put right after this time. */
@@ -33,7 +33,7 @@ export type AccessController = Controller<never, Facts>;
 interface Access extends Pick<AccessController, "name" | "reads"> {
   /** Of the Role, its RoleBinding and their field manager. The chart and an admission policy know it too. */
   readonly roleName: string;
-  grant(snapshot: Snapshot): {
+  grant(snapshot: CacheSnapshot): {
     readonly secrets: readonly string[];
     readonly configMaps?: readonly string[];
     readonly subjects: NonNullable<RoleBinding["subjects"]>;
@@ -55,7 +55,11 @@ export function accessController(client: Pick<KubeApi, "get">, access: Access): 
   };
 }
 
-function planAccess(snapshot: Snapshot, { roleName: name, grant }: Access, facts: Partial<Facts>): Plan<never, Facts> {
+function planAccess(
+  snapshot: CacheSnapshot,
+  { roleName: name, grant }: Access,
+  facts: Partial<Facts>,
+): Plan<never, Facts> {
   if (!("role" in facts)) return { needs: ["role", "binding"] };
   const { role, binding } = facts;
   const { secrets, configMaps = [], subjects } = grant(snapshot);

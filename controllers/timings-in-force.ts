@@ -58,7 +58,7 @@ function longestWatchdog({ spec, status }: Cluster, nodes: readonly ClusterNode[
     spec.ha.watchdogTimeoutSeconds,
     watchdogTimeoutSeconds,
     longestWatchdogTimeoutSeconds,
-    ...nodes.map(saidWatchdog),
+    ...nodes.map(reportedWatchdog),
   );
 }
 
@@ -68,7 +68,7 @@ function longestWatchdog({ spec, status }: Cluster, nodes: readonly ClusterNode[
  */
 function mayCountTwice(node: ClusterNode): boolean {
   const identity = node.status?.watchdog?.identity;
-  return identity === undefined ? saidWatchdog(node) > 0 : identity === "iTCO_wdt";
+  return identity === undefined ? reportedWatchdog(node) > 0 : identity === "iTCO_wdt";
 }
 
 /** Of configurations that earlier versions published. */
@@ -85,7 +85,7 @@ export function tokenCoefficientOf({ spec, status }: Cluster): number {
 }
 
 /** The longest watchdog time-out, in seconds, that a node's agent reports or announces; 0: none. */
-export function saidWatchdog({ status }: ClusterNode): number {
+export function reportedWatchdog({ status }: ClusterNode): number {
   const { timeoutSeconds = 0, longestTimeoutSeconds = 0 } = status?.watchdog ?? {};
   return Math.max(timeoutSeconds, longestTimeoutSeconds);
 }

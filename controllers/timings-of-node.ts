@@ -19,17 +19,17 @@ export function timingsOfNode(
     ...input,
     // A status can be lost while its host runs guests: the object is recreated, or etcd is restored.
     isWatchdogUnreported: input.nodes.some(({ metadata, status }) => metadata.name === name && !status?.watchdog),
-    nodes: input.nodes.map((node) => (node.metadata.name === name ? node : unsaid(node))),
+    nodes: input.nodes.map((node) => (node.metadata.name === name ? node : withoutReportedTimings(node))),
   });
 }
 
 /** Whether its reports could change its own timings. */
-function saysTimings({ status }: ClusterNode): boolean {
+function reportsTimings({ status }: ClusterNode): boolean {
   return status?.watchdog !== undefined || status?.corosync?.tokenMilliseconds !== undefined;
 }
 
-function unsaid(node: ClusterNode): ClusterNode {
-  if (node.status === undefined || !saysTimings(node)) return node;
+function withoutReportedTimings(node: ClusterNode): ClusterNode {
+  if (node.status === undefined || !reportsTimings(node)) return node;
   const { watchdog: _watchdog, corosync, ...status } = node.status;
   if (corosync === undefined) return { ...node, status };
   const { tokenMilliseconds: _token, consensusMilliseconds: _consensus, ...rest } = corosync;

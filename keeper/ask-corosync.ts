@@ -1,4 +1,4 @@
-import { type Contacts, isInTouch, listen, silences } from "./contact.ts";
+import { type Contacts, hasQuorumContact, silences, updateContacts } from "./contact.ts";
 import { LibraryMissing, type LinkTraffic, type QuorumLibrary, type QuorumState } from "./corosync-library/index.ts";
 import type { Answer } from "./proof.ts";
 import type { QuorumReply } from "./protocol.ts";
@@ -98,7 +98,7 @@ export class CorosyncView {
   #contactOf(word: QuorumState, askedAtMs: number): QuorumReply["contact"] {
     const { contactMaxAgeMs: maxAgeMs } = this.#options;
     if (this.#countsAnswers === false || maxAgeMs === undefined) return undefined;
-    const inTouch = isInTouch(this.#contacts, word, askedAtMs - maxAgeMs);
+    const inTouch = hasQuorumContact(this.#contacts, word, askedAtMs - maxAgeMs);
     return { maxAgeMs, inTouch, silences: this.#contacts === undefined ? [] : silences(this.#contacts) };
   }
 
@@ -115,7 +115,7 @@ export class CorosyncView {
     const askedAtMs = nowMs();
     const traffic = await library.traffic().catch(() => undefined);
     if (traffic === undefined) return word;
-    this.#contacts = listen(before, { askedAtMs, answeredAtMs: nowMs(), traffic });
+    this.#contacts = updateContacts(before, { askedAtMs, answeredAtMs: nowMs(), traffic });
     this.#countsAnswers = this.#countsAnswers === true || traffic.answeredWithinMs !== undefined;
     return word;
   }

@@ -17,22 +17,22 @@ import type {
 const QUESTIONS: readonly Operation[] = ["hello", "status", "quorum", "cmap", "clock", "renewed"];
 
 /** In-process transport to a keeper, for simulations. Rejects with a message on timeout. */
-export type KeeperLine = (request: Request, timeoutMs: number) => Promise<Reply>;
+export type KeeperTransport = (request: Request, timeoutMs: number) => Promise<Reply>;
 
 /** The agent's client of the keeper. Each command uses a new connection and is never retried, unlike queries. */
 export class KeeperClient {
-  readonly #way: string | KeeperLine;
+  readonly #transport: string | KeeperTransport;
   readonly #timeoutMs: number;
   #keeps: boolean;
   /** An idle connection, kept for the next query. The keeper closes it after an idle timeout. */
-  #kept: Line | undefined;
+  #kept: Connection | undefined;
 
   /**
    * @param way the socket path as this process sees it (`host.path(SOCKET_PATH)`), or an in-process transport
    * @param options.keeps reuse one connection for queries until `close`
    */
-  constructor(way: string | KeeperLine, options: { timeoutMs?: number; keeps?: boolean } = {}) {
-    this.#way = way;
+  constructor(way: string | KeeperTransport, options: { timeoutMs?: number; keeps?: boolean } = {}) {
+    this.#transport = way;
     this.#keeps = options.keeps ?? false;
     this.#timeoutMs = options.timeoutMs ?? 5000;
   }
@@ -115,14 +115,14 @@ export class KeeperClient {
 
   async #exchange(request: Request): Promise<Reply> {
     const { op } = request;
-    if (typeof this.#way !== "string") {
-      return this.#way(request, this.#timeoutMs).catch((error: unknown) => {
+    if (typeof this.#transport !== "string") {
+      return this.#transport(request, this.#timeoutMs).catch((error: unknown) => {
         throw unreachable(String(error));
       });
     }
     const isQuestion = QUESTIONS.includes(op);
     const kept = isQuestion ? this.#takeKept() : undefined;
-    const line = kept ?? new Line(this.#way);
+    const line = kept ?? new Connection(this.#transport);
     let said: string;
     try {
       said = await line.ask(JSON.stringify(request), this.#timeoutMs);
@@ -141,7 +141,7 @@ export class KeeperClient {
     }
   }
 
-  #takeKept(): Line | undefined {
+  #takeKept(): Connection | undefined {
     const line = this.#kept;
     this.#kept = undefined;
     return line?.isOpen === true ? line : undefined;
@@ -151,14 +151,14 @@ export class KeeperClient {
 class NoReply extends Error {}
 
 /** A connection for one request at a time. An idle one does not keep the process alive. */
-class Line {
+class Connection {
   readonly #socket: Socket;
-  #said = "";
+  #buffer = "";
   #asked: PromiseWithResolvers<string> | undefined;
 
   constructor(path: string) {
     this.#socket = connect(path).setEncoding("utf8");
-    this.#socket.on("data", (chunk: string) => this.#hear(chunk));
+    this.#socket.on("data", (chunk: string) => this.#onData(chunk));
     this.#socket.on("error", (error) => this.#end(error.message));
     this.#socket.on("end", () => this.#end("it closed the connection"));
     this.#socket.on("close", () => this.#end("it closed the connection"));
@@ -188,11 +188,11 @@ class Line {
     this.#socket.destroy();
   }
 
-  #hear(chunk: string): void {
-    this.#said += chunk;
-    const [line, ...more] = this.#said.split("\n");
+  #onData(chunk: string): void {
+    this.#buffer += chunk;
+    const [line, ...more] = this.#buffer.split("\n");
     if (more.length === 0) return;
-    this.#said = "";
+    this.#buffer = "";
     // An unexpected message could be mistaken for the next reply.
     if (this.#asked === undefined || more.join("") !== "") this.close();
     this.#asked?.resolve(line ?? "");

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { type Contacts, isInTouch, listen, silences } from "./contact.ts";
+import { type Contacts, hasQuorumContact, silences, updateContacts } from "./contact.ts";
 import type { LinkTraffic, QuorumState } from "./corosync-library/index.ts";
 
 const [SECOND, WITHIN] = [1000, 1000];
@@ -11,7 +11,7 @@ function heard(...readings: readonly (readonly [answered: number, heard: number]
   for (const [second, counts] of readings.entries()) {
     const links = counts.map(([answered, pings], index) => ({ nodeId: index + 2, link: 0, answered, heard: pings }));
     const traffic: LinkTraffic = { links, answeredWithinMs: WITHIN };
-    contacts = listen(contacts, { askedAtMs: second * SECOND, answeredAtMs: second * SECOND + 10, traffic });
+    contacts = updateContacts(contacts, { askedAtMs: second * SECOND, answeredAtMs: second * SECOND + 10, traffic });
   }
   return contacts;
 }
@@ -31,15 +31,15 @@ const word = (votes: readonly number[], change: Partial<QuorumState> = {}): Quor
 
 test("an answer shows that the peer received a ping that is at most the time-out older than the reading before", () => {
   const contacts = heard([[5, 5]], [[5, 5]], [[6, 6]]);
-  assert.ok(isInTouch(contacts, word([1, 1]), 1 * SECOND - WITHIN));
-  assert.ok(!isInTouch(contacts, word([1, 1]), 1 * SECOND - WITHIN + 1));
+  assert.ok(hasQuorumContact(contacts, word([1, 1]), 1 * SECOND - WITHIN));
+  assert.ok(!hasQuorumContact(contacts, word([1, 1]), 1 * SECOND - WITHIN + 1));
 });
 
 test("ignores counts from before the first reading, and counters that were reset", () => {
-  assert.ok(!isInTouch(heard([[1000, 1000]]), word([1, 1]), -1e9));
-  assert.ok(!isInTouch(heard([[1000, 1000]], [[3, 3]]), word([1, 1]), -1e9));
-  assert.ok(isInTouch(heard([[1000, 1000]], [[3, 3]], [[4, 4]]), word([1, 1]), 0));
-  assert.ok(!isInTouch(undefined, word([1, 1]), -1e9));
+  assert.ok(!hasQuorumContact(heard([[1000, 1000]]), word([1, 1]), -1e9));
+  assert.ok(!hasQuorumContact(heard([[1000, 1000]], [[3, 3]]), word([1, 1]), -1e9));
+  assert.ok(hasQuorumContact(heard([[1000, 1000]], [[3, 3]], [[4, 4]]), word([1, 1]), 0));
+  assert.ok(!hasQuorumContact(undefined, word([1, 1]), -1e9));
 });
 
 test("members with as many votes as the quorum needs must reach this host", () => {
@@ -53,16 +53,19 @@ test("members with as many votes as the quorum needs must reach this host", () =
       [1, 1],
     ],
   );
-  assert.ok(isInTouch(one, word([1, 1, 1]), -WITHIN), "2 of 3");
-  assert.ok(!isInTouch(one, word([1, 1, 3]), -WITHIN), "2 of 5");
-  assert.ok(!isInTouch(one, word([1, 1, 1, 1, 1]), -WITHIN), "2 of 5 nodes");
+  assert.ok(hasQuorumContact(one, word([1, 1, 1]), -WITHIN), "2 of 3");
+  assert.ok(!hasQuorumContact(one, word([1, 1, 3]), -WITHIN), "2 of 5");
+  assert.ok(!hasQuorumContact(one, word([1, 1, 1, 1, 1]), -WITHIN), "2 of 5 nodes");
 });
 
 test("a quorum device counts as corosync has it, and where corosync takes less than it needs, all members must reach this host", () => {
   const votes = { expected: 3, highestExpected: 3, total: 2, needed: 2 };
-  assert.ok(isInTouch(undefined, word([1], { qdeviceVotes: 1, votes }), 0));
-  assert.ok(!isInTouch(undefined, word([1], { qdeviceVotes: 0, votes }), 0));
-  assert.ok(isInTouch(undefined, word([1], { votes: { ...votes, total: 1 } }), 0), "alone, by order or by two_node");
+  assert.ok(hasQuorumContact(undefined, word([1], { qdeviceVotes: 1, votes }), 0));
+  assert.ok(!hasQuorumContact(undefined, word([1], { qdeviceVotes: 0, votes }), 0));
+  assert.ok(
+    hasQuorumContact(undefined, word([1], { votes: { ...votes, total: 1 } }), 0),
+    "alone, by order or by two_node",
+  );
 });
 
 test("a peer is silent since the reading that showed its last ping, up to the last one", () => {

@@ -28,7 +28,7 @@ export interface Reading {
 }
 
 /** Updates the contacts from new counters. `before` is undefined at first, and if corosync may have restarted. */
-export function listen(before: Contacts | undefined, { askedAtMs, answeredAtMs, traffic }: Reading): Contacts {
+export function updateContacts(before: Contacts | undefined, { askedAtMs, answeredAtMs, traffic }: Reading): Contacts {
   const links = new Map(traffic.links.map((link) => [`${link.nodeId}.${link.link}`, link]));
   const peers = new Map<number, Contact>();
   for (const [key, { nodeId, answered, heard }] of links) {
@@ -53,7 +53,7 @@ export function listen(before: Contacts | undefined, { askedAtMs, answeredAtMs, 
  * reports them.
  * @param sinceMs pings sent before this time are ignored
  */
-export function isInTouch(contacts: Contacts | undefined, word: QuorumState, sinceMs: number): boolean {
+export function hasQuorumContact(contacts: Contacts | undefined, word: QuorumState, sinceMs: number): boolean {
   const heard = word.members.filter(
     ({ nodeId }) => nodeId === word.nodeId || (contacts?.peers.get(nodeId)?.reachedAtMs ?? Number.NaN) >= sinceMs,
   );

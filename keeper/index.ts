@@ -4,7 +4,7 @@
  * program starts in main.ts.
  */
 export { CorosyncView } from "./ask-corosync.ts";
-export { KeeperClient, type KeeperLine } from "./client.ts";
+export { KeeperClient, type KeeperTransport } from "./client.ts";
 export { type KeeperConfig, POLL_MS, parseConfig, questionLimitMs } from "./config.ts";
 export type { CmapEntries, LinkTraffic, QuorumState } from "./corosync-library/index.ts";
 export type { OpenWatchdog, WatchdogDevice, WatchdogFacts } from "./device.ts";

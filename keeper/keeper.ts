@@ -78,14 +78,14 @@ export class Keeper {
       // A previous keeper of this boot petted the device and abandoned it while active. Later commands are unknown.
       const isLeft = stored === undefined && last !== undefined && this.#watchdog.facts().active === true;
       if (stored?.bootId === bootId) this.#state = stored;
-      else if (this.#watchdog.isOpen || isLeft) this.#takeUp("is gone", last);
+      else if (this.#watchdog.isOpen || isLeft) this.#assumeArmed("is gone", last);
       else if (stored?.armed === true)
         log.warn({ since: stored.since }, "the host was reset since the watchdog was armed: it is not armed now");
     } catch (error) {
-      if (this.#watchdog.isOpen && last !== undefined) this.#takeUp(`cannot be read (${words(error)})`, last);
+      if (this.#watchdog.isOpen && last !== undefined) this.#assumeArmed(`cannot be read (${messageOf(error)})`, last);
       else {
-        this.#unreadable = `the keeper's state cannot be read (${words(error)}), so it arms and pets nothing; remove the file and restart quorate-keeper`;
-        this.#complain(this.#unreadable);
+        this.#unreadable = `the keeper's state cannot be read (${messageOf(error)}), so it arms and pets nothing; remove the file and restart quorate-keeper`;
+        this.#reportError(this.#unreadable);
         return;
       }
     }
@@ -101,7 +101,7 @@ export class Keeper {
   }
 
   /** Assumes the armed state when the device is open or active but the state file is missing or unreadable. */
-  #takeUp(why: string, last: Proof | undefined): void {
+  #assumeArmed(why: string, last: Proof | undefined): void {
     this.#state = { ...this.#state, armed: true, expiring: last?.expiring === true };
     this.#parts.log.error(`the keeper's state ${why}, and the watchdog is open: it counts as armed`);
     this.#orComplain(() => this.#save({}));
@@ -109,7 +109,7 @@ export class Keeper {
 
   /** Queries corosync once, and pets only if the answer proves quorum or the node's Lease was recently renewed. */
   async tick(): Promise<void> {
-    const doubt = this.#doubtIn(await this.#parts.ask());
+    const doubt = this.#evaluateAnswer(await this.#parts.ask());
     if (doubt !== undefined && !this.#isLeaseFresh()) return this.#noPet(doubt);
     const aliveAtMs = (doubt === undefined ? this.#proofAtMs : this.#renewedAtMs) ?? Number.NaN;
     const gapMs = aliveAtMs - (this.#aliveAtMs ?? aliveAtMs);
@@ -120,7 +120,7 @@ export class Keeper {
   }
 
   /** Records a corosync answer. @returns why it does not prove quorum, or undefined if it does */
-  #doubtIn(answer: Awaited<ReturnType<AskCorosync>>): string | undefined {
+  #evaluateAnswer(answer: Awaited<ReturnType<AskCorosync>>): string | undefined {
     this.#isSettling = false;
     if ("silent" in answer) return answer.silent;
     const { history, proves } = judge(this.#history, answer, this.#parts.config);
@@ -141,7 +141,7 @@ export class Keeper {
   async handle({ op, sentAtMs, override }: WatchdogRequest): Promise<Hello | KeeperStatus | ClockReply> {
     if (op === "hello") return { ok: true, release: this.#parts.release, protocol: 1, pid: process.pid };
     if (op === "clock") return { ok: true, nowMs: this.#parts.nowMs() };
-    if (op === "renewed") this.#hearOfRenewal(sentAtMs);
+    if (op === "renewed") this.#recordRenewal(sentAtMs);
     if (op === "override") {
       this.#refuseInTrouble();
       this.#save({ override });
@@ -153,7 +153,7 @@ export class Keeper {
   }
 
   /** Records a Lease renewal. Its age counts from when it was sent, however late the notification arrives. */
-  #hearOfRenewal(sentAtMs: number | undefined): void {
+  #recordRenewal(sentAtMs: number | undefined): void {
     if (sentAtMs === undefined || !(sentAtMs <= this.#parts.nowMs()))
       throw new Refused("NotMyClock", "sentAtMs must be a time that this keeper gave, by the operation clock");
     this.#renewedAtMs = Math.max(sentAtMs, this.#renewedAtMs ?? sentAtMs);
@@ -170,13 +170,13 @@ export class Keeper {
       this.#watchdog.open();
       if (this.#watchdog.timeoutSeconds === undefined) this.#watchdog.setTimeout();
       this.#pet();
-      if (doubt !== undefined) this.#complain(`petting only because the node's Lease is renewed: ${doubt}`);
+      if (doubt !== undefined) this.#reportError(`petting only because the node's Lease is renewed: ${doubt}`);
       else if (this.#error !== undefined) {
         this.#parts.log.warn("petting again");
         this.#error = undefined;
       }
     } catch (error) {
-      this.#complain(`the watchdog is not petted, and the host resets unless it can be soon: ${words(error)}`);
+      this.#reportError(`the watchdog is not petted, and the host resets unless it can be soon: ${messageOf(error)}`);
       if (error instanceof Error && "code" in error && (error.code === "ENODEV" || error.code === "EBADF"))
         this.#watchdog.abandon();
     }
@@ -226,7 +226,7 @@ export class Keeper {
     } catch (error) {
       await this.#release();
       if (error instanceof Refused) throw error;
-      const why = `${config.device} cannot be armed: ${words(error)}. It must exist, and no other program may have it open (systemd with RuntimeWatchdogSec=, watchdogd, watchdog-mux, sbd)`;
+      const why = `${config.device} cannot be armed: ${messageOf(error)}. It must exist, and no other program may have it open (systemd with RuntimeWatchdogSec=, watchdogd, watchdog-mux, sbd)`;
       throw new Refused("WatchdogUnavailable", why);
     }
     log.warn({ device: config.device, timeoutSeconds: this.#watchdog.timeoutSeconds }, "armed");
@@ -250,7 +250,7 @@ export class Keeper {
       // A watchdog that an earlier keeper armed is still counting, also before this one has opened it.
       this.#watchdog.open();
     } catch (error) {
-      throw new Refused("WatchdogUnavailable", `${device} cannot be closed: ${words(error)}`);
+      throw new Refused("WatchdogUnavailable", `${device} cannot be closed: ${messageOf(error)}`);
     }
     await this.#release();
     this.#parts.log.warn({ device }, "disarmed");
@@ -296,7 +296,7 @@ export class Keeper {
     try {
       this.#parts.state.save(next);
     } catch (error) {
-      const why = `the keeper's state could not be written, so do not rely on it: ${words(error)}`;
+      const why = `the keeper's state could not be written, so do not rely on it: ${messageOf(error)}`;
       throw new Refused("StateNotWritten", why);
     }
     this.#state = next;
@@ -375,7 +375,7 @@ export class Keeper {
   }
 
   #noPet(why: string | undefined): void {
-    if (this.#isPettable()) this.#complain(`not petting: ${why}`);
+    if (this.#isPettable()) this.#reportError(`not petting: ${why}`);
     else if (!this.#state.armed) this.#error = this.#unreadable ?? why;
   }
 
@@ -383,12 +383,12 @@ export class Keeper {
     try {
       work();
     } catch (error) {
-      this.#complain(words(error));
+      this.#reportError(messageOf(error));
     }
   }
 
   /** Records and logs an error. Repeats are logged every ten seconds, so that logging cannot stall the keeper. */
-  #complain(text: string): void {
+  #reportError(text: string): void {
     this.#error = text;
     const now = this.#parts.nowMs();
     if (this.#logged?.text === text && now - this.#logged.atMs < REPEAT_LOG_MS) return;
@@ -397,6 +397,6 @@ export class Keeper {
   }
 }
 
-function words(error: unknown): string {
+function messageOf(error: unknown): string {
   return error instanceof Error ? error.message : String(error);
 }

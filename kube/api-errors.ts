@@ -1,10 +1,10 @@
-import { QuorateError, type Reason, type ReasonHeard } from "../lib/errors.ts";
+import { type ExternalReason, QuorateError, type Reason } from "../lib/errors.ts";
 
 /** A failed API request. `status` is the HTTP status, or 0 if there was no response. */
 export class ApiError extends QuorateError {
   readonly status: number;
 
-  constructor(reason: Reason | ReasonHeard, status: number, message: string, options?: { cause?: unknown }) {
+  constructor(reason: Reason | ExternalReason, status: number, message: string, options?: { cause?: unknown }) {
     super(reason, message, options);
     this.name = new.target.name;
     this.status = status;
@@ -21,7 +21,7 @@ export class NotFoundError extends ApiError {}
 export class ConflictError extends ApiError {
   readonly fields: readonly { field: string; message: string }[];
 
-  constructor(reason: Reason | ReasonHeard, message: string, fields: { field: string; message: string }[]) {
+  constructor(reason: Reason | ExternalReason, message: string, fields: { field: string; message: string }[]) {
     super(reason, 409, message);
     this.fields = fields;
   }

@@ -15,7 +15,7 @@ import {
   type ResourceType,
   type Written,
 } from "./resource.ts";
-import { type Exchange, Transport } from "./transport.ts";
+import { type ApiRequest, Transport } from "./transport.ts";
 import { eventOf, linesOf, type WatchEvent } from "./watch-stream.ts";
 
 export interface ClientOptions extends KubeconfigOptions {
@@ -382,7 +382,7 @@ export class KubeClient {
     options.signal?.throwIfAborted();
   }
 
-  async #json<T>(exchange: Exchange): Promise<T> {
+  async #json<T>(exchange: ApiRequest): Promise<T> {
     const text = await this.#transport.text(exchange);
     try {
       return JSON.parse(text) as T;

@@ -6,9 +6,9 @@ import { type Logger, processLog } from "../lib/log.ts";
 import { ConflictError } from "./api-errors.ts";
 import type { KubeApi } from "./client.ts";
 import { LEASES, type Lease } from "./core-types.ts";
+import { LeaseHolderObserver } from "./lease-holder-observer.ts";
 import { HeldLease, LeaseLostError } from "./leases.ts";
 import { counter, gauge } from "./metrics.ts";
-import { Rival } from "./rival.ts";
 import { WatchCache } from "./watch-cache.ts";
 
 export interface LeaderElectionOptions {
@@ -151,7 +151,7 @@ export class LeaderElection {
   /** Waits until this process holds the Lease. Returns false if the election is stopped first. */
   async #acquired(stop: AbortSignal): Promise<boolean> {
     const { client, namespace, name, random } = this.#options;
-    const rival = new Rival(this.#clock, this.identity, this.#leaseMs, this.#deadlineMs / 2);
+    const rival = new LeaseHolderObserver(this.#clock, this.identity, this.#leaseMs, this.#deadlineMs / 2);
     let wake = Promise.withResolvers<void>();
     const cache = new WatchCache<Lease>({
       client,
@@ -196,7 +196,7 @@ export class LeaderElection {
     this.#options.onFollow?.(leader);
   }
 
-  async #observe(rival: Rival): Promise<void> {
+  async #observe(rival: LeaseHolderObserver): Promise<void> {
     const { client, namespace, name } = this.#options;
     const call = { timeoutMs: this.#deadlineMs / 3, signal: this.#stopping.signal };
     try {
@@ -207,7 +207,7 @@ export class LeaderElection {
   }
 
   /** Tries to take the Lease. `stop()` does not abort this, because a Lease that was taken must also be released. */
-  async #take(rival: Rival): Promise<boolean> {
+  async #take(rival: LeaseHolderObserver): Promise<boolean> {
     const { client, namespace, name } = this.#options;
     const call = { timeoutMs: this.#deadlineMs / 3 };
     try {

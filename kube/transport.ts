@@ -9,7 +9,7 @@ import { type Credentials, dropIdle, type Target } from "./credentials.ts";
 import { counter, histogram } from "./metrics.ts";
 import http from "./node-http.ts";
 
-export interface Exchange {
+export interface ApiRequest {
   /** The operation and object, for error messages: `apply Guest prod/db1`. */
   doing: string;
   method: "GET" | "POST" | "PUT" | "PATCH" | "DELETE";
@@ -74,16 +74,16 @@ export class Transport {
   }
 
   /** Sends a request, and returns the response body. */
-  async text(exchange: Exchange): Promise<string> {
+  async text(exchange: ApiRequest): Promise<string> {
     return this.#exchange(exchange, (answer) => readAll(answer));
   }
 
   /** Sends a request, and returns the response as a stream. The caller must destroy it. */
-  async stream(exchange: Exchange): Promise<IncomingMessage> {
+  async stream(exchange: ApiRequest): Promise<IncomingMessage> {
     return this.#exchange(exchange, async (answer) => answer);
   }
 
-  async #exchange<T>(exchange: Exchange, read: (answer: IncomingMessage) => Promise<T>): Promise<T> {
+  async #exchange<T>(exchange: ApiRequest, read: (answer: IncomingMessage) => Promise<T>): Promise<T> {
     const untilMs = this.#clock.elapsedMs() + exchange.timeoutMs;
     let reauthenticated = false;
     let reconnected = false;
@@ -133,7 +133,7 @@ export class Transport {
   }
 
   /** Gets the credentials with a timeout, because an exec plugin may be slow or hang. */
-  async #target(exchange: Exchange, refused: boolean, timeoutMs: number): Promise<Target> {
+  async #target(exchange: ApiRequest, refused: boolean, timeoutMs: number): Promise<Target> {
     const late = Promise.withResolvers<never>();
     const timer = setTimeout(() => late.reject(new Error(`nothing in ${(timeoutMs / 1000).toFixed(1)} s`)), timeoutMs);
     try {
@@ -179,7 +179,7 @@ class Attempt {
   readonly #broken: Promise<never>;
   readonly #unlisten: () => void;
 
-  constructor(exchange: Exchange, target: Target, userAgent: string, timeoutMs: number) {
+  constructor(exchange: ApiRequest, target: Target, userAgent: string, timeoutMs: number) {
     const base = target.base.pathname.replace(/\/$/, "");
     const request = (target.base.protocol === "http:" ? http : https).request({
       agent: target.agent,
@@ -271,7 +271,7 @@ function retryAfterMs(status: number, header: string | undefined): number | unde
   return Number.isFinite(seconds) ? Math.max(0.1, seconds) * 1000 : 1000;
 }
 
-function unreachable(exchange: Exchange, target: Target, error: BrokenConnection): UnreachableError {
+function unreachable(exchange: ApiRequest, target: Target, error: BrokenConnection): UnreachableError {
   const what = `${exchange.doing}: API server ${target.base.origin}: ${error.message}`;
   if (error.timedOut) {
     return new UnreachableError("ApiServerTimeout", 0, `${what}; check that it runs and is reachable`, {

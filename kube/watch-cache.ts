@@ -93,13 +93,13 @@ export class WatchCache<T extends KubeObject> {
   #place: string | undefined;
   #relistAtMs = 0;
   /** When the server last sent this cache anything, even just headers. It proves liveness, but not freshness. */
-  #heardMs: number;
+  #lastDataMs: number;
   /** When the last list, event or bookmark arrived, which shows how fresh the objects are. */
   #lastSeenMs: number;
   /** Callers of `relist`, each waiting for a list that starts after its call. */
   #waiting: PromiseWithResolvers<void>[] = [];
   /** The last stream ended without an event or a bookmark. */
-  #endedUntold = false;
+  #endedWithoutEvent = false;
   #stream: AbortController | undefined;
   #pause: AbortController | undefined;
   /** When the server accepted the present watch. */
@@ -113,7 +113,7 @@ export class WatchCache<T extends KubeObject> {
     this.#log = (options.log ?? processLog("kube")).child({ cache: this.name });
     this.#random = options.random ?? Math.random;
     this.#lastSeenMs = this.#clock.elapsedMs();
-    this.#heardMs = this.#lastSeenMs;
+    this.#lastDataMs = this.#lastSeenMs;
     this.#synced.promise.catch(() => {});
   }
 
@@ -153,7 +153,7 @@ export class WatchCache<T extends KubeObject> {
   /** Calls `onChange` for every cached object, and then for every change. @returns a function that unsubscribes */
   subscribe(onChange: (key: string) => void): () => void {
     this.#subscribers.add(onChange);
-    for (const key of [...this.#objects.keys()]) this.#tellOne(onChange, key);
+    for (const key of [...this.#objects.keys()]) this.#notifyOne(onChange, key);
     return () => this.#subscribers.delete(onChange);
   }
 
@@ -198,15 +198,15 @@ export class WatchCache<T extends KubeObject> {
     while (!stop.aborted) {
       this.#openedMs = undefined;
       let relist =
-        this.#resourceVersion === undefined || this.#clock.elapsedMs() >= this.#relistAtMs || this.#endedUntold;
+        this.#resourceVersion === undefined || this.#clock.elapsedMs() >= this.#relistAtMs || this.#endedWithoutEvent;
       try {
         // etcd may have been restored while the server was unreachable.
         relist ||= failures > 0 && (await this.#isAtEarlierPlace(stop));
         if (relist) await this.#relist(stop);
-        this.#endedUntold = false;
+        this.#endedWithoutEvent = false;
         const seenMs = this.#lastSeenMs;
         await this.#watch(stop);
-        this.#endedUntold = this.#worked() && this.#lastSeenMs === seenMs;
+        this.#endedWithoutEvent = this.#worked() && this.#lastSeenMs === seenMs;
         // A server that is shutting down closes watches at once, so a short watch counts as a failure.
         failures = this.#worked() ? 0 : failures + 1;
       } catch (error) {
@@ -214,7 +214,7 @@ export class WatchCache<T extends KubeObject> {
         const { reason } = classify(error);
         if (reason === "ListAgain") continue;
         // A server that does not end a stream in time may also have stopped sending changes on it.
-        this.#endedUntold ||= reason === "WatchOverdue";
+        this.#endedWithoutEvent ||= reason === "WatchOverdue";
         failures = this.#worked() ? 1 : failures + 1;
         this.#note(error, failures);
         if (error instanceof GoneError && !relist) continue;
@@ -271,7 +271,7 @@ export class WatchCache<T extends KubeObject> {
     for (const key of this.#objects.keys()) if (!listed.has(key)) this.#remove(key);
     this.#resourceVersion = resourceVersion;
     this.#place = resourceVersion;
-    if (wentBack) this.#tellOthers(resourceVersion);
+    if (wentBack) this.#notifyOthers(resourceVersion);
     const relistMs = this.#options.relistMs ?? 600_000;
     // Callers that asked while this list was under way wait for the next one.
     const answered = this.#waiting.splice(0, asked);
@@ -291,7 +291,7 @@ export class WatchCache<T extends KubeObject> {
   }
 
   /** After a restore of etcd, relists this client's other caches that are ahead of this resourceVersion. */
-  #tellOthers(place: string): void {
+  #notifyOthers(place: string): void {
     this.#log.warn({ place }, "etcd went back in time, as after a restore: everything is listed again");
     for (const other of [...running] as unknown as WatchCache<T>[])
       if (other !== this && other.#options.client === this.#options.client && isEarlierVersion(place, other.#place))
@@ -322,9 +322,9 @@ export class WatchCache<T extends KubeObject> {
         timeoutSeconds: Math.max(1, Math.round(limitSeconds * (1 - this.#random() / 5))),
         signal: stream.signal,
         onBytes: () => {
-          this.#heardMs = this.#clock.elapsedMs();
+          this.#lastDataMs = this.#clock.elapsedMs();
           // The first call only signals that the watch was accepted.
-          if (this.#openedMs === undefined) this.#openedMs = this.#heardMs;
+          if (this.#openedMs === undefined) this.#openedMs = this.#lastDataMs;
           else this.#seen();
         },
       });
@@ -351,7 +351,7 @@ export class WatchCache<T extends KubeObject> {
         if (now >= endMs) throw new QuorateError("WatchOverdue", `watch ${this.name}: the server did not end it`);
         // Any response to this client proves that the server is alive, and postpones the probe.
         const answeredMs = client.answeredAtMs ?? Number.NEGATIVE_INFINITY;
-        const dueMs = Math.max(this.#heardMs, askedMs, answeredMs) + probeAfterMs;
+        const dueMs = Math.max(this.#lastDataMs, askedMs, answeredMs) + probeAfterMs;
         if (now < dueMs) {
           await this.#clock.sleep(Math.min(dueMs, endMs) - now, stream.signal);
           continue;
@@ -378,20 +378,20 @@ export class WatchCache<T extends KubeObject> {
   }
 
   #put(object: T, wentBack = false): void {
-    if (this.#objects.put(object, this.#clock.elapsedMs(), wentBack)) this.#tell(keyOf(object));
+    if (this.#objects.put(object, this.#clock.elapsedMs(), wentBack)) this.#notify(keyOf(object));
   }
 
   #remove(key: string): void {
-    if (this.#objects.remove(key)) this.#tell(key);
+    if (this.#objects.remove(key)) this.#notify(key);
   }
 
-  #tell(key: string): void {
+  #notify(key: string): void {
     const { onChange } = this.#options;
-    if (onChange !== undefined) this.#tellOne(onChange, key);
-    for (const subscriber of [...this.#subscribers]) this.#tellOne(subscriber, key);
+    if (onChange !== undefined) this.#notifyOne(onChange, key);
+    for (const subscriber of [...this.#subscribers]) this.#notifyOne(subscriber, key);
   }
 
-  #tellOne(onChange: (key: string) => void, key: string): void {
+  #notifyOne(onChange: (key: string) => void, key: string): void {
     if (this.#stopping.signal.aborted) return;
     try {
       onChange(key);
@@ -402,6 +402,6 @@ export class WatchCache<T extends KubeObject> {
 
   #seen(): void {
     this.#lastSeenMs = this.#clock.elapsedMs();
-    this.#heardMs = this.#lastSeenMs;
+    this.#lastDataMs = this.#lastSeenMs;
   }
 }

@@ -277,7 +277,7 @@ const REASONS = {
 export type Reason = (typeof REASONS)[ErrorClass][number];
 
 /** A reason from another program (an API server, an agent of another release), with its class. */
-export interface ReasonHeard {
+export interface ExternalReason {
   readonly class: ErrorClass;
   readonly reason: string;
 }
@@ -292,7 +292,7 @@ export class QuorateError extends Error {
   readonly reason: string;
 
   /** @param message names the object, what is wrong and what to do next. */
-  constructor(reason: Reason | ReasonHeard, message: string, options?: { cause?: unknown }) {
+  constructor(reason: Reason | ExternalReason, message: string, options?: { cause?: unknown }) {
     super(message, options);
     this.name = "QuorateError";
     this.class = typeof reason === "string" ? (CLASS_OF.get(reason) ?? "bug") : reason.class;

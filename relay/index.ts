@@ -3,7 +3,7 @@
  * connections: traffic is encrypted end to end, and the relay has neither keys nor API permissions.
  */
 export { sessionKey } from "./keys.ts";
-export { newInLog, readBytes, readMessage, readPiece, sendError, sendMessage, sendPiece } from "./messages.ts";
+export { newInLog, readBytes, readFrame, readMessage, sendError, sendFrame, sendMessage } from "./messages.ts";
 export { connectByRelay, listenAtRelay } from "./tunnel.ts";
 export type { PoolSpace, PoolUsage, UsageHistory, UsageRange, UsageRequest, UsageValues } from "./usage.ts";
 export { USAGE_TARGET } from "./usage.ts";

@@ -61,14 +61,14 @@ const MAX_PIECE_BYTES = 1024 * 1024;
 type PieceKind = (typeof PIECES)[number];
 
 /** Sends a frame whose first byte is its kind. Resolves when it has been written, or the tunnel has closed. */
-export function sendPiece(tunnel: Writable, kind: PieceKind, data: Buffer | string): Promise<void> {
+export function sendFrame(tunnel: Writable, kind: PieceKind, data: Buffer | string): Promise<void> {
   const piece = Buffer.concat([Buffer.of(PIECES.indexOf(kind)), Buffer.from(data)]);
   sendMessage(tunnel, { bytes: piece.length });
   return new Promise((resolve) => tunnel.write(piece, () => resolve()));
 }
 
 /** @throws QuorateError as `readMessage` */
-export async function readPiece(tunnel: Readable): Promise<{ kind: PieceKind; data: Buffer }> {
+export async function readFrame(tunnel: Readable): Promise<{ kind: PieceKind; data: Buffer }> {
   const bytes = await readMessage(tunnel);
   if (bytes > MAX_PIECE_BYTES) throw unreadable();
   const piece = await buffer(readBytes(tunnel, bytes));

@@ -1,4 +1,4 @@
-/** The messages of a Usage session: each `UsageRequest` gets one JSON answer. Both are framed by `sendPiece`. */
+/** The messages of a Usage session: each `UsageRequest` gets one JSON answer. Both are framed by `sendFrame`. */
 
 /**
  * The `targetName` of each Usage session. No Guest can have this name, so an agent that does not know the type opens no

@@ -2,7 +2,7 @@
 import type { Host } from "../agent/host/index.ts";
 import type { NodeParts, PartsOptions } from "../agent/node-parts.ts";
 import type { ReplicationTarget } from "../agent/replication/index.ts";
-import type { KeeperLine, QuorumState } from "../keeper/index.ts";
+import type { KeeperTransport, QuorumState } from "../keeper/index.ts";
 import type { KubeApi, KubeObject, ObjectKey, ResourceType, WatchEvent } from "../kube/index.ts";
 
 type NodeCaches = NodeParts["caches"];
@@ -23,7 +23,7 @@ export interface Seams {
   /** Replaces the answers of an agent's ledger. */
   readonly ledger?: (ledger: NodeParts["ledger"]) => void;
   /** What an agent hears of its keeper. */
-  readonly keeperLine?: (line: KeeperLine) => KeeperLine;
+  readonly keeperLine?: (line: KeeperTransport) => KeeperTransport;
   /** What a keeper hears of corosync. */
   readonly corosync?: (word: QuorumState, node: string) => QuorumState;
   /** The end of a keeper closes the watchdog as if that were in order. */

@@ -373,7 +373,7 @@ export class World implements Stage {
         node: status?.nodeName ?? null,
         running_on: this.guests.nodesOf(name)[0] ?? null,
         ...(state === undefined ? {} : { state }),
-        ...(this.disks.writers.has(name) && { branches: this.disks.branchesOf(name) }),
+        ...(this.disks.writers.has(name) && { branches: this.disks.recoveryPointsOf(name) }),
         ...(this.scenario.cluster.movesVolumes && { pools: this.disks.poolsWith(name) }),
       });
     }

@@ -16,7 +16,7 @@ import {
   volumeRef,
 } from "../replication/testing/index.ts";
 import { GuestSources } from "../snapshots/sources.ts";
-import { FoundHere } from "../status/found.ts";
+import { AdoptionScanner } from "../status/adoption-scanner.ts";
 import { IN_KERNEL, listing, makeArchive, ROOT } from "../storage/testing/file-systems.ts";
 import { anyZfs, underTest } from "../storage/testing/under-test.ts";
 import { importDisks } from "./index.ts";
@@ -87,7 +87,7 @@ describe("datasets that are named and snapshotted as Proxmox VE does it", anyZfs
   it("are reported with the time of their newest snapshot", async () => {
     const foundOn = async ({ machine: { host }, storage }) => {
       const cluster = () => ({ spec: { storages: [{ name: "tank" }] } });
-      const found = new FoundHere({
+      const found = new AdoptionScanner({
         namespace: "lab",
         host,
         clock: systemClock,

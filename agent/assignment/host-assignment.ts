@@ -50,7 +50,7 @@ export class HostAssignment {
     const { client, node, nodes } = this.#options;
     const found = [...nodes()].sort(byAge);
     if (found.length === 0) {
-      await this.#tellOfOtherName();
+      await this.#reportOtherName();
       return undefined;
     }
     const namespaces = found.map(({ metadata }) => metadata.namespace ?? "");
@@ -96,7 +96,7 @@ export class HostAssignment {
   }
 
   /** A ClusterNode `n1` does not get the host `n1.example.com`. Only this agent knows both names. */
-  async #tellOfOtherName(): Promise<void> {
+  async #reportOtherName(): Promise<void> {
     const { client, clock, node, log } = this.#options;
     if (clock.elapsedMs() - this.#namesSeenAtMs < OTHER_NAME_EVERY_MS) return;
     this.#namesSeenAtMs = clock.elapsedMs();

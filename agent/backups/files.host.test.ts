@@ -93,12 +93,12 @@ describe("the backup of a file system", anyStorage, () => {
   });
 
   it("is restored in place, and the previous content becomes a recovery point", async () => {
-    const branches = storage.branches ?? assert.fail();
-    await branches.replace(VOLUME, await download(here.host, underTest.storage, saved[0]?.id), Date.now());
+    const recoveryPoints = storage.recoveryPoints ?? assert.fail();
+    await recoveryPoints.replace(VOLUME, await download(here.host, underTest.storage, saved[0]?.id), Date.now());
     await removeScratch(here.host, underTest.storage, 100);
     assert.equal(await listing(here.host, (await storage.activate(VOLUME, "u100")).path), saved[0]?.listing);
-    const [kept = assert.fail()] = await branches.list();
-    assert.equal(await listing(here.host, (await branches.open(kept.name)).path), saved[1]?.listing);
+    const [kept = assert.fail()] = await recoveryPoints.list();
+    assert.equal(await listing(here.host, (await recoveryPoints.open(kept.name)).path), saved[1]?.listing);
   });
 
   it("can be restored with restic alone, as the manual describes", async () => {

@@ -10,7 +10,7 @@ import { test } from "node:test";
 import fc from "fast-check";
 import { systemClock } from "../../lib/clock.ts";
 import { resticBinary } from "../../tools/index.ts";
-import { replicate, SourceTurns } from "../replication/index.ts";
+import { replicate, SnapshotMutex } from "../replication/index.ts";
 import { diskOf, shell, succeeded, type TestNode, TwoNodes, volumeRef } from "../replication/testing/index.ts";
 import { ConsistentSets } from "../snapshots/index.ts";
 import { changesBetween, stampOfRun } from "../storage/index.ts";
@@ -135,7 +135,7 @@ class History {
         const listed = (await restic.list()).filter(({ isComplete }) => isComplete);
         const image = await download(restic, listed[at % listed.length]?.id ?? "");
         // Recovery point names have a resolution of one second.
-        await home.storage.branches?.replace(volume, image, Date.now() + 60_000 * ++this.#run);
+        await home.storage.recoveryPoints?.replace(volume, image, Date.now() + 60_000 * ++this.#run);
       });
     if (is === "lose the base")
       for (const { name } of await setsOn(home).list([volume]))
@@ -184,8 +184,8 @@ class History {
 }
 
 function setsOn({ machine: { host }, storage }: TestNode): ConsistentSets {
-  const turns = (vmid: number) => SourceTurns.of(host, vmid);
-  return new ConsistentSets({ host, clock: systemClock, storage: () => storage, turns });
+  const snapshotMutex = (vmid: number) => SnapshotMutex.of(host, vmid);
+  return new ConsistentSets({ host, clock: systemClock, storage: () => storage, snapshotMutex });
 }
 
 /** @returns the path of the disk */

@@ -43,7 +43,7 @@ interface Task {
 
 const BACKOFF = { baseMs: 2_000, maxMs: 300_000 };
 /** Transient failures, which are retried. The half hour of retries outlasts the lock of a killed restic. */
-const PASSING = new Set([
+const TRANSIENT = new Set([
   "CommandAborted",
   "Locked",
   "StoreLocked",
@@ -61,7 +61,7 @@ export class NodeBackups {
   readonly #backups: WatchCache<Backup>;
   readonly #restores: WatchCache<Restore>;
   readonly #queue: WorkQueue;
-  readonly #turns = new KeyedMutex();
+  readonly #mutex = new KeyedMutex();
   #wanted = new Map<string, Task>();
   #here: { readonly of: readonly Guest[]; readonly guests: readonly Guest[] } | undefined;
   #signal: AbortSignal | undefined;
@@ -141,7 +141,7 @@ export class NodeBackups {
       if (phase !== "Running") return [];
       // One upload at a time limits the staging space and the load on the host.
       return [
-        this.#step(BACKUPS, backup, (signal) => this.#turns.run("upload", () => upload(this.#parts, backup, signal))),
+        this.#step(BACKUPS, backup, (signal) => this.#mutex.run("upload", () => upload(this.#parts, backup, signal))),
       ];
     });
   }
@@ -161,7 +161,7 @@ export class NodeBackups {
         return [this.#step(RESTORES, restore, (signal) => readDefinition(this.#parts, restore, signal))];
       if (phase !== "Running" || !restore.spec.inPlace) return [];
       const work = (signal: AbortSignal) =>
-        this.#turns
+        this.#mutex
           .run(`restore ${guestName}`, () => restoreInPlace(this.#parts, restore, signal))
           .finally(() => this.restores++);
       return [this.#step(RESTORES, restore, work)];
@@ -205,7 +205,7 @@ export class NodeBackups {
         } catch (error) {
           signal.throwIfAborted();
           const failure = classify(error);
-          if (tries === TRIES || !PASSING.has(failure.reason)) return phaseOf(parts, object, "Failed", failure);
+          if (tries === TRIES || !TRANSIENT.has(failure.reason)) return phaseOf(parts, object, "Failed", failure);
           await write(phaseOf(parts, object, object.status?.phase ?? "", failure)).catch(() => {});
           await parts.clock.sleep(backoffMs(tries + 1, BACKOFF), signal);
         }

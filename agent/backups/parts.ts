@@ -24,7 +24,17 @@ import type { Repository } from "./restic-repository.ts";
 export interface BackupParts
   extends Pick<
     SnapshotParts,
-    "node" | "namespace" | "host" | "client" | "clock" | "log" | "random" | "locks" | "stopped" | "drivers" | "sendLast"
+    | "node"
+    | "namespace"
+    | "host"
+    | "client"
+    | "clock"
+    | "log"
+    | "random"
+    | "locks"
+    | "stopped"
+    | "drivers"
+    | "finalSync"
   > {
   /** The path of restic on the host. */
   readonly restic: string;
@@ -116,11 +126,11 @@ export function phaseOf(
 /** Returns a throttled callback that writes progress, rate and ETA to the status. Failed writes are ignored. */
 export function progressOf(parts: BackupParts, type: ResourceType, object: KubeObject) {
   const begunMs = parts.clock.elapsedMs();
-  let toldMs = begunMs;
+  let reportedMs = begunMs;
   return (bytes: number, total: number): void => {
     const nowMs = parts.clock.elapsedMs();
-    if (nowMs - toldMs < PROGRESS_MS || bytes === 0) return;
-    toldMs = nowMs;
+    if (nowMs - reportedMs < PROGRESS_MS || bytes === 0) return;
+    reportedMs = nowMs;
     const bytesPerSecond = Math.ceil((bytes * 1000) / (nowMs - begunMs));
     const progress = { bytes, total, bytesPerSecond, etaSeconds: Math.ceil((total - bytes) / bytesPerSecond) };
     patchStatus(parts, type, object, { progress }).catch(() => {});

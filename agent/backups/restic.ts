@@ -55,10 +55,10 @@ const FULL = /no space left|quota.*exceeded|exceeds? .*quota|insufficient storag
 const DENIED =
   /access denied|permission denied \(|\(40[13]\)|signature we calculated|access key id|host key verification/i;
 const UNWRITABLE = /: (permission denied|read-only file system)/;
-const AWAY =
+const UNREACHABLE =
   /host is down|connection (refused|reset|timed out|closed)|no such host|no route to host|i\/o timeout|unreachable|could not resolve|unable to start the sftp session|x509:|\(50[234]\)/i;
 /** Restic is retrying its first access to the repository. Its 15 minutes of retries suit only an outage mid-run. */
-const HOPELESS = /^Stat\(<config.*retrying after/;
+const CONFIG_RETRY = /^Stat\(<config.*retrying after/;
 const REMEDIES = {
   WrongPassword: "RESTIC_PASSWORD in its Secret does not open the repository; put the right one there",
   StoreFull: "it is full; add capacity, or discard backups",
@@ -168,7 +168,7 @@ export class Restic {
       createInterface(child.stderr).on("line", (line) => {
         if (retries > 2) return;
         if (said.push(parsed(line).message ?? line) > 12) said.splice(4, 1);
-        if ((HOPELESS.test(line) || (/retrying after/.test(line) && FULL.test(line))) && ++retries > 2) stop();
+        if ((CONFIG_RETRY.test(line) || (/retrying after/.test(line) && FULL.test(line))) && ++retries > 2) stop();
       });
     }
     const code = await new Promise<number | null>((resolve) => {
@@ -195,7 +195,7 @@ function reasonOf(command: string | undefined, code: number | null, said: string
   if (FULL.test(said) && command !== "restore") return "StoreFull";
   if (DENIED.test(said)) return "StoreAccessDenied";
   if (UNWRITABLE.test(said) && command !== "restore") return "StoreAccessDenied";
-  if (AWAY.test(said)) return "StoreUnreachable";
+  if (UNREACHABLE.test(said)) return "StoreUnreachable";
   if (code === 10 || /bucket does not exist/i.test(said)) return "StoreMissing";
   if (command === "backup" && /no matching ID|failed to load snapshot/.test(said)) return "BackupIncomplete";
   if (command === "dump" && /cannot dump|loading tree/.test(said)) return "StoreDamaged";

@@ -15,7 +15,7 @@ test("a restore whose agent was killed after it replaced the disks is sent to th
       storages: { of: () => ({ shared }) },
       locks: { isHeld: () => false },
       stopped: { isAtRest: async () => isAtRest },
-      sendLast: async ({ metadata }) => void sent.push(metadata.name),
+      finalSync: async ({ metadata }) => void sent.push(metadata.name),
     };
     const restore = { metadata: { uid: "u" }, status: { guestName: "web1" } };
     assert.equal((await restoreInPlace(parts, restore, new AbortController().signal)).phase, "Completed");

@@ -151,7 +151,7 @@ export async function restoreInPlace(parts: BackupParts, restore: Restore, signa
     if (!download.signal.aborted || signal.aborted) throw error;
     throw notStopped(`keeps its disks: ${classify(download.signal.reason).message}; restore again`);
   });
-  await parts.sendLast(guest, signal);
+  await parts.finalSync(guest, signal);
   requirePrimary(locks, key.name);
   const kept = "see kubectl quorate recovery-points for what they held";
   return completed(`${key.name} has these volumes from the backup: ${filled.join(", ")}; ${kept}`);
@@ -172,7 +172,7 @@ async function finishEarlier(
     const message = `Guest "${name}" has left ${parts.node}, perhaps with its data from before the restore; restore again`;
     throw new QuorateError("WrongNode", message);
   }
-  if (isHere && (await parts.stopped.isAtRest(bound))) await parts.sendLast(bound, signal);
+  if (isHere && (await parts.stopped.isAtRest(bound))) await parts.finalSync(bound, signal);
   requirePrimary(parts.locks, name);
 }
 
@@ -203,15 +203,15 @@ async function replaceAll({ host, clock }: BackupParts, guest: Guest, disks: rea
 }
 
 async function replace(host: Host, { ref, storage, image, sizeBytes }: Downloaded, guest: string, wallMs: number) {
-  await storage.replication?.finishBranch(ref);
+  await storage.replication?.finishRecoveryPoint(ref);
   // If the disk is missing, there is no content to keep as a recovery point.
   if ((await storage.inspect([ref]))[0]?.exists !== true)
     return void (await storage.ensureVolume(ref, { sizeBytes, image, guest, fileSystem: ref.fileSystem }));
   const { path } = await storage.activate(ref, guest, ref.fileSystem);
   const run = (command: string, ...args: string[]) => host.run(command, args, { timeoutMs: TIMEOUT_MS });
   if (ref.fileSystem === undefined) await run("chmod", "0600", "--", image);
-  if (storage.replication !== undefined && storage.branches !== undefined)
-    return storage.branches.replace(ref, image, wallMs);
+  if (storage.replication !== undefined && storage.recoveryPoints !== undefined)
+    return storage.recoveryPoints.replace(ref, image, wallMs);
   await run("ln", "--", path, `${path}.before-${compactTime(wallMs)}`);
   await run("mv", "-T", "--", image, path);
   await run("sync", "--file-system", "--", path);

@@ -33,7 +33,7 @@ export interface Disk {
   /** A file or a device of the host. */
   readonly path: string;
   readonly version?: string | undefined;
-  readonly changesSince: (version: string) => Promise<Changes | undefined>;
+  readonly changesSince: (snapshot: string) => Promise<Changes | undefined>;
 }
 
 export interface SaveOrder {

@@ -177,7 +177,7 @@ test("a cluster that is applied from its export continues its schedule and reten
   await site.apply(store, policy, metadata);
   // As an adoption does.
   const former = metadata.guest.annotations[ORIGINAL_UID_ANNOTATION];
-  assert.ok(await site.parts.storages.of("tank").giveTo(VOLUME, [former], site.get(GUESTS, "web").metadata.uid));
+  assert.ok(await site.parts.storages.of("tank").changeOwner(VOLUME, [former], site.get(GUESTS, "web").metadata.uid));
   await site.at(0, 4);
   const [first] = site.backups();
   assert.deepEqual([first.status.origin, await site.restores(first)], [undefined, true]);

@@ -7,7 +7,7 @@ import type { Cluster, ClusterStorage } from "../../crds/index.ts";
 import { systemClock } from "../../lib/clock.ts";
 import { classify } from "../../lib/errors.ts";
 import { isHostLocalBridge } from "../../lib/networks.ts";
-import { CONF_PATH, judgePresentConf, readVersion } from "../corosync/index.ts";
+import { CONF_PATH, classifyConf, readVersion } from "../corosync/index.ts";
 import { listBridges, lxcVersion, MachineSupport, trackingObstacles } from "../guests/index.ts";
 import { type Host, isUnitActive, memoryUse } from "../host/index.ts";
 import { Storages, TRIAL_REMEDY, tryStorage } from "../storage/index.ts";
@@ -82,7 +82,7 @@ export async function checkHost(
 
 async function configuredCluster(host: Host): Promise<Pick<HostCheck, "clusterName">> {
   // The finding on corosync reports an unreadable file.
-  const conf = judgePresentConf((await host.readFile(CONF_PATH).catch(() => undefined))?.toString());
+  const conf = classifyConf((await host.readFile(CONF_PATH).catch(() => undefined))?.toString());
   return conf.kind === "Own" ? { clusterName: conf.summary?.clusterName ?? "?" } : {};
 }
 
@@ -121,7 +121,7 @@ async function corosync(host: Host): Promise<Verdict> {
   const version = (await readVersion(host, BRIEFLY)) ?? "of an unknown version";
   const [major = 0, minor = 0] = version.split(".").map((part) => Number.parseInt(part, 10) || 0);
   if (major < 3 || (major === 3 && minor < 1)) return ["Missing", `corosync is ${version}; install 3.1 or later`];
-  const conf = judgePresentConf((await host.readFile(CONF_PATH))?.toString());
+  const conf = classifyConf((await host.readFile(CONF_PATH))?.toString());
   if (conf.kind === "Own")
     return ["OK", `${version}, configured by Quorate for cluster ${conf.summary?.clusterName ?? "?"}`];
   if (conf.kind === "Foreign")

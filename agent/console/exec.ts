@@ -2,7 +2,7 @@ import { once } from "node:events";
 import { constants } from "node:os";
 import type { Duplex, Readable } from "node:stream";
 import { QuorateError } from "../../lib/errors.ts";
-import { readPiece, sendPiece } from "../../relay/index.ts";
+import { readFrame, sendFrame } from "../../relay/index.ts";
 import type { ConsoleAccess, Execution } from "../guests/index.ts";
 
 type Request = Execution & { readonly followsSize: boolean };
@@ -10,7 +10,7 @@ type Start = (execution: Execution) => ReturnType<NonNullable<ConsoleAccess["exe
 
 /** Runs the command that the user sends. It is not in the session's object, because its arguments may be secret. */
 export async function serveExec(tunnel: Duplex, start: Start): Promise<void> {
-  const { followsSize, ...execution } = executionOf((await readPiece(tunnel)).data);
+  const { followsSize, ...execution } = executionOf((await readFrame(tunnel)).data);
   const child = await start(execution);
   const ended = once(child, "close") as Promise<[number | null, NodeJS.Signals]>;
   const end = () => {
@@ -20,20 +20,20 @@ export async function serveExec(tunnel: Duplex, start: Start): Promise<void> {
   };
   tunnel.once("close", end);
   passInput(tunnel, child).catch(end);
-  if (followsSize) sendPiece(tunnel, "Size", "").catch(end);
+  if (followsSize) sendFrame(tunnel, "Size", "").catch(end);
   const pass = async (kind: "Output" | "Errors", from: Readable) => {
-    for await (const data of from) await sendPiece(tunnel, kind, data);
+    for await (const data of from) await sendFrame(tunnel, kind, data);
   };
   const passed = Promise.allSettled([pass("Output", child.stdout), pass("Errors", child.stderr)]);
   const [[code, signal]] = await Promise.all([ended, passed]);
-  await sendPiece(tunnel, "ExitCode", String(code ?? 128 + constants.signals[signal]));
+  await sendFrame(tunnel, "ExitCode", String(code ?? 128 + constants.signals[signal]));
 }
 
 /** Forwards input and terminal resizes to the command. Throws when the tunnel closes. */
 async function passInput(tunnel: Duplex, { stdin, resize }: Awaited<ReturnType<Start>>): Promise<never> {
   stdin.on("error", () => {});
   for (;;) {
-    const { kind, data } = await readPiece(tunnel);
+    const { kind, data } = await readFrame(tunnel);
     if (kind === "Size") {
       const [rows = -1, columns = -1] = data.toString().split(" ").map(Number);
       if (isSize(rows) && isSize(columns)) resize?.(rows, columns);

@@ -8,7 +8,7 @@ import { type ConfSummary, summarizeConf } from "./conf-text.ts";
 import { keepForeignFile, keepForeignUsers, requireLoadedConf } from "./foreign-files.ts";
 import { checkHostName } from "./host-name.ts";
 import { needsRestart } from "./missed-changes.ts";
-import { judgePresentConf, type PresentConf } from "./present-conf.ts";
+import { classifyConf, type PresentConf } from "./present-conf.ts";
 import { type Quorum, readQuorum } from "./quorum.ts";
 
 export const CONF_PATH = "/etc/corosync/corosync.conf";
@@ -85,7 +85,7 @@ export async function applyConfig(
     if (isRunning && (await loaded(host, next.configVersion, wanted.nodeId)) === undefined)
       return { outcome: "Unchanged", version: next.configVersion };
   }
-  const present: PresentConf = isWritten ? { kind: "Own", summary: next } : judgePresentConf(oldText);
+  const present: PresentConf = isWritten ? { kind: "Own", summary: next } : classifyConf(oldText);
   const old = continued(present, next, wanted, keyDiffers, quorum);
   const restart = isRunning && needsRestart(oldText, wanted.conf, quorum.quorate) ? wanted.restart : undefined;
   if (restart === undefined) checkPermit(wanted.permit ?? "Quorate", quorum, oldText);
@@ -120,7 +120,7 @@ export async function applyConfig(
 
 /** The host has a corosync.conf of a cluster that Quorate does not know. */
 export async function hasForeignConf(host: Host): Promise<boolean> {
-  return judgePresentConf((await host.readFile(CONF_PATH))?.toString()).kind === "Foreign";
+  return classifyConf((await host.readFile(CONF_PATH))?.toString()).kind === "Foreign";
 }
 
 function checkWanted(wanted: WantedConfig): ConfSummary {
@@ -166,7 +166,7 @@ function checkPermit(permit: WritePermit, quorum: Quorum, conf: string | undefin
  * is being added: some members already expect it, but its host casts it only after loading the change.
  */
 function isMajorityOf(conf: string | undefined, members: readonly { readonly nodeId: number }[]): boolean {
-  const present = judgePresentConf(conf);
+  const present = classifyConf(conf);
   if (conf === undefined || present.kind !== "Own" || present.summary === undefined) return false;
   const { nodes, qdevice } = describeConf(readConf(conf));
   const votesOf = (some: typeof nodes) => some.reduce((sum, { votes }) => sum + votes, 0);

@@ -18,7 +18,7 @@ export async function checkHostName(
   timeoutMs: number,
 ): Promise<void> {
   const hostName = (await host.run("uname", ["-n"], { timeoutMs })).stdout.trim();
-  const taken = nodeCalled(hostName, nodes);
+  const taken = nodeForHostName(hostName, nodes);
   const own = nodes.find((node) => node.nodeId === nodeId);
   if (taken === undefined || own === undefined || taken.nodeId === nodeId) return;
   throw new QuorateError(
@@ -29,7 +29,7 @@ export async function checkHostName(
 }
 
 /** The node that corosync matches to this host name (case-sensitive). If undefined, it matches by address. */
-export function nodeCalled(hostName: string, nodes: readonly NamedNode[]): NamedNode | undefined {
+export function nodeForHostName(hostName: string, nodes: readonly NamedNode[]): NamedNode | undefined {
   const words = hostName.split(".");
   // Try the full name first, then drop domain labels from the right.
   for (let length = words.length; length > 0; length -= 1) {

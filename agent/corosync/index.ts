@@ -9,8 +9,8 @@ export {
   hasForeignConf,
 } from "./config-file.ts";
 export { CorosyncObserver } from "./corosync-observer.ts";
-export { needOnlyMajority } from "./needed-votes.ts";
-export { judgePresentConf, type PresentConf } from "./present-conf.ts";
+export { recalculateQuorum } from "./needed-votes.ts";
+export { classifyConf, type PresentConf } from "./present-conf.ts";
 export type { Quorum } from "./quorum.ts";
 export { replaceKey } from "./replace-key.ts";
 export { QDEVICE_UNIT, startCorosync, superviseCorosync, whileCorosyncIsStopped, wipeCorosync } from "./service.ts";

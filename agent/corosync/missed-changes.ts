@@ -1,5 +1,5 @@
 import { type ConfDescription, describeConf, readConf } from "../../corosync/conf/index.ts";
-import { judgePresentConf } from "./present-conf.ts";
+import { classifyConf } from "./present-conf.ts";
 
 /**
  * Whether corosync must restart to reach the published configuration. Members get there in reloadable steps, which an
@@ -7,7 +7,7 @@ import { judgePresentConf } from "./present-conf.ts";
  * may never gain the quorum that a reload requires. The first hosts of a new cluster can be in that state too.
  */
 export function needsRestart(present: string | undefined, published: string, quorate: boolean): boolean {
-  const judged = judgePresentConf(present);
+  const judged = classifyConf(present);
   if (present === undefined || judged.kind !== "Own" || judged.summary === undefined) return false;
   const [old, next] = [describeConf(readConf(present)), describeConf(readConf(published))];
   if (old.clusterName !== next.clusterName || judged.summary.configVersion >= (next.configVersion ?? 0)) return false;

@@ -10,7 +10,7 @@ const TIMEOUT_MS = 5_000;
  * help, but setting the expected votes to their current value does.
  * @returns whether a recalculation was requested
  */
-export async function needOnlyMajority(host: Host, quorum: Quorum): Promise<boolean> {
+export async function recalculateQuorum(host: Host, quorum: Quorum): Promise<boolean> {
   if (quorum.state !== "Running") return false;
   const { expected, highestExpected, total, needed } = quorum.votes;
   // A higher threshold is correct while a member with an older configuration expects more votes. After a quorum

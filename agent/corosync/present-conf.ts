@@ -23,7 +23,7 @@ export type PresentConf =
       readonly says: string;
     };
 
-export function judgePresentConf(text: string | undefined): PresentConf {
+export function classifyConf(text: string | undefined): PresentConf {
   if (text === undefined) return { kind: "None" };
   if (text.startsWith(WRITTEN_BY_QUORATE)) return ownConf(text);
   try {
@@ -32,7 +32,7 @@ export function judgePresentConf(text: string | undefined): PresentConf {
     if (conf.settings.size === 0 || isExample(description)) return { kind: "None" };
     const { clusterName, configVersion = 0 } = description;
     const name = clusterName === undefined ? {} : { clusterName };
-    return { kind: "Foreign", ...name, configVersion, says: tellCluster(description) };
+    return { kind: "Foreign", ...name, configVersion, says: describeCluster(description) };
   } catch (error) {
     const says = `it cannot be parsed, not even by corosync: ${classify(error).message}`;
     return { kind: "Foreign", configVersion: 0, says };
@@ -49,7 +49,7 @@ function ownConf(text: string): PresentConf {
 
 const MOST_NODES = 8;
 
-function tellCluster({ clusterName, configVersion, transport, nodes, links }: ConfDescription): string {
+function describeCluster({ clusterName, configVersion, transport, nodes, links }: ConfDescription): string {
   const names = nodes.map(({ name, nodeId, addresses }) => {
     const called = name ?? addresses[0]?.address ?? "a node without a name";
     return nodeId === undefined ? called : `${called} (${nodeId})`;

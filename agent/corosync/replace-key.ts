@@ -4,7 +4,7 @@ import type { Logger } from "../../lib/log.ts";
 import type { Host } from "../host/index.ts";
 import { summarizeConf } from "./conf-text.ts";
 import { AUTHKEY_PATH, CONF_PATH } from "./config-file.ts";
-import { judgePresentConf } from "./present-conf.ts";
+import { classifyConf } from "./present-conf.ts";
 import type { Quorum } from "./quorum.ts";
 
 export interface KeyToReplace {
@@ -43,7 +43,7 @@ export async function replaceKey(host: Host, change: KeyToReplace, log: Logger):
 
 /** Whether the host has a configuration that Quorate wrote for this cluster, and that is older than `version`. */
 async function isOlder(host: Host, published: string, version: number): Promise<boolean> {
-  const present = judgePresentConf((await host.readFile(CONF_PATH))?.toString());
+  const present = classifyConf((await host.readFile(CONF_PATH))?.toString());
   if (present.kind !== "Own" || present.summary === undefined) return false;
   const { clusterName, configVersion } = present.summary;
   try {

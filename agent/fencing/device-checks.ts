@@ -106,7 +106,7 @@ export class DeviceChecks {
     try {
       const [agent] = await this.#options.devices.open(node, [device]);
       const power = await agent?.status();
-      if (power === "On" || !(await this.#isAtWork(name))) return { ...check, outcome: "Works" };
+      if (power === "On" || !(await this.#isRenewingLease(name))) return { ...check, outcome: "Works" };
       const message = `fence device ${device.name} reports that ${name} is off, while its agent is running: it belongs to another host or plug, so HA does not use it; correct spec.fencing.devices`;
       return { ...check, outcome: "Mistaken", message };
     } catch (error) {
@@ -115,7 +115,7 @@ export class DeviceChecks {
   }
 
   /** Whether the node renews its Lease twice more. The second renewal proves that it had power after this call. */
-  async #isAtWork(name: string): Promise<boolean> {
+  async #isRenewingLease(name: string): Promise<boolean> {
     const { client, clock, namespace } = this.#options;
     const renewals = new Set<string | undefined>();
     for (const until = clock.elapsedMs() + RENEWALS_MS; clock.elapsedMs() < until; await clock.sleep(500)) {

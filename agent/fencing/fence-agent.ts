@@ -2,7 +2,7 @@ import type { FenceDevice } from "../../crds/index.ts";
 import { QuorateError } from "../../lib/errors.ts";
 import { CommandError, type Host, type RunResult } from "../host/index.ts";
 import { type DeviceParameters, formatInput } from "./parameters.ts";
-import { withoutSecrets } from "./spoken.ts";
+import { withoutSecrets } from "./redact.ts";
 
 export type Power = "On" | "Off";
 

@@ -24,7 +24,7 @@ export function notReleased(device: string): GuestFault {
   return { reason: "DeviceNotReleased", message: `waiting for the guest to release ${device}. ${remedy}` };
 }
 
-/** The fault shown for a device that is kept after an etcd restore. See `HostMemory.keepsDevices`. */
+/** The fault shown for a device that is kept after an etcd restore. See `GuestRecords.keepsDevices`. */
 export function keptAfterRestore(device: string): GuestFault {
   return notChanged(
     `${device} is not removed: etcd was restored, and the Guest's spec may be from before it was added`,

@@ -168,7 +168,7 @@ export interface ReconcileOptions {
   readonly image: (name: string) => Promise<string>;
   /** Reset a failed guest instead of killing it, because HA would not restart it. */
   readonly resetsFailed: boolean;
-  /** Do not remove network cards or interfaces. See `HostMemory.keepsDevices`. */
+  /** Do not remove network cards or interfaces. See `GuestRecords.keepsDevices`. */
   readonly keepsDevices?: boolean;
 }
 
@@ -181,7 +181,7 @@ export interface Suspects {
 }
 
 /** The consistency that quiescing a guest achieved for a snapshot. */
-export interface Held {
+export interface QuiesceResult {
   /** `Frozen`: its file systems are clean. `Crash`: the disks are as after a power cut. */
   readonly consistency: "Frozen" | "Crash" | "Stopped";
   /** A sentence for the log. */
@@ -189,7 +189,7 @@ export interface Held {
 }
 
 /** Resumes a guest that was quiesced for a snapshot. Errors: `NotResumed`, `SnapshotsTooSlow`. */
-export type ReleaseHold = () => Promise<Held | undefined> | Promise<void>;
+export type ReleaseHold = () => Promise<QuiesceResult | undefined> | Promise<void>;
 
 /** Pauses or freezes running guests for snapshots. */
 export interface Quiescer<Spec> {

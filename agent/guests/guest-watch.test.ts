@@ -7,9 +7,9 @@ import { ManualClock } from "../../kube/testing/index.ts";
 import { type Clock, systemClock } from "../../lib/clock.ts";
 import { FakeHost } from "../host/testing/fake-host.ts";
 import type { GuestProcess, GuestState, GuestStatus, Suspects } from "./driver.ts";
+import { GuestRecords, writeGuestRecord } from "./guest-records.ts";
 import { GuestWatch } from "./guest-watch.ts";
 import { Guests } from "./guests.ts";
-import { HostMemory, remember } from "./memory.ts";
 import { ServiceDriver } from "./service/index.ts";
 
 const guest = (name: string, nodeName = "n1"): Guest => ({
@@ -93,7 +93,7 @@ function watch(
     clock,
     log: pino({ level: "silent" }),
     drivers: host.drivers,
-    memory: new HostMemory(host.host, "lab"),
+    memory: new GuestRecords(host.host, "lab"),
     guests: () => guests,
     renewedAt,
     onChange: () => undefined,
@@ -298,7 +298,7 @@ describe("the volumes in the status of a running guest", () => {
 
   it("come back from the host when the status was lost, or is that of a backup", async () => {
     const host = new SlowHost();
-    await remember(host.host, "lab", { guest: "a", vmid: 100, uids: ["u0"], volumes: [root] });
+    await writeGuestRecord(host.host, "lab", { guest: "a", vmid: 100, uids: ["u0"], volumes: [root] });
     assert.deepEqual(await reported(host, { adoptedFrom: ["u0"] }), [root]);
     const old = { name: "old", lastNodeName: "n2" };
     const ofBackup = { volumes: [old, { ...root, lastNodeName: "n2" }], adoptedFrom: ["u0"] };
@@ -307,7 +307,7 @@ describe("the volumes in the status of a running guest", () => {
 
   it("are all that it may have when they are unknown, and never include another guest's", async () => {
     const host = new SlowHost();
-    await remember(host.host, "lab", { guest: "a", vmid: 99, uids: ["u1"], volumes: [root] });
+    await writeGuestRecord(host.host, "lab", { guest: "a", vmid: 99, uids: ["u1"], volumes: [root] });
     assert.deepEqual(await reported(host, {}), [{ name: "root" }, { name: "data" }]);
   });
 });

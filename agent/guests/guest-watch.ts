@@ -23,10 +23,10 @@ import { KeyedMutex, patchStatus, sharedCall, writeStatus } from "../runtime/ind
 import { beginsHalt, guestFindings, newFault } from "./conditions.ts";
 import { guestProcess } from "./definition.ts";
 import type { GuestStatus as DriverStatus, GuestFault } from "./driver.ts";
+import type { GuestRecords } from "./guest-records.ts";
 import type { Guests } from "./guests.ts";
 import { Hangs } from "./hangs.ts";
 import type { GuestHealth } from "./health.ts";
-import type { HostMemory } from "./memory.ts";
 import { PendingStarts } from "./pending-starts.ts";
 import { StartRefused } from "./start-refused.ts";
 import { CRASH_LOOP } from "./unit-faults.ts";
@@ -38,7 +38,7 @@ export interface GuestWatchOptions {
   readonly clock: Clock;
   readonly log: Logger;
   readonly drivers: Guests;
-  readonly memory: HostMemory;
+  readonly memory: GuestRecords;
   readonly health?: Pick<GuestHealth, "of" | "startEnded" | "startProblem">;
   readonly guests: () => readonly Guest[];
   /** When this node's Lease was last renewed, on the clock's elapsedMs. Undefined while it is not held. */
@@ -77,7 +77,7 @@ const PAUSED: GuestFault = {
 export class GuestWatch {
   readonly #options: GuestWatchOptions;
   #states = new Map<string, GuestState>();
-  #told = new Map<string, DriverStatus>();
+  #statuses = new Map<string, DriverStatus>();
   #pausedAt = new Map<string, number>();
   #startedAt = new Map<string, string>();
   #askedAt = Number.NEGATIVE_INFINITY;
@@ -108,7 +108,7 @@ export class GuestWatch {
 
   /** Whether the guest failed or runs stably, for HA. Empty around a start, when the last poll may predate it. */
   lastRun(guest: string, isFresh = this.isFresh()): { failure?: string; isStable?: boolean } {
-    const told = isFresh && !this.#expected.has(guest) ? this.#told.get(guest) : undefined;
+    const told = isFresh && !this.#expected.has(guest) ? this.#statuses.get(guest) : undefined;
     if (told === undefined) return {};
     const { state, fault, startedAt } = told;
     if (fault !== undefined && (state === "Stopped" || fault.reason === CRASH_LOOP))
@@ -195,7 +195,7 @@ export class GuestWatch {
    * Updates this host's record of the guest's volumes before an incoming migration. The record is authoritative once
    * the guest runs here, and no start will refresh it.
    */
-  mayArrive(guest: Guest): Promise<void> {
+  prepareArrival(guest: Guest): Promise<void> {
     return this.#options.memory.update(guest);
   }
 
@@ -274,7 +274,7 @@ export class GuestWatch {
     const before = [...this.#states].join();
     this.#states = states;
     this.#startedAt = started;
-    this.#told = told;
+    this.#statuses = told;
     this.#pausedAt = pausedAt;
     this.#askedAt = askedAt;
     for (const [name, { endedAt }] of this.#expected)
@@ -389,7 +389,7 @@ export class GuestWatch {
     const state = isFresh ? (seen ?? "Stopped") : "Unknown";
     const running = state === "Running";
     const startedAt = (running ? this.#startedAt.get(name) : undefined) ?? guest.status?.startTime;
-    const told = isFresh ? this.#told.get(name) : undefined;
+    const told = isFresh ? this.#statuses.get(name) : undefined;
     const isPaused = this.#askedAt - (this.#pausedAt.get(name) ?? Infinity) > PAUSED_MS;
     const facts = {
       node,

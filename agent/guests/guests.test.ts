@@ -5,7 +5,7 @@ import { FakeHost } from "../host/testing/fake-host.ts";
 import type { StorageDriver } from "../storage/index.ts";
 import { guestDefinition, guestProcess } from "./definition.ts";
 import { Guests } from "./guests.ts";
-import { PlayedDriver } from "./testing/played-driver.ts";
+import { FakeDriver } from "./testing/fake-driver.ts";
 
 const guest = (name: string, spec: object, nodeName = "n1"): Guest =>
   ({
@@ -20,7 +20,7 @@ const web = guest("web", { service: { unit: "web.service" } });
 describe("all guests of a host", () => {
   it("are run by the matching driver, which no other code needs to know", async () => {
     using host = new FakeHost();
-    const driver = new PlayedDriver();
+    const driver = new FakeDriver();
     const guests = new Guests({ host, storage: () => undefined, drivers: [driver] });
     const definition = guestDefinition(web, "lab");
     await guests.start(definition, { disks: [] });
@@ -37,7 +37,7 @@ describe("all guests of a host", () => {
 
   it("are detected when they run without a Guest, or are bound elsewhere", async () => {
     using host = new FakeHost();
-    const driver = new PlayedDriver();
+    const driver = new FakeDriver();
     const guests = new Guests({ host, storage: () => undefined, drivers: [driver] });
     driver.started.add("web").add("gone");
     const elsewhere = guest("web", { service: { unit: "web.service" } }, "n2");
@@ -48,7 +48,7 @@ describe("all guests of a host", () => {
 
   it("are killed by namespace and name, without their Guest", async () => {
     using host = new FakeHost();
-    const driver = new PlayedDriver();
+    const driver = new FakeDriver();
     const guests = new Guests({ host, storage: () => undefined, drivers: [driver] });
     driver.started.add("web").add("gone");
     await guests.kill({ namespace: "other", name: "web" });
@@ -58,7 +58,7 @@ describe("all guests of a host", () => {
 
   it("that were recreated with another driver are seen and stopped where they run, and not started beside it", async () => {
     using host = new FakeHost();
-    const [earlier, own] = [new PlayedDriver(), Object.assign(new PlayedDriver(), { name: "New" })];
+    const [earlier, own] = [new FakeDriver(), Object.assign(new FakeDriver(), { name: "New" })];
     earlier.started.add("web");
     const guests = new Guests({ host, storage: () => undefined, drivers: [own, earlier] });
     const definition = { ...guestDefinition(web, "lab"), driver: "New" };
@@ -71,7 +71,7 @@ describe("all guests of a host", () => {
 
   it("are not looked up in other drivers once one finds a process", async () => {
     using host = new FakeHost();
-    const [first, second] = [new PlayedDriver(), new PlayedDriver()];
+    const [first, second] = [new FakeDriver(), new FakeDriver()];
     const seen: string[][] = [];
     first.started.add("web");
     second.suspects = async (guests) => {

@@ -2,7 +2,7 @@ import { isDeepStrictEqual } from "node:util";
 import { DRILL_LABEL, type Guest, type GuestHardware } from "../../crds/index.ts";
 import type { Host } from "../host/index.ts";
 import { list, number, PATHS, record, StateFile, text } from "../runtime/index.ts";
-import { releasedHardware } from "./qemu/index.ts";
+import { legacyHardware } from "./qemu/index.ts";
 
 interface HardwareRecord {
   readonly vmid: number;
@@ -42,7 +42,7 @@ export class HardwareRecords {
     const isOwn =
       record !== undefined && record.vmid === vmid && [guest.metadata.uid, ...adoptedFrom].includes(record.uid);
     if (isOwn && record.hardware.revision > (hardware?.revision ?? -1)) return record.hardware;
-    return hardware ?? releasedHardware(guest);
+    return hardware ?? legacyHardware(guest);
   }
 
   /** Saves `status.hardware` on this host, unless the host has a newer record. */

@@ -6,8 +6,8 @@ import type { Logger } from "../../lib/log.ts";
 import { guestDefinition } from "./definition.ts";
 import { failedChange } from "./device-faults.ts";
 import type { GuestDetails, GuestFault, VolumeChanges } from "./driver.ts";
+import type { GuestRecords } from "./guest-records.ts";
 import type { Guests } from "./guests.ts";
-import type { HostMemory } from "./memory.ts";
 import { StartRefused } from "./start-refused.ts";
 
 const RECONCILE_MS = 2_000;
@@ -22,10 +22,10 @@ export interface GuestHealthOptions {
   readonly clock: Clock;
   readonly log: Logger;
   readonly drivers: Pick<Guests, "reconcile">;
-  readonly memory: Pick<HostMemory, "complete" | "hardware">;
+  readonly memory: Pick<GuestRecords, "complete" | "hardware">;
   /** Hot-plugs volumes; see `HotVolumes.change`. If absent, volumes are not changed. */
   readonly volumes?: { change(guest: string, changes: VolumeChanges): Promise<GuestFault | undefined> };
-  /** See `HostMemory.keepsDevices`. Default: false. */
+  /** See `GuestRecords.keepsDevices`. Default: false. */
   readonly keepsDevices?: (guest: Guest) => Promise<boolean>;
   /** Whether HA restarts the guest when it exits. Default: true. */
   readonly isKeptRunning?: (guest: string) => boolean;

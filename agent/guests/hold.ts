@@ -9,7 +9,7 @@ const UNIT = /^[A-Za-z0-9_][A-Za-z0-9:_.@\\-]{0,240}\.(service|scope)$/;
  * Freezes the units of guests until it is certain that they may continue. A file lists the frozen units; it survives an
  * agent restart, but not a reboot.
  */
-export class GuestHold {
+export class UnitFreezer {
   readonly #host: Host;
   readonly #path: string;
 

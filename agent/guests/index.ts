@@ -22,13 +22,14 @@ export type {
   Suspects,
   VolumeChanges,
 } from "./driver.ts";
+export { forgetGuest, GuestRecords, readGuestRecords, writeGuestRecord } from "./guest-records.ts";
 export { GuestWatch } from "./guest-watch.ts";
 export { Guests } from "./guests.ts";
 export { whyHangIsSpared } from "./hangs.ts";
 export { GuestHealth } from "./health.ts";
-export { GuestHold } from "./hold.ts";
+export { UnitFreezer } from "./hold.ts";
 export type { UnitLoad, UnitProcesses } from "./load.ts";
-export type { Carried, MigrationSource, MigrationTarget, Relay, RunningMachine } from "./machine/index.ts";
+export type { LocalVolumes, MigrationSource, MigrationTarget, Relay, RunningMachine } from "./machine/index.ts";
 export {
   asUser,
   HostConfinement,
@@ -37,7 +38,6 @@ export {
   machineProcess,
   trackingObstacles,
 } from "./machine/index.ts";
-export { forgetGuest, HostMemory, remember, remembered } from "./memory.ts";
 export { guestId, IMAGES, imageFile, macAddressOf } from "./names.ts";
 export { NodeLoad, type Reading } from "./node-load.ts";
 export { lowerGuestPriority } from "./priority.ts";

@@ -3,10 +3,10 @@ import { describe, it } from "node:test";
 import type { Guest } from "../../crds/index.ts";
 import { ManualClock } from "../../kube/testing/index.ts";
 import { FakeHost } from "../host/testing/fake-host.ts";
-import { follow, hostSample, NodeLoad } from "./node-load.ts";
+import { addSample, hostSample, NodeLoad } from "./node-load.ts";
 
 const MIB = 1024 * 1024;
-type Course = ReturnType<typeof follow>;
+type Course = ReturnType<typeof addSample>;
 
 /** Ten seconds each: millicores used, MiB held. @returns the load after each */
 function loads(steps: readonly (readonly [number, number])[]): Course["load"][] {
@@ -14,7 +14,7 @@ function loads(steps: readonly (readonly [number, number])[]): Course["load"][] 
   let used = 5_000;
   return steps.map(([millicores, mebibytes], i) => {
     used += millicores * 10;
-    course = follow(course, { cpuMilliseconds: used, memoryBytes: mebibytes * MIB }, i * 10_000);
+    course = addSample(course, { cpuMilliseconds: used, memoryBytes: mebibytes * MIB }, i * 10_000);
     return course.load;
   });
 }
@@ -38,10 +38,10 @@ describe("the load of a guest", () => {
   });
 
   it("starts over when the process has restarted", () => {
-    const before: Course = follow(undefined, { cpuMilliseconds: 90_000, memoryBytes: MIB }, 0);
-    const after = follow(before, { cpuMilliseconds: 10, memoryBytes: MIB }, 10_000);
+    const before: Course = addSample(undefined, { cpuMilliseconds: 90_000, memoryBytes: MIB }, 0);
+    const after = addSample(before, { cpuMilliseconds: 10, memoryBytes: MIB }, 10_000);
     assert.equal(after.load, undefined);
-    assert.equal(follow(after, { cpuMilliseconds: 5_010, memoryBytes: MIB }, 20_000).load?.cpuMillicores, 500);
+    assert.equal(addSample(after, { cpuMilliseconds: 5_010, memoryBytes: MIB }, 20_000).load?.cpuMillicores, 500);
   });
 });
 

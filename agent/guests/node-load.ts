@@ -30,7 +30,7 @@ const SMOOTHED_OVER_MS = 60_000;
 const SHOWN_EVERY_MS = 60_000;
 const MATTERS = { share: 0.1, cpuMillicores: 50, memoryBytes: 16 * 1024 * 1024 };
 
-interface Course {
+interface MovingAverage {
   readonly sample: Sample;
   readonly at: number;
   /** Undefined until there are two samples to compare. */
@@ -38,7 +38,7 @@ interface Course {
 }
 
 /** Adds a sample to the moving average of a guest's or host's load, over about a minute. Pure. */
-export function follow(before: Course | undefined, sample: Sample, now: number): Course {
+export function addSample(before: MovingAverage | undefined, sample: Sample, now: number): MovingAverage {
   const elapsed = before === undefined ? 0 : now - before.at;
   const spent = spentSince(before, sample);
   if (before === undefined || spent === undefined || elapsed <= 0) return { sample, at: now };
@@ -53,13 +53,13 @@ export function follow(before: Course | undefined, sample: Sample, now: number):
 }
 
 /** CPU time in milliseconds. Undefined for the first sample, and for the first after a restart of the consumer. */
-function spentSince(before: Course | undefined, { cpuMilliseconds }: Sample): number | undefined {
+function spentSince(before: MovingAverage | undefined, { cpuMilliseconds }: Sample): number | undefined {
   const spent = before === undefined ? -1 : cpuMilliseconds - before.sample.cpuMilliseconds;
   return spent < 0 ? undefined : spent;
 }
 
 /** Whether the load has changed enough to publish it. Pure. */
-export function matters(shown: NodeUsage, now: NodeUsage): boolean {
+export function isSignificantChange(shown: NodeUsage, now: NodeUsage): boolean {
   const [before = [], after = []] = [shown.guests, now.guests];
   const known = new Map(before.map((guest) => [guest.name, guest]));
   return (
@@ -87,10 +87,10 @@ export interface NodeLoadOptions {
 /** How much of this host its guests use, each and all together, for the scheduler `Dynamic` and for metrics. */
 export class NodeLoad {
   readonly #options: NodeLoadOptions;
-  #guests = new Map<string, Course>();
+  #guests = new Map<string, MovingAverage>();
   #host: Sample | undefined;
   /** The host's load without its guests. Smoothed separately, so that a guest's move changes the total at once. */
-  #rest: Course | undefined;
+  #rest: MovingAverage | undefined;
   #shown: { readonly usage: NodeUsage; readonly at: number } | undefined;
 
   constructor(options: NodeLoadOptions) {
@@ -113,7 +113,7 @@ export class NodeLoad {
       cpuSeconds.inc({ namespace, guest }, (spentSince(this.#guests.get(guest), load) ?? 0) / 1000);
     for (const guest of this.#guests.keys()) if (!loads.has(guest)) memoryBytes.remove({ namespace, guest });
     for (const [guest, load] of loads) memoryBytes.set({ namespace, guest }, load.memoryBytes);
-    this.#guests = new Map([...loads].map(([name, load]) => [name, follow(this.#guests.get(name), load, now)]));
+    this.#guests = new Map([...loads].map(([name, load]) => [name, addSample(this.#guests.get(name), load, now)]));
     this.#show(now);
     return { atMs: now, host: sample, guests: loads };
   }
@@ -127,7 +127,7 @@ export class NodeLoad {
     };
     // A guest's usage is unknown for the interval in which it started or stopped.
     const isKnown = loads.size === this.#guests.size && !spent.includes(undefined);
-    this.#rest = isKnown ? follow(this.#rest, sample, now) : { ...this.#rest, sample, at: now };
+    this.#rest = isKnown ? addSample(this.#rest, sample, now) : { ...this.#rest, sample, at: now };
     this.#host = host;
   }
 
@@ -148,7 +148,7 @@ export class NodeLoad {
     if (
       shown === undefined ||
       names(shown.usage) !== names(usage) ||
-      (now - shown.at >= SHOWN_EVERY_MS && matters(shown.usage, usage))
+      (now - shown.at >= SHOWN_EVERY_MS && isSignificantChange(shown.usage, usage))
     )
       this.#shown = { usage, at: now };
   }

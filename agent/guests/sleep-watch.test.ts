@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { beforeEach, describe, it } from "node:test";
 import { processLog } from "../../lib/log.ts";
 import { FakeHost } from "../host/testing/fake-host.ts";
-import { GuestHold } from "./hold.ts";
+import { UnitFreezer } from "./hold.ts";
 import { SleepWatch } from "./sleep-watch.ts";
 
 const log = processLog("test");
@@ -21,7 +21,7 @@ describe("a host that slept", () => {
     new SleepWatch({
       clock: { elapsedMs: () => boottime, wallMs: () => boottime, sleep: async () => {} },
       awakeMs: () => awake,
-      hold: new GuestHold(host, "lab"),
+      hold: new UnitFreezer(host, "lab"),
       units: async () => ["quorate-guest-lab.web1.service", "db.service"],
       renewedAt: () => renewedAt,
       log,
@@ -100,6 +100,6 @@ describe("a host that slept", () => {
     await assert.rejects(sleep.check(), { reason: "NotReleased" });
     host.on(["systemctl", "show"], "running\n");
     await sleep.check();
-    assert.deepEqual(await new GuestHold(host, "lab").held(), []);
+    assert.deepEqual(await new UnitFreezer(host, "lab").held(), []);
   });
 });

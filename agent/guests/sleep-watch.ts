@@ -1,12 +1,12 @@
 import type { Clock } from "../../lib/clock.ts";
 import type { Logger } from "../../lib/log.ts";
-import type { GuestHold } from "./hold.ts";
+import type { UnitFreezer } from "./hold.ts";
 
 export interface SleepWatchOptions {
   readonly clock: Clock;
   /** Milliseconds that this host was awake (CLOCK_MONOTONIC), from some fixed point. */
   readonly awakeMs: () => number;
-  readonly hold: Pick<GuestHold, "hold" | "release" | "held">;
+  readonly hold: Pick<UnitFreezer, "hold" | "release" | "held">;
   /** Units of this cluster's guests that may run here. */
   readonly units: () => Promise<readonly string[]>;
   /** When the newest successful renewal of the node's Lease was sent. Undefined before the first. */

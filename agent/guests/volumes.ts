@@ -1,6 +1,6 @@
 import { QuorateError } from "../../lib/errors.ts";
 import type { Host } from "../host/index.ts";
-import { sideBySide } from "../runtime/index.ts";
+import { mapSettled } from "../runtime/index.ts";
 import type { ActiveVolume, StorageDriver, VolumeRef } from "../storage/index.ts";
 import type { DeviceNumber, Disk, GuestDefinition } from "./driver.ts";
 import { invalid } from "./names.ts";
@@ -19,7 +19,7 @@ export function storageOf(guest: GuestDefinition, ref: VolumeRef, find: FindStor
  * it. Throws `StorageMissing`, and the errors of `StorageDriver.activate`.
  */
 export async function activateVolumes(host: Host, guest: GuestDefinition, find: FindStorage): Promise<Disk[]> {
-  return sideBySide(guest.volumes, async (ref) => {
+  return mapSettled(guest.volumes, async (ref) => {
     const storage = storageOf(guest, ref, find);
     const active = await storage.activate(ref, guest.uid, ref.fileSystem);
     if (active.isFileSystem === true && ref.fileSystem === undefined)

@@ -1,8 +1,8 @@
 import type { Host } from "../host/index.ts";
 import { number, optional, PATHS, record, StateFile, text } from "../runtime/index.ts";
-import type { LeasePast } from "./step/index.ts";
+import type { LeaseHistory } from "./step/index.ts";
 
-const LEASE = new StateFile<LeasePast & { readonly bootId: string; readonly lease: string }>(
+const LEASE = new StateFile<LeaseHistory & { readonly bootId: string; readonly lease: string }>(
   record({ bootId: text, lease: text, epoch: number, beat: number, lost: optional(text) }),
   {
     reason: "LeaseFileUnreadable",
@@ -25,7 +25,7 @@ export class LeaseFile {
   }
 
   /** @returns undefined where this boot knows nothing of this Lease. @throws QuorateError LeaseFileUnreadable */
-  async read(bootId: string): Promise<LeasePast | undefined> {
+  async read(bootId: string): Promise<LeaseHistory | undefined> {
     const kept = await LEASE.read(this.#host, PATHS.lease);
     if (kept?.bootId !== bootId || kept.lease !== this.#lease) return undefined;
     const { epoch, beat, lost } = kept;
@@ -33,7 +33,7 @@ export class LeaseFile {
   }
 
   /** @throws what the host's file system says */
-  async write(bootId: string, past: LeasePast): Promise<void> {
+  async write(bootId: string, past: LeaseHistory): Promise<void> {
     await LEASE.write(this.#host, PATHS.lease, { bootId, lease: this.#lease, ...past });
   }
 }

@@ -18,7 +18,7 @@ import { FakeHost } from "../host/testing/fake-host.ts";
 import { BootFile } from "./boot-file.ts";
 import { knownResults } from "./guests.ts";
 import { LeaseFile } from "./lease-file.ts";
-import { type CommandResult, Lrm, type LrmSurroundings } from "./lrm.ts";
+import { type CommandResult, Lrm, type LrmInputs } from "./lrm.ts";
 import { NodeLease } from "./node-lease.ts";
 import { DEFAULT_LRM_PARAMETERS, type LrmState } from "./step/index.ts";
 import { WorkTable } from "./work.ts";
@@ -96,7 +96,7 @@ class LeaseServer {
 }
 
 /** Rounds are one virtual second each; `at` is what is around then. */
-async function live(seconds: number, at: (second: number) => Partial<LrmSurroundings>, parts: Parts): Promise<Lrm> {
+async function live(seconds: number, at: (second: number) => Partial<LrmInputs>, parts: Parts): Promise<Lrm> {
   const stop = new AbortController();
   // Another agent of the same boot goes on from where the last one ended.
   const from = parts.server.ranUntil;
@@ -248,7 +248,7 @@ it("a renewal that waits for the keeper does not withdraw a start that is announ
   const beforeRenewal = async (lrm: Lrm, second: number) => {
     if (second < 4) return;
     processes.set("web", "");
-    await lrm.sayNow(new AbortController().signal);
+    await lrm.renewLeaseNow(new AbortController().signal);
   };
   await live(5, () => ({ processes: new Map(processes) }), { server, armed: () => true, disarm() {}, beforeRenewal });
   assert.deepEqual([...(parseRunningGuests(server.annotation(GUESTS_ANNOTATION))?.keys() ?? [])], ["web"]);
@@ -413,7 +413,7 @@ describe("the LRM and its Lease", () => {
 });
 
 describe("what an agent answers", () => {
-  const reports = async (known: LrmState["done"], around: Partial<LrmSurroundings> = {}) => {
+  const reports = async (known: LrmState["done"], around: Partial<LrmInputs> = {}) => {
     const results: CommandResult[] = [];
     const parts: Parts = {
       server: new LeaseServer(),
@@ -551,7 +551,7 @@ describe("the LRM and the present", () => {
       spec: { holderIdentity: "n1/b0", leaseTransitions: 4 },
     });
     const started: string[] = [];
-    let known: Partial<LrmSurroundings> = { guests: { web: stopped } };
+    let known: Partial<LrmInputs> = { guests: { web: stopped } };
     let lists = 0;
     // The CRM fenced the node, bound web elsewhere and gave the Lease back, of which the streams of this agent have
     // brought nothing.

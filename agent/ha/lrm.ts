@@ -33,7 +33,7 @@ import {
 import type { WorkTable } from "./work.ts";
 
 /** The input of an LRM step, without its Lease and its work. Everything is read at one moment. */
-export interface LrmSurroundings {
+export interface LrmInputs {
   /** A fresh answer of this host's corosync says that it is quorate. */
   readonly quorate: boolean;
   /** The membership report for the Lease. */
@@ -72,7 +72,7 @@ export interface LrmOptions {
   readonly work: WorkTable;
   readonly bootOrder: Pick<BootFile, "read" | "keep">;
   readonly startBar?: StartBarring;
-  readonly observe: () => Promise<LrmSurroundings>;
+  readonly observe: () => Promise<LrmInputs>;
   /** Reads all objects of guests with quorum, so that `observe` is up to date. */
   readonly relist: () => Promise<void>;
   /**
@@ -180,7 +180,7 @@ export class Lrm {
    * Renews the Lease now, with the present state.
    * @throws QuorateError LeaseNotHeld, or the error of the write. Then nothing may be begun.
    */
-  async sayNow(signal: AbortSignal): Promise<void> {
+  async renewLeaseNow(signal: AbortSignal): Promise<void> {
     const { lease, node } = this.#options;
     const around = await this.#renew(signal);
     if (!around.quorate || !lease.isHeld || lease.observation.epoch !== this.#state.epoch)
@@ -581,12 +581,12 @@ export class Lrm {
   }
 }
 
-function guestsUnderHa({ guests }: LrmSurroundings): string[] {
+function guestsUnderHa({ guests }: LrmInputs): string[] {
   return Object.keys(guests).filter((name) => !guests[name]?.withoutHa);
 }
 
 /** Whether a guest under HA may have a process here. */
-function mayRun({ guests, strays, processes }: LrmSurroundings): boolean {
+function mayRun({ guests, strays, processes }: LrmInputs): boolean {
   return (
     strays.length > 0 ||
     Object.entries(guests).some(
@@ -595,5 +595,5 @@ function mayRun({ guests, strays, processes }: LrmSurroundings): boolean {
   );
 }
 
-/** The surroundings, and when they were read. */
-type Observed = LrmSurroundings & { readonly observedAt: number };
+/** The inputs, and when they were read. */
+type Observed = LrmInputs & { readonly observedAt: number };

@@ -25,7 +25,7 @@ import {
 import type { Clock } from "../../lib/clock.ts";
 import { classify, QuorateError } from "../../lib/errors.ts";
 import type { Ledger } from "../ledger/index.ts";
-import { judgeLease, type LeasePast, type LeaseSeen, type LeaseVerdict } from "./step/index.ts";
+import { judgeLease, type LeaseHistory, type LeaseSeen, type LeaseVerdict } from "./step/index.ts";
 
 /** The content of a heartbeat: the membership of this host's corosync, and the mode of the LRM. */
 export interface Beat {
@@ -58,8 +58,8 @@ export interface NodeLeaseOptions {
   readonly ledger: Pick<Ledger, "annotations" | "observeLease" | "setVerification">;
   /** What this boot knows of its Lease, kept on the host. */
   readonly file: {
-    read(bootId: string): Promise<LeasePast | undefined>;
-    write(bootId: string, past: LeasePast): Promise<void>;
+    read(bootId: string): Promise<LeaseHistory | undefined>;
+    write(bootId: string, past: LeaseHistory): Promise<void>;
   };
 }
 
@@ -95,10 +95,10 @@ export class NodeLease {
   #readAt: number | undefined;
   /** This boot held the Lease when it last existed. */
   #held = false;
-  #past: LeasePast | undefined;
+  #past: LeaseHistory | undefined;
   #isPastRead = false;
   #wentBackSince: string | undefined;
-  #turn: Promise<unknown> = Promise.resolve();
+  #queue: Promise<unknown> = Promise.resolve();
 
   constructor(options: NodeLeaseOptions) {
     this.#options = options;
@@ -165,7 +165,7 @@ export class NodeLease {
       }
       // Until it has quorum, a host that returns stays vacated: its agent may not get that far.
       const stays = beat.onlyIfFree === true ? parseVacated(lease.metadata.annotations) : undefined;
-      return renewLease(this.#options.client, lease, { annotations: this.#says(beat, stays) }, call);
+      return renewLease(this.#options.client, lease, { annotations: this.#annotationsFor(beat, stays) }, call);
     }, signal);
   }
 
@@ -184,7 +184,7 @@ export class NodeLease {
         return createLease(this.#options.client, this.#key, this.#claim(beat, this.#nextEpoch), call);
       const name = leaseHolder(lease);
       if (name === this.#holder)
-        return renewLease(this.#options.client, lease, { annotations: this.#says(beat) }, call);
+        return renewLease(this.#options.client, lease, { annotations: this.#annotationsFor(beat) }, call);
       if (name !== "" && !this.#isEarlierBoot(name)) return lease;
       return takeLease(this.#options.client, lease, this.#claim(beat, this.#nextEpoch), call);
     }, signal);
@@ -231,7 +231,7 @@ export class NodeLease {
     return this.#write(async (lease, call) => {
       if (lease === undefined || leaseHolder(lease) !== this.#holder) return lease;
       // In one write: the CRM takes a free Lease at once, and would collide with a second one.
-      return releaseLease(this.#options.client, lease, call, this.#says(beat));
+      return releaseLease(this.#options.client, lease, call, this.#annotationsFor(beat));
     }, signal);
   }
 
@@ -276,7 +276,7 @@ export class NodeLease {
   }
 
   /** The annotations that every write contains. */
-  #says(beat: Beat, staysVacated?: readonly string[]): Record<string, string> {
+  #annotationsFor(beat: Beat, staysVacated?: readonly string[]): Record<string, string> {
     const { bootId, clock } = this.#options;
     const now = formatBeat({ bootId, milliseconds: clock.elapsedMs() });
     const annotations = beat.annotations();
@@ -294,7 +294,7 @@ export class NodeLease {
     return {
       holder: this.#holder,
       durationSeconds: this.#options.leaseSeconds,
-      annotations: this.#says(beat),
+      annotations: this.#annotationsFor(beat),
       ...(epoch === undefined ? {} : { epoch }),
     };
   }
@@ -310,7 +310,7 @@ export class NodeLease {
     this.#isPastRead = true;
   }
 
-  async #keep(past: LeasePast): Promise<void> {
+  async #keep(past: LeaseHistory): Promise<void> {
     await this.#options.file.write(this.#options.bootId, past);
     this.#past = past;
   }
@@ -371,8 +371,8 @@ export class NodeLease {
   }
 
   async #exclusive(work: () => Promise<void>): Promise<void> {
-    const turn = this.#turn.then(work, work);
-    this.#turn = turn.catch(() => undefined);
+    const turn = this.#queue.then(work, work);
+    this.#queue = turn.catch(() => undefined);
     await turn;
   }
 }

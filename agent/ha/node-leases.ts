@@ -12,10 +12,10 @@ import {
   STORE_WENT_BACK_ANNOTATION,
 } from "../../crds/index.ts";
 import { type KubeApi, LEASES, type Lease, leaseEpoch, leaseHolder, leaseTerm } from "../../kube/index.ts";
-import type { Testimony } from "../ledger/index.ts";
+import type { WitnessReport } from "../ledger/index.ts";
 import type { LeaseFact } from "./step/index.ts";
 
-export interface NodeLeaseFact extends LeaseFact, Omit<Testimony, "isRenewed"> {
+export interface NodeLeaseFact extends LeaseFact, Omit<WitnessReport, "isRenewed"> {
   /** See `LEDGER_ANNOTATION`. */
   readonly entries: readonly LedgerEntry[];
 }

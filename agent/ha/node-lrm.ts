@@ -11,11 +11,11 @@ import type { NodeAgentOptions } from "../options.ts";
 import type { GuestOwner, StartPermit } from "../owner/index.ts";
 import { patchStatus, sharedCall, writeStatus } from "../runtime/index.ts";
 import type { KeeperSupervisor } from "../watchdog/index.ts";
+import { barrier } from "./barrier.ts";
 import { BootFile } from "./boot-file.ts";
-import { gathering } from "./gathering.ts";
 import { commanded, knownResults } from "./guests.ts";
 import { LeaseFile } from "./lease-file.ts";
-import { type CommandResult, Lrm, type LrmOptions, type LrmSurroundings } from "./lrm.ts";
+import { type CommandResult, Lrm, type LrmInputs, type LrmOptions } from "./lrm.ts";
 import { NodeLease } from "./node-lease.ts";
 import { type OperationsParts, operationsOf } from "./operations.ts";
 import { OthersQuorum } from "./others-quorum.ts";
@@ -37,7 +37,7 @@ export interface NodeLrmOptions
   readonly guests: GuestWatch;
   readonly moves?: LiveMoves | undefined;
   readonly sync?: OperationsParts["sync"];
-  readonly observe: () => LrmSurroundings;
+  readonly observe: () => LrmInputs;
   /** The other nodes that this host's corosync has as members. */
   readonly members: () => readonly string[];
   /** This host's corosync answers. */
@@ -60,7 +60,7 @@ export class NodeLrm {
   readonly #gate: StartGate;
   readonly #witnesses: Witnesses;
   readonly #options: NodeLrmOptions;
-  #last: LrmSurroundings | undefined;
+  #last: LrmInputs | undefined;
 
   /** Call this when the caches are filled: earlier results are read from them. */
   constructor(options: NodeLrmOptions) {
@@ -131,7 +131,7 @@ export class NodeLrm {
   }
 
   /** Does not wait: the LRM's input must be of one moment. */
-  #observed(around: LrmSurroundings): LrmSurroundings {
+  #observed(around: LrmInputs): LrmInputs {
     this.#last = around;
     void this.#shutdowns.observe(around.guests);
     return around;
@@ -139,9 +139,9 @@ export class NodeLrm {
 
   #permitOf(gate: StartGate, { guests, clock, caches }: NodeLrmOptions): StartPermit {
     // A single start does not wait. Where there are two, more usually follow.
-    const gather = gathering(clock, () => (this.#work.starts < 2 ? 1 : parametersOf(caches.cluster()).maxWorkers));
+    const gather = barrier(clock, () => (this.#work.starts < 2 ? 1 : parametersOf(caches.cluster()).maxWorkers));
     // The signals of all starts abort together, when the agent stops.
-    const renew = sharedCall((signal: AbortSignal) => this.#lrm.sayNow(signal));
+    const renew = sharedCall((signal: AbortSignal) => this.#lrm.renewLeaseNow(signal));
     return {
       confirm: (...asked) => gather().then(() => gate.confirm(...asked)),
       announce: async (guest, signal) => {
@@ -166,9 +166,9 @@ export class NodeLrm {
     if (isActive) await this.#gate.verify();
   }
 
-  /** See `Lrm.sayNow`. */
-  sayNow(signal: AbortSignal): Promise<void> {
-    return this.#lrm.sayNow(signal);
+  /** See `Lrm.renewLeaseNow`. */
+  renewLeaseNow(signal: AbortSignal): Promise<void> {
+    return this.#lrm.renewLeaseNow(signal);
   }
 
   /** Begins a round at once. @param guest whose objects changed. One of another node waits for the periodic round. */

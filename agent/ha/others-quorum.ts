@@ -31,12 +31,12 @@ export class OthersQuorum {
   async continuesWithoutThisHost(isNewLoss: boolean): Promise<boolean> {
     const { client, namespace, node, clock, answers } = this.#options;
     const { items } = await client.list(LEASES, { namespace });
-    this.#known = observePeers(isNewLoss ? undefined : this.#known, wordsIn(items, node), clock.elapsedMs());
+    this.#known = observePeers(isNewLoss ? undefined : this.#known, peerReportsIn(items, node), clock.elapsedMs());
     return isReplaced(this.#known, answers());
   }
 }
 
-function wordsIn(leases: readonly Lease[], node: string): PeerMembership[] {
+function peerReportsIn(leases: readonly Lease[], node: string): PeerMembership[] {
   return leases.flatMap((lease) => {
     const peer = nodeOfLease(lease.metadata.name);
     if (peer === undefined || peer === node || !isAgentOf(peer, leaseHolder(lease))) return [];

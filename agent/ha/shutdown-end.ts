@@ -21,7 +21,7 @@ export interface ShutdownEndOptions {
 }
 
 /** How the debts are paid. The first two call `paid` when they succeed. */
-interface Means {
+interface ShutdownActions {
   readonly disarm: () => Promise<unknown>;
   readonly release: () => Promise<unknown>;
   /** Writes a heartbeat, with `barred`, into the free Lease. */
@@ -69,7 +69,7 @@ export class ShutdownEnd {
     this.#pending.delete(debt);
   }
 
-  async pay(means: Means): Promise<void> {
+  async pay(means: ShutdownActions): Promise<void> {
     if (this.#pending.has("disarmWatchdog")) await means.disarm();
     if (this.#pending.has("releaseLease")) await means.release();
     if (this.#pending.has("vacate")) await this.#vacate(means);
@@ -83,7 +83,7 @@ export class ShutdownEnd {
   }
 
   /** Lets the CRM recover the guests if this host returns without an agent. */
-  async #vacate({ beat, guestsUnderHa }: Means): Promise<void> {
+  async #vacate({ beat, guestsUnderHa }: ShutdownActions): Promise<void> {
     await this.#options.attempt("report that this host is vacated", async () => {
       await this.#options.startBar?.set(guestsUnderHa);
       this.#barred = guestsUnderHa;

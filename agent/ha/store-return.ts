@@ -27,7 +27,7 @@ export class StoreReturn {
   #sawTrue = false;
   #beatsThen: ReadonlyMap<string, string> = new Map();
   #polledAt = Number.NEGATIVE_INFINITY;
-  #said: string | undefined;
+  #lastLogged: string | undefined;
 
   constructor(options: StoreReturnOptions) {
     this.#options = options;
@@ -51,7 +51,7 @@ export class StoreReturn {
     if (isNew) {
       this.#since = since;
       this.#beatsThen = beats;
-      this.#said = undefined;
+      this.#lastLogged = undefined;
       log.error({ since }, "etcd was restored: nothing is started or stopped here until the cluster has settled");
     }
     const waitsFor = returnWaitsFor({
@@ -62,8 +62,8 @@ export class StoreReturn {
       beatsThen: this.#beatsThen,
       beatsNow: beats,
     });
-    if (waitsFor !== this.#said) log.warn({ since }, waitsFor ?? "the cluster has settled: this node resumes");
-    this.#said = waitsFor;
+    if (waitsFor !== this.#lastLogged) log.warn({ since }, waitsFor ?? "the cluster has settled: this node resumes");
+    this.#lastLogged = waitsFor;
     return waitsFor === undefined;
   }
 }

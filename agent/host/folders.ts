@@ -7,7 +7,7 @@ import type { Folders } from "./host.ts";
 const POLLED = /^\/(run\/libvirt|run\/quorate|var\/lib\/quorate)\/[^/]+$/;
 
 /** Implements `Folders` on a real file system. @param path translates host paths, like `Host.path` */
-export function foldersBehind(path: (hostPath: string) => string): Folders {
+export function createFolders(path: (hostPath: string) => string): Folders {
   /**
    * The path of the entry itself. `path` would follow a link, and then its target would be removed or renamed instead
    * of the link.

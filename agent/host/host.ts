@@ -1,6 +1,6 @@
 import type { ChildProcess, StdioOptions } from "node:child_process";
-import type { KeeperLine } from "../../keeper/index.ts";
-import { QuorateError, type Reason, type ReasonHeard } from "../../lib/errors.ts";
+import type { KeeperTransport } from "../../keeper/index.ts";
+import { type ExternalReason, QuorateError, type Reason } from "../../lib/errors.ts";
 import type { Pieces } from "./piece-types.ts";
 import type { Echo, PortEnds, SharedPort } from "./shared-port.ts";
 import type { SystemdBus } from "./systemd-bus.ts";
@@ -53,7 +53,7 @@ export interface Host {
    */
   readonly openEcho?: ((ends: Omit<PortEnds, "port">) => Echo) | undefined;
   /** An in-process transport to the keeper, which replaces its socket in simulations. */
-  readonly keeper?: KeeperLine | undefined;
+  readonly keeper?: KeeperTransport | undefined;
   /** Replaces the disk I/O of backups, for a host whose disks are simulated. */
   readonly pieces?: Pieces | undefined;
   /** An id that changes with every boot, even if the host is a container, where the kernel's boot id does not. */
@@ -136,7 +136,7 @@ export class CommandError extends QuorateError {
   readonly stderr: string;
 
   constructor(
-    reason: Reason | ReasonHeard,
+    reason: Reason | ExternalReason,
     message: string,
     output: { exitCode?: number | undefined; stdout: string; stderr: string },
   ) {

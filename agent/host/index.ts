@@ -10,7 +10,7 @@ export { suitsDirectIo } from "./direct-io.ts";
 export { FILE_SYSTEM_TYPES, fileSystemUse } from "./file-system-use.ts";
 export { backupAt, readWholeFile, removeFile, resolveInRoot, writeFileAtomic } from "./files.ts";
 export { flushDisk } from "./flush-disk.ts";
-export { foldersBehind } from "./folders.ts";
+export { createFolders } from "./folders.ts";
 export {
   CommandError,
   type Folders,

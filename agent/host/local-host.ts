@@ -1,6 +1,6 @@
 import { bootIdOf } from "./boot-id.ts";
 import { backupAt, readWholeFile, removeFile, resolveInRoot, writeFileAtomic } from "./files.ts";
-import { foldersBehind } from "./folders.ts";
+import { createFolders } from "./folders.ts";
 import type { Host } from "./host.ts";
 import { type Prefix, runCommand, spawnCommand } from "./run-command.ts";
 import { openEcho, openSharedPort } from "./shared-port.ts";
@@ -10,16 +10,16 @@ const MAX_FILE_BYTES = 16 * 1024 * 1024;
 
 /** The host on which this process runs itself. */
 export function localHost(): Host {
-  return hostBehind([], "");
+  return createHost([], "");
 }
 
 /** A host whose commands run with `prefix` prepended, and whose root directory is visible at `root`. */
-export function hostBehind(prefix: Prefix, root: string): Host {
+export function createHost(prefix: Prefix, root: string): Host {
   const path = (hostPath: string) => resolveInRoot(root, hostPath);
   const text = async (hostPath: string) => String((await readWholeFile(path(hostPath), MAX_FILE_BYTES)) ?? "");
   return {
     path,
-    folders: foldersBehind(path),
+    folders: createFolders(path),
     openPort: openSharedPort,
     openEcho,
     systemd: new SystemdBus(() => path(SYSTEMD_SOCKET)),

@@ -1,5 +1,5 @@
 import type { Host } from "./host.ts";
-import { hostBehind } from "./local-host.ts";
+import { createHost } from "./local-host.ts";
 
 /**
  * The host under this privileged pod (hostPID: true): commands run in the mount, UTS, network and IPC namespaces of its
@@ -8,5 +8,5 @@ import { hostBehind } from "./local-host.ts";
  * @param pid another process whose namespaces are the host; for tests
  */
 export function podHost(pid = 1): Host {
-  return hostBehind(["nsenter", "-t", String(pid), "-m", "-u", "-n", "-i", "--"], `/proc/${pid}/root`);
+  return createHost(["nsenter", "-t", String(pid), "-m", "-u", "-n", "-i", "--"], `/proc/${pid}/root`);
 }

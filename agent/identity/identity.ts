@@ -48,7 +48,7 @@ export class Identity {
   #held: Held | undefined;
   /** The open signing request. It is reused, so that requests do not pile up while the controllers are down. */
   #pending: Pending | undefined;
-  #turn: Promise<unknown> = Promise.resolve();
+  #queue: Promise<unknown> = Promise.resolve();
 
   constructor(options: IdentityOptions) {
     this.#options = options;
@@ -61,8 +61,8 @@ export class Identity {
    * @throws QuorateError NoAuthority, NotSigned (transient)
    */
   current(addresses: readonly string[]): Promise<TlsIdentity> {
-    const turn = this.#turn.then(() => this.#current(addresses));
-    this.#turn = turn.catch(() => undefined);
+    const turn = this.#queue.then(() => this.#current(addresses));
+    this.#queue = turn.catch(() => undefined);
     return turn;
   }
 

@@ -36,8 +36,8 @@ export function signInBy({ file, beginsAtMs, endsAtMs }: ClientCertificate, wall
 export class SignInWatch {
   readonly #clock: Clock;
   readonly #log: Logger;
-  #told = "";
-  #toldAt = 0;
+  #lastLogged = "";
+  #loggedAt = 0;
 
   constructor(clock: Clock, log: Logger) {
     this.#clock = clock;
@@ -49,9 +49,9 @@ export class SignInWatch {
     if (certificate === undefined) return;
     const { reason, message } = signInBy(certificate, this.#clock.wallMs());
     const now = this.#clock.elapsedMs();
-    if (reason === this.#told && (reason === "Valid" || now - this.#toldAt < TELL_EVERY_MS)) return;
-    this.#told = reason;
-    this.#toldAt = now;
+    if (reason === this.#lastLogged && (reason === "Valid" || now - this.#loggedAt < TELL_EVERY_MS)) return;
+    this.#lastLogged = reason;
+    this.#loggedAt = now;
     if (reason === "Ended") this.#log.error({ reason }, message);
     else if (reason === "EndsSoon") this.#log.warn({ reason }, message);
   }

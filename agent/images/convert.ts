@@ -44,7 +44,7 @@ export class Converter {
       await run(["fallocate", "--dig-holes", "--", unpacked], [0, 1]);
       return { file: unpacked, format: found };
     }
-    requireAlone(await run(["qemu-img", "info", "-f", format, "--output=json", "--", unpacked]));
+    requireNoBackingFile(await run(["qemu-img", "info", "-f", format, "--output=json", "--", unpacked]));
     // qemu-img would fill the missing end of a truncated qcow2 with zeros.
     if (format === "qcow2") await run(["qemu-img", "check", "-q", "-f", format, "--", unpacked], [0, LEAKS]);
     await run(["qemu-img", "convert", "-f", format, "-O", "raw", "--", unpacked, `${folder}/raw`]);
@@ -61,7 +61,7 @@ export class Converter {
   }
 }
 
-function requireAlone(answer: string): void {
+function requireNoBackingFile(answer: string): void {
   const info = JSON.parse(answer) as { "virtual-size": number; "backing-filename"?: string };
   if (info["backing-filename"] !== undefined)
     throw refused('it has a backing file; make one file of it with "qemu-img convert -O qcow2"');

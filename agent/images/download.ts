@@ -74,7 +74,7 @@ export class Downloads {
 }
 
 /** A URL for messages: without its query, which may be a secret. */
-export function shown(url: string): string {
+export function redactedUrl(url: string): string {
   return url.replace(/[?#].*/, "");
 }
 
@@ -93,5 +93,5 @@ function failure(
     result.exitCode === EXIT.httpError || result.exitCode === EXIT.tooLarge
       ? `check ${field}`
       : `check ${field}, the server, and the host's network and proxy settings`;
-  return new QuorateError("DownloadFailed", `${shown(url)} could not be downloaded: ${said}; ${remedy}`);
+  return new QuorateError("DownloadFailed", `${redactedUrl(url)} could not be downloaded: ${said}; ${remedy}`);
 }

@@ -7,7 +7,7 @@ import { asUser } from "../guests/index.ts";
 import type { Host } from "../host/index.ts";
 import { digestIn } from "./checksums.ts";
 import { Converter } from "./convert.ts";
-import { Downloads, shown } from "./download.ts";
+import { Downloads, redactedUrl } from "./download.ts";
 import { IMAGE_USER, type ImageStore, inUnits, LONG_TIMEOUT_MS, MAX_FILE_BYTES, tooLarge } from "./store.ts";
 
 const WATCH_MS = 1_000;
@@ -70,7 +70,7 @@ export class Imports {
       if (found === digest) return;
       throw new QuorateError(
         "DigestMismatch",
-        `${shown(url)} has the digest ${found}, not ${digest}: the file has changed or is truncated, or the digest is wrong; correct spec.url or spec.digest, or delete and apply the GuestImage to read its checksum file again`,
+        `${redactedUrl(url)} has the digest ${found}, not ${digest}: the file has changed or is truncated, or the digest is wrong; correct spec.url or spec.digest, or delete and apply the GuestImage to read its checksum file again`,
       );
     });
   }

@@ -7,24 +7,24 @@ const guest = { spec: { volumes: NAMES.map((name) => ({ name, storageName: "tank
 const dataTime = "2026-01-01T00:05:00Z";
 const handover = { run: 2, dataTime, volumes: NAMES.map((volume) => ({ ref: { volume }, version: "1", branch: "b" })) };
 
-function version(run: number) {
+function snapshot(run: number) {
   const stamp = { run, sequence: 7, dataTime: `2026-01-01T00:0${run}:00Z` };
   return { id: `${run}`, name: `quorate-100-2-20260101T000${run}00Z`, job: "100-2", order: run, createdAt: run, stamp };
 }
 
 /** Whether each volume ranks with the state at the handover. */
-function ranks(states: object[], branches = ["b"]) {
+function ranks(states: object[], recoveryPoints = ["b"]) {
   const held = states.map((state, i) => ({
     storageName: "tank",
     state: { id: { vmid: 100, volume: NAMES[i] }, exists: true, ...state },
   }));
-  const reports = withHandover(diskReports(held, guest), held, handover, branches);
+  const reports = withHandover(diskReports(held, guest), held, handover, recoveryPoints);
   return reports.map((report) => report.final === true && report.dataTime === dataTime);
 }
 
 test("the source of a live migration ranks with its handover until a reverse run has reached all volumes", () => {
-  const copy = (...runs: number[]) => ({ replicaOf: "100-2", versions: runs.map(version) });
-  const takenOver = { versions: [version(1)], stamp: version(1).stamp };
+  const copy = (...runs: number[]) => ({ replicaOf: "100-2", versions: runs.map(snapshot) });
+  const takenOver = { versions: [snapshot(1)], stamp: snapshot(1).stamp };
   assert.deepEqual(ranks([copy(1), copy(1)]), [true, true]);
   assert.deepEqual(ranks([copy(1, 2), copy(1)]), [true, true]);
   assert.deepEqual(ranks([takenOver, takenOver]), [true, true]);
@@ -33,7 +33,7 @@ test("the source of a live migration ranks with its handover until a reverse run
 });
 
 test("a standby reports the newest snapshot of a guest that has lost a volume", () => {
-  const sent = (run: number, volumes: number) => ({ ...version(run), stamp: { ...version(run).stamp, volumes } });
+  const sent = (run: number, volumes: number) => ({ ...snapshot(run), stamp: { ...snapshot(run).stamp, volumes } });
   const held = [[sent(1, 2), sent(2, 1)], [sent(1, 2)]].map((versions, i) => ({
     storageName: "tank",
     state: { id: { vmid: 100, volume: NAMES[i] }, exists: true, replicaOf: "100-mirror", versions },

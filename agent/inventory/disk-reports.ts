@@ -2,7 +2,7 @@
 import { type DiskReport, type Guest, nodeOfDisk, pendingVolumes, volumesOf } from "../../crds/index.ts";
 import { rfc3339 } from "../../kube/index.ts";
 import { type HandoverRecord, newestCompleteSet } from "../replication/index.ts";
-import { isOwnerId, latestSet, mirrorEpochOn, type Stamp, type Version, type VolumeState } from "../storage/index.ts";
+import { isOwnerId, latestSet, mirrorEpochOn, type Snapshot, type Stamp, type VolumeState } from "../storage/index.ts";
 
 export interface HeldVolume {
   readonly storageName: string;
@@ -32,8 +32,10 @@ export function diskReports(held: readonly HeldVolume[], guest: Guest | undefine
     };
     if (replicaOf === undefined) return { ...place, role: "Own", ...ofOwnDisk(state) };
     const { name } = newestCompleteSet(together.includes(state) ? together : [state]) ?? {};
-    const version = state.versions.find((each) => each.name === name);
-    return version === undefined ? { ...place, role: "Incomplete" } : { ...place, role: "Copy", ...ofVersion(version) };
+    const snapshot = state.versions.find((each) => each.name === name);
+    return snapshot === undefined
+      ? { ...place, role: "Incomplete" }
+      : { ...place, role: "Copy", ...ofSnapshot(snapshot) };
   });
 }
 
@@ -55,22 +57,22 @@ function startSet(held: readonly HeldVolume[], guest: Guest | undefined): Volume
 
 /**
  * Copies that were rolled back after a live migration get their last state back at a failover, so they rank with that.
- * @param branches the names of those on this node
+ * @param recoveryPoints the names of those on this node
  */
 export function withHandover(
   reports: readonly DiskReport[],
   held: readonly HeldVolume[],
   { volumes, dataTime }: HandoverRecord,
-  branches: readonly string[],
+  recoveryPoints: readonly string[],
 ): readonly DiskReport[] {
   // By the stamp, which also holds after a run back that reached only some volumes, and after an interrupted start.
-  const isAt = (volume: string, version: string) => {
+  const isAt = (volume: string, snapshot: string) => {
     const { versions } = held.find(({ state }) => state.id.volume === volume)?.state ?? {};
-    const { stamp } = versions?.find(({ id }) => id === version) ?? {};
+    const { stamp } = versions?.find(({ id }) => id === snapshot) ?? {};
     const report = reports.find((each) => each.volume === volume);
     return stamp !== undefined && report?.run === stamp.run && report.sequence === stamp.sequence;
   };
-  if (!volumes.every(({ ref, version, branch }) => isAt(ref.volume, version) && branches.includes(branch)))
+  if (!volumes.every(({ ref, version, branch }) => isAt(ref.volume, version) && recoveryPoints.includes(branch)))
     return reports;
   return reports.map((report) => {
     const isKept = volumes.some(({ ref }) => ref.volume === report.volume);
@@ -94,7 +96,7 @@ export function missingDisks(
 
 type Lineage = Partial<Stamp> & Pick<DiskReport, "snapshotName">;
 
-function ofVersion({ name, stamp, createdAt }: Version): Lineage {
+function ofSnapshot({ name, stamp, createdAt }: Snapshot): Lineage {
   return { snapshotName: name, dataTime: rfc3339(createdAt * 1000), ...(stamp && withoutEpoch(stamp)) };
 }
 

@@ -59,7 +59,7 @@ export class Inventory {
   readonly #options: InventoryOptions;
   readonly #object: WatchCache<DiskInventory>;
   readonly #observers = new Map<string, StorageObserver>();
-  readonly #turns = new KeyedMutex();
+  readonly #mutex = new KeyedMutex();
   /** Vmids with changes that are not reported yet. */
   readonly #advanced = new Set<number>();
   readonly #fulfilled = new WeakSet<DiskRemoval>();
@@ -89,9 +89,9 @@ export class Inventory {
     return this.#disks.filter(({ vmid, role }) => vmid === status?.vmid && role !== "Branch");
   }
 
-  /** Whether a local storage is known to have no branch, without a new read. */
-  hasNoBranches(storage: string): boolean {
-    return this.#observers.get(storage)?.hasNoBranches === true;
+  /** Whether a local storage is known to have no recovery point, without a new read. */
+  hasNoRecoveryPoints(storage: string): boolean {
+    return this.#observers.get(storage)?.hasNoRecoveryPoints === true;
   }
 
   /** Reports what is due, and removes what a person wants removed. Called about once a second. */
@@ -101,7 +101,7 @@ export class Inventory {
     this.#object.start().catch(() => undefined);
     const now = clock.elapsedMs();
     if (members() !== this.#members.count) this.#members = { count: members(), since: now };
-    this.#heedRestore();
+    this.#handleRestore();
     const isLate = this.#advanced.size > 0 && (now - this.#reportedAt >= ADVANCE_MS || this.#isAwaited(now));
     const isLost = this.#object.synced && this.#stored()?.status === undefined;
     if (this.#isUrgent || isLate || isLost || this.#local().some(({ observer }) => observer.isCheckDue))
@@ -146,7 +146,7 @@ export class Inventory {
   }
 
   /** A restored object shows the disks of the time of the backup. */
-  #heedRestore(): void {
+  #handleRestore(): void {
     const { status, lastTransitionTime } = findCondition(this.#options.caches.cluster(), STORE_WENT_BACK) ?? {};
     if (status !== "True" || lastTransitionTime === this.#restoredAt) return;
     this.#restoredAt = lastTransitionTime;
@@ -157,7 +157,7 @@ export class Inventory {
   #changed({ storage, vmid, snapshots }: StorageChange): void {
     this.#observers.get(storage)?.changed(vmid);
     if (vmid === undefined || snapshots === undefined) {
-      this.#observers.get(storage)?.branchesChanged();
+      this.#observers.get(storage)?.recoveryPointsChanged();
       this.#isUrgent = true;
       return;
     }
@@ -210,7 +210,7 @@ export class Inventory {
   }
 
   #report(): Promise<void> {
-    return this.#turns.run("report", async () => {
+    return this.#mutex.run("report", async () => {
       const { caches, clock } = this.#options;
       const isAll =
         this.#isUrgent || clock.elapsedMs() - this.#reportedAt >= ADVANCE_MS || this.#isAwaited(clock.elapsedMs());
@@ -247,19 +247,21 @@ export class Inventory {
         );
       }),
     );
-    const branches = observers.flatMap(([, observer]) => observer.branches);
-    const branchNames = observers.flatMap(([, observer]) => observer.branchNames);
+    const recoveryPoints = observers.flatMap(([, observer]) => observer.recoveryPoints);
+    const recoveryPointNames = observers.flatMap(([, observer]) => observer.recoveryPointNames);
     const found: DiskReport[] = [];
     for (const [vmid, all] of Map.groupBy(held, ({ state }) => state.id.vmid)) {
       const guest = byVmid.get(vmid);
       const plain = diskReports(all, guest, guest && this.#options.locks.isHeld(guest.metadata.name, "Standby"));
       const reports = (guest && (await this.#options.syncCopies?.shownIn(plain, guest))) ?? plain;
-      const hasBranch = branches.some((branch) => branch.vmid === vmid);
+      const hasRecoveryPoint = recoveryPoints.some((point) => point.vmid === vmid);
       // A start reports a damaged record.
-      const handover = hasBranch ? await readHandover(this.#options.host, vmid).catch(() => undefined) : undefined;
-      found.push(...(handover === undefined ? reports : withHandover(reports, all, handover, branchNames)));
+      const handover = hasRecoveryPoint
+        ? await readHandover(this.#options.host, vmid).catch(() => undefined)
+        : undefined;
+      found.push(...(handover === undefined ? reports : withHandover(reports, all, handover, recoveryPointNames)));
     }
-    return [...found, ...missing, ...branches].sort((a, b) => a.vmid - b.vmid);
+    return [...found, ...missing, ...recoveryPoints].sort((a, b) => a.vmid - b.vmid);
   }
 
   #stored(): DiskInventory | undefined {
@@ -303,7 +305,7 @@ function statusOf(
   return {
     summary: `disks: ${count("Own")}, copies: ${count("Copy")}, branches: ${count("Branch")}`,
     storages,
-    // Branches go first: no guest starts from them.
+    // Recovery points go first: no guest starts from them.
     disks: isCut
       ? disks.toSorted((a, b) => Number(a.role === "Branch") - Number(b.role === "Branch")).slice(0, MOST_DISKS)
       : disks,

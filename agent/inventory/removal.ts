@@ -35,9 +35,9 @@ export async function removeDisks(
     for (const storageName of new Set(doomed.map((disk) => disk.storageName))) {
       const driver = storages.of(storageName);
       if (driver === undefined) continue;
-      // Branches may be clones of the volumes.
-      for (const { name, volume, guest } of (await driver.branches?.list()) ?? [])
-        if (volume.vmid === vmid && guest === uid) await driver.branches?.destroy(name);
+      // Recovery points may be clones of the volumes.
+      for (const { name, volume, guest } of (await driver.recoveryPoints?.list()) ?? [])
+        if (volume.vmid === vmid && guest === uid) await driver.recoveryPoints?.destroy(name);
       for (const { id, guest } of await driver.list())
         if (id.vmid === vmid && guest === uid) await driver.destroy?.(id);
     }

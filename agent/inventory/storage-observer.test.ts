@@ -32,10 +32,10 @@ test("after the first listing, only volumes that have changed are inspected", as
   assert.deepEqual(asked, [[100, 101], [101]]);
 });
 
-test("a damaged volume or branch does not fail its pool", async () => {
+test("a damaged volume or recovery point does not fail its pool", async () => {
   const stamp = { run: 3 };
   const { clock, observer, read } = pool({
-    branches: { list: async () => JSON.parse("{") },
+    recoveryPoints: { list: async () => JSON.parse("{") },
     inspect: async (ids: VolumeId[]) => {
       if (ids.some(({ vmid }) => vmid === 100)) throw new QuorateError("StorageFailed", "volume.json is damaged");
       return ids.map((id) => ({ id, exists: true, versions: [], stamp }));
@@ -84,18 +84,18 @@ test("the time of a failure is since when the pool has answered with its present
 });
 
 test("the periodic listing is skipped while the revision stays, unless that is unknown or a part has failed", async () => {
-  let [revision, branches]: [string | undefined, string] = ["1", "[]"];
+  let [revision, recoveryPoints]: [string | undefined, string] = ["1", "[]"];
   const { asked, clock, observer, read } = pool({
     revision: async () => revision,
-    branches: { list: async () => JSON.parse(branches) },
+    recoveryPoints: { list: async () => JSON.parse(recoveryPoints) },
   });
   const listings = async () => {
     for (const _ of [1, 2, 3]) await clock.advance(120_000).then(read);
-    return [asked.splice(0).length, observer.hasNoBranches];
+    return [asked.splice(0).length, observer.hasNoRecoveryPoints];
   };
   for (revision of ["1", "2"]) assert.deepEqual(await listings(), [1, true]);
   revision = undefined;
   assert.deepEqual(await listings(), [3, false]);
-  [revision, branches] = ["3", "{"];
+  [revision, recoveryPoints] = ["3", "{"];
   assert.deepEqual(await listings(), [3, false]);
 });

@@ -17,15 +17,15 @@ const HANGS_AFTER_MS = 20_000;
 export class StorageObserver {
   /** By vmid. */
   volumes = new Map<number, VolumeState[]>();
-  branches: DiskReport[] = [];
-  branchNames: readonly string[] = [];
+  recoveryPoints: DiskReport[] = [];
+  recoveryPointNames: readonly string[] = [];
   /** As of the last check of its health. */
   freeBytes: number | undefined;
   readonly #name: string;
   readonly #clock: Clock;
   /** Vmids whose volumes have changed, or all. */
   #stale: Set<number> | "All" = "All";
-  #areBranchesStale = true;
+  #areRecoveryPointsStale = true;
   #isListed = true;
   #found: StorageState | undefined;
   #unwellSince: number | undefined;
@@ -51,8 +51,10 @@ export class StorageObserver {
     return this.#found === "Available" && this.#isListed;
   }
 
-  get hasNoBranches(): boolean {
-    return this.isWell && this.#revision !== undefined && !this.#areBranchesStale && this.branches.length === 0;
+  get hasNoRecoveryPoints(): boolean {
+    return (
+      this.isWell && this.#revision !== undefined && !this.#areRecoveryPointsStale && this.recoveryPoints.length === 0
+    );
   }
 
   /** As it is reported. */
@@ -71,14 +73,14 @@ export class StorageObserver {
     return this.#clock.elapsedMs() - this.#checkedAt >= (this.isWell ? HEALTH_EVERY_MS : WHILE_UNWELL_MS);
   }
 
-  /** @param vmid absent: any volume or branch */
+  /** @param vmid absent: any volume or recovery point */
   changed(vmid?: number): void {
     if (vmid === undefined) this.#stale = "All";
     else if (this.#stale !== "All") this.#stale.add(vmid);
   }
 
-  branchesChanged(): void {
-    this.#areBranchesStale = true;
+  recoveryPointsChanged(): void {
+    this.#areRecoveryPointsStale = true;
   }
 
   close(): void {
@@ -152,16 +154,16 @@ export class StorageObserver {
       this.#revision = undefined;
     };
     const states = found.length === 0 ? [] : await inspectAll(driver, found, listAgain);
-    const listsBranches = stale === "All" || this.#areBranchesStale;
-    this.#areBranchesStale = false;
-    // No guest starts from a branch, so a damaged one says nothing about the pool.
-    const branches = listsBranches ? await driver.branches?.list().catch(listAgain) : undefined;
+    const listsRecoveryPoints = stale === "All" || this.#areRecoveryPointsStale;
+    this.#areRecoveryPointsStale = false;
+    // No guest starts from a recovery point, so a damaged one says nothing about the pool.
+    const recoveryPoints = listsRecoveryPoints ? await driver.recoveryPoints?.list().catch(listAgain) : undefined;
     const owned = states.map((state, i) => ({ ...found[i], ...state })).filter(({ exists }) => exists);
     const kept = [...this.volumes].filter(([vmid]) => !isStale(vmid));
     this.volumes = new Map([...kept, ...Map.groupBy(owned, ({ id }) => id.vmid)]);
-    if (branches === undefined) return;
-    this.branchNames = branches.map(({ name }) => name);
-    this.branches = branches.map(({ volume: { vmid, volume }, guest: uid }) => {
+    if (recoveryPoints === undefined) return;
+    this.recoveryPointNames = recoveryPoints.map(({ name }) => name);
+    this.recoveryPoints = recoveryPoints.map(({ volume: { vmid, volume }, guest: uid }) => {
       return { vmid, volume, storageName: this.#name, role: "Branch", ...(uid !== undefined && { uid }) };
     });
   }

@@ -4,7 +4,7 @@ import type { NodeCaches } from "../caches.ts";
 import type { Ledger } from "./ledger.ts";
 
 /** What the Lease of another node shows. */
-export interface Testimony {
+export interface WitnessReport {
   readonly node: string;
   /** See `leaseTerm`. */
   readonly term: string;
@@ -49,7 +49,7 @@ export class Witnesses {
   observe(ringId: string | undefined): void {
     const { caches, members } = this.#options;
     if (!this.isVerified)
-      this.#confirmations ??= new Map(caches.nodes().map((node) => [node.metadata.name, saidOff(node)]));
+      this.#confirmations ??= new Map(caches.nodes().map((node) => [node.metadata.name, offConfirmationOf(node)]));
     if (ringId === undefined) return;
     if (this.isVerified) this.#record();
     else for (const node of members()) this.#rings.set(node, ringId);
@@ -71,14 +71,14 @@ export class Witnesses {
   }
 
   /** @returns the nodes that are still awaited. With none, the objects count as verified. */
-  verify(testimonies: readonly Testimony[]): string[] {
+  verify(testimonies: readonly WitnessReport[]): string[] {
     if (this.isVerified) return [];
     const awaited = this.#awaited(testimonies);
     if (awaited.length === 0) this.#record();
     return awaited.sort();
   }
 
-  #awaited(testimonies: readonly Testimony[]): string[] {
+  #awaited(testimonies: readonly WitnessReport[]): string[] {
     const { node: own, caches } = this.#options;
     const members = this.#options.members();
     const renewed = testimonies.filter(({ isRenewed }) => isRenewed);
@@ -92,13 +92,13 @@ export class Witnesses {
   }
 
   /** Whether a host that is no member left before this one did, reported after its return, or was given up. */
-  #isExcused({ node: name, term, ringId }: Testimony): boolean {
+  #isExcused({ node: name, term, ringId }: WitnessReport): boolean {
     const { caches, clock, ledger } = this.#options;
     const node = caches.nodes().find(({ metadata }) => metadata.name === name);
     if (node === undefined || ledger.verification.absent?.includes(name) !== false) return true;
     if (ringId !== undefined && ringId === this.#rings.get(name)) return true;
     if (Date.parse(caches.cluster()?.spec.quorumOverride?.expirationTime ?? "") > clock.wallMs()) return true;
-    const said = saidOff(node);
+    const said = offConfirmationOf(node);
     // The fence that follows a confirmation changes the term.
     const isNew = this.#confirmations !== undefined && said !== this.#confirmations.get(name);
     return said === term || (said !== undefined && isNew);
@@ -114,6 +114,6 @@ export class Witnesses {
   }
 }
 
-function saidOff({ metadata }: ClusterNode): string | undefined {
+function offConfirmationOf({ metadata }: ClusterNode): string | undefined {
   return metadata.annotations?.[HOST_OFF_ANNOTATION];
 }

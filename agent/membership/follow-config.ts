@@ -9,8 +9,8 @@ import {
   CONF_PATH,
   type CorosyncStatus,
   hasForeignConf,
-  needOnlyMajority,
   type Quorum,
+  recalculateQuorum,
   replaceKey,
   startCorosync,
   superviseCorosync,
@@ -102,7 +102,7 @@ export async function followConfig(
   const loaded = { configVersion: published.version, outcome: "Loaded", message: "", loadTime } as const;
   if (runsAlready(input, published.version) && (await isOnDisk(host, published.conf, authkey))) {
     await superviseCorosync(host);
-    if (await needOnlyMajority(host, quorum))
+    if (await recalculateQuorum(host, quorum))
       log.warn("corosync needed more votes than the majority, so a recount was requested");
     return loaded;
   }

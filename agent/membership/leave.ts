@@ -5,7 +5,7 @@ import { type Cluster, type ClusterNode, isLeaving } from "../../crds/index.ts";
  * the configuration. If the whole Cluster or namespace is being deleted, the host stays as it is.
  * @param admitted whether the published configuration admits this node; undefined if none is published
  */
-export function isToLeave(
+export function mustLeave(
   node: ClusterNode,
   cluster: Pick<Cluster, "metadata"> | undefined,
   admitted: boolean | undefined,

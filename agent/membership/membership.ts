@@ -10,7 +10,7 @@ import { Recheck } from "../runtime/index.ts";
 import type { KeeperSupervisor } from "../watchdog/index.ts";
 import type { CorosyncKey } from "./corosync-key.ts";
 import { followConfig, readPublished } from "./follow-config.ts";
-import { isToLeave } from "./leave.ts";
+import { mustLeave } from "./leave.ts";
 
 export interface MembershipOptions {
   readonly node: string;
@@ -70,7 +70,7 @@ export class Membership {
     const override =
       caches.cluster()?.status?.conditions?.find((each) => each.type === "QuorumOverridden")?.status === "True";
     const published = config === undefined ? undefined : readPublished(config, node, override);
-    const leave = isToLeave(self, caches.cluster(), published?.admitted);
+    const leave = mustLeave(self, caches.cluster(), published?.admitted);
     if (leave && !this.#left) await this.#prepareToLeave();
     const authkey = config !== undefined && published?.admitted ? await key.read(config, published.key) : undefined;
     const running = corosync.status?.running;

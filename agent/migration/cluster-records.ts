@@ -24,7 +24,7 @@ import type { Limits, Move } from "./types.ts";
 export interface ClusterRecordsOptions
   extends Pick<NodeAgentOptions, "node" | "namespace" | "client" | "clock">,
     Pick<Records, "announce"> {
-  readonly guests: Pick<GuestWatch, "observe" | "running" | "mayArrive">;
+  readonly guests: Pick<GuestWatch, "observe" | "running" | "prepareArrival">;
   readonly caches: Pick<NodeCaches, "continues" | "guest">;
   /** Finds a Migration in the cache. */
   readonly migration: (uid: string) => Migration | undefined;
@@ -43,9 +43,9 @@ export function clusterRecords(options: ClusterRecordsOptions): Records {
     announce,
     refresh: () => guests.observe(),
     hasProcess: (name) => guests.running(name) !== false,
-    mayArrive: (guest) => guests.mayArrive(guest),
+    prepareArrival: (guest) => guests.prepareArrival(guest),
     guest: (name) => caches.guest(name),
-    hindrance: (move) => hindrance(move, options),
+    whyCannotReceive: (move) => whyCannotReceive(move, options),
     readGuest: (name) => client.get(GUESTS, { namespace, name }),
     reserve: (guest, reservedRun) =>
       patchStatus(options, GUESTS, guest, { reservedRun }, { resourceVersion: guest.metadata.resourceVersion }),
@@ -71,7 +71,7 @@ async function limitsOf(uid: string | undefined, options: ClusterRecordsOptions)
   return { downtimeMs, ...rate, ...(type && { type }), ...(network && { network }) };
 }
 
-function hindrance({ source }: Move, { caches, goesDown, members }: ClusterRecordsOptions): string | undefined {
+function whyCannotReceive({ source }: Move, { caches, goesDown, members }: ClusterRecordsOptions): string | undefined {
   if (goesDown()) return "the host is shutting down";
   if (!members().includes(source)) return `the host has no quorum together with ${source}`;
   return caches.continues() ? undefined : "its Cluster has not adopted the host";
@@ -91,7 +91,7 @@ async function admit(move: Move, options: ClusterRecordsOptions): Promise<Guest>
   const { state, nodeName, targetNodeName, command } = (resource ?? implicitResource(guest)).status ?? {};
   if (state !== "Migrate" || command?.uid !== move.uid || nodeName !== move.source || targetNodeName !== node)
     throw refused("no command asks for this migration");
-  const hindered = hindrance(move, options);
+  const hindered = whyCannotReceive(move, options);
   if (hindered !== undefined) throw refused(hindered);
   // The LRM arms the watchdog when it sees the command.
   const until = clock.elapsedMs() + ARMING_MS;

@@ -5,6 +5,6 @@
  */
 export { clusterRecords } from "./cluster-records.ts";
 export { LiveMoves } from "./live-moves.ts";
-export { Marks, namespaceWithMoves } from "./marks.ts";
+export { MigrationMarks, namespaceWithMoves } from "./marks.ts";
 export { HostMechanics } from "./mechanics/index.ts";
 export type { Mechanics, Move, Needs, Offer, Request, Route, SendOptions, Sent } from "./types.ts";

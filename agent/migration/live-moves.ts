@@ -2,8 +2,8 @@ import type { MoveReport, MoveReports } from "../../crds/index.ts";
 import { classify, QuorateError } from "../../lib/errors.ts";
 import { StartRefused } from "../guests/index.ts";
 import type { GuestLocks } from "../runtime/index.ts";
-import type { Mark } from "./marks.ts";
-import { isOnRecord, type MoveParts } from "./parts.ts";
+import type { MigrationMark } from "./marks.ts";
+import { isHandoverRecorded, type MoveParts } from "./parts.ts";
 import { requestIn } from "./requests.ts";
 import { Source } from "./source.ts";
 import { Target } from "./target.ts";
@@ -22,14 +22,14 @@ export class LiveMoves {
   readonly #source: Source;
   readonly #target: Target;
   /** Aborted when a migration's handover is recorded in the Guest, to wake its polling loop. */
-  readonly #recorded = new WeakMap<Mark, AbortController>();
+  readonly #recorded = new WeakMap<MigrationMark, AbortController>();
   #signal: AbortSignal | undefined;
   #loaded: Promise<void> | undefined;
 
   constructor({ locks, ...options }: LiveMovesOptions) {
     const { marks } = options;
     marks.subscribe((mark) => {
-      if (mark !== undefined) void this.#tend(mark);
+      if (mark !== undefined) void this.#retryUntilFinished(mark);
       locks.refresh();
       // Later phases are written while the guest is paused, and a report must not prolong the downtime.
       if (mark === undefined || mark.phase === "Sending" || mark.phase === "Incoming") options.onChange();
@@ -57,7 +57,7 @@ export class LiveMoves {
   }
 
   /** Retries the work that a migration's stored phase requires, until that mark is replaced or removed. */
-  async #tend(mark: Mark): Promise<void> {
+  async #retryUntilFinished(mark: MigrationMark): Promise<void> {
     const { node, clock, log, marks } = this.#parts;
     const { guest, source } = mark.move;
     const recorded = new AbortController();
@@ -82,7 +82,7 @@ export class LiveMoves {
   poke(): void {
     const { marks, records } = this.#parts;
     for (const mark of marks.all())
-      if (isOnRecord(mark, records.guest(mark.move.guest))) this.#recorded.get(mark)?.abort("recorded");
+      if (isHandoverRecorded(mark, records.guest(mark.move.guest))) this.#recorded.get(mark)?.abort("recorded");
   }
 
   /** See `Source.send`. */
@@ -136,7 +136,7 @@ export class LiveMoves {
     return new Map([...this.#source.reports(), ...here]);
   }
 
-  #incoming(): Mark[] {
+  #incoming(): MigrationMark[] {
     return this.#parts.marks.all().filter(({ move }) => move.target === this.#parts.node);
   }
 }

@@ -4,7 +4,7 @@ import type { Host } from "../host/index.ts";
 import { number, PATHS, record, StateFile, text } from "../runtime/index.ts";
 import type { Move } from "./types.ts";
 
-export interface Mark {
+export interface MigrationMark {
   readonly move: Move;
   readonly guestUid: string;
   /** The source stores `Sending` and `HandedOver`; the target stores the other phases. */
@@ -17,7 +17,7 @@ export interface Mark {
   readonly seconds?: number | undefined;
 }
 
-export const MARK = new StateFile<Mark>(
+export const MARK = new StateFile<MigrationMark>(
   record({
     move: record({ guest: text, uid: text, source: text, target: text, run: number }),
     guestUid: text,
@@ -37,15 +37,15 @@ export async function namespaceWithMoves(host: MarkHost): Promise<string | undef
 }
 
 /** The stored state of each guest's live migration. Readers see a change only after it is on disk. */
-export class Marks {
+export class MigrationMarks {
   readonly #host: MarkHost;
   readonly #namespace: string;
-  readonly #listeners: ((mark?: Mark) => void)[] = [];
-  readonly #marks = new Map<string, Mark>();
+  readonly #listeners: ((mark?: MigrationMark) => void)[] = [];
+  readonly #marks = new Map<string, MigrationMark>();
   /** Guests whose state file could not be written. The write may have reached the disk regardless. */
-  readonly #doubtful = new Set<string>();
+  readonly #failedWrites = new Set<string>();
   /** Migrations with no process left here, but a disk error. They must not block the guest's start elsewhere. */
-  readonly stuck = new WeakSet<Mark>();
+  readonly stuck = new WeakSet<MigrationMark>();
 
   constructor(host: MarkHost, namespace: string) {
     this.#host = host;
@@ -53,7 +53,7 @@ export class Marks {
   }
 
   /** @param onChange called with each stored mark, and without an argument after a removal */
-  subscribe(onChange: (mark?: Mark) => void): void {
+  subscribe(onChange: (mark?: MigrationMark) => void): void {
     this.#listeners.push(onChange);
   }
 
@@ -73,25 +73,25 @@ export class Marks {
     for (const mark of await MARK.readAll(this.#host, PATHS.migrations, this.#namespace)) this.#keep(mark);
   }
 
-  get(guest: string): Mark | undefined {
+  get(guest: string): MigrationMark | undefined {
     return this.#marks.get(guest);
   }
 
-  all(): Mark[] {
+  all(): MigrationMark[] {
     return [...this.#marks.values()];
   }
 
-  async set(mark: Mark): Promise<void> {
+  async set(mark: MigrationMark): Promise<void> {
     const { guest } = mark.move;
-    this.#doubtful.add(guest);
+    this.#failedWrites.add(guest);
     await MARK.write(this.#host, this.#file(guest), mark);
-    this.#doubtful.delete(guest);
+    this.#failedWrites.delete(guest);
     this.#keep(mark);
   }
 
   /** Rewrites `mark` if a later write failed, because that write may have reached the disk. */
-  async confirm(mark: Mark): Promise<void> {
-    if (this.#doubtful.has(mark.move.guest)) await this.set(mark);
+  async confirm(mark: MigrationMark): Promise<void> {
+    if (this.#failedWrites.has(mark.move.guest)) await this.set(mark);
   }
 
   async remove(guest: string): Promise<void> {
@@ -100,7 +100,7 @@ export class Marks {
     for (const listener of this.#listeners) listener();
   }
 
-  #keep(mark: Mark): void {
+  #keep(mark: MigrationMark): void {
     if (this.#marks.get(mark.move.guest) === mark) return;
     this.#marks.set(mark.move.guest, mark);
     for (const listener of this.#listeners) listener(mark);

@@ -13,7 +13,7 @@ const remaining = gauge(
 );
 
 /** @param figures without a rate, the guest's series are removed */
-export function showPace(
+export function setRateMetrics(
   namespace: string,
   guest: string,
   { bytes = 0, total = 0, bytesPerSecond }: MoveFigures,

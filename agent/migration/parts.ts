@@ -2,20 +2,20 @@
 import type { Guest, MoveReports } from "../../crds/index.ts";
 import type { Clock } from "../../lib/clock.ts";
 import type { Logger } from "../../lib/log.ts";
-import type { Mark, Marks } from "./marks.ts";
+import type { MigrationMark, MigrationMarks } from "./marks.ts";
 import type { Limits, Mechanics, Move } from "./types.ts";
 
 export interface Records {
   /** Finds the Guest in the cache. */
   guest(name: string): Guest | undefined;
   /** Why this host must stop receiving the guest, if it must. Does not contact the API server. */
-  hindrance(move: Move): string | undefined;
+  whyCannotReceive(move: Move): string | undefined;
   /** Polls the state of the guests on this host. */
   refresh(): Promise<void>;
   /** Whether the guest had a process at the last poll. True if unknown. */
   hasProcess(guest: string): boolean;
-  /** See `GuestWatch.mayArrive`. */
-  mayArrive(guest: Guest): Promise<void>;
+  /** See `GuestWatch.prepareArrival`. */
+  prepareArrival(guest: Guest): Promise<void>;
   /** Reads the Guest from the API server with a quorum read, bypassing the cache. */
   readGuest(name: string): Promise<Guest | undefined>;
   /** Sets `status.reservedRun`. Fails if the Guest has changed since it was read. */
@@ -34,7 +34,7 @@ export interface MoveParts {
   readonly namespace: string;
   readonly clock: Clock;
   readonly log: Logger;
-  readonly marks: Marks;
+  readonly marks: MigrationMarks;
   readonly mechanics: Mechanics;
   readonly records: Records;
   /** Called when a migration report for the Lease has changed. */
@@ -46,6 +46,6 @@ export function runOf(guest: Guest | undefined): number {
 }
 
 /** Whether the CRM has recorded the handover, or never will because the Guest was deleted, moved or restarted. */
-export function isOnRecord({ move, guestUid }: Mark, guest: Guest | undefined): boolean {
+export function isHandoverRecorded({ move, guestUid }: MigrationMark, guest: Guest | undefined): boolean {
   return guest?.metadata.uid !== guestUid || guest.status?.nodeName !== move.source || runOf(guest) >= move.run;
 }

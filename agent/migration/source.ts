@@ -5,9 +5,9 @@
 import { type Guest, isSameMove, type MoveFigures, type MoveReport, type SourcePhase } from "../../crds/index.ts";
 import { classify, QuorateError } from "../../lib/errors.ts";
 import { KeyedMutex } from "../runtime/index.ts";
-import type { Mark } from "./marks.ts";
-import { showPace } from "./metrics.ts";
-import { isOnRecord, type MoveParts, runOf } from "./parts.ts";
+import type { MigrationMark } from "./marks.ts";
+import { setRateMetrics } from "./metrics.ts";
+import { isHandoverRecorded, type MoveParts, runOf } from "./parts.ts";
 import type { Limits, Move, Progress, Request, Route } from "./types.ts";
 
 /** The timeout of the requests during which the guest is paused. */
@@ -25,14 +25,14 @@ const ENDED_MS = 30_000;
 const RATE_MS = 900;
 
 /** The in-memory state of an outgoing migration. It is lost when the agent restarts. */
-interface Attempt extends Pick<Mark, "move" | "guestUid"> {
+interface Attempt extends Pick<MigrationMark, "move" | "guestUid"> {
   phase: SourcePhase;
   figures: MoveFigures;
   /** Cancels the transfer. Set only while the transfer runs. */
   transfer?: AbortController | undefined;
   sample?: { readonly at: number; readonly bytes: number };
   pausedAt?: number;
-  isTold?: true;
+  isNotified?: true;
   hasLeft?: true;
   endedAt?: number;
 }
@@ -40,7 +40,7 @@ interface Attempt extends Pick<Mark, "move" | "guestUid"> {
 export class Source {
   readonly #parts: MoveParts;
   readonly #attempts = new Map<string, Attempt>();
-  readonly #turns = new KeyedMutex();
+  readonly #mutex = new KeyedMutex();
 
   constructor(parts: MoveParts) {
     this.#parts = parts;
@@ -80,14 +80,14 @@ export class Source {
       // End the downtime at once, by handover or local resume. Failures are retried while the mark exists.
       const mark = marks.get(name);
       if (mark !== undefined) await this.settle(mark).catch(() => undefined);
-      showPace(this.#parts.namespace, name, {});
+      setRateMetrics(this.#parts.namespace, name, {});
     }
   }
 
   async #transfer(guest: Guest, attempt: Attempt, limits: Limits, signal: AbortSignal): Promise<void> {
     const { marks, mechanics, records } = this.#parts;
     const { move, guestUid } = attempt;
-    const mark: Mark = { move, guestUid, phase: "Sending", addresses: mechanics.addressesOf(move.target) };
+    const mark: MigrationMark = { move, guestUid, phase: "Sending", addresses: mechanics.addressesOf(move.target) };
     await marks.set(mark);
     // Report before reserving: a target that sees the reservation without the report infers an abort.
     await records.announce(signal);
@@ -105,15 +105,15 @@ export class Source {
   }
 
   /** Completes the handover or resumes the guest here, as the stored phase requires. Removes the mark last. */
-  settle(mark: Mark): Promise<void> {
+  settle(mark: MigrationMark): Promise<void> {
     const { marks, records } = this.#parts;
     const { move, guestUid } = mark;
-    return this.#turns.run(move.guest, async () => {
+    return this.#mutex.run(move.guest, async () => {
       if (marks.get(move.guest) !== mark) return;
       const attempt = this.#attempts.get(move.guest) ?? { move, guestUid, phase: "Preparing", figures: {} };
       this.#attempts.set(move.guest, attempt);
       if (attempt.transfer === undefined)
-        return mark.phase === "HandedOver" ? this.#handOver(mark, attempt) : this.#takeBack(mark);
+        return mark.phase === "HandedOver" ? this.#handOver(mark, attempt) : this.#resumeHere(mark);
       // The handover of a deleted Guest could not be recorded.
       const { uid, deletionTimestamp } = records.guest(move.guest)?.metadata ?? {};
       if (uid !== guestUid || deletionTimestamp !== undefined)
@@ -121,27 +121,27 @@ export class Source {
     });
   }
 
-  async #takeBack(mark: Mark): Promise<void> {
+  async #resumeHere(mark: MigrationMark): Promise<void> {
     const { marks, mechanics } = this.#parts;
     const { move } = mark;
     await marks.confirm(mark);
-    await mechanics.takeBack(move);
+    await mechanics.resumeOnSource(move);
     await marks.remove(move.guest);
     this.#attempts.delete(move.guest);
     // If this request is lost, the target learns of the abort from this node's Lease.
     void this.#ask({ op: "abort", move }, { addresses: mark.addresses }).catch(() => undefined);
   }
 
-  async #handOver(mark: Mark, attempt: Attempt): Promise<void> {
+  async #handOver(mark: MigrationMark, attempt: Attempt): Promise<void> {
     const { clock, marks, mechanics, records } = this.#parts;
-    if (!attempt.isTold) await this.#tell(mark, attempt);
+    if (!attempt.isNotified) await this.#notifyTarget(mark, attempt);
     if (!attempt.hasLeft) {
       await mechanics.leave(mark.move);
       await records.refresh();
       attempt.hasLeft = true;
     }
     const guest = await records.readGuest(mark.move.guest);
-    if (!isOnRecord(mark, guest) || (!attempt.isTold && (await this.#isAwaited(mark.move, guest)))) return;
+    if (!isHandoverRecorded(mark, guest) || (!attempt.isNotified && (await this.#isAwaited(mark.move, guest)))) return;
     attempt.endedAt = clock.elapsedMs();
     await marks.remove(mark.move.guest);
   }
@@ -155,12 +155,12 @@ export class Source {
   }
 
   /** Notifies the target of the handover. If that fails, the target learns of it from this node's Lease. */
-  async #tell({ addresses }: Mark, attempt: Attempt): Promise<void> {
+  async #notifyTarget({ addresses }: MigrationMark, attempt: Attempt): Promise<void> {
     const { clock, log, onChange } = this.#parts;
     const { move, pausedAt } = attempt;
     try {
       await this.#ask({ op: "handOver", move }, { addresses });
-      attempt.isTold = true;
+      attempt.isNotified = true;
       if (pausedAt !== undefined)
         attempt.figures = { ...attempt.figures, downtimeMilliseconds: Math.round(clock.elapsedMs() - pausedAt) };
     } catch (error) {
@@ -200,14 +200,16 @@ export class Source {
     attempt.phase = phase;
     attempt.figures = { ...attempt.figures, bytes: whole(bytes), total: whole(total), ...rate };
     // The last bytes of a failed transfer may be counted after its end.
-    if (attempt.transfer !== undefined) showPace(this.#parts.namespace, attempt.move.guest, attempt.figures);
+    if (attempt.transfer !== undefined) setRateMetrics(this.#parts.namespace, attempt.move.guest, attempt.figures);
   }
 
   /** The Lease reports of all unfinished outgoing migrations, and of recently ended ones. */
   reports(): [string, MoveReport][] {
     const { node, clock, marks } = this.#parts;
-    const reportOf = ({ move: { guest, ...move }, guestUid }: Pick<Mark, "move" | "guestUid">, phase: SourcePhase) =>
-      [guest, { phase, ...move, guestUid, ...this.#attempts.get(guest)?.figures }] satisfies [string, MoveReport];
+    const reportOf = (
+      { move: { guest, ...move }, guestUid }: Pick<MigrationMark, "move" | "guestUid">,
+      phase: SourcePhase,
+    ) => [guest, { phase, ...move, guestUid, ...this.#attempts.get(guest)?.figures }] satisfies [string, MoveReport];
     const reports: [string, MoveReport][] = [];
     for (const [name, attempt] of this.#attempts) {
       if (attempt.endedAt === undefined) continue;

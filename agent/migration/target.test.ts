@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { GuestWatch, HostMemory, remembered } from "../guests/index.ts";
+import { GuestRecords, GuestWatch, readGuestRecords } from "../guests/index.ts";
 import { FakeHost } from "../host/testing/fake-host.ts";
 import { clusterRecords } from "./cluster-records.ts";
 import { Target } from "./target.ts";
@@ -20,17 +20,17 @@ function prepare(memory, guest) {
 
 test("a guest that arrives live does not get the volume records of its earlier run on the target", async () => {
   using host = new FakeHost();
-  const memory = new HostMemory(host, "lab");
+  const memory = new GuestRecords(host, "lab");
   const detached = { name: "old", lastNodeName: "n3" };
   await memory.keep(guestWith({ name: "data", lastNodeName: "n1" }, detached));
   const guest = guestWith({ name: "data" });
   await prepare(memory, guest);
-  const { status } = await new HostMemory(host, "lab").complete(guest, true);
+  const { status } = await new GuestRecords(host, "lab").complete(guest, true);
   assert.deepEqual(status.volumes, [{ name: "data" }, detached]);
 });
 
 test("a target does not remember a guest that has not run there", async () => {
   using host = new FakeHost();
-  await prepare(new HostMemory(host, "lab"), guestWith({ name: "data" }));
-  assert.deepEqual(await remembered(host, "lab"), []);
+  await prepare(new GuestRecords(host, "lab"), guestWith({ name: "data" }));
+  assert.deepEqual(await readGuestRecords(host, "lab"), []);
 });

@@ -7,8 +7,8 @@ import { rfc3339 } from "../../kube/index.ts";
 import { QuorateError } from "../../lib/errors.ts";
 import { KeyedMutex } from "../runtime/index.ts";
 import { obstacles } from "./check.ts";
-import type { Mark } from "./marks.ts";
-import { isOnRecord, type MoveParts, runOf } from "./parts.ts";
+import type { MigrationMark } from "./marks.ts";
+import { isHandoverRecorded, type MoveParts, runOf } from "./parts.ts";
 import type { Move, Needs, Request } from "./types.ts";
 
 /** The source's decision. `Unknown`: none will arrive, and the source may have handed the guest over. */
@@ -16,13 +16,13 @@ type Verdict = "HandedOver" | "Aborted" | "Unknown";
 
 export class Target {
   readonly #parts: MoveParts;
-  readonly #turns = new KeyedMutex();
+  readonly #mutex = new KeyedMutex();
   /** `Incoming` migrations whose machine this agent process started. Others failed, or predate its restart. */
-  readonly #receiving = new WeakSet<Mark>();
+  readonly #receiving = new WeakSet<MigrationMark>();
   /** `Resumed` migrations whose disks this agent process has taken over. */
-  readonly #taken = new WeakSet<Mark>();
+  readonly #taken = new WeakSet<MigrationMark>();
   /** `Incoming` migrations that await `receive` or `complete`. Removing an entry flags it as interrupted. */
-  readonly #waiting = new WeakSet<Mark>();
+  readonly #waiting = new WeakSet<MigrationMark>();
 
   constructor(parts: MoveParts) {
     this.#parts = parts;
@@ -32,8 +32,8 @@ export class Target {
   async answer(request: Request): Promise<void> {
     const { move } = request;
     if (request.op === "check") return this.#check(move, request.needs);
-    if (request.op === "prepare") return this.#turns.run(move.guest, () => this.#prepare(move, request.setup));
-    if (request.op === "complete") return this.#turns.run(move.guest, () => this.#complete(move, request.seconds));
+    if (request.op === "prepare") return this.#mutex.run(move.guest, () => this.#prepare(move, request.setup));
+    if (request.op === "complete") return this.#mutex.run(move.guest, () => this.#complete(move, request.seconds));
     if (request.op === "abort") {
       this.#interrupt(this.#markOf(move));
       return this.#follow(move, "Aborted");
@@ -59,12 +59,12 @@ export class Target {
     this.#requireSettled(move);
     const { metadata } = await records.admit(move);
     const addresses = mechanics.addressesOf(move.target);
-    const mark: Mark = { move, guestUid: metadata.uid ?? "", phase: "Incoming", addresses };
+    const mark: MigrationMark = { move, guestUid: metadata.uid ?? "", phase: "Incoming", addresses };
     await marks.set(mark);
     // Announce, then read: whoever starts the guest later sees this node's Lease.
     await records.announce(new AbortController().signal);
     const admitted = await records.admit(move);
-    await records.mayArrive(admitted);
+    await records.prepareArrival(admitted);
     await this.#waitFor(mark, mechanics.receive(move, admitted, setup));
     await records.refresh();
     this.#receiving.add(mark);
@@ -73,21 +73,22 @@ export class Target {
   async #complete(move: Move, seconds: number | undefined): Promise<void> {
     const { clock, marks, mechanics, records } = this.#parts;
     const mark = this.#markOf(move);
-    if (mark === undefined || !this.#receiving.has(mark) || records.hindrance(move)) throw this.#givenUp(move);
+    if (mark === undefined || !this.#receiving.has(mark) || records.whyCannotReceive(move))
+      throw this.#abortedError(move);
     await this.#waitFor(mark, mechanics.complete(move));
     await marks.set({ ...mark, phase: "Complete", dataTime: rfc3339(clock.wallMs()), seconds });
   }
 
   /** @throws if the work was interrupted, even if it has succeeded: its disks are being discarded */
-  async #waitFor(mark: Mark, work: Promise<void>): Promise<void> {
+  async #waitFor(mark: MigrationMark, work: Promise<void>): Promise<void> {
     this.#waiting.add(mark);
     const [result] = await Promise.allSettled([work]);
-    if (!this.#waiting.delete(mark)) throw this.#givenUp(mark.move);
+    if (!this.#waiting.delete(mark)) throw this.#abortedError(mark.move);
     if (result.status === "rejected") throw result.reason;
   }
 
   /** Cancels a wait for an image or for a dead source's memory, which would block the guest's start elsewhere. */
-  #interrupt(mark: Mark | undefined): void {
+  #interrupt(mark: MigrationMark | undefined): void {
     if (mark === undefined || !this.#waiting.delete(mark)) return;
     this.#receiving.delete(mark);
     // `#carryOut` discards again, and reports a failure.
@@ -95,14 +96,14 @@ export class Target {
   }
 
   #follow(move: Move, verdict: Verdict, onRunning?: () => void): Promise<void> {
-    return this.#turns.run(move.guest, () => this.#carryOut(move, verdict, onRunning));
+    return this.#mutex.run(move.guest, () => this.#carryOut(move, verdict, onRunning));
   }
 
   /** Resumes, salvages or discards the guest. @param onRunning set if the source waits for the guest to run */
   async #carryOut(move: Move, verdict: Verdict, onRunning?: () => void): Promise<void> {
     const { marks, mechanics, records } = this.#parts;
     let mark = this.#markOf(move);
-    if (onRunning !== undefined && (mark === undefined || mark.phase === "Incoming")) throw this.#givenUp(move);
+    if (onRunning !== undefined && (mark === undefined || mark.phase === "Incoming")) throw this.#abortedError(move);
     if (mark?.phase === "Complete" && verdict === "HandedOver") {
       mark = { ...mark, phase: "Resumed" };
       await marks.set(mark);
@@ -126,20 +127,20 @@ export class Target {
   }
 
   /** Advances a migration when no request arrives from the source. Removes the mark last. */
-  async settle(mark: Mark): Promise<void> {
+  async settle(mark: MigrationMark): Promise<void> {
     const { marks, mechanics, records } = this.#parts;
     const { move, phase, addresses = [] } = mark;
     const isWaiting = this.#waiting.has(mark);
     if (phase === "Resumed") return this.#arrive(mark);
-    if (this.#turns.isTaken(move.guest) && !isWaiting) return;
+    if (this.#mutex.isTaken(move.guest) && !isWaiting) return;
     // The source's decision arrives as a request or through its Lease. Neither path may block the other.
     if (phase === "Complete") mechanics.listen(move, addresses).catch(() => undefined);
     const isOrphan = !isWaiting && !this.#receiving.has(mark);
-    const givesUp = phase === "Incoming" && (isOrphan || records.hindrance(move) !== undefined);
+    const givesUp = phase === "Incoming" && (isOrphan || records.whyCannotReceive(move) !== undefined);
     const verdict = givesUp ? "Aborted" : await this.#verdict(mark);
     if (verdict === undefined) return;
     this.#interrupt(mark);
-    await this.#turns.run(move.guest, async () => {
+    await this.#mutex.run(move.guest, async () => {
       // The phase may have changed during the wait for the mutex.
       if (marks.get(move.guest) === mark) await this.#carryOut(move, verdict);
     });
@@ -149,7 +150,7 @@ export class Target {
    * Infers the source's decision from the API server. Reads the Lease before the Guest, because the source removes its
    * report only after an abort, or once the Guest records the handover.
    */
-  async #verdict({ move, guestUid }: Mark): Promise<Verdict | undefined> {
+  async #verdict({ move, guestUid }: MigrationMark): Promise<Verdict | undefined> {
     const { node, records } = this.#parts;
     const { isHeld, moves } = await records.readLease(move.source);
     const report = moves?.get(move.guest);
@@ -166,17 +167,17 @@ export class Target {
   }
 
   /** Reports `Resumed` until the handover is recorded, or the source's report, which the CRM also needs, is gone. */
-  async #arrive(mark: Mark): Promise<void> {
+  async #arrive(mark: MigrationMark): Promise<void> {
     const { marks, records } = this.#parts;
     const { move } = mark;
     await this.#follow(move, "HandedOver");
     const isOver =
-      isOnRecord(mark, await records.readGuest(move.guest)) ||
+      isHandoverRecorded(mark, await records.readGuest(move.guest)) ||
       !isSameMove(move, (await records.readLease(move.source)).moves?.get(move.guest));
     if (isOver) await marks.remove(move.guest);
   }
 
-  #markOf(move: Move): Mark | undefined {
+  #markOf(move: Move): MigrationMark | undefined {
     const mark = this.#parts.marks.get(move.guest);
     return isSameMove(move, mark?.move) && mark?.move.source === move.source ? mark : undefined;
   }
@@ -187,9 +188,9 @@ export class Target {
       throw new QuorateError("Locked", `an earlier migration of Guest "${guest}" is not settled on ${node} yet`);
   }
 
-  #givenUp(move: Move): QuorateError {
+  #abortedError(move: Move): QuorateError {
     const { node, records } = this.#parts;
-    const why = records.hindrance(move) ?? "see its agent's log";
+    const why = records.whyCannotReceive(move) ?? "see its agent's log";
     return new QuorateError("Aborted", `${node} has aborted the migration of Guest "${move.guest}": ${why}`);
   }
 }

@@ -116,11 +116,11 @@ export interface Mechanics {
 
   /**
    * Source: sends disks and memory, and resolves with the guest paused. The guest's volumes stay locked until
-   * `takeBack` or `leave`, so no snapshot resumes the guest meanwhile.
+   * `resumeOnSource` or `leave`, so no snapshot resumes the guest meanwhile.
    */
   send(move: Move, guest: Guest, options: SendOptions): Promise<Sent>;
   /** Source, before `HandedOver`: ends the transfer and resumes the guest's process. Nothing else resumes it. */
-  takeBack(move: Move): Promise<void>;
+  resumeOnSource(move: Move): Promise<void>;
   /** Source, after `HandedOver`: ends the process. The disks keep all writes until a newer copy replaces them. */
   leave(move: Move): Promise<void>;
 

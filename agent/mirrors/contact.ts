@@ -3,7 +3,7 @@ import { rfc3339 } from "../../kube/index.ts";
 import { QuorateError } from "../../lib/errors.ts";
 import { writeStatus } from "../runtime/index.ts";
 import { Exchange } from "./exchange.ts";
-import type { Asked, Peers } from "./network.ts";
+import type { Peers, QueryLink } from "./network.ts";
 import type { MirrorParts } from "./parts.ts";
 import { failureOf } from "./status.ts";
 
@@ -23,23 +23,23 @@ export class Contact {
   readonly #parts: MirrorParts;
   readonly #links: Peers;
   readonly #peer: string;
-  readonly #onHeard: () => void;
+  readonly #onContact: () => void;
   /** On the clock's elapsedMs. */
   #askAt = 0;
   #asking: Promise<void> | undefined;
   #turn = 0;
-  #said = "";
+  #lastStatements = "";
   #needed = "";
-  #heardMs: number | undefined;
+  #lastContactMs: number | undefined;
   #failure: unknown;
   #writing: Promise<void> | undefined;
 
-  constructor(parts: MirrorParts, links: Peers, peer: string, onHeard: () => void) {
+  constructor(parts: MirrorParts, links: Peers, peer: string, onContact: () => void) {
     this.exchange = new Exchange(parts, peer);
     this.#parts = parts;
     this.#links = links;
     this.#peer = peer;
-    this.#onHeard = onHeard;
+    this.#onContact = onContact;
   }
 
   /** The peer has something new to say, or a link has changed. */
@@ -57,7 +57,7 @@ export class Contact {
         return [mirror.metadata.uid, { ...statement, snapshotName: undefined, dataTime: undefined }];
       }),
     );
-    if (said !== this.#said) for (const link of links) link.ask("changed").catch(() => undefined);
+    if (said !== this.#lastStatements) for (const link of links) link.ask("changed").catch(() => undefined);
     const unanswered = mirrors.map(({ metadata, status }) => [
       metadata.uid,
       status?.contactRequest,
@@ -66,12 +66,12 @@ export class Contact {
     ]);
     const needed = JSON.stringify([peer.metadata.generation, unanswered]);
     if (needed !== this.#needed) this.askSoon();
-    [this.#said, this.#needed] = [said, needed];
+    [this.#lastStatements, this.#needed] = [said, needed];
     const link = links[this.#turn % links.length];
     if (link !== undefined && this.#asking === undefined && clock.elapsedMs() >= this.#askAt)
       this.#asking = this.#ask(link).finally(() => {
         this.#asking = undefined;
-        this.#onHeard();
+        this.#onContact();
       });
     this.#writing ??= this.#show(peer, links.length > 0).finally(() => (this.#writing = undefined));
   }
@@ -80,12 +80,12 @@ export class Contact {
     await Promise.all([this.#asking, this.#writing]);
   }
 
-  async #ask(link: Asked): Promise<void> {
+  async #ask(link: QueryLink): Promise<void> {
     const { clock } = this.#parts;
     this.#askAt = clock.elapsedMs() + ASK_EVERY_MS;
     try {
-      if (await this.exchange.hear(link)) this.askSoon();
-      [this.#heardMs, this.#failure] = [clock.wallMs(), undefined];
+      if (await this.exchange.pollPeer(link)) this.askSoon();
+      [this.#lastContactMs, this.#failure] = [clock.wallMs(), undefined];
     } catch (error) {
       // Another host of the peer may reach its API server.
       this.#turn += 1;
@@ -101,8 +101,9 @@ export class Contact {
     const { client, clock, node, log } = this.#parts;
     const shown = peer.status?.nodes?.find(({ name }) => name === node);
     const shownMs = Date.parse(shown?.lastContactTime ?? "");
-    const isRecent = this.#heardMs === undefined || Math.abs(this.#heardMs - shownMs) < CONTACT_SHOWN_EVERY_MS;
-    const lastContactTime = isRecent ? shown?.lastContactTime : rfc3339(this.#heardMs ?? 0);
+    const isRecent =
+      this.#lastContactMs === undefined || Math.abs(this.#lastContactMs - shownMs) < CONTACT_SHOWN_EVERY_MS;
+    const lastContactTime = isRecent ? shown?.lastContactTime : rfc3339(this.#lastContactMs ?? 0);
     const waits = new QuorateError(
       "NoAnswer",
       "no agent of the peer has connected; one of the two ClusterPeers needs spec.addresses",

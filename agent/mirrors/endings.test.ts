@@ -29,7 +29,7 @@ test("a restarted agent cleans up once after a mirror that its predecessor saw, 
     },
     locks: { acquire: async (name) => void cleaned.push(name) },
     storages: { replicatedVolumes: () => [] },
-    replication: { surroundings: () => ({ nodes: [] }) },
+    replication: { retentionScope: () => ({ nodes: [] }) },
   };
   const runAgent = async () => {
     const endings = new Endings(parts);

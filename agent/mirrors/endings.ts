@@ -1,7 +1,7 @@
 import { type Guest, MIRROR_ANNOTATION, missingRecordHold } from "../../crds/index.ts";
 import { TaskRunner } from "../../kube/index.ts";
 import { classify, QuorateError } from "../../lib/errors.ts";
-import { SourceTurns } from "../replication/index.ts";
+import { SnapshotMutex } from "../replication/index.ts";
 import { isNeeded, mirrorEpochOn, ownerId } from "../storage/index.ts";
 import type { MirrorParts } from "./parts.ts";
 import { heldOf, isOwn } from "./roles.ts";
@@ -50,13 +50,13 @@ export class Endings {
     const { host, locks, log, node, storages, replication: ofNode } = this.#parts;
     const [{ name, uid = "" }, vmid] = [guest.metadata, guest.status?.vmid ?? 0];
     const job = ownerId(vmid, "mirror");
-    const { nodes, mayHave } = ofNode.surroundings(vmid);
+    const { nodes, mayHave } = ofNode.retentionScope(vmid);
     const others = { counts: (each: string) => each !== node && nodes.includes(each), mayHave };
     using _lock = await locks.acquire(name, { operation: "Mirror", timeoutMs: 0 });
-    const turns = SourceTurns.of(host, vmid);
+    const snapshotMutex = SnapshotMutex.of(host, vmid);
     const kept: string[] = [];
     try {
-      await turns.take(async () => {
+      await snapshotMutex.take(async () => {
         const volumes = storages.replicatedVolumes(guest).filter(({ storage }) => storages.of(storage)?.replication);
         const held = await heldOf(volumes, this.#parts);
         const current = this.#parts.ledger.withoutSpentReleases(guest);
@@ -66,8 +66,8 @@ export class Endings {
         for (const { volume, state } of held.filter(isOwn)) {
           const { replication } = driverOf(this.#parts, volume);
           // One may be the only base of another node's copy.
-          const old = state.versions.filter((version) => version.job === job && !isNeeded(version, state, others));
-          kept.push(...(await replication.discard(volume, job, turns.unused(old))).kept);
+          const old = state.versions.filter((snapshot) => snapshot.job === job && !isNeeded(snapshot, state, others));
+          kept.push(...(await replication.discard(volume, job, snapshotMutex.unused(old))).kept);
           await replication.moveCursor?.(volume, undefined, state.cursors?.filter((one) => one.job === job) ?? []);
         }
       });

@@ -68,7 +68,7 @@ const statement = record({
   ),
   definition: optional(longText(LONGEST_DEFINITION)),
 });
-const told = record({
+const guestReport = record({
   name: textThat((value) => checkedLabel("guest name", value) === value),
   id: textThat((value) => checkedUid(value) === value),
   /** Of the statement. Absent: the site has nothing to say yet. */
@@ -81,16 +81,16 @@ const told = record({
  * record.
  */
 const question = record({ known: list(text), ended: optional(list(text)) });
-const answer = record({ guests: list(told), running: optional(list(text)), time: optional(text) });
+const answer = record({ guests: list(guestReport), running: optional(list(text)), time: optional(text) });
 
-type Told = Of<typeof told>;
+type GuestReport = Of<typeof guestReport>;
 
 /** Carries statements between this site and one peer (docs/internals/mirror-protocol.md). */
 export class Exchange {
   readonly #parts: MirrorParts;
   readonly #peer: string;
   /** The last answer, by guest. */
-  #heard = new Map<string, Told>();
+  #lastReports = new Map<string, GuestReport>();
   /** What could not be recorded of it. */
   refusal: QuorateError | undefined;
   readonly peerClock: RemoteClock;
@@ -108,7 +108,7 @@ export class Exchange {
     const known = new Set(asked.known);
     const { items } = await client.list(GUEST_MIRRORS, { namespace });
     let bytes = 0;
-    const guests = this.#ofPeer(items).map((mirror): Told => {
+    const guests = this.#ofPeer(items).map((mirror): GuestReport => {
       const { metadata, spec } = mirror;
       const about = { name: metadata.name, id: spec.id };
       const statement = statementOf(mirror, caches.guest(metadata.name));
@@ -128,24 +128,25 @@ export class Exchange {
    * what is on record never goes back in time, however many agents ask.
    * @returns whether it must be asked again
    */
-  async hear(link: Pick<Link, "ask">): Promise<boolean> {
+  async pollPeer(link: Pick<Link, "ask">): Promise<boolean> {
     const before = this.#ofPeer(this.#parts.mirrors());
-    const isOfUse = ({ name }: Told) => before.some(({ metadata }) => metadata.name === name) || this.#accepts(name);
-    const known = [...this.#heard.values()].flatMap((one) =>
+    const isOfUse = ({ name }: GuestReport) =>
+      before.some(({ metadata }) => metadata.name === name) || this.#accepts(name);
+    const known = [...this.#lastReports.values()].flatMap((one) =>
       one.statement || !isOfUse(one) ? (one.digest ?? []) : [],
     );
-    const ended = before.flatMap(({ metadata, spec }) => (this.#heard.has(metadata.name) ? [] : spec.id));
+    const ended = before.flatMap(({ metadata, spec }) => (this.#lastReports.has(metadata.name) ? [] : spec.id));
     const askedAt = this.peerClock.elapsedMs();
     const { guests, running = [], time } = answer(await link.ask("statements", { known, ended }), "answer");
     this.peerClock.observe(time, askedAt);
-    const earlier = this.#heard;
-    const complete = ({ statement, ...one }: Told): Told => {
+    const earlier = this.#lastReports;
+    const complete = ({ statement, ...one }: GuestReport): GuestReport => {
       const same = earlier.get(one.name);
       const said = statement ?? (same?.digest === one.digest ? same?.statement : undefined);
       return said !== undefined && isOfUse(one) ? { ...one, statement: said } : one;
     };
-    this.#heard = new Map(guests.slice(0, MOST_GUESTS).map((one) => [one.name, complete(one)]));
-    let again = [...this.#heard.values()].some((one) => one.digest && !one.statement && isOfUse(one));
+    this.#lastReports = new Map(guests.slice(0, MOST_GUESTS).map((one) => [one.name, complete(one)]));
+    let again = [...this.#lastReports.values()].some((one) => one.digest && !one.statement && isOfUse(one));
     let refusal: QuorateError | undefined;
     const failed = (name: string) => (error: unknown) => {
       if (error instanceof ConflictError) again = true;
@@ -154,11 +155,11 @@ export class Exchange {
     for (const mirror of before) {
       const { metadata, spec } = mirror;
       // Its record is gone since the last answer, so the peer was not asked whether it runs.
-      if (!this.#heard.has(metadata.name) && !ended.includes(spec.id)) again = true;
+      if (!this.#lastReports.has(metadata.name) && !ended.includes(spec.id)) again = true;
       else await this.#record(mirror, running.includes(spec.id)).catch(failed(metadata.name));
     }
     let remaining = MOST_GUESTS - before.length;
-    for (const one of this.#heard.values()) {
+    for (const one of this.#lastReports.values()) {
       if (one.statement?.role !== "Primary" || before.some(({ metadata }) => metadata.name === one.name)) continue;
       if (remaining-- > 0) await this.#create(one).catch(failed(one.name));
     }
@@ -183,7 +184,7 @@ export class Exchange {
   async #record(mirror: GuestMirror, runsWithoutRecord: boolean): Promise<void> {
     const { client, clock, node } = this.#parts;
     const { metadata, spec, status = {} } = mirror;
-    const heard = this.#heard.get(metadata.name);
+    const heard = this.#lastReports.get(metadata.name);
     const isOther = heard !== undefined && heard.id !== spec.id;
     const said =
       heard === undefined || isOther
@@ -210,7 +211,7 @@ export class Exchange {
     if (isOther) throw nameTaken();
   }
 
-  async #create({ name, id }: Told): Promise<void> {
+  async #create({ name, id }: GuestReport): Promise<void> {
     const { client, caches, mirrors, namespace, node } = this.#parts;
     // The id is the uid on the volumes, by which they are told from those of other guests.
     const isTaken =

@@ -14,7 +14,7 @@ import { writeStatus } from "../runtime/index.ts";
 import { type GuestVolume, ownerId, usableSet, volumeName } from "../storage/index.ts";
 import type { MirrorParts } from "./parts.ts";
 import { usedBy } from "./quota.ts";
-import { activate, type Held, heldOf, isOwn, recordEpoch, release } from "./roles.ts";
+import { activate, type HeldData, heldOf, isOwn, recordEpoch, release } from "./roles.ts";
 import { failureOf } from "./status.ts";
 import { isReleased, mirroredVolumes } from "./volumes.ts";
 
@@ -133,7 +133,7 @@ export class Holder {
   }
 
   /** @throws QuorateError OtherGuest */
-  async #ours(mirror: GuestMirror, volumes: readonly GuestVolume[]): Promise<Held[]> {
+  async #ours(mirror: GuestMirror, volumes: readonly GuestVolume[]): Promise<HeldData[]> {
     const guest = this.#parts.guestOf(mirror);
     const uids = [mirror.spec.id, volumeUidOf(mirror), ...(guest === undefined ? [] : uidsOf(guest))];
     const held = await heldOf(volumes, this.#parts);
@@ -147,7 +147,7 @@ export class Holder {
   async #change(
     mirror: GuestMirror,
     volumes: readonly GuestVolume[],
-    held: Held[],
+    held: HeldData[],
     signal: AbortSignal,
   ): Promise<boolean> {
     const parts = this.#parts;
@@ -238,7 +238,7 @@ export class Holder {
   }
 }
 
-function entryOf(name: string, held: readonly Held[], wanted: number): MirrorVolumes {
+function entryOf(name: string, held: readonly HeldData[], wanted: number): MirrorVolumes {
   const states = held.map(({ state }) => state);
   const set = usableSet(states, wanted);
   const used = held.filter(({ state }) => set?.volumes.includes(state) ?? true);
@@ -247,7 +247,7 @@ function entryOf(name: string, held: readonly Held[], wanted: number): MirrorVol
   const { versions, tookOverAt } = used[0].state;
   // Of disks: the snapshot from which the guest went on here.
   const snapshotName = role === "Primary" ? versions.find(({ order }) => order === tookOverAt)?.name : set?.name;
-  const times = used.flatMap(({ state }) => state.versions.filter((version) => version.name === snapshotName));
+  const times = used.flatMap(({ state }) => state.versions.filter((snapshot) => snapshot.name === snapshotName));
   const dataMs = Math.min(
     ...times.map(({ stamp, createdAt }) => (stamp ? Date.parse(stamp.dataTime) : createdAt * 1000)),
   );

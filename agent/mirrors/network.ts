@@ -4,10 +4,10 @@ import type { ReplicationTarget } from "../replication/index.ts";
 import type { Link, Links } from "./link/index.ts";
 import type { Receiver } from "./receiver.ts";
 
-export type Asked = Pick<Link, "peer" | "node" | "ask">;
+export type QueryLink = Pick<Link, "peer" | "node" | "ask">;
 
 export interface Peers extends Pick<Links, "keep" | "failureOf" | "close"> {
-  of(peer: string): Asked[];
+  of(peer: string): QueryLink[];
   /** The standby copy of the guest on this node of its peer. */
   target(mirror: GuestMirror, node: string): ReplicationTarget;
 }

@@ -24,7 +24,7 @@ import { Demotions } from "./demotions.ts";
 import { Endings } from "./endings.ts";
 import { Holder } from "./holder.ts";
 import { Links } from "./link/index.ts";
-import type { Asked, PeerNetwork, Peers } from "./network.ts";
+import type { PeerNetwork, Peers, QueryLink } from "./network.ts";
 import type { MirrorOptions, MirrorParts } from "./parts.ts";
 import { Receiver } from "./receiver.ts";
 import { heldOf } from "./roles.ts";
@@ -95,7 +95,7 @@ export class NodeMirrors {
       hasFileSystems: (vmid) =>
         this.#parts.mirrors().some((one) => one.status?.vmid === vmid && receives(one) && isContainer(one)),
       onReceived: changed,
-      sendLast: (guest, signal) => this.#sendLast(guest, signal),
+      finalSync: (guest, signal) => this.#finalSync(guest, signal),
       abortReceives: (vmid) => this.#receiver.abort(vmid),
     });
   }
@@ -209,14 +209,14 @@ export class NodeMirrors {
   }
 
   /** Only a host that shuts down waits for the run. Otherwise a slow link would delay each restart of the guest. */
-  async #sendLast(guest: string, signal: AbortSignal): Promise<void> {
+  async #finalSync(guest: string, signal: AbortSignal): Promise<void> {
     const { clock, shutdown, mirror } = this.#parts;
     if (mirror(guest) === undefined) return;
-    this.#sender.requestLast(guest);
+    this.#sender.requestFinalSync(guest);
     this.#wake();
     const endMs = clock.elapsedMs() + LAST_WITHIN_MS;
     const isConnected = () => this.#links.of(mirror(guest)?.spec.peerName ?? "").length > 0;
-    const waits = () => shutdown.requested && isConnected() && this.#sender.awaitsLast(guest);
+    const waits = () => shutdown.requested && isConnected() && this.#sender.awaitsFinalSync(guest);
     while (waits() && !signal.aborted && clock.elapsedMs() < endMs) await clock.sleep(LAST_POLL_MS);
   }
 
@@ -254,7 +254,7 @@ export class NodeMirrors {
     this.#wake();
   }
 
-  async #answer({ peer }: Pick<Asked, "peer">, op: string, body: unknown): Promise<unknown> {
+  async #answer({ peer }: Pick<QueryLink, "peer">, op: string, body: unknown): Promise<unknown> {
     if (op === "changed") return this.#askSoon(peer) ?? {};
     if (op !== "statements")
       throw new QuorateError("ProtocolError", `the peer does not know the question ${JSON.stringify(op)}`);

@@ -1,4 +1,4 @@
-import type { Receiving, StorageDriver, StreamOf } from "../storage/index.ts";
+import type { ExpectedStream, Receiving, StorageDriver } from "../storage/index.ts";
 import type { Grant, Sender } from "./grant.ts";
 import type { MirrorParts } from "./parts.ts";
 import { driverOf, notAccepted, type SizedVolume } from "./volumes.ts";
@@ -24,11 +24,16 @@ export class Quota {
   /** The storage of the volume, as this sender may use it. */
   within(sender: Sender, grant: Grant, volume: SizedVolume): StorageDriver {
     const driver = driverOf(this.#parts, volume);
-    const receive = (_: unknown, stream: StreamOf) => this.#receive(sender, grant, volume, stream);
+    const receive = (_: unknown, stream: ExpectedStream) => this.#receive(sender, grant, volume, stream);
     return overriding(driver, { replication: overriding(driver.replication, { receive }) });
   }
 
-  async #receive({ peer, name }: Sender, grant: Grant, volume: SizedVolume, stream: StreamOf): Promise<Receiving> {
+  async #receive(
+    { peer, name }: Sender,
+    grant: Grant,
+    volume: SizedVolume,
+    stream: ExpectedStream,
+  ): Promise<Receiving> {
     const { replication } = driverOf(this.#parts, volume);
     const leftBytes =
       grant.quotaBytes === undefined ? Infinity : grant.quotaBytes - (await usedBy(grant.volumes, this.#parts));
@@ -69,7 +74,7 @@ export class Quota {
   }
 }
 
-/** The room that these volumes take on this node, with their branches: a peer can have those made. */
+/** The room that these volumes take on this node, with their recovery points: a peer can have those made. */
 export async function usedBy(
   volumes: readonly Pick<SizedVolume, "vmid" | "volume" | "storage">[],
   parts: MirrorParts,
@@ -77,9 +82,10 @@ export async function usedBy(
   let sum = 0;
   for (const [, group] of Map.groupBy(volumes, ({ storage }) => storage)) {
     if (group[0] === undefined) continue;
-    const { replication, branches } = driverOf(parts, group[0]);
+    const { replication, recoveryPoints } = driverOf(parts, group[0]);
     for (const volume of group) sum += (await replication.usedBytes?.(volume)) ?? 0;
-    for (const { volume, bytes } of (await branches?.list()) ?? []) if (volume.vmid === group[0].vmid) sum += bytes;
+    for (const { volume, bytes } of (await recoveryPoints?.list()) ?? [])
+      if (volume.vmid === group[0].vmid) sum += bytes;
   }
   return sum;
 }

@@ -17,13 +17,13 @@ import {
   asStamp,
   inspectVolumes,
   isNeeded,
+  jobOfSnapshot,
   latestSet,
-  makerOf,
   ownerId,
+  type Snapshot,
+  type SnapshotRef,
   type Stamp,
   timeInName,
-  type Version,
-  type VersionRef,
   type VolumeState,
   volumeName,
 } from "../storage/index.ts";
@@ -51,7 +51,7 @@ export class Receiver {
   readonly #receives = new Map<string, Receive>();
   readonly #quota: Quota;
   /** By vmid. */
-  readonly #turns = new KeyedMutex();
+  readonly #mutex = new KeyedMutex();
   /** By vmid: what the last request has found, if that was a `describe`. */
   readonly #described = new Map<number, VolumeState[] | undefined>();
 
@@ -99,7 +99,7 @@ export class Receiver {
     return async (request) =>
       request.op === "receive"
         ? respond(request)
-        : this.#turns.run(`${this.#grant(sender).vmid}`, () => respond(request));
+        : this.#mutex.run(`${this.#grant(sender).vmid}`, () => respond(request));
   }
 
   /** Ends the changes of a guest's volumes, or of all. */
@@ -141,16 +141,16 @@ export class Receiver {
   /** In the names of the sender, whose guest has this vmid. */
   #shown(whole: VolumeState, vmid: number): Result<"describe">[number] {
     const { id, stamp: _own, cursors: _cursors, guest: _guest, ...state } = whole;
-    const { nodes, mayHave } = this.#parts.replication.surroundings(id.vmid);
+    const { nodes, mayHave } = this.#parts.replication.retentionScope(id.vmid);
     const others = { counts: (node: string) => node !== this.#parts.node && nodes.includes(node), mayHave };
-    const versions = state.versions.map((version) => {
-      const { newestOn: _nodes, stamp, name, job, ...shown } = version;
+    const versions = state.versions.map((snapshot) => {
+      const { newestOn: _nodes, stamp, name, job, ...shown } = snapshot;
       const named = job === undefined ? { name } : { name: withVmid(vmid, name), job: withVmid(vmid, job) };
       return {
         ...shown,
         ...named,
         ...(stamp && { stamp }),
-        ...(isNeeded(version, whole, others) && { newestOn: [OTHER_NODE] }),
+        ...(isNeeded(snapshot, whole, others) && { newestOn: [OTHER_NODE] }),
       };
     });
     return { ...state, versions, ...(state.replicaOf && { replicaOf: withVmid(vmid, state.replicaOf) }) };
@@ -163,17 +163,18 @@ export class Receiver {
     const job = ownerId(vmid, "mirror");
     const target = { job, volume: { vmid, volume: volume.volume, storage: volume.storage, guest: volume.guest ?? "" } };
     const refused = (what: string) => new QuorateError("NotOurs", `a peer may not ${what} of guest "${sender.name}"`);
-    const own = ({ id }: VersionRef): VersionRef => {
-      const version = state.versions.find((each) => each.id === id);
-      if (version?.job !== job) throw refused(`use the snapshot ${id}, which is not the mirror's,`);
-      return { id, name: version.name };
+    const own = ({ id }: SnapshotRef): SnapshotRef => {
+      const snapshot = state.versions.find((each) => each.id === id);
+      if (snapshot?.job !== job) throw refused(`use the snapshot ${id}, which is not the mirror's,`);
+      return { id, name: snapshot.name };
     };
     const stamped = (name: string, told: unknown) => this.#stamp(name, asStamp(told), context);
     switch (request.op) {
       case "receive": {
         const { to, from, resumes, name: theirs = "" } = request.stream;
         const name = withVmid(vmid, theirs);
-        if (makerOf(volume, name) !== job) throw refused(`send ${JSON.stringify(theirs.slice(0, 80))} as a snapshot`);
+        if (jobOfSnapshot(volume, name) !== job)
+          throw refused(`send ${JSON.stringify(theirs.slice(0, 80))} as a snapshot`);
         const stream = { to, name, ...(from !== undefined && { from }), ...(resumes && { resumes }) };
         const { zstd, paced } = request;
         const offers = { ...(zstd && { zstd }), ...(paced && { paced }) };
@@ -184,10 +185,10 @@ export class Receiver {
         return { op: "confirm", ...target, snapshot, stamp: stamped(snapshot.name, request.stamp) };
       }
       case "discard": {
-        const present = request.versions.filter(({ id }) => state.versions.some((version) => version.id === id));
+        const present = request.versions.filter(({ id }) => state.versions.some((snapshot) => snapshot.id === id));
         if (present.some(({ id }) => id === state.versions.at(-1)?.id)) throw refused("remove the newest snapshot");
         // The sender asks again in each run, so these go when their time is over.
-        const history = state.versions.filter((version) => version.job === job);
+        const history = state.versions.filter((snapshot) => snapshot.job === job);
         const kept = keptUntilNow(history, grant.peer.spec.accept?.minimumRetention ?? "", this.#parts.clock.wallMs());
         // Another host of the peer may have rolled some volumes back since the sender has listed them.
         const whole = latestSet(context.states)?.name;
@@ -215,12 +216,12 @@ export class Receiver {
     // A stream that is resumed may be of an earlier epoch.
     if (told?.epoch === undefined || told.epoch > sender.epoch)
       throw new QuorateError("ProtocolError", `snapshot ${name} comes without the epoch of its sender`);
-    const versions = states.flatMap((state) => state.versions);
-    const last = versions.reduce((most, { stamp }) => Math.max(most, stamp?.run ?? 0), 0);
-    const hasCome = (one: Version) => one.stamp?.epoch === sender.epoch && one.stamp.sequence === sequenceOf(one.name);
+    const snapshots = states.flatMap((state) => state.versions);
+    const last = snapshots.reduce((most, { stamp }) => Math.max(most, stamp?.run ?? 0), 0);
+    const hasCome = (one: Snapshot) => one.stamp?.epoch === sender.epoch && one.stamp.sequence === sequenceOf(one.name);
     // The Guest's number follows the disks, so it counts only until something has come in this epoch.
     const counted = this.#parts.guestOf(grant.mirror)?.status?.run?.number ?? 0;
-    const run = versions.some((one) => hasCome(one) && one.stamp?.run === last) ? last : Math.max(counted, last) + 1;
+    const run = snapshots.some((one) => hasCome(one) && one.stamp?.run === last) ? last : Math.max(counted, last) + 1;
     const { dataTime: sourceDataTime, volumes } = told;
     const dataTime = rfc3339(Date.parse(sourceDataTime) - this.#aheadMs(sender.peer));
     const stamp = asStamp({ run, sequence: sequenceOf(name), dataTime, sourceDataTime, epoch: sender.epoch, volumes });
@@ -245,15 +246,15 @@ export class Receiver {
       hasFileSystems: () => isContainer(grant.mirror),
       onChanged: () => this.#onChange(grant.vmid),
       storage: () => this.#quota.within(sender, grant, volume),
-      onKept: replication.onKept,
+      onRecoveryPoint: replication.onRecoveryPoint,
     };
   }
 
-  /** A node whose newest version goes into a branch still has the version from which the copy goes on. */
+  /** A node whose newest snapshot moves into a recovery point still has the base of the next stream. */
   async #keepingMarks(request: Change, volume: SizedVolume, state: VolumeState, work: () => Promise<Result>) {
     if (request.op !== "branch-off") return work();
     const { id } = request.to;
-    const later = state.versions.slice(state.versions.findIndex((version) => version.id === id) + 1);
+    const later = state.versions.slice(state.versions.findIndex((snapshot) => snapshot.id === id) + 1);
     const nodes = new Set(later.flatMap(({ newestOn = [] }) => newestOn));
     const marks = [...nodes].map((node) => ({ node, id, also: true as const }));
     if (marks.length > 0) await driverOf(this.#parts, volume).replication.mark(volume, marks);

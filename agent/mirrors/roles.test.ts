@@ -9,29 +9,32 @@ const mirrored = { name: "mirrored", job: "100-mirror", stamp: { run: 1, epoch: 
 
 async function interruptedRestore(host, state) {
   await writeJournal(host, { vmid: 100, restore: "u1", volumes });
-  const branches = [];
+  const recoveryPoints = [];
   const driver = {
     inspect: async (ids) => ids.map((id) => ({ id, exists: true, ...state })),
     activate: async () => {},
     replication: {
-      finishBranch: async () => {},
+      finishRecoveryPoint: async () => {},
       stamp: async () => {},
-      branchOff: async ({ volume }, _, to) => branches.push(`${volume} ${to.name}`),
+      rollBackWithRecoveryPoint: async ({ volume }, _, to) => recoveryPoints.push(`${volume} ${to.name}`),
     },
   };
   const clock = { wallMs: () => 0, sleep: async () => {} };
-  return { branches, parts: { host, clock, storages: { of: () => driver }, replication: { onKept() {} } } };
+  return {
+    recoveryPoints,
+    parts: { host, clock, storages: { of: () => driver }, replication: { onRecoveryPoint() {} } },
+  };
 }
 
 test("a demotion takes partly restored disks back to their last complete snapshot", async () => {
   using host = new FakeHost();
   const state = { versions: [mirrored, { name: "of the restore", job: "100-0" }] };
-  const { branches, parts } = await interruptedRestore(host, state);
+  const { recoveryPoints, parts } = await interruptedRestore(host, state);
   await release(
     volumes.map((volume) => ({ volume, state })),
     parts,
   );
-  assert.deepEqual([branches, await readJournal(host, 100)], [["root mirrored", "data mirrored"], undefined]);
+  assert.deepEqual([recoveryPoints, await readJournal(host, 100)], [["root mirrored", "data mirrored"], undefined]);
 });
 
 test("a promotion from copies ends the journal of an earlier restore", async () => {

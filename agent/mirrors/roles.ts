@@ -17,26 +17,26 @@ import {
 import type { MirrorParts } from "./parts.ts";
 import { driverOf } from "./volumes.ts";
 
-export interface Held {
+export interface HeldData {
   readonly volume: GuestVolume;
   readonly state: VolumeState;
 }
 
 /** Those of the volumes that are here. */
-export async function heldOf(volumes: readonly GuestVolume[], parts: MirrorParts): Promise<Held[]> {
+export async function heldOf(volumes: readonly GuestVolume[], parts: MirrorParts): Promise<HeldData[]> {
   const states = await inspectVolumes(volumes, (volume) => driverOf(parts, volume));
   return volumes.flatMap((volume, i) => (states[i]?.exists ? { volume, state: states[i] } : []));
 }
 
-export function isOwn({ state }: Held): boolean {
+export function isOwn({ state }: HeldData): boolean {
   return state.replicaOf === undefined;
 }
 
 /**
- * Makes the guest's disks copies. What it wrote after their last snapshot gets one, and becomes a branch when the peer
- * sends.
+ * Makes the guest's disks copies. What it wrote after their last snapshot gets one, and becomes a recovery point when
+ * the peer sends.
  */
-export async function release(held: readonly Held[], parts: MirrorParts): Promise<void> {
+export async function release(held: readonly HeldData[], parts: MirrorParts): Promise<void> {
   const vmid = held[0]?.volume.vmid;
   if (vmid !== undefined && (await readJournal(parts.host, vmid)) !== undefined)
     return abandonRestore(vmid, held, parts);
@@ -58,8 +58,11 @@ export async function release(held: readonly Held[], parts: MirrorParts): Promis
     await replication.becomeCopy(volume, ownerId(volume.vmid, "mirror"), newest);
 }
 
-/** Partly restored disks must not become the newest copy. They are kept as branches of the last complete snapshot. */
-async function abandonRestore(vmid: number, held: readonly Held[], parts: MirrorParts): Promise<void> {
+/**
+ * Partly restored disks must not become the newest copy. They are kept as recovery points of the last complete
+ * snapshot.
+ */
+async function abandonRestore(vmid: number, held: readonly HeldData[], parts: MirrorParts): Promise<void> {
   // A restore itself takes snapshots under this id, one volume after the other.
   const states = held.map(({ state }) => ({
     ...state,
@@ -68,24 +71,31 @@ async function abandonRestore(vmid: number, held: readonly Held[], parts: Mirror
   const set = usableSet(states, held.length);
   for (const { volume, state } of held.filter(isOwn)) {
     const { replication } = driverOf(parts, volume);
-    const version = state.versions.find(({ name }) => name === set?.name);
-    // A branch is named after its second, and the restore may have made one a moment ago.
+    const snapshot = state.versions.find(({ name }) => name === set?.name);
+    // A recovery point is named after its second, and the restore may have made one a moment ago.
     await parts.clock.sleep(1_000);
-    if (version === undefined) await replication.setAside(volume, parts.clock.wallMs());
-    else await replication.branchOff(volume, ownerId(vmid, "mirror"), version, parts.clock.wallMs(), true);
-    parts.replication.onKept();
+    if (snapshot === undefined) await replication.setAside(volume, parts.clock.wallMs());
+    else
+      await replication.rollBackWithRecoveryPoint(
+        volume,
+        ownerId(vmid, "mirror"),
+        snapshot,
+        parts.clock.wallMs(),
+        true,
+      );
+    parts.replication.onRecoveryPoint();
   }
   await parts.host.removeFile(journalFile(vmid));
 }
 
 /** Raises the epoch that copies record. */
-export async function recordEpoch(copies: readonly Held[], epoch: number, parts: MirrorParts): Promise<void> {
+export async function recordEpoch(copies: readonly HeldData[], epoch: number, parts: MirrorParts): Promise<void> {
   for (const { volume, state } of copies) {
     const stamped = state.versions.filter(({ stamp }) => stamp !== undefined);
-    // The peer goes on from the mirror's snapshot. Later ones may go into a branch.
-    const version = stamped.findLast(({ job }) => job === ownerId(volume.vmid, "mirror")) ?? stamped.at(-1);
-    if (version?.stamp !== undefined && epochOn([state]) < epoch)
-      await driverOf(parts, volume).replication.stamp(volume, { ...version.stamp, epoch }, version);
+    // The peer goes on from the mirror's snapshot. Later ones may go into a recovery point.
+    const snapshot = stamped.findLast(({ job }) => job === ownerId(volume.vmid, "mirror")) ?? stamped.at(-1);
+    if (snapshot?.stamp !== undefined && epochOn([state]) < epoch)
+      await driverOf(parts, volume).replication.stamp(volume, { ...snapshot.stamp, epoch }, snapshot);
   }
 }
 
@@ -95,7 +105,7 @@ export async function recordEpoch(copies: readonly Held[], epoch: number, parts:
 export async function activate(volumes: readonly GuestVolume[], epoch: number, parts: MirrorParts): Promise<void> {
   const { clock, node, log, replication: ofNode } = parts;
   // An agent may have died while it rolled a volume back. Then the volume has lost its name.
-  for (const volume of volumes) await driverOf(parts, volume).replication.finishBranch(volume);
+  for (const volume of volumes) await driverOf(parts, volume).replication.finishRecoveryPoint(volume);
   const found = await heldOf(volumes, parts);
   const set = usableSet(
     found.map(({ state }) => state),
@@ -110,17 +120,17 @@ export async function activate(volumes: readonly GuestVolume[], epoch: number, p
   // It came with a run that did not complete, and would not fit the others.
   for (const { volume } of found.filter((one) => !held.includes(one) && !isOwn(one))) {
     await driverOf(parts, volume).replication.setAside(volume, clock.wallMs());
-    ofNode.onKept();
+    ofNode.onRecoveryPoint();
   }
   for (const { volume, state } of held.filter((one) => !isOwn(one))) {
     const driver = driverOf(parts, volume);
-    const version = state.versions.find(({ name }) => name === set.name);
-    if (version !== undefined && (version !== state.versions.at(-1) || (state.writtenBytes ?? 0) > 0)) {
-      const kept = await driver.replication.branchOff(volume, job, version, clock.wallMs());
+    const snapshot = state.versions.find(({ name }) => name === set.name);
+    if (snapshot !== undefined && (snapshot !== state.versions.at(-1) || (state.writtenBytes ?? 0) > 0)) {
+      const kept = await driver.replication.rollBackWithRecoveryPoint(volume, job, snapshot, clock.wallMs());
       log.warn({ volume: volume.volume, kept }, `rolled back to ${set.name}; newer data are kept as a recovery point`);
-      ofNode.onKept();
+      ofNode.onRecoveryPoint();
     }
-    await driver.replication.stamp(volume, version?.stamp);
+    await driver.replication.stamp(volume, snapshot?.stamp);
     await driver.activate(volume, state.guest);
   }
   const now = await heldOf(

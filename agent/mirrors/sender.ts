@@ -11,10 +11,10 @@ import { counter, rfc3339, TaskRunner } from "../../kube/index.ts";
 import { QuorateError } from "../../lib/errors.ts";
 import {
   FREEZES_FROM_SECONDS,
+  ProgressReporter,
   type ReplicationRequest,
   type ReplicationSuccess,
   type ReplicationTarget,
-  RunDisplay,
   replicate,
   retentionOf,
 } from "../replication/index.ts";
@@ -25,7 +25,7 @@ import { failureOf } from "./status.ts";
 import { mirroredVolumes } from "./volumes.ts";
 
 /** The standby needs a moment for a new guest or epoch. For so many tries, that is shown as no failure. */
-const PATIENCE = 4;
+const QUIET_RETRIES = 4;
 
 /** The planner's remedy is that of a job. */
 const REMEDY = ["name the target in spec.setAsideOnNodeName", "set spec.setAside of the Mirror"] as const;
@@ -51,7 +51,7 @@ export interface SenderOptions {
 }
 
 /** A run that has succeeded, as this agent knows it before the caches do. */
-interface Done {
+interface CompletedRun {
   readonly uid: string | undefined;
   readonly sent: MirrorRun;
   /** When it began, on the clock's elapsedMs. */
@@ -64,9 +64,9 @@ export class Sender {
   readonly #parts: MirrorParts;
   readonly #options: SenderOptions;
   readonly #tasks: TaskRunner;
-  readonly #done = new Map<string, Done>();
+  readonly #done = new Map<string, CompletedRun>();
   /** By guest: what its present or last run was begun for. */
-  readonly #turns = new Map<string, string>();
+  readonly #runKeys = new Map<string, string>();
   /** Guests that were stopped or restored since their last run began, with the time on the clock's elapsedMs. */
   readonly #last = new Map<string, number>();
 
@@ -83,20 +83,20 @@ export class Sender {
       const guest = this.#parts.guestOf(mirror);
       return guest !== undefined && this.#isSource(mirror, guest) ? { mirror, guest, name: mirror.metadata.name } : [];
     });
-    const turns = new Map(ours.map(({ name, mirror }) => [name, turnOf(mirror)]));
-    void this.#tasks.cancelAll((name) => turns.get(name) !== this.#turns.get(name));
-    for (const name of this.#done.keys()) if (!turns.has(name)) this.#done.delete(name);
-    for (const name of this.#last.keys()) if (!turns.has(name)) this.#last.delete(name);
+    const runKeys = new Map(ours.map(({ name, mirror }) => [name, runKeyOf(mirror)]));
+    void this.#tasks.cancelAll((name) => runKeys.get(name) !== this.#runKeys.get(name));
+    for (const name of this.#done.keys()) if (!runKeys.has(name)) this.#done.delete(name);
+    for (const name of this.#last.keys()) if (!runKeys.has(name)) this.#last.delete(name);
     const since = ({ mirror }: (typeof ours)[number]) => Date.parse(mirror.status?.sent?.dataTime ?? "") || Infinity;
     for (const { mirror, guest, name } of ours.sort((a, b) => since(a) - since(b) || 0)) {
       const why = this.#why(mirror);
       const { phase, sent, peer } = mirror.status ?? {};
       // A guest that is handed over is down, and does not wait. Nor does a host that shuts down.
-      const isUrgent = phase === "Sending" || (this.#parts.shutdown.requested && this.awaitsLast(name));
+      const isUrgent = phase === "Sending" || (this.#parts.shutdown.requested && this.awaitsFinalSync(name));
       const kind = isUrgent ? "Final" : sent === undefined ? "Full" : "Incremental";
       const heard = [peer?.role, peer?.phase, peer?.epoch, peer?.nodeName, peer?.refusal, this.#options.news(mirror)];
       const fingerprint = JSON.stringify([
-        turnOf(mirror),
+        runKeyOf(mirror),
         why,
         mirror.status?.settings,
         heard,
@@ -107,7 +107,7 @@ export class Sender {
       const lock = locks.tryAcquire(name, { operation: "Mirror" });
       if (lock === undefined) continue;
       const slot = slots.tryTake(kind);
-      this.#turns.set(name, turnOf(mirror));
+      this.#runKeys.set(name, runKeyOf(mirror));
       this.#tasks.start(name, fingerprint, (signal, failures) =>
         this.#run(mirror, guest, why, { signal: AbortSignal.any([signal, lock.signal]), failures })
           .finally(lock.release)
@@ -117,13 +117,13 @@ export class Sender {
   }
 
   /** The guest was stopped or restored, so a run is due whatever the schedule says. */
-  requestLast(guest: string): void {
+  requestFinalSync(guest: string): void {
     const { phase, settings } = this.#parts.mirror(guest)?.status ?? {};
     if (phase === "Active" && settings?.suspend === false) this.#last.set(guest, this.#parts.clock.elapsedMs());
   }
 
   /** Whether that run is pending and worth waiting for: it is no first copy, and runs do not fail. */
-  awaitsLast(guest: string): boolean {
+  awaitsFinalSync(guest: string): boolean {
     const { sent, transfer } = this.#parts.mirror(guest)?.status ?? {};
     return this.#last.has(guest) && sent !== undefined && transfer?.state !== "Failed";
   }
@@ -141,7 +141,7 @@ export class Sender {
     return isHere && sends && metadata.deletionTimestamp === undefined;
   }
 
-  #why({ metadata, status = {} }: GuestMirror): Why | undefined {
+  #why({ metadata, status = {} }: GuestMirror): RunTrigger | undefined {
     const { clock } = this.#parts;
     const { phase, epoch = 0, handover, settings, nextSyncTime, mirrorName } = status;
     const known = this.#done.get(metadata.name);
@@ -165,13 +165,13 @@ export class Sender {
   async #run(
     mirror: GuestMirror,
     guest: Guest,
-    why: Why,
+    why: RunTrigger,
     how: { signal: AbortSignal; failures: number },
   ): Promise<void> {
     const { host, clock, log, storages, replication, namespace } = this.#parts;
     const { name } = mirror.metadata;
     const [beganMs, startTime] = [clock.elapsedMs(), rfc3339(clock.wallMs())];
-    const display = new RunDisplay(clock, false, (progress) =>
+    const display = new ProgressReporter(clock, false, (progress) =>
       this.#write(mirror, {
         transfer: {
           ...NO_TRANSFER,
@@ -206,7 +206,7 @@ export class Sender {
     } catch (error) {
       await display.end();
       const failure = failureOf(error);
-      if (how.signal.aborted || (failure.reason === "TargetNotReady" && how.failures < PATIENCE)) {
+      if (how.signal.aborted || (failure.reason === "TargetNotReady" && how.failures < QUIET_RETRIES)) {
         if (display.wasShown) await this.#write(mirror, { transfer: null });
         throw error;
       }
@@ -217,7 +217,7 @@ export class Sender {
     }
   }
 
-  #requestOf(mirror: GuestMirror, guest: Guest, why: Why): ReplicationRequest {
+  #requestOf(mirror: GuestMirror, guest: Guest, why: RunTrigger): ReplicationRequest {
     const { node, replication } = this.#parts;
     const { vmid = 0, epoch = 0, settings } = mirror.status ?? {};
     const target = `peer "${mirror.spec.peerName}"`;
@@ -229,7 +229,7 @@ export class Sender {
       mirror: { epoch },
       source: node,
       target,
-      ...replication.surroundings(vmid),
+      ...replication.retentionScope(vmid),
       volumes: mirroredVolumes(mirror).filter(({ volume }) => hasDisk(volume) && nodeOfDisk(guest, volume) === node),
       ...(bandwidth !== undefined && why !== "Handover" && { bytesPerSecond: bytesOf(bandwidth) }),
       ...(settings && { retention: retentionOf({ spec: settings }) }),
@@ -239,11 +239,11 @@ export class Sender {
         ...(setAside && { setAsideOnNodeName: target }),
       },
       skipsUnchanged: why === "Interval",
-      sparesGuest: intervalSeconds < FREEZES_FROM_SECONDS,
+      skipsFreeze: intervalSeconds < FREEZES_FROM_SECONDS,
     };
   }
 
-  async #record(mirror: GuestMirror, why: Why, success: ReplicationSuccess, beganMs: number): Promise<void> {
+  async #record(mirror: GuestMirror, why: RunTrigger, success: ReplicationSuccess, beganMs: number): Promise<void> {
     const { metadata, status: { epoch = 0, vmid = 0, handover, settings, nextSyncTime, sent: before } = {} } = mirror;
     const sent: MirrorRun = {
       epoch,
@@ -273,13 +273,13 @@ export class Sender {
   }
 }
 
-type Why = "Handover" | "Asked" | "Schedule" | "Interval";
+type RunTrigger = "Handover" | "Asked" | "Schedule" | "Interval";
 
 /** A merge patch leaves what it does not name. */
 const NO_TRANSFER = { bytes: null, total: null, reason: null, message: null };
 
 /** A run ends when this changes. A full copy must not continue to a node that the peer has replaced. */
-function turnOf({ metadata, status }: GuestMirror): string {
+function runKeyOf({ metadata, status }: GuestMirror): string {
   return JSON.stringify([
     metadata.uid,
     status?.epoch,

@@ -19,7 +19,7 @@ function usable(wanted: number, ...copies: VolumeState[]): string | undefined {
 it("half of a first run is no copy", () => {
   assert.equal(usable(2, copy("root", { a: 2 })), undefined);
   const half = copy("root", { a: 2 });
-  assert.equal(usable(2, { ...half, versions: half.versions.map(({ stamp: _, ...version }) => version) }), undefined);
+  assert.equal(usable(2, { ...half, versions: half.versions.map(({ stamp: _, ...snapshot }) => snapshot) }), undefined);
   assert.equal(usable(2, copy("root", { a: 2, b: 2 }), copy("data", { a: 2 })), "a root data");
 });
 

@@ -2,16 +2,21 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { Guest } from "../../crds/index.ts";
 import type { StorageDriver } from "../storage/index.ts";
-import { giveAdopted } from "./adopted-disks.ts";
+import { reassignAdoptedDisks } from "./adopted-disks.ts";
 
-interface Told {
+interface GuestSetup {
   uid?: string;
   vmid?: number;
   adoptedFrom?: string[];
   volumes?: [name: string, storage: string][];
 }
 
-function guest({ uid = "new", vmid = 100, adoptedFrom = ["old"], volumes = [["root", "tank"]] }: Told = {}): Guest {
+function guest({
+  uid = "new",
+  vmid = 100,
+  adoptedFrom = ["old"],
+  volumes = [["root", "tank"]],
+}: GuestSetup = {}): Guest {
   return {
     metadata: { name: "web", uid },
     spec: { volumes: volumes.map(([name, storageName]) => ({ name, storageName })) },
@@ -30,7 +35,7 @@ class Marks {
 
   get driver(): StorageDriver {
     return {
-      giveTo: async ({ vmid, volume }: { vmid: number; volume: string }, from: readonly string[], to: string) => {
+      changeOwner: async ({ vmid, volume }: { vmid: number; volume: string }, from: readonly string[], to: string) => {
         this.asked += 1;
         const said = this.marks.get(`${vmid}-${volume}`);
         if (said === undefined || !from.includes(said)) return false;
@@ -42,7 +47,7 @@ class Marks {
 }
 
 const give = (object: Guest, marks: Marks) =>
-  giveAdopted(object, (name) => (name === "tank" ? marks.driver : undefined));
+  reassignAdoptedDisks(object, (name) => (name === "tank" ? marks.driver : undefined));
 
 describe("disks after a Guest was adopted", () => {
   it("are given to the new object where they name one that was this guest, however long ago", async () => {

@@ -7,7 +7,7 @@ import type { StorageDriver } from "../storage/index.ts";
  * refused later.
  * @returns the names of the volumes that were given
  */
-export async function giveAdopted(
+export async function reassignAdoptedDisks(
   guest: Guest,
   storage: (name: string) => StorageDriver | undefined,
 ): Promise<string[]> {
@@ -17,12 +17,15 @@ export async function giveAdopted(
   const given: string[] = [];
   for (const volume of volumesOf(guest)) {
     const id = { vmid, volume: volume.name };
-    if ((await storage(volume.storageName)?.giveTo(id, adoptedFrom, uid)) === true) given.push(volume.name);
+    if ((await storage(volume.storageName)?.changeOwner(id, adoptedFrom, uid)) === true) given.push(volume.name);
   }
   return given;
 }
 
-/** Changes when `giveAdopted` may have new work. An outdated manifest may lack a volume, or name a former storage. */
+/**
+ * Changes when `reassignAdoptedDisks` may have new work. An outdated manifest may lack a volume, or name a former
+ * storage.
+ */
 export function adoptionFingerprint(guest: Guest): string {
   const places = volumesOf(guest).map(({ name, storageName }) => [name, storageName]);
   return JSON.stringify([guest.metadata.uid, guest.status?.adoptedFrom, places]);

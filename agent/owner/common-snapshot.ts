@@ -17,7 +17,7 @@ interface Parts {
   readonly log: Logger;
 }
 
-/** Rolls the copies that are ahead back to the set. Their newer data are kept as branches. */
+/** Rolls the copies that are ahead back to the set. Their newer data are kept as recovery points. */
 export async function rollBackCopies(
   set: { readonly name: string; readonly ahead: readonly VolumeState[] },
   job: JobId,
@@ -30,7 +30,7 @@ export async function rollBackCopies(
     if (snapshot === undefined || replication === undefined) continue;
     if (seemsDuplicated(state, snapshot) && (await discardDuplicates(replication, state, job, snapshot))) continue;
     // The disk is kept: it may hold the newest remaining data of this volume.
-    const kept = await replication.branchOff(state.id, job, snapshot, clock.wallMs());
+    const kept = await replication.rollBackWithRecoveryPoint(state.id, job, snapshot, clock.wallMs());
     log.warn(
       { guest, volume: state.id.volume, kept },
       `rolled back to ${set.name}; newer data are kept as a recovery point`,
@@ -61,7 +61,7 @@ export async function alignChosenCopies(
   if (!disks.every((disk) => disk.vmid === vmid && disk.uid === uid && isCopy(disk))) return false;
   // An agent may have died while it rolled a volume back. Then the volume has lost its name.
   for (const { name: volume, storageName } of volumes)
-    if (await parts.storage(storageName)?.replication?.finishBranch({ vmid, volume })) return true;
+    if (await parts.storage(storageName)?.replication?.finishRecoveryPoint({ vmid, volume })) return true;
   if (new Set(disks.map(rankOf)).size === 1) return false;
   const drivers = new Map<VolumeState, StorageDriver | undefined>();
   for (const { volume, storageName } of disks) {

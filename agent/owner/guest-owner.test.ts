@@ -8,9 +8,9 @@ import { processLog } from "../../lib/log.ts";
 import type { Guests } from "../guests/index.ts";
 import { StartRefused } from "../guests/index.ts";
 import { FakeHost } from "../host/testing/fake-host.ts";
-import { toldVersion } from "../storage/testing/told-version.ts";
+import { snapshotFixture } from "../storage/testing/snapshot-fixture.ts";
 import type { StartPermit } from "./guest-owner.ts";
-import { OwnerOfPlayedDisks } from "./testing/owner.ts";
+import { OwnerWithFakeDisks } from "./testing/owner.ts";
 
 const quiet = Object.assign(processLog("test"), { level: "silent" });
 
@@ -21,14 +21,14 @@ function owner(
   started: string[],
   start = async () => void started.push(guest.metadata.name),
   twinsOf: (name: string) => VmidTwins | undefined = () => undefined,
-): OwnerOfPlayedDisks {
+): OwnerWithFakeDisks {
   const drivers = {
     start,
     provision: async () => assert.fail("no disk may be made"),
     stop: async () => undefined,
     states: async () => [{ state: "Stopped" }],
   };
-  return new OwnerOfPlayedDisks({
+  return new OwnerWithFakeDisks({
     clock: systemClock,
     log: quiet,
     host,
@@ -39,7 +39,7 @@ function owner(
     twinsOf,
     abortReceives: async () => undefined,
     sendVolumes: async () => assert.fail("old data must not be sent"),
-    sendLast: async () => [],
+    finalSync: async () => [],
     permit: () => permitOf(() => guest),
   });
 }
@@ -83,10 +83,10 @@ function guest(change: { nodeName?: string; lastOn?: string; startedAt?: string;
 
 /** The storage of the owner, replaced by what it says of the one volume. */
 function withVolume(
-  made: OwnerOfPlayedDisks,
+  made: OwnerWithFakeDisks,
   volume: { replicaOf?: string; snapshots: string[] },
   rolledBack: string[] = [],
-): OwnerOfPlayedDisks {
+): OwnerWithFakeDisks {
   made.storages.played = () => ({
     shared: false,
     requireGuest: async () => undefined,
@@ -96,14 +96,15 @@ function withVolume(
         exists: true,
         incarnation: "7",
         versions: volume.snapshots.map((name, index) =>
-          toldVersion({ vmid: 100, volume: "root" }, { name, id: `${index + 1}`, order: index }),
+          snapshotFixture({ vmid: 100, volume: "root" }, { name, id: `${index + 1}`, order: index }),
         ),
         ...(volume.replicaOf === undefined ? {} : { replicaOf: volume.replicaOf }),
       },
     ],
     replication: {
       stamp: async () => undefined,
-      branchOff: async (_id: unknown, _job: string, to: { name: string }) => void rolledBack.push(to.name),
+      rollBackWithRecoveryPoint: async (_id: unknown, _job: string, to: { name: string }) =>
+        void rolledBack.push(to.name),
     },
   });
   return made;
@@ -238,10 +239,10 @@ class Node {
   readonly takenBack: string[] = [];
   /** What was being taken back when an agent died. */
   brokenOff: Record<string, Disk> = {};
-  readonly owner: OwnerOfPlayedDisks;
+  readonly owner: OwnerWithFakeDisks;
 
   constructor(host: FakeHost) {
-    this.owner = new OwnerOfPlayedDisks({
+    this.owner = new OwnerWithFakeDisks({
       clock: systemClock,
       log: quiet,
       host,
@@ -258,7 +259,7 @@ class Node {
       guest: () => this.object,
       abortReceives: async () => undefined,
       sendVolumes: async () => assert.fail("old data must not be sent"),
-      sendLast: async () => [],
+      finalSync: async () => [],
       permit: () => permitOf(() => this.object),
     });
     this.owner.storages.played = () => ({
@@ -270,7 +271,7 @@ class Node {
       inspect: async ([id]: { vmid: number; volume: string }[]) => [this.#state(id)],
       replication: {
         stamp: async () => undefined,
-        branchOff: async ({ volume }: { volume: string }, _job: string, to: { name: string }) => {
+        rollBackWithRecoveryPoint: async ({ volume }: { volume: string }, _job: string, to: { name: string }) => {
           this.takenBack.push(`${volume}@${to.name}`);
           const disk = this.disks[volume] ?? assert.fail(volume);
           // A clone: another volume under that name.
@@ -278,7 +279,7 @@ class Node {
           disk.snapshots.splice(disk.snapshots.indexOf(to.name) + 1);
           return `kept-${volume}`;
         },
-        finishBranch: async ({ volume }: { volume: string }) => {
+        finishRecoveryPoint: async ({ volume }: { volume: string }) => {
           const { [volume]: disk, ...others } = this.brokenOff;
           this.brokenOff = others;
           if (disk !== undefined) this.disks[volume] = disk;
@@ -315,7 +316,7 @@ class Node {
       exists: true,
       incarnation: disk.guid,
       versions: disk.snapshots.map((name, index) =>
-        toldVersion({ vmid: 100, volume: "root" }, { name, id: `${disk.guid}${name}`, order: index }),
+        snapshotFixture({ vmid: 100, volume: "root" }, { name, id: `${disk.guid}${name}`, order: index }),
       ),
     };
   }
@@ -495,8 +496,8 @@ class Announced {
     this.object = { ...this.object, status: { ...this.object.status, nodeName } };
   }
 
-  owner(node: string, host: FakeHost, log: string[], state: string = "Stopped"): OwnerOfPlayedDisks {
-    return new OwnerOfPlayedDisks({
+  owner(node: string, host: FakeHost, log: string[], state: string = "Stopped"): OwnerWithFakeDisks {
+    return new OwnerWithFakeDisks({
       clock: systemClock,
       log: quiet,
       host,
@@ -516,7 +517,7 @@ class Announced {
       permit: () => this.permit(node),
       abortReceives: async () => undefined,
       sendVolumes: async () => undefined,
-      sendLast: async () => [],
+      finalSync: async () => [],
     });
   }
 }

@@ -12,23 +12,23 @@ import { ConflictError, TaskRunner } from "../../kube/index.ts";
 import { classify, QuorateError } from "../../lib/errors.ts";
 import { activateVolumes, type Guests, guestDefinition, type Media, StartRefused, vmidOf } from "../guests/index.ts";
 import type { GuestVolume } from "../storage/index.ts";
-import { adoptionFingerprint, giveAdopted } from "./adopted-disks.ts";
+import { adoptionFingerprint, reassignAdoptedDisks } from "./adopted-disks.ts";
 import type { Departures } from "./departures.ts";
 import { stampRun, unstamped } from "./lineage.ts";
 import { activateAll, prepareDisks, type StartDisksOptions, takeOver } from "./start-disks.ts";
 import { CHANGING, knownGuest, runsHere, type StoppedGuestsOptions } from "./stopped-guests.ts";
 import { isAfterLastRun, readTakeOver, removeTakeOver, takenOver } from "./take-over.ts";
 import { withoutUnusedGaps } from "./unused-volumes.ts";
-import { dataHere, type Holdings, requireChosen } from "./wrong-data.ts";
+import { dataHere, type LocalInventory, requireChosen } from "./wrong-data.ts";
 
 /** Short, because copies refuse transfers until they have the new uid. */
-const GIVE_BACKOFF = { baseMs: 2_000, maxMs: 15_000 };
+const REASSIGN_BACKOFF = { baseMs: 2_000, maxMs: 15_000 };
 
 export interface GuestOwnerOptions extends StartDisksOptions, StoppedGuestsOptions {
   readonly drivers: Pick<Guests, "canPause" | "provision" | "start" | "states" | "stop">;
   readonly departures: Departures;
   /** Absent: no start is checked, and no disk is taken over without one. */
-  readonly inventory?: Holdings;
+  readonly inventory?: LocalInventory;
   /** @throws StartRefused while the guest's disks are being filled or restored */
   readonly requireDisks?: (guest: Guest) => Promise<void>;
   /** The guest's CDs and seed disk [none]. @throws StartRefused while one is not ready */
@@ -49,7 +49,7 @@ export interface GuestOwnerOptions extends StartDisksOptions, StoppedGuestsOptio
   /** Sends the volumes to the target, with the last difference. The guest does not run. */
   readonly sendVolumes: (guest: Guest, target: string, signal: AbortSignal) => Promise<void>;
   /** Sends the last difference to each node that has a copy and is reached. Never throws. */
-  readonly sendLast: (guest: Guest, signal: AbortSignal) => Promise<void>;
+  readonly finalSync: (guest: Guest, signal: AbortSignal) => Promise<void>;
   readonly permit: () => StartPermit;
 }
 
@@ -89,7 +89,7 @@ export class GuestOwner {
 
   constructor(options: GuestOwnerOptions) {
     this.#options = options;
-    this.#adoptions = new TaskRunner({ name: "adopted-disks", clock: options.clock, backoff: () => GIVE_BACKOFF });
+    this.#adoptions = new TaskRunner({ name: "adopted-disks", clock: options.clock, backoff: () => REASSIGN_BACKOFF });
   }
 
   /**
@@ -131,7 +131,7 @@ export class GuestOwner {
     const media = (await this.#options.media?.(known, signal)) ?? {};
     const storage = (of: string) => storages.of(of);
     await this.#options.abortReceives(vmidOf(guest));
-    await giveAdopted(known, storage);
+    await reassignAdoptedDisks(known, storage);
     const data = chosen && { verify: async () => inventory && requireChosen(known, chosen, inventory, storages) };
     await this.#options.promote?.(name).catch(async (error: unknown) => {
       // A storage that is full or has failed refuses the start, and the guest is placed again.
@@ -176,10 +176,10 @@ export class GuestOwner {
    */
   async stop(name: string, options: { timeoutSeconds?: number }, signal: AbortSignal): Promise<void> {
     await this.#end(name, options, signal);
-    const { node, guest: guestOf, sendLast } = this.#options;
+    const { node, guest: guestOf, finalSync } = this.#options;
     const guest = guestOf(name);
     const isNewest = guest?.status?.nodeName === node && guest.status.lastNodeName === node;
-    if (isNewest && this.#newestHere(guest).length > 0) await sendLast(guest, signal);
+    if (isNewest && this.#newestHere(guest).length > 0) await finalSync(guest, signal);
   }
 
   async #end(name: string, options: { timeoutSeconds?: number }, signal: AbortSignal): Promise<void> {
@@ -330,12 +330,12 @@ export class GuestOwner {
   async recognise(guests: readonly Guest[], here: readonly string[]): Promise<void> {
     const { node, memory } = this.#options;
     for (const guest of guests) {
-      if (guest.status?.adoptedFrom?.length) await this.#giveDisks(guest);
+      if (guest.status?.adoptedFrom?.length) await this.#reassignDisks(guest);
       if (guest.status?.nodeName === node && here.includes(guest.metadata.name)) await memory.keepRunning(guest);
     }
   }
 
-  async #giveDisks(guest: Guest): Promise<void> {
+  async #reassignDisks(guest: Guest): Promise<void> {
     const { log, memory, storages } = this.#options;
     const { name } = guest.metadata;
     const fingerprint = this.#fingerprints.get(guest) ?? adoptionFingerprint(guest);
@@ -343,7 +343,7 @@ export class GuestOwner {
     if (!this.#adoptions.isDue(name, fingerprint)) return;
     const task = this.#adoptions.start(name, fingerprint, async () => {
       await memory.adopted(guest);
-      const volumes = await giveAdopted(guest, (storage) => storages.of(storage));
+      const volumes = await reassignAdoptedDisks(guest, (storage) => storages.of(storage));
       if (volumes.length > 0)
         log.info({ guest: name, volumes }, "disks were given to the Guest object that was adopted");
     });

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { pino } from "pino";
 import { systemClock as clock } from "../../lib/clock.ts";
-import { HostMemory } from "../guests/index.ts";
+import { GuestRecords } from "../guests/index.ts";
 import { FakeHost } from "../host/testing/fake-host.ts";
 import { GuestLocks } from "../runtime/index.ts";
 import { Storages } from "../storage/index.ts";
@@ -33,7 +33,7 @@ async function add({ storageName = "tank", storage = {}, entry = [], holder = ""
     done.push("provision");
     throw new Error("No space left on device");
   };
-  const [locks, memory] = [new GuestLocks(clock), new HostMemory(host, "lab")];
+  const [locks, memory] = [new GuestLocks(clock), new GuestRecords(host, "lab")];
   using _lock = holder ? locks.tryAcquire("web1", { operation: holder }) : undefined;
   const { reason, message } = await new HotVolumes({
     host,
@@ -78,7 +78,7 @@ for (const [name, given, obstacle, done = []] of [
 /** A machine on n1 that has `root` and `data`. */
 function running(host, entry = {}, releases = true) {
   const detached = [];
-  const memory = new HostMemory(host, "lab");
+  const memory = new GuestRecords(host, "lab");
   const state = { guest: undefined, cluster: {} };
   const locks = new GuestLocks(clock);
   const volumes = new HotVolumes({

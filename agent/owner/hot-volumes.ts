@@ -25,9 +25,9 @@ import {
   activateVolumes,
   failedChange,
   type GuestFault,
+  type GuestRecords,
   type Guests,
   guestDefinition,
-  type HostMemory,
   keptAfterRestore,
   notReleased,
   storageOf,
@@ -48,7 +48,7 @@ export interface HotVolumesOptions extends StartDisksOptions {
   readonly drivers: Pick<Guests, "hotPlug" | "provision">;
   readonly storages: Pick<Storages, "of" | "localVolumes" | "replicatedVolumes">;
   readonly locks: GuestLocks;
-  readonly memory: HostMemory;
+  readonly memory: GuestRecords;
   readonly caches: {
     cluster(): Cluster | undefined;
     guest(name: string): Guest | undefined;
@@ -163,7 +163,7 @@ export class HotVolumes {
     }
     const isLocal = storages.of(entryOf(known, volume)?.storageName ?? "")?.shared !== true;
     const elsewhere = [known, shown].find((guest) => isLocal && !isNewestOn(node, guest, volume));
-    if (elsewhere !== undefined) throw new QuorateError("StaleData", whereItsDataAre(elsewhere, volume));
+    if (elsewhere !== undefined) throw new QuorateError("StaleData", describeDataLocation(elsewhere, volume));
     const entry = entryOf(shown, volume);
     if (entry === undefined || entry.unused === true || entry.lastNodeName === node) return preparing();
     const definition = guestDefinition(known, namespace);
@@ -282,10 +282,10 @@ function following({ lastNodeName: _, ...volume }: GuestVolumeStatus): GuestVolu
 function leftBehind(guest: Guest): GuestFault | undefined {
   const { name } = guest.spec.volumes?.find((volume) => isDetachedElsewhere(guest, volume.name)) ?? {};
   if (name === undefined) return undefined;
-  return { reason: "DeviceNotChanged", message: `volume "${name}" is not added: ${whereItsDataAre(guest, name)}` };
+  return { reason: "DeviceNotChanged", message: `volume "${name}" is not added: ${describeDataLocation(guest, name)}` };
 }
 
-function whereItsDataAre(guest: Guest, volume: string): string {
+function describeDataLocation(guest: Guest, volume: string): string {
   return `its newest data are on ${nodeOfDisk(guest, volume)}; move the guest there, or remove the volume from the spec`;
 }
 

@@ -2,7 +2,7 @@
 import { currentRun, type DiskReport, type Guest, isNewestOn } from "../../crds/index.ts";
 import type { Clock } from "../../lib/clock.ts";
 import { QuorateError } from "../../lib/errors.ts";
-import { sideBySide } from "../runtime/index.ts";
+import { mapSettled } from "../runtime/index.ts";
 import {
   type GuestVolume,
   type JobId,
@@ -27,7 +27,7 @@ export async function stampRun(
 ): Promise<void> {
   if (run === undefined) return;
   const stamp = stampOfRun(run, clock.wallMs());
-  await sideBySide(volumes, async (volume) => {
+  await mapSettled(volumes, async (volume) => {
     await storages.of(volume.storage)?.replication?.stamp(volume, stamp);
   });
 }
@@ -49,7 +49,8 @@ export function unstamped(guest: Guest, disks: readonly DiskReport[], { node, st
 
 /**
  * Turns disks that the guest left here in an earlier run into a copy of their last state. So the guest restarts from
- * them as from any copy, and what other nodes have of later runs becomes a branch. It can be interrupted and repeated.
+ * them as from any copy, and what other nodes have of later runs becomes a recovery point. It can be interrupted and
+ * repeated.
  * @param copyOf whose copy they become [that of a move without a job]
  */
 export async function turnIntoCopy(

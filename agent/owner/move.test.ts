@@ -8,7 +8,7 @@ import { QuorateError } from "../../lib/errors.ts";
 import type { GuestProcess } from "../guests/driver.ts";
 import type { Guests } from "../guests/index.ts";
 import { FakeHost } from "../host/testing/fake-host.ts";
-import { OwnerOfPlayedDisks } from "./testing/owner.ts";
+import { OwnerWithFakeDisks } from "./testing/owner.ts";
 
 let calls: string[];
 let fails: QuorateError | undefined;
@@ -42,7 +42,7 @@ function guest(kind: "machine" | "service", volumes: string[]): Guest {
 async function move(object: Guest, waited = () => {}): Promise<void> {
   const clock = new ManualClock();
   using host = new FakeHost();
-  const owner: OwnerOfPlayedDisks = new OwnerOfPlayedDisks({
+  const owner: OwnerWithFakeDisks = new OwnerWithFakeDisks({
     clock,
     log: pino({ level: "silent" }),
     host,
@@ -54,7 +54,7 @@ async function move(object: Guest, waited = () => {}): Promise<void> {
     } as unknown as Guests,
     guest: () => ({ ...object, status: { ...object.status, nodeName: bound } }),
     abortReceives: async () => undefined,
-    sendLast: async () => [],
+    finalSync: async () => [],
     sendVolumes: async (_, target) => {
       const isFinal = owner.locks.isHeld("web1", "MigrationCutover");
       assert.equal(owner.locks.whyBusy("web1", { operation: "Mirror" }) !== undefined, isFinal);

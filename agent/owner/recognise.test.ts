@@ -4,9 +4,9 @@ import { pino } from "pino";
 import type { Guest } from "../../crds/index.ts";
 import { systemClock } from "../../lib/clock.ts";
 import { QuorateError } from "../../lib/errors.ts";
-import { type Guests, remembered } from "../guests/index.ts";
+import { type Guests, readGuestRecords } from "../guests/index.ts";
 import { FakeHost } from "../host/testing/fake-host.ts";
-import { OwnerOfPlayedDisks } from "./testing/owner.ts";
+import { OwnerWithFakeDisks } from "./testing/owner.ts";
 
 const guest = (name: string, more: { node?: string; uid?: string; adoptedFrom?: string[] } = {}): Guest =>
   ({
@@ -20,8 +20,8 @@ const guest = (name: string, more: { node?: string; uid?: string; adoptedFrom?: 
   }) as unknown as Guest;
 
 /** @param given what was asked of the storage: `<from> -> <to>` */
-function owner(host: FakeHost, given: string[], clock = systemClock): OwnerOfPlayedDisks {
-  const made = new OwnerOfPlayedDisks({
+function owner(host: FakeHost, given: string[], clock = systemClock): OwnerWithFakeDisks {
+  const made = new OwnerWithFakeDisks({
     clock,
     log: pino({ level: "silent" }),
     host,
@@ -31,11 +31,11 @@ function owner(host: FakeHost, given: string[], clock = systemClock): OwnerOfPla
     guest: () => undefined,
     abortReceives: async () => undefined,
     sendVolumes: async () => undefined,
-    sendLast: async () => [],
+    finalSync: async () => [],
     permit: () => assert.fail("nothing is started"),
   });
-  const giveTo = async (_id: unknown, from: readonly string[], to: string) => given.push(`${from} -> ${to}`) > 0;
-  made.storages.played = () => ({ giveTo });
+  const changeOwner = async (_id: unknown, from: readonly string[], to: string) => given.push(`${from} -> ${to}`) > 0;
+  made.storages.played = () => ({ changeOwner });
   return made;
 }
 
@@ -45,11 +45,11 @@ describe("what a host recognises of its guests", () => {
     const made = owner(host, []);
     await made.recognise([guest("web"), guest("stray", { node: "n2" }), guest("off")], ["web", "stray"]);
     const web = { guest: "web", vmid: 100, uids: ["uid-web"], volumes: [{ name: "root" }] };
-    assert.deepEqual(await remembered(host, "lab"), [web]);
+    assert.deepEqual(await readGuestRecords(host, "lab"), [web]);
     await made.recognise([], []);
-    assert.deepEqual(await remembered(host, "lab"), [web]);
+    assert.deepEqual(await readGuestRecords(host, "lab"), [web]);
     await made.recognise([guest("web", { uid: "u2", adoptedFrom: ["uid-web"] })], ["web"]);
-    assert.deepEqual(await remembered(host, "lab"), [{ ...web, uids: ["u2", "uid-web"] }]);
+    assert.deepEqual(await readGuestRecords(host, "lab"), [{ ...web, uids: ["u2", "uid-web"] }]);
   });
 
   it("is searched for on disks once for each object, also of a guest that runs elsewhere: its copies are here", async () => {
@@ -67,7 +67,7 @@ describe("what a host recognises of its guests", () => {
     using host = new FakeHost();
     const given = new Set();
     const made = owner(host, []);
-    made.storages.played = (storage) => ({ giveTo: async ({ volume }) => given.add(`${storage}/${volume}`) });
+    made.storages.played = (storage) => ({ changeOwner: async ({ volume }) => given.add(`${storage}/${volume}`) });
     const adopted = guest("web", { adoptedFrom: ["u1"] });
     const moved = { ...adopted, status: { ...adopted.status, volumes: [{ name: "root", storageName: "fast" }] } };
     const edited = { ...moved, spec: { volumes: [...moved.spec.volumes, { name: "data", storageName: "tank" }] } };
@@ -82,9 +82,11 @@ describe("what a host recognises of its guests", () => {
     const made = owner(host, given, { ...systemClock, elapsedMs: () => now });
     const { played } = made.storages;
     const guests = [guest("db", { adoptedFrom: ["u1"] }), guest("web")];
-    made.storages.played = () => ({ giveTo: () => Promise.reject(new QuorateError("StorageMissing", "not mounted")) });
+    made.storages.played = () => ({
+      changeOwner: () => Promise.reject(new QuorateError("StorageMissing", "not mounted")),
+    });
     await made.recognise(guests, ["web"]);
-    assert.equal((await remembered(host, "lab"))[0].guest, "web");
+    assert.equal((await readGuestRecords(host, "lab"))[0].guest, "web");
     made.storages.played = played;
     await made.recognise(guests, ["web"]);
     assert.deepEqual(given, []);

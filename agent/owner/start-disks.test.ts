@@ -5,13 +5,13 @@ import type { Guest, GuestStatus } from "../../crds/index.ts";
 import { systemClock } from "../../lib/clock.ts";
 import { FakeHost } from "../host/testing/fake-host.ts";
 import { rememberHandover } from "../replication/handover-disks.ts";
-import { PlayedStorages } from "../storage/testing/played-storages.ts";
-import { toldVersion } from "../storage/testing/told-version.ts";
+import { FakeStorages } from "../storage/testing/fake-storages.ts";
+import { snapshotFixture } from "../storage/testing/snapshot-fixture.ts";
 import { prepareDisks } from "./start-disks.ts";
 
 const RUN = "quorate-100-0-20261121T010000Z";
 
-interface Told {
+interface GuestSetup {
   /** Names in the spec. */
   readonly volumes: readonly string[];
   readonly status: GuestStatus;
@@ -23,7 +23,7 @@ interface Told {
 }
 
 /** Prepares a start on n2. @returns the names of the volumes that got an empty disk */
-async function made({ volumes, status, annotation, disks, destroyed }: Told): Promise<string[]> {
+async function made({ volumes, status, annotation, disks, destroyed }: GuestSetup): Promise<string[]> {
   using host = new FakeHost();
   const made: string[] = [];
   const storage = {
@@ -35,7 +35,7 @@ async function made({ volumes, status, annotation, disks, destroyed }: Told): Pr
         id,
         exists: disks[id.volume] !== undefined,
         incarnation: "7",
-        versions: disks[id.volume] === "Copy" ? [toldVersion(id, { name: RUN, id: "1", order: 1 })] : [],
+        versions: disks[id.volume] === "Copy" ? [snapshotFixture(id, { name: RUN, id: "1", order: 1 })] : [],
         ...(disks[id.volume] === "Copy" ? { replicaOf: "100-0" } : {}),
       })),
   };
@@ -65,7 +65,7 @@ async function made({ volumes, status, annotation, disks, destroyed }: Told): Pr
     node: "n2",
     namespace: "lab",
     drivers: { provision: async (_, fresh) => void made.push(...fresh) },
-    storages: new PlayedStorages(() => storage),
+    storages: new FakeStorages(() => storage),
   });
   return made;
 }
@@ -163,14 +163,14 @@ describe("the first start of a guest", () => {
 it("a failed start is repeated on a zvol that got back the writes before a live migration", async () => {
   using host = new FakeHost();
   const id = { vmid: 100, volume: "root", storage: "tank" };
-  const versions = [toldVersion(id, { name: RUN, id: "1", order: 1 })];
+  const versions = [snapshotFixture(id, { name: RUN, id: "1", order: 1 })];
   let disk = { incarnation: "7", replicaOf: "100-0" };
   const storage = {
     shared: false,
     requireGuest: async () => {},
     activate: async () => {},
     inspect: async () => [{ id, exists: true, versions, ...disk }],
-    branches: {
+    recoveryPoints: {
       list: async () => [{ name: "kept" }],
       open: async () => ({}),
       close: async () => {},
@@ -188,7 +188,7 @@ it("a failed start is repeated on a zvol that got back the writes before a live 
     host,
     node: "n2",
     namespace: "lab",
-    storages: new PlayedStorages(() => storage),
+    storages: new FakeStorages(() => storage),
   };
   await prepareDisks(guest, options);
   assert.equal(disk.incarnation, "8");

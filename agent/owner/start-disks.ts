@@ -20,7 +20,7 @@ import type { Logger } from "../../lib/log.ts";
 import { type Guests, guestDefinition, vmidOf } from "../guests/index.ts";
 import type { Host } from "../host/index.ts";
 import { newestCompleteSet, recoverHandover } from "../replication/index.ts";
-import { sideBySide } from "../runtime/index.ts";
+import { mapSettled } from "../runtime/index.ts";
 import type { GuestVolume, Storages, VolumeState } from "../storage/index.ts";
 import { rollBackCopies } from "./common-snapshot.ts";
 import { turnIntoCopy } from "./lineage.ts";
@@ -152,7 +152,7 @@ export async function takeOver(guest: Guest, options: StartDisksOptions, isChose
   const storageOf = (state: VolumeState) => storages.of(refOf(state)[0]?.storage ?? "");
   await rollBackCopies(set, job, storageOf, { clock, log, guest: name });
   const taken = set.ahead.length === 0 ? replicas : await fromElsewhere(guest, options);
-  await sideBySide(taken, async (state) => {
+  await mapSettled(taken, async (state) => {
     for (const ref of refOf(state))
       await storages.of(ref.storage)?.replication?.stamp(ref, state.versions.at(-1)?.stamp);
   });
@@ -195,7 +195,7 @@ async function volumesHere(guest: Guest, { node, storages }: StartDisksOptions):
       throw new QuorateError("StorageMissing", `${cannot}: storage "${ref.storage}" is not on this node`);
     let [state] = await storage.inspect([ref]);
     // An agent may have died while it rolled the volume back. Then the volume has lost its name.
-    if (state?.exists !== true && (await storage.replication?.finishBranch(ref)) === true)
+    if (state?.exists !== true && (await storage.replication?.finishRecoveryPoint(ref)) === true)
       [state] = await storage.inspect([ref]);
     if (state?.exists !== true)
       throw new QuorateError("DataMissing", `${cannot}: ${missingDisk(guest, ref.volume, node)}`);

@@ -1,7 +1,13 @@
 import { type Guest, isNewestOn } from "../../crds/index.ts";
 import { ConflictError } from "../../kube/index.ts";
 import { QuorateError } from "../../lib/errors.ts";
-import { type GuestDefinition, type Guests, guestDefinition, type HostMemory, StartRefused } from "../guests/index.ts";
+import {
+  type GuestDefinition,
+  type GuestRecords,
+  type Guests,
+  guestDefinition,
+  StartRefused,
+} from "../guests/index.ts";
 import type { GuestLocks, Holder } from "../runtime/index.ts";
 import { stampRun } from "./lineage.ts";
 import type { StartDisksOptions } from "./start-disks.ts";
@@ -9,7 +15,7 @@ import type { StartDisksOptions } from "./start-disks.ts";
 export interface StoppedGuestsOptions extends Omit<StartDisksOptions, "drivers"> {
   readonly drivers: Pick<Guests, "states">;
   readonly locks: GuestLocks;
-  readonly memory: HostMemory;
+  readonly memory: GuestRecords;
   /** See `GuestWatch.holds`. */
   readonly holds?: (guest: Guest, changes: boolean) => Promise<number | undefined>;
   readonly guest: (name: string) => Guest | undefined;

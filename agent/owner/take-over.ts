@@ -22,7 +22,7 @@ export interface TakeOver {
     readonly volume: string;
     /** The identity of the volume. A copy that was sent anew has another one. */
     readonly guid: string;
-    /** The id of the common version. */
+    /** The id of the common snapshot. */
     readonly snapshot: string;
   }[];
 }
@@ -63,7 +63,7 @@ export function isTakenOver(mark: TakeOver | undefined, guest: Guest, volumes: r
     const isSame = taken?.guid === incarnation || (mark.isReplaced && replicaOf === undefined);
     if (taken === undefined || !isSame) return false;
     return replicaOf === undefined
-      ? versions.some((version) => version.id === taken.snapshot)
+      ? versions.some((snapshot) => snapshot.id === taken.snapshot)
       : versions.at(-1)?.id === taken.snapshot;
   });
 }

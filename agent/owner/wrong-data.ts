@@ -5,13 +5,13 @@ import { StartRefused } from "../guests/index.ts";
 import type { Inventory } from "../inventory/index.ts";
 import type { Storages } from "../storage/index.ts";
 
-export type Holdings = Pick<Inventory, "dataOf" | "disksOf" | "flush">;
+export type LocalInventory = Pick<Inventory, "dataOf" | "disksOf" | "flush">;
 
 /**
  * What the guest would start from on this node.
  * @throws StartRefused while a storage does not work, and may still come back
  */
-export async function dataHere(guest: Guest, inventory: Holdings): Promise<NodeData> {
+export async function dataHere(guest: Guest, inventory: LocalInventory): Promise<NodeData> {
   const names = volumesOf(guest).map(({ storageName }) => storageName);
   const data = await inventory.dataOf(guest, names);
   if (data !== undefined) return data;
@@ -25,7 +25,7 @@ export async function dataHere(guest: Guest, inventory: Holdings): Promise<NodeD
 export async function requireChosen(
   guest: Guest,
   chosen: ChosenData,
-  inventory: Holdings,
+  inventory: LocalInventory,
   storages: Pick<Storages, "of" | "localVolumes">,
 ): Promise<void> {
   let data = await dataHere(guest, inventory);
@@ -34,16 +34,19 @@ export async function requireChosen(
     for (const volume of storages.localVolumes(guest))
       await storages
         .of(volume.storage)
-        ?.replication?.finishBranch(volume)
+        ?.replication?.finishRecoveryPoint(volume)
         .catch(() => false);
     data = await dataHere(guest, inventory);
   }
   if (isChosenData(data, chosen)) return;
   await inventory.flush();
-  throw new QuorateError("WrongData", `Guest "${guest.metadata.name}" is not started here: ${lack(data)}`);
+  throw new QuorateError(
+    "WrongData",
+    `Guest "${guest.metadata.name}" is not started here: ${describeMissingData(data)}`,
+  );
 }
 
-function lack(data: NodeData): string {
+function describeMissingData(data: NodeData): string {
   if (!("volume" in data)) return `its data here are of ${data.chosen.dataTime}, and newer ones were chosen`;
   const { name, storageName } = data.volume;
   return data.is === "NoCopy"

@@ -6,16 +6,16 @@
 import { QuorateError } from "../../lib/errors.ts";
 import { list, number, record } from "../runtime/index.ts";
 
-type Dialects<D> = readonly (D & { readonly version: number })[];
+type WireFormats<D> = readonly (D & { readonly version: number })[];
 
 const helloAnswer = record({ speaks: list(number) });
 
-export function helloOf(known: Dialects<unknown>) {
+export function helloOf(known: WireFormats<unknown>) {
   return { version: 1, op: "ping", speaks: known.map(({ version }) => version) } as const;
 }
 
 /** The reply to a version negotiation: this agent's protocol versions. Undefined for any other message. */
-export function answerToHello(message: unknown, known: Dialects<unknown>): unknown {
+export function answerToHello(message: unknown, known: WireFormats<unknown>): unknown {
   const hello = helloOf(known);
   const { version, op, speaks } = (message ?? {}) as Partial<Record<keyof typeof hello, unknown>>;
   if (version !== hello.version || op !== hello.op) return undefined;
@@ -23,7 +23,7 @@ export function answerToHello(message: unknown, known: Dialects<unknown>): unkno
 }
 
 /** Whether the server accepts several requests per connection. Older releases close it after the first. */
-export function stays(answer: unknown): boolean {
+export function supportsReuse(answer: unknown): boolean {
   return Object.hasOwn(answer ?? {}, "stays");
 }
 
@@ -36,7 +36,7 @@ export function isOldAnswer(answer: unknown): boolean {
  * Picks the highest protocol version that both this agent and the server's reply list.
  * @throws QuorateError NoCommonProtocol, naming the side with the older release
  */
-export function commonDialect<D>(node: string, answer: unknown, known: Dialects<D>): D {
+export function commonWireFormat<D>(node: string, answer: unknown, known: WireFormats<D>): D {
   const theirs = isOldAnswer(answer) ? [1] : helloAnswer(answer, "hello").speaks;
   const common = known.findLast(({ version }) => theirs.includes(version));
   if (common !== undefined) return common;
@@ -49,10 +49,10 @@ export function commonDialect<D>(node: string, answer: unknown, known: Dialects<
 }
 
 /** The codec for a request's protocol version. @throws QuorateError ProtocolError if the version is unsupported */
-export function dialectOf<D>(message: unknown, known: Dialects<D>): D {
+export function wireFormatOf<D>(message: unknown, known: WireFormats<D>): D {
   const version = typeof message === "object" && message !== null && "version" in message ? message.version : undefined;
-  const dialect = known.find((each) => each.version === version);
-  if (dialect !== undefined) return dialect;
+  const wireFormat = known.find((each) => each.version === version);
+  if (wireFormat !== undefined) return wireFormat;
   throw new QuorateError(
     "ProtocolError",
     `protocol version ${String(version)} is not spoken here (${helloOf(known).speaks.join(", ")}); bring both agents to the same release`,

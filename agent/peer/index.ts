@@ -25,7 +25,7 @@ export {
   messageFrame,
   protocolError,
 } from "./frames.ts";
-export { answerToHello, commonDialect, dialectOf, helloOf, isOldAnswer, stays } from "./handshake.ts";
+export { answerToHello, commonWireFormat, helloOf, isOldAnswer, supportsReuse, wireFormatOf } from "./handshake.ts";
 export { commonName, peerNode, TLS_SETTINGS, type TlsIdentity } from "./identity.ts";
 export { Listeners } from "./listeners.ts";
 export { ALIVE_EVERY_MS, DEFAULT_PORT, IDLE_MS, messageIn, refusal, resultIn, SILENCE_MS } from "./messages.ts";
@@ -33,4 +33,4 @@ export { listenForNbd, type NbdEndpoint, NbdProbe, nbdEndpoint, PSK_USER, scratc
 export { followInvitation, PlainStreams } from "./plain-streams.ts";
 export { type Limit, RateLimit } from "./rate-limit.ts";
 export { SocketReader } from "./socket-reader.ts";
-export { limitUnproven, UNPROVEN_LIMIT } from "./unproven.ts";
+export { limitUnproven, UNPROVEN_LIMIT } from "./unauthenticated.ts";

@@ -1,6 +1,6 @@
 /** Checks a host's corosync, guests and addresses before it joins. Pure. */
 import type { ClusterNode, Precheck } from "../../crds/index.ts";
-import { type CorosyncStatus, judgePresentConf, type PresentConf } from "../corosync/index.ts";
+import { type CorosyncStatus, classifyConf, type PresentConf } from "../corosync/index.ts";
 
 export interface HostFacts {
   /** Undefined until corosync has been queried. */
@@ -47,7 +47,7 @@ function numbersOf(version: string): number[] {
 function foreignCluster({ corosync, conf, clusterName, isGivenUp }: HostFacts): Precheck {
   const name = "ForeignCluster";
   const runs = corosync?.quorum.state === "Running" || corosync?.quorum.state === "Unresponsive";
-  const present = judgePresentConf(conf);
+  const present = classifyConf(conf);
   const found = corosync?.running?.clusterName ?? nameIn(present);
   const isFree = present.kind === "None" || found === clusterName || (present.kind === "Foreign" && isGivenUp);
   // A damaged file of Quorate's own is replaced.

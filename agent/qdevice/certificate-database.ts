@@ -5,7 +5,7 @@ import type { Host } from "../host/index.ts";
 
 const FOLDER = "/etc/corosync/qdevice/net/nssdb";
 /** A file with the digest of the credentials from which the database was built. */
-const MADE_OF = `${FOLDER}/quorate`;
+const DIGEST_PATH = `${FOLDER}/quorate`;
 const KEPT = `${FOLDER}.before-quorate`;
 const COMMAND_TIMEOUT_MS = 20_000;
 
@@ -23,7 +23,7 @@ export interface Credentials {
  */
 export async function ensureDatabase(host: Host, { identity, authority }: Credentials): Promise<boolean> {
   const wanted = createHash("sha256").update(identity).update(authority).digest("hex");
-  const madeOf = (await host.readFile(MADE_OF))?.toString();
+  const madeOf = (await host.readFile(DIGEST_PATH))?.toString();
   if (madeOf === wanted) return false;
   // Keep an imported cluster's original database, so that the import can be undone.
   const isForeign = madeOf === undefined && (await host.folders.isThere(FOLDER)) && !(await host.folders.isThere(KEPT));

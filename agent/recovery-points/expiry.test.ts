@@ -3,8 +3,8 @@ import { test } from "node:test";
 import { inExcess } from "./expiry.ts";
 
 /** Of a pool of 1000 bytes. */
-function excess(branches: Record<string, [days: number, bytes: number, isExempt?: boolean]>) {
-  const weighed = Object.entries(branches).map(([name, [days, bytes, isExempt = false]]) => ({
+function excess(recoveryPoints: Record<string, [days: number, bytes: number, isExempt?: boolean]>) {
+  const weighed = Object.entries(recoveryPoints).map(([name, [days, bytes, isExempt = false]]) => ({
     name,
     keptAt: -days * 86_400_000,
     bytes,

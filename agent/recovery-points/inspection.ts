@@ -3,7 +3,7 @@
 import { INSPECT_ANNOTATION, type ReplicationJob } from "../../crds/index.ts";
 import { newestCompleteSet } from "../replication/index.ts";
 import { jobVmid } from "../storage/index.ts";
-import type { KeepingStorage } from "./point.ts";
+import type { DriverWithRecoveryPoints } from "./point.ts";
 
 /** How long an inspection request is valid. A leftover annotation must not recreate a discarded recovery point. */
 const VALID_MS = 300_000;
@@ -24,9 +24,9 @@ export function inspections(jobs: readonly ReplicationJob[], node: string, wallM
 }
 
 /** Creates the missing recovery points of an inspection, from the newest snapshot that the storage's copies share. */
-export async function showCopies(storage: KeepingStorage, { vmid, keptAt }: Inspection): Promise<void> {
-  const shown = (await storage.branches.list()).filter(
-    (branch) => branch.volume.vmid === vmid && branch.keptAt === keptAt,
+export async function showCopies(storage: DriverWithRecoveryPoints, { vmid, keptAt }: Inspection): Promise<void> {
+  const shown = (await storage.recoveryPoints.list()).filter(
+    (point) => point.volume.vmid === vmid && point.keptAt === keptAt,
   );
   const ids = (await storage.list()).flatMap(({ id, replicaOf }) =>
     id.vmid === vmid && replicaOf !== undefined ? [id] : [],
@@ -34,5 +34,6 @@ export async function showCopies(storage: KeepingStorage, { vmid, keptAt }: Insp
   const set = newestCompleteSet(await storage.inspect(ids));
   if (set === undefined) return;
   for (const id of ids)
-    if (!shown.some(({ volume }) => volume.volume === id.volume)) await storage.branches.show(id, set.name, keptAt);
+    if (!shown.some(({ volume }) => volume.volume === id.volume))
+      await storage.recoveryPoints.show(id, set.name, keptAt);
 }

@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { exemption } from "./point.ts";
 
 test("a point without a Guest expires only beside a standby copy", () => {
-  const point = { object: { spec: { state: "Kept" } }, branch: {}, hasVolume: true };
+  const point = { object: { spec: { state: "Kept" } }, stored: {}, hasVolume: true };
   const reasons = [{}, { isOfStandby: true }, { isOfStandby: true, hasVolume: false }].map(
     (more) => exemption({ ...point, ...more })?.reason,
   );
@@ -11,6 +11,6 @@ test("a point without a Guest expires only beside a standby copy", () => {
 });
 
 test("a standby's minimum retention keeps a point that would expire", () => {
-  const point = { object: { spec: { state: "Kept" } }, branch: {}, hasVolume: true, isOfStandby: true };
+  const point = { object: { spec: { state: "Kept" } }, stored: {}, hasVolume: true, isOfStandby: true };
   assert.equal(exemption({ ...point, isRetained: true })?.reason, "Retained");
 });

@@ -11,15 +11,20 @@ import {
   type Written,
 } from "../../crds/index.ts";
 import { rfc3339 } from "../../kube/index.ts";
-import { compactTime, type KeptBranch, type KeptBranches, type StorageDriver } from "../storage/index.ts";
+import {
+  compactTime,
+  type RecoveryPointStorage,
+  type StorageDriver,
+  type StoredRecoveryPoint,
+} from "../storage/index.ts";
 import type { Excess } from "./expiry.ts";
 
-export type KeepingStorage = StorageDriver & { readonly branches: KeptBranches };
+export type DriverWithRecoveryPoints = StorageDriver & { readonly recoveryPoints: RecoveryPointStorage };
 
 /** A recovery point found on a storage of this host. */
 export interface Found {
-  readonly storage: KeepingStorage;
-  readonly branch: KeptBranch;
+  readonly storage: DriverWithRecoveryPoints;
+  readonly stored: StoredRecoveryPoint;
   /** Undefined if the Guest does not exist. */
   readonly guest: Guest | undefined;
 }
@@ -43,30 +48,30 @@ export interface Outcome extends Pick<RecoveryPointStatus, "path" | "basePath" |
 }
 
 /** When a recovery point expires, in Unix milliseconds. If `excess` is set, users are warned. */
-export interface End {
+export interface Expiry {
   readonly wallMs: number;
   readonly excess?: Excess;
 }
 
-export function guestOf({ guest: uid = "" }: KeptBranch, guests: readonly Guest[]): Guest | undefined {
+export function guestOf({ guest: uid = "" }: StoredRecoveryPoint, guests: readonly Guest[]): Guest | undefined {
   return guests.find(({ metadata, status }) => metadata.uid === uid || status?.adoptedFrom?.includes(uid));
 }
 
 /** The volume's current storage, which differs from the recovery point's after a storage move. */
-export function storageOfVolume({ branch, guest }: Pick<Found, "branch" | "guest">): string | undefined {
-  return guest && volumesOf(guest).find(({ name }) => name === branch.volume.volume)?.storageName;
+export function storageOfVolume({ stored, guest }: Pick<Found, "stored" | "guest">): string | undefined {
+  return guest && volumesOf(guest).find(({ name }) => name === stored.volume.volume)?.storageName;
 }
 
 /** Builds a RecoveryPoint. The ClusterNode owns it, so that it is garbage-collected when the node is removed. */
 export function newObject(
-  { storage, branch, guest }: Found,
+  { storage, stored, guest }: Found,
   { metadata }: ClusterNode,
   isPinned: boolean,
   others: readonly RecoveryPoint[] = [],
 ): Written<RecoveryPoint> {
   const { name: node, namespace = "", uid = "" } = metadata;
-  const { vmid, volume } = branch.volume;
-  const usual = [guest?.metadata.name ?? `vm-${vmid}`, volume, node, compactTime(branch.keptAt).toLowerCase()].join(
+  const { vmid, volume } = stored.volume;
+  const usual = [guest?.metadata.name ?? `vm-${vmid}`, volume, node, compactTime(stored.keptAt).toLowerCase()].join(
     ".",
   );
   // Two storages may each create a recovery point of the volume in the same second.
@@ -77,7 +82,7 @@ export function newObject(
   return {
     metadata: { name, namespace, ownerReferences: [{ apiVersion: API_VERSION, kind: "ClusterNode", name: node, uid }] },
     spec: {
-      location: { node, storage: storage.name, branch: branch.name },
+      location: { node, storage: storage.name, branch: stored.name },
       state: "Kept",
       expiry: isPinned ? "Never" : "Automatic",
     },
@@ -88,14 +93,14 @@ export function newObject(
  * Whether the spec is unchanged since the object's creation. Such a spec comes from the agent or from a backup, not
  * from a user's decision, so it must not cause data loss.
  */
-export function isAsMade({ metadata }: RecoveryPoint): boolean {
+export function isUnedited({ metadata }: RecoveryPoint): boolean {
   return metadata.generation === 1;
 }
 
 /** Why the recovery point is exempt from automatic expiry, if it is. */
 export function exemption({
   object: { spec },
-  branch,
+  stored,
   guest,
   isPinned,
   hasVolume,
@@ -110,11 +115,11 @@ export function exemption({
     return { reason: "GuestGone", message: "its Guest is gone, and these may be its last data" };
   if (isRetained) return { reason: "Retained", message: "accept.minimumRetention of its ClusterPeer keeps it" };
   if (!hasVolume) return { reason: "VolumeGone", message: "this node has nothing else of the volume" };
-  if (branch.hasForeignData) return { reason: "ForeignData", message: "it holds something that Quorate did not make" };
+  if (stored.hasForeignData) return { reason: "ForeignData", message: "it holds something that Quorate did not make" };
   return undefined;
 }
 
-export function expiring(point: Point, { wallMs, excess }: End): Finding {
+export function expiring(point: Point, { wallMs, excess }: Expiry): Finding {
   const type = "Expiring";
   const within = { reason: "WithinLimits", message: "it is within the limits of Cluster.spec.recoveryPoints" };
   if (excess === undefined) return { type, status: "False", ...(exemption(point) ?? within) };
@@ -124,16 +129,16 @@ export function expiring(point: Point, { wallMs, excess }: End): Finding {
   return { type, status: "True", reason: excess, message };
 }
 
-export function statusOf(point: Point, { ready, ...shown }: Outcome, end: End, wallMs: number): RecoveryPointStatus {
-  const { object, branch, guest } = point;
+export function statusOf(point: Point, { ready, ...shown }: Outcome, end: Expiry, wallMs: number): RecoveryPointStatus {
+  const { object, stored, guest } = point;
   const { generation = 0 } = object.metadata;
   return {
     observedGeneration: generation,
     ...(guest === undefined ? {} : { guestName: guest.metadata.name }),
-    volumeName: branch.volume.volume,
-    cause: branch.cause,
-    keptTime: rfc3339(branch.keptAt),
-    bytes: branch.bytes,
+    volumeName: stored.volume.volume,
+    cause: stored.cause,
+    keptTime: rfc3339(stored.keptAt),
+    bytes: stored.bytes,
     ...(exemption(point) === undefined ? { expiryTime: rfc3339(end.wallMs) } : {}),
     ...shown,
     conditions: [{ type: "Ready", ...ready }, expiring(point, end)].map((finding) =>

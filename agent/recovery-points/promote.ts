@@ -9,7 +9,7 @@ export interface PromoteParts extends Pick<NodeAgentOptions, "node" | "namespace
   readonly storages: Pick<Storages, "of">;
   readonly stopped: Pick<StoppedGuests, "whileStopped">;
   /** Runs the final sync to the copies and the peer site. Never throws. */
-  readonly sendLast: (guest: Guest, signal: AbortSignal) => Promise<void>;
+  readonly finalSync: (guest: Guest, signal: AbortSignal) => Promise<void>;
 }
 
 /**
@@ -18,7 +18,7 @@ export interface PromoteParts extends Pick<NodeAgentOptions, "node" | "namespace
  * @throws QuorateError NotPromoted, with the remedy
  */
 export async function promote(
-  { storage: keeper, branch, object, guest: known }: Point,
+  { storage: keeper, stored, object, guest: known }: Point,
   parts: PromoteParts,
   signal: AbortSignal,
 ): Promise<void> {
@@ -26,20 +26,20 @@ export async function promote(
   const refused = (why: string) => new QuorateError("NotPromoted", why);
   if (known === undefined) throw refused("its Guest is gone; inspect it, and copy what you need");
   const { name, uid } = known.metadata;
-  const { volume } = branch.volume;
+  const { volume } = stored.volume;
   const replace = async () => {
     const key = { namespace, name };
     const [guest, resource] = await Promise.all([client.get(GUESTS, key), client.get(HA_RESOURCES, key)]);
-    const placed = storageOfVolume({ branch, guest });
+    const placed = storageOfVolume({ stored, guest });
     if (guest === undefined || guest.metadata.uid !== uid || placed === undefined)
       throw refused(`Guest "${name}" has no volume "${volume}" any more`);
     const storage = storages.of(placed);
-    if (storage?.replication === undefined || storage.branches === undefined)
+    if (storage?.replication === undefined || storage.recoveryPoints === undefined)
       throw refused(
         `volume "${volume}" is on storage "${placed}", which ${storage ? "cannot keep its present content" : `is not on ${node}`}; attach the point instead: kubectl quorate recovery-points restore ${object.metadata.name} --attach-to ${name} -n ${namespace}`,
       );
-    await storage.replication.finishBranch(branch.volume);
-    const [state] = await storage.inspect([branch.volume]);
+    await storage.replication.finishRecoveryPoint(stored.volume);
+    const [state] = await storage.inspect([stored.volume]);
     if (guest.status?.nodeName !== node || nodeOfDisk(guest, volume) !== node || state?.replicaOf !== undefined)
       throw refused(
         `${name} must have run on ${node} last; move it there while it runs (kubectl quorate migrate ${name} ${node} -n ${namespace}), and stop it`,
@@ -48,10 +48,10 @@ export async function promote(
       throw refused(
         `${resource ? "HA is to keep" : "Quorate is to keep"} ${name} running; first: kubectl quorate stop ${name} -n ${namespace}`,
       );
-    const source = await keeper.branches.open(branch.name);
-    await storage.activate(branch.volume, uid);
-    await storage.branches.replace(branch.volume, source.path, clock.wallMs());
+    const source = await keeper.recoveryPoints.open(stored.name);
+    await storage.activate(stored.volume, uid);
+    await storage.recoveryPoints.replace(stored.volume, source.path, clock.wallMs());
   };
-  await stopped.whileStopped(name, { name: `of recovery point ${branch.name}` }, replace, signal);
-  await parts.sendLast(known, signal);
+  await stopped.whileStopped(name, { name: `of recovery point ${stored.name}` }, replace, signal);
+  await parts.finalSync(known, signal);
 }

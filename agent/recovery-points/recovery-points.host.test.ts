@@ -103,7 +103,7 @@ describe("RecoveryPoints", { skip: whyNoControlPlane() ?? btrfsMissing() }, () =
         readable: true,
       },
       storages: { of: () => storage },
-      sendLast: async () => void sent.push(await read(disk)),
+      finalSync: async () => void sent.push(await read(disk)),
       stopped: {
         whileStopped: (_guest, _name, work) =>
           runs ? Promise.reject(new QuorateError("NotStopped", "it runs")) : work(),
@@ -119,7 +119,7 @@ describe("RecoveryPoints", { skip: whyNoControlPlane() ?? btrfsMissing() }, () =
   it("a recovery point gets an object, which reports on demand what was written", async () => {
     await storage.replication?.snapshot([root], "quorate-100-2-20261120T000000Z", "100-2");
     await write("old");
-    await storage.branches?.replace(root, disk, now.wallMs);
+    await storage.recoveryPoints?.replace(root, disk, now.wallMs);
     await write("new");
     await until("the object", () => pass(0).then(async () => (await all()).length > 0));
     const { metadata, status } = await first();
@@ -201,6 +201,9 @@ describe("RecoveryPoints", { skip: whyNoControlPlane() ?? btrfsMissing() }, () =
     await pass(23);
     assert.deepEqual([await reason("Expiring"), told], ["TooOld", ["RecoveryPointExpiring"]]);
     await pass(1);
-    assert.deepEqual([await all(), await storage.branches?.list(), told.at(-1)], [[], [], "RecoveryPointDiscarded"]);
+    assert.deepEqual(
+      [await all(), await storage.recoveryPoints?.list(), told.at(-1)],
+      [[], [], "RecoveryPointDiscarded"],
+    );
   });
 });

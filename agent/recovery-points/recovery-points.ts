@@ -18,13 +18,13 @@ import { compare } from "./compare.ts";
 import { type Excess, endByAge, inExcess, NOTICE_MS } from "./expiry.ts";
 import { inspections, showCopies } from "./inspection.ts";
 import {
-  type End,
+  type DriverWithRecoveryPoints,
+  type Expiry,
   exemption,
   expiring,
   type Found,
   guestOf,
-  isAsMade,
-  type KeepingStorage,
+  isUnedited,
   newObject,
   type Outcome,
   type Point,
@@ -41,7 +41,7 @@ export interface RecoveryPointsOptions extends PromoteParts {
   /** Returns a value that changes whenever a recovery point may have been created. */
   readonly news: () => unknown;
   /** Whether a storage is known to have no recovery points, so that the periodic check can skip it. */
-  readonly hasNoBranches?: (storage: string) => boolean;
+  readonly hasNoRecoveryPoints?: (storage: string) => boolean;
   /** The guest uids on the volumes of this site's standby copies. Default: none. */
   readonly standbys?: () => readonly string[];
   /** The minimum retention of a mirrored guest's recovery points. Default: 0. */
@@ -111,9 +111,9 @@ export class RecoveryPoints {
     for (const { name } of spec.storages ?? []) {
       try {
         const storage = storages.of(name);
-        if (storage?.branches === undefined || (isIdle && this.#options.hasNoBranches?.(name))) continue;
-        for (const inspection of asked) await showCopies(storage as KeepingStorage, inspection);
-        await this.#reconcileStorage(storage as KeepingStorage, self, spec.recoveryPoints, signal);
+        if (storage?.recoveryPoints === undefined || (isIdle && this.#options.hasNoRecoveryPoints?.(name))) continue;
+        for (const inspection of asked) await showCopies(storage as DriverWithRecoveryPoints, inspection);
+        await this.#reconcileStorage(storage as DriverWithRecoveryPoints, self, spec.recoveryPoints, signal);
       } catch (error) {
         const { reason, message } = classify(error);
         log.warn({ storage: name, reason }, `RecoveryPoints are not up to date: ${message}`);
@@ -127,15 +127,15 @@ export class RecoveryPoints {
   }
 
   async #reconcileStorage(
-    storage: KeepingStorage,
+    storage: DriverWithRecoveryPoints,
     self: ClusterNode,
     limits: RecoveryPointLimits,
     signal: AbortSignal,
   ): Promise<void> {
     const { clock, namespace } = this.#options;
     const points = await this.#pointsIn(storage, self);
-    const weighed = points.map((point) => ({ ...point.branch, isExempt: exemption(point) !== undefined }));
-    const poolBytes = points.length === 0 ? 0 : await storage.branches.poolBytes();
+    const weighed = points.map((point) => ({ ...point.stored, isExempt: exemption(point) !== undefined }));
+    const poolBytes = points.length === 0 ? 0 : await storage.recoveryPoints.poolBytes();
     const excess = inExcess(weighed, limits, poolBytes, clock.wallMs());
     const labels = { namespace, storage: storage.name };
     keptBytes.set(
@@ -143,37 +143,37 @@ export class RecoveryPoints {
       weighed.reduce((sum, { bytes }) => sum + bytes, 0),
     );
     expiringPoints.set(labels, excess.size);
-    for (const point of points) await this.#reconcile(point, limits, excess.get(point.branch.name), signal);
+    for (const point of points) await this.#reconcile(point, limits, excess.get(point.stored.name), signal);
   }
 
   /** Lists a storage's recovery points. Creates missing objects, and deletes objects whose data is gone. */
-  async #pointsIn(storage: KeepingStorage, self: ClusterNode): Promise<Point[]> {
+  async #pointsIn(storage: DriverWithRecoveryPoints, self: ClusterNode): Promise<Point[]> {
     const { client, host, caches, storages, node, namespace } = this.#options;
-    const branches = await storage.branches.list();
+    const recoveryPoints = await storage.recoveryPoints.list();
     const { items } = await client.list(RECOVERY_POINTS, { namespace });
     const objects = this.#here(items).filter(({ spec }) => spec.location.storage === storage.name);
     const isGone = ({ spec: { location } }: RecoveryPoint) =>
       location.storage === storage.name
-        ? !branches.some(({ name }) => name === location.branch)
+        ? !recoveryPoints.some(({ name }) => name === location.branch)
         : storages.of(location.storage) === undefined;
     for (const object of this.#here(items).filter(isGone)) await execute(client, remove(RECOVERY_POINTS, object));
-    const volumes = branches.length === 0 ? [] : await storage.list();
+    const volumes = recoveryPoints.length === 0 ? [] : await storage.list();
     const points: Point[] = [];
-    for (const branch of branches) {
-      const found = { storage, branch, guest: guestOf(branch, caches.guests()) };
+    for (const stored of recoveryPoints) {
+      const found = { storage, stored, guest: guestOf(stored, caches.guests()) };
       const wasPinned = await host.folders.isThere(pinOf(found));
       const object =
-        objects.find(({ spec }) => spec.location.branch === branch.name) ??
+        objects.find(({ spec }) => spec.location.branch === stored.name) ??
         (await client.create(RECOVERY_POINTS, newObject(found, self, wasPinned, items), {
           fieldManager: agentManager(node),
         }));
-      const isPinned = object.spec.expiry === "Never" || (wasPinned && isAsMade(object));
+      const isPinned = object.spec.expiry === "Never" || (wasPinned && isUnedited(object));
       if (!isPinned) await host.removeFile(pinOf(found));
       else if (!wasPinned) await host.writeFileAtomic(pinOf(found), "", { mode: 0o600 });
-      const hasVolume = volumes.some(({ id }) => isDeepStrictEqual(id, branch.volume)) || (await this.#hasMoved(found));
-      const isOfStandby = this.#options.standbys?.().includes(branch.guest ?? "") === true;
-      const retainedMs = this.#options.retainedMs?.(branch.volume.vmid) ?? 0;
-      const isRetained = retainedMs > 0 && this.#options.clock.wallMs() < branch.keptAt + retainedMs;
+      const hasVolume = volumes.some(({ id }) => isDeepStrictEqual(id, stored.volume)) || (await this.#hasMoved(found));
+      const isOfStandby = this.#options.standbys?.().includes(stored.guest ?? "") === true;
+      const retainedMs = this.#options.retainedMs?.(stored.volume.vmid) ?? 0;
+      const isRetained = retainedMs > 0 && this.#options.clock.wallMs() < stored.keptAt + retainedMs;
       const readerName = this.#readers().get(object.metadata.name);
       points.push({ ...found, object, isPinned, hasVolume, isOfStandby, isRetained, readerName });
     }
@@ -185,7 +185,7 @@ export class RecoveryPoints {
     const name = storageOfVolume(found);
     const other = name === undefined || name === found.storage.name ? undefined : this.#options.storages.of(name);
     // A failure of the other storage must not hide the recovery points of this one.
-    const [state] = (await other?.inspect([found.branch.volume]).catch(() => undefined)) ?? [];
+    const [state] = (await other?.inspect([found.stored.volume]).catch(() => undefined)) ?? [];
     return state?.exists === true;
   }
 
@@ -200,12 +200,12 @@ export class RecoveryPoints {
     if (excess === undefined) this.#warned.delete(uid);
     const now = { elapsedMs: clock.elapsedMs(), wallMs: clock.wallMs() };
     const warned = this.#warned.get(uid) ?? now;
-    const end: End =
-      excess === undefined ? { wallMs: endByAge(point.branch, limits) } : { wallMs: warned.wallMs + NOTICE_MS, excess };
+    const end: Expiry =
+      excess === undefined ? { wallMs: endByAge(point.stored, limits) } : { wallMs: warned.wallMs + NOTICE_MS, excess };
     const isOver =
       now.elapsedMs - warned.elapsedMs >= NOTICE_MS && isDeepStrictEqual(limits, caches.cluster()?.spec.recoveryPoints);
     const work =
-      isOver || point.object.spec.state === "Discarded" ? this.#discard(point) : this.#obey(point, end, signal);
+      isOver || point.object.spec.state === "Discarded" ? this.#discard(point) : this.#applyState(point, end, signal);
     const outcome = await work.catch((error: unknown): Outcome => {
       signal.throwIfAborted();
       const { reason, message } = classify(error);
@@ -215,19 +215,19 @@ export class RecoveryPoints {
     if (outcome === undefined) return;
     await this.#show(point, outcome, end);
     if (excess === undefined || this.#warned.has(uid)) return;
-    this.#tell(point, "Warning", "RecoveryPointExpiring", expiring(point, end).message);
+    this.#recordEvent(point, "Warning", "RecoveryPointExpiring", expiring(point, end).message);
     this.#warned.set(uid, warned);
   }
 
-  async #obey(point: Point, end: End, signal: AbortSignal): Promise<Outcome> {
-    const { storage, branch, object } = point;
+  async #applyState(point: Point, end: Expiry, signal: AbortSignal): Promise<Outcome> {
+    const { storage, stored, object } = point;
     const { state, location } = object.spec;
     if (state === "Promoted") return this.#promoteOnce(point, end, signal);
     if (state === "Kept") {
-      if (!this.#readers().has(object.metadata.name)) await storage.branches.close(branch.name);
+      if (!this.#readers().has(object.metadata.name)) await storage.recoveryPoints.close(stored.name);
       return { ready: { status: "True", reason: state, message: `it is kept on ${location.node}` } };
     }
-    const open = await storage.branches.open(branch.name);
+    const open = await storage.recoveryPoints.open(stored.name);
     const ready = { status: "True", reason: state, message: `its disk is ${open.path} on ${location.node}` } as const;
     if (state === "Inspected") return { ...open, ready };
     if (open.basePath === undefined)
@@ -241,12 +241,12 @@ export class RecoveryPoints {
    * Attempts a promotion once per request, and records the attempt first. A request that was retried until the guest
    * happens to stop would replace its disk unexpectedly.
    */
-  async #promoteOnce(point: Point, end: End, signal: AbortSignal): Promise<Outcome> {
+  async #promoteOnce(point: Point, end: Expiry, signal: AbortSignal): Promise<Outcome> {
     const { metadata, status } = point.object;
     const said = findCondition(point.object, "Ready");
     const isAnswered = status?.observedGeneration === metadata.generation;
     if (isAnswered && said !== undefined && said.status !== "Unknown") return { ready: said };
-    if (isAnswered || isAsMade(point.object))
+    if (isAnswered || isUnedited(point.object))
       throw new QuorateError(
         "NotPromoted",
         "its promotion was interrupted, or it comes from a backup; ask again, or remove the half copy .disk.raw.partial beside the disk",
@@ -259,15 +259,15 @@ export class RecoveryPoints {
     );
     this.#again.forget();
     await promote(point, this.#options, signal);
-    const message = `volume "${point.branch.volume.volume}" of ${point.guest?.metadata.name} has its content now; what the volume had before is a new RecoveryPoint`;
-    this.#tell(point, "Normal", "RecoveryPointPromoted", message);
+    const message = `volume "${point.stored.volume.volume}" of ${point.guest?.metadata.name} has its content now; what the volume had before is a new RecoveryPoint`;
+    this.#recordEvent(point, "Normal", "RecoveryPointPromoted", message);
     return { ready: { status: "True", reason: "Promoted", message } };
   }
 
   async #discard(point: Point): Promise<undefined> {
     const { client, host } = this.#options;
-    const { storage, branch, object } = point;
-    if (object.spec.state === "Discarded" && isAsMade(object))
+    const { storage, stored, object } = point;
+    if (object.spec.state === "Discarded" && isUnedited(object))
       throw new QuorateError(
         "Aborted",
         "this object comes from a backup; delete it, and discard the one that its agent makes",
@@ -279,9 +279,9 @@ export class RecoveryPoints {
         "Locked",
         `it is discarded once the volume of ${reader} that names it is filled or removed`,
       );
-    await storage.branches.destroy(branch.name);
+    await storage.recoveryPoints.destroy(stored.name);
     const why = object.spec.state === "Discarded" ? "as requested" : "because it has expired";
-    this.#tell(point, "Normal", "RecoveryPointDiscarded", `${branch.name} is destroyed, ${why}`);
+    this.#recordEvent(point, "Normal", "RecoveryPointDiscarded", `${stored.name} is destroyed, ${why}`);
     this.#warned.delete(object.metadata.uid);
     await host.removeFile(pinOf(point));
     await execute(client, remove(RECOVERY_POINTS, object));
@@ -294,12 +294,12 @@ export class RecoveryPoints {
       throw new QuorateError("Aborted", `RecoveryPoint "${metadata.name}" was changed meanwhile`);
   }
 
-  async #show(point: Point, outcome: Outcome, end: End): Promise<void> {
+  async #show(point: Point, outcome: Outcome, end: Expiry): Promise<void> {
     const status = statusOf(point, outcome, end, this.#options.clock.wallMs());
     await writeStatus(this.#options, RECOVERY_POINTS, point.object, status, { current: point.object.status });
   }
 
-  #tell({ object }: Point, type: EventInput["type"], reason: string, note: string): void {
+  #recordEvent({ object }: Point, type: EventInput["type"], reason: string, note: string): void {
     this.#options.log.info({ recoveryPoint: object.metadata.name, reason }, note);
     this.#options.events.event({ regarding: object, type, reason, action: "Keep", note });
   }
@@ -319,6 +319,6 @@ export class RecoveryPoints {
   }
 }
 
-function pinOf({ branch }: Found): string {
-  return `${PINS}/${branch.name}`;
+function pinOf({ stored }: Found): string {
+  return `${PINS}/${stored.name}`;
 }

@@ -4,15 +4,15 @@ import type { NodeCaches } from "../caches.ts";
 import { type Limit, RateLimit } from "../peer/index.ts";
 import { linkOf } from "./addresses.ts";
 
-type Known = Pick<NodeCaches, "cluster" | "nodes">;
+type CacheView = Pick<NodeCaches, "cluster" | "nodes">;
 
 /** Rate limits shared by all streams of this host; undefined is unlimited. Changes apply only to new streams. */
 export class Bandwidth {
-  readonly #known: Known;
+  readonly #known: CacheView;
   readonly #clock: Clock;
   readonly #limits = new Map<string, { readonly bandwidth: string; readonly rate: RateLimit }>();
 
-  constructor(known: Known, clock: Clock) {
+  constructor(known: CacheView, clock: Clock) {
     this.#known = known;
     this.#clock = clock;
   }

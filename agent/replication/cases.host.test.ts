@@ -6,16 +6,16 @@ import { LONG } from "../../lib/testing/long.ts";
 import type { Host } from "../host/index.ts";
 import { type GuestVolume, snapshotName, stampOfRun } from "../storage/index.ts";
 import { anyStorage, anyZfs, underTest, zfsFiles } from "../storage/testing/under-test.ts";
+import { ChangeCheck } from "./change-check.ts";
 import type { ReplicationRequest } from "./request.ts";
 import { replicate } from "./run.ts";
-import { Survey } from "./survey.ts";
 import {
   checksum,
   commandsOf,
   diskOf,
   failed,
   isUnchanged,
-  keptOn,
+  recoveryPointsOn,
   scribble,
   shell,
   snapshots,
@@ -100,7 +100,7 @@ test(
     assert.match(succeeded(await forcedOn("n2")).log.join(), /NoCommonBase; what n2 had is kept/);
     assert.equal(succeeded(await forcedOn("n2")).volumes[0]?.kind, "incremental");
     assert.deepEqual(
-      (await keptOn(lab.n2, vmid)).map((branch) => branch.checksum),
+      (await recoveryPointsOn(lab.n2, vmid)).map((point) => point.checksum),
       [before],
     );
     assert.equal(await checksum(lab.n2, root), await checksum(lab.n1, root));
@@ -135,7 +135,7 @@ test(
     await lab.n2.machine.zfs("snapshot", `${dataset()}@daily`);
     const { snapshot } = succeeded(await runWith({ emptySnapshotsOfOthers: "Remove" }));
     assert.deepEqual(await snapshots(lab.n2, root), ["hourly", ...(underTest.isKernelZfs ? [] : ["daily"]), snapshot]);
-    assert.deepEqual(await keptOn(lab.n2, vmid), []);
+    assert.deepEqual(await recoveryPointsOn(lab.n2, vmid), []);
   },
 );
 
@@ -154,9 +154,9 @@ for (const made of [[], ["mine", "empty"]])
       for (const name of made) await lab.n2.machine.zfs("snapshot", `${dataset()}@${name}`);
       const written = await checksum(lab.n2, root);
       assert.ok(succeeded(await runWith({ emptySnapshotsOfOthers: "Remove" })).bytes < MIB / 2);
-      const [branch] = await keptOn(lab.n2, vmid);
-      assert.deepEqual([branch?.checksum, branch?.cause], [written, "CopyChanged"]);
-      for (const name of made) await lab.n2.machine.zfs("list", `tank/guests/${branch?.name}@${name}`);
+      const [point] = await recoveryPointsOn(lab.n2, vmid);
+      assert.deepEqual([point?.checksum, point?.cause], [written, "CopyChanged"]);
+      for (const name of made) await lab.n2.machine.zfs("list", `tank/guests/${point?.name}@${name}`);
       assert.equal(await checksum(lab.n2, root), await checksum(lab.n1, root));
     },
   );
@@ -373,7 +373,7 @@ test("idle guests share one observation of their storage in each interval, and a
 test("a shared observation dates a copy by its own time, and never makes it final", { skip }, async () => {
   const clock = new ManualClock();
   await lab.n1.storage.replication?.stamp(root, stampOfRun(1, clock.wallMs()));
-  const next = async (survey?: Survey, atRest = false) => {
+  const next = async (survey?: ChangeCheck, atRest = false) => {
     await clock.advance(5_000);
     const request = { job: `${vmid}-0`, source: "n1", target: "n2", volumes: [root], skipsUnchanged: true };
     const parts = { ...lab.parts(lab.n1, lab.n2), clock, survey, isAtRest: async () => atRest };
@@ -381,7 +381,7 @@ test("a shared observation dates a copy by its own time, and never makes it fina
     return { bytes, createdAt, stamp: (await lab.n2.storage.inspect([root]))[0]?.versions.at(-1)?.stamp };
   };
   await next();
-  const survey = new Survey(clock, [root]);
+  const survey = new ChangeCheck(clock, [root]);
   const observed = await next(survey);
   await scribble(lab.n1, root, { mib: 1 });
   const late = await next(survey);

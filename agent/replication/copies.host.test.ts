@@ -12,7 +12,7 @@ import {
   checksum,
   failed,
   isUnchanged,
-  keptOn,
+  recoveryPointsOn,
   scribble,
   shell,
   snapshots,
@@ -76,8 +76,9 @@ async function run(
 }
 
 const kindOf = (result: Extract<ReplicationResult, { outcome: "Succeeded" }>) => result.volumes.map(({ kind }) => kind);
-const kept = (node: string) => keptOn(lab.node(node), vmid);
-const destroyKept = (node: string, { name }: { name: string }) => lab.node(node).storage.branches?.destroy(name);
+const kept = (node: string) => recoveryPointsOn(lab.node(node), vmid);
+const destroyRecoveryPoint = (node: string, { name }: { name: string }) =>
+  lab.node(node).storage.recoveryPoints?.destroy(name);
 const setAside = (node: string) => lab.node(node).storage.replication?.setAside(root, Date.UTC(2026, 10, 21));
 
 for (const [slow, fast] of [
@@ -135,7 +136,7 @@ for (const written of ["nothing", "between the runs", "after the runs"])
       await n2.storage.activate(root, root.guest);
       await run(0, "n2", "n1");
       await run(1, "n2", "n3");
-      const sums = async (node: string) => (await kept(node)).map((branch) => branch.checksum);
+      const sums = async (node: string) => (await kept(node)).map((point) => point.checksum);
       assert.deepEqual(await sums("n1"), written === "nothing" ? [] : [left]);
       assert.deepEqual(await sums("n3"), written === "between the runs" ? [left] : []);
     },
@@ -203,15 +204,15 @@ describe("the guest is recovered on n2 after n1 died", { skip }, () => {
       assert.deepEqual(kindOf(first), ["incremental"]);
       assert.ok(first.bytes < 3 * MIB, `${first.bytes} bytes`);
 
-      const branches = await kept("n3");
-      assert.equal(branches.length, ahead ? 1 : 0, "what n3 had beyond n2 is kept");
-      for (const branch of branches) {
-        assert.equal(branch.checksum, before);
+      const recoveryPoints = await kept("n3");
+      assert.equal(recoveryPoints.length, ahead ? 1 : 0, "what n3 had beyond n2 is kept");
+      for (const point of recoveryPoints) {
+        assert.equal(point.checksum, before);
         assert.match(first.log.join("\n"), /that data is kept there as \S*guests\/kept-vm-/);
       }
       assert.deepEqual(kindOf(await run(1, "n2", "n3")), ["incremental"], "and so the next one");
       // The administrator destroys the recovery points. Nothing of Quorate's prevents that.
-      for (const branch of branches) await destroyKept("n3", branch);
+      for (const point of recoveryPoints) await destroyRecoveryPoint("n3", point);
       await run(1, "n2", "n3");
       // The new base, and n2's snapshot at the failover, which is newer than the last contact with n1.
       assert.ok((await snapshots(lab.node("n3"), root)).length <= 3, String(await snapshots(lab.node("n3"), root)));
@@ -238,9 +239,9 @@ test("a lost node returns with the guest's last writes: they are kept, and the j
     const first = await run(0, to, from);
     assert.deepEqual(kindOf(first), ["incremental"]);
     assert.ok(first.bytes < 3 * MIB, `${first.bytes} bytes`);
-    const branch = (await kept(from)).at(-1) ?? assert.fail("nothing was kept");
-    assert.equal(branch.checksum, written, "what it wrote last");
-    await destroyKept(from, branch);
+    const point = (await kept(from)).at(-1) ?? assert.fail("nothing was kept");
+    assert.equal(point.checksum, written, "what it wrote last");
+    await destroyRecoveryPoint(from, point);
     assert.deepEqual(kindOf(await run(0, to, from)), ["incremental"], "and so the next one");
     [from, to] = [to, from];
   }
@@ -369,9 +370,9 @@ describe("a copy that has diverged is rolled back", { skip }, () => {
         );
       await lab.node("n3").storage.replication?.setAside(root, Date.UTC(2026, 10, 21));
       assert.deepEqual(kindOf(await run(1, "n1", "n3")), ["full"]);
-      const branches = await kept("n3");
-      assert.equal(branches.length, 1);
-      for (const branch of branches) await destroyKept("n3", branch);
+      const recoveryPoints = await kept("n3");
+      assert.equal(recoveryPoints.length, 1);
+      for (const point of recoveryPoints) await destroyRecoveryPoint("n3", point);
     },
   );
 
@@ -407,7 +408,9 @@ describe("a copy that has diverged is rolled back", { skip }, () => {
     const older = await twoSnapshots();
     const n3 = lab.node("n3");
     await n3.storage.activate(root, root.guest);
-    await assert.rejects(async () => n3.storage.replication?.branchOff(root, job(), older, 0), { reason: "NotOurs" });
+    await assert.rejects(async () => n3.storage.replication?.rollBackWithRecoveryPoint(root, job(), older, 0), {
+      reason: "NotOurs",
+    });
     assert.deepEqual(await kept("n3"), []);
   });
 
@@ -415,12 +418,12 @@ describe("a copy that has diverged is rolled back", { skip }, () => {
     const older = await twoSnapshots();
     const n3 = lab.node("n3");
     const before = await checksum(n3, root);
-    await n3.storage.replication?.branchOff(root, job(), older, Date.UTC(2026, 10, 21));
+    await n3.storage.replication?.rollBackWithRecoveryPoint(root, job(), older, Date.UTC(2026, 10, 21));
     assert.deepEqual(await snapshots(n3, root), [older.name]);
     await n3.storage.replication?.remove(root, job());
     assert.deepEqual((await n3.storage.inspect([root]))[0]?.exists, false);
-    const [branch = assert.fail("none")] = await kept("n3");
-    assert.equal(branch.checksum, before);
-    await destroyKept("n3", branch);
+    const [point = assert.fail("none")] = await kept("n3");
+    assert.equal(point.checksum, before);
+    await destroyRecoveryPoint("n3", point);
   });
 });

@@ -64,7 +64,7 @@ export class FirstCopies {
   }
 
   /** Call when a regular run starts. @returns the volumes to send, and log lines about failed first copies */
-  begins(sender: Sender, isLast: boolean): { volumes: GuestVolume[]; notes: string[] } {
+  begins(sender: Sender, isFinalSync: boolean): { volumes: GuestVolume[]; notes: string[] } {
     const { job } = sender;
     this.#due.delete(job.metadata.uid);
     const notes: string[] = [];
@@ -72,13 +72,13 @@ export class FirstCopies {
       const result = this.#results.get(keyOf(job, volume));
       if (result?.outcome !== "Failed") return result === undefined;
       notes.push(`${volume.volume}: its first copy failed: ${result.reason}: ${result.message}`);
-      return isLast || !FOR_THE_JOB.includes(result.reason);
+      return isFinalSync || !FOR_THE_JOB.includes(result.reason);
     });
     return { volumes: sender.volumes.filter((volume) => !leftOut.includes(volume)), notes };
   }
 
   /** Cancels running first copies of these volumes, so that another run can send them to the job's target. */
-  async makeWay(job: ReplicationJob, volumes: readonly GuestVolume[]): Promise<void> {
+  async cancelFor(job: ReplicationJob, volumes: readonly GuestVolume[]): Promise<void> {
     for (const key of volumes.map((volume) => keyOf(job, volume)))
       if (this.#tasks.isRunning(key)) await this.#tasks.cancel(key);
   }

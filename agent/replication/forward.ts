@@ -3,11 +3,11 @@ import { QuorateError } from "../../lib/errors.ts";
 import {
   inspectVolumes,
   isUserId,
+  jobOfSnapshot,
   jobVmid,
-  makerOf,
-  type Others,
+  type OtherNodes,
+  type Snapshot,
   type StorageDriver,
-  type Version,
   type VolumeRef,
   type VolumeState,
 } from "../storage/index.ts";
@@ -15,7 +15,7 @@ import { isAddedAfterBase } from "./added-volumes.ts";
 import { newestCompleteSet, planVolume } from "./planner.ts";
 import type { ReplicationParts, ReplicationRequest } from "./request.ts";
 import { RunLog } from "./run-log.ts";
-import { SourceTurns } from "./source-turns.ts";
+import { SnapshotMutex } from "./snapshot-mutex.ts";
 import { VolumeRun } from "./volume-run.ts";
 
 type Forwarding = Pick<ReplicationRequest, "job" | "source" | "target" | "volumes">;
@@ -35,10 +35,10 @@ export function forward(
   const { job, volumes, source, target } = request;
   const { clock = systemClock } = given;
   const parts = { ...given, quiesce: async () => async () => {}, record: async () => {} };
-  const others: Others = { counts: (node) => node !== source && node !== target };
-  const turns = SourceTurns.of(parts.host, jobVmid(job));
+  const others: OtherNodes = { counts: (node) => node !== source && node !== target };
+  const snapshotMutex = SnapshotMutex.of(parts.host, jobVmid(job));
   const retention = { source: 1, target: 1 };
-  const context = { request, parts, log: new RunLog(clock), clock, others, retention, signal, turns };
+  const context = { request, parts, log: new RunLog(clock), clock, others, retention, signal, snapshotMutex };
   const driverOf = ({ storage }: VolumeRef): StorageDriver => {
     const driver = parts.storage(storage);
     if (driver !== undefined) return driver;
@@ -50,7 +50,7 @@ export function forward(
     if (
       name === undefined ||
       here[0] === undefined ||
-      makerOf(here[0].id, name) !== job ||
+      jobOfSnapshot(here[0].id, name) !== job ||
       here.some(({ replicaOf }) => replicaOf !== job)
     )
       return 0;
@@ -60,13 +60,14 @@ export function forward(
     let bytes = 0;
     for (const [i, ref] of volumes.entries()) {
       const [disk, copy, storage] = [here[i], there[i], driverOf(ref).replication];
-      const newest = disk?.versions.find((version) => version.name === name);
+      const newest = disk?.versions.find((snapshot) => snapshot.name === name);
       if (disk === undefined || copy === undefined || storage === undefined || newest === undefined) continue;
       const had = copy.versions.find(({ id }) => id === newest.id);
       if (had === undefined) {
         // Include users' snapshots from when this site was the primary: they cannot be sent after newer ones.
-        const isCarried = (version: Version) => version.job === job || (isUserId(version.job) && version.holds > 0);
-        const earlier = disk.versions.filter((version) => isCarried(version) && version.order < newest.order);
+        const isCarried = (snapshot: Snapshot) =>
+          snapshot.job === job || (isUserId(snapshot.job) && snapshot.holds > 0);
+        const earlier = disk.versions.filter((snapshot) => isCarried(snapshot) && snapshot.order < newest.order);
         const ended = { ...disk, tookOverAt: Number.POSITIVE_INFINITY };
         const plan = planVolume(ended, copy, others, "Skip", earlier);
         // The mirror restarted with a full copy on this node while the target was unreachable.
@@ -109,7 +110,7 @@ function isAhead(copy: VolumeState, disk: VolumeState | undefined): boolean {
 }
 
 /** Drops the plan's intermediate snapshots unless all precede `newest`. That of an interrupted stream may not. */
-function upTo(newest: Version, plan: VolumeRun["plan"]): VolumeRun["plan"] {
+function upTo(newest: Snapshot, plan: VolumeRun["plan"]): VolumeRun["plan"] {
   const { resumes: _, via, ...rest } = plan;
   return via.every(({ order }) => order < newest.order) ? plan : { ...rest, via: [] };
 }

@@ -1,17 +1,17 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { Version, VolumeState } from "../storage/index.ts";
+import type { Snapshot, VolumeState } from "../storage/index.ts";
 import { keptUntilNow } from "./grid.ts";
 import { planCleanup } from "./planner.ts";
 
 const job = "100-2";
 const retention = { source: 1, target: 1, sourceGrid: "2x2h", targetGrid: "3x1h|3x1d" };
-const stateOf = (versions: Version[]): VolumeState => ({ id: { vmid: 100, volume: "root" }, exists: true, versions });
+const stateOf = (versions: Snapshot[]): VolumeState => ({ id: { vmid: 100, volume: "root" }, exists: true, versions });
 const hours = (from: number, to: number) => Array.from({ length: to - from + 1 }, (_, index) => from + index);
 
-/** Runs a job at these hours, with its clean-up. @returns the hours of the versions that each node has left */
+/** Runs a job at these hours, with its clean-up. @returns the hours of the snapshots that each node has left */
 function play(...legs: [direction: "there" | "back", at: number[]][]) {
-  const nodes = { a: [] as Version[], b: [] as Version[] };
+  const nodes = { a: [] as Snapshot[], b: [] as Snapshot[] };
   let order = 0;
   for (const [direction, at] of legs)
     for (const hour of at) {
@@ -40,9 +40,9 @@ test("the history survives a failover, and expires on schedule", () => {
 });
 
 test("a grid that counts back from now keeps its snapshots until they expire, whatever arrives later", () => {
-  const version = (day, hour) => ({ name: `quorate-100-mirror-202601${day}T${hour}0000Z` });
-  const honest = [version(10, 10), version(11, 10), version(11, 20), version(12, 10)];
-  const forged = [version(11, "00"), version(12, "00"), version(20, 10), version(21, 10), version(22, 10)];
+  const snapshot = (day, hour) => ({ name: `quorate-100-mirror-202601${day}T${hour}0000Z` });
+  const honest = [snapshot(10, 10), snapshot(11, 10), snapshot(11, 20), snapshot(12, 10)];
+  const forged = [snapshot(11, "00"), snapshot(12, "00"), snapshot(20, 10), snapshot(21, 10), snapshot(22, 10)];
   const kept = (day) => [...keptUntilNow([...honest, ...forged], "2x1d", Date.parse(`2026-01-${day}T12:00:00Z`))];
   assert.deepEqual(kept(12), [honest[0], honest[1], honest[3]]);
   assert.deepEqual(kept(14), [honest[3]]);

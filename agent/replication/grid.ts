@@ -1,5 +1,5 @@
 /** Retention by a grid such as `24x1h|7x1d`. Pure. */
-import { timeInName, type Version } from "../storage/index.ts";
+import { type Snapshot, timeInName } from "../storage/index.ts";
 
 const SECONDS: Readonly<Record<string, number>> = { m: 60, h: 3_600, d: 86_400, w: 604_800 };
 /** The first Monday after the Unix epoch, in seconds, so that weekly intervals begin on Mondays. */
@@ -8,13 +8,13 @@ const ORIGIN = 4 * 86_400;
 /**
  * The snapshots that a retention grid keeps: for `7x1d`, the first of each of the last 7 days that have any. The
  * current time is not used, so a suspended job loses nothing, and a run with a wrong clock costs one interval.
- * @param versions in the order of their creation
+ * @param snapshots in the order of their creation
  * @param grid already validated by the API server
  */
-export function keptByGrid(versions: readonly Version[], grid = ""): ReadonlySet<Version> {
+export function keptByGrid(snapshots: readonly Snapshot[], grid = ""): ReadonlySet<Snapshot> {
   return new Set(
     partsOf(grid).flatMap(({ count, intervalOf }) => {
-      const intervals = Map.groupBy(versions, ({ createdAt }) => intervalOf(createdAt));
+      const intervals = Map.groupBy(snapshots, ({ createdAt }) => intervalOf(createdAt));
       return [...intervals.values()].slice(-count).flatMap((those) => those.slice(0, 1));
     }),
   );
@@ -23,13 +23,13 @@ export function keptByGrid(versions: readonly Version[], grid = ""): ReadonlySet
 /**
  * Like `keptByGrid`, for snapshots from an untrusted sender. Intervals count back from this host's clock, so a forged
  * time cannot displace an earlier snapshot. Times come from the names, which all volumes of a run share.
- * @param versions in the order of their arrival
+ * @param snapshots in the order of their arrival
  */
-export function keptUntilNow(versions: readonly Version[], grid: string, wallMs: number): ReadonlySet<Version> {
+export function keptUntilNow(snapshots: readonly Snapshot[], grid: string, wallMs: number): ReadonlySet<Snapshot> {
   return new Set(
     partsOf(grid).flatMap(({ count, intervalOf }) => {
       const intervals = Map.groupBy(
-        versions,
+        snapshots,
         ({ name }) => intervalOf(wallMs / 1000) - intervalOf(timeInName(name) / 1000),
       );
       // The sender's clock may be a little ahead.

@@ -41,7 +41,7 @@ test("a copy records its Guest after a full run, an incremental run and a rollba
   const before = await onTarget();
   await run();
   assert.equal((await onTarget())?.incarnation, before?.incarnation, "a difference makes no other volume of it");
-  await lab.n2.storage.replication?.branchOff(root, "600-0", first, Date.UTC(2026, 10, 21));
+  await lab.n2.storage.replication?.rollBackWithRecoveryPoint(root, "600-0", first, Date.UTC(2026, 10, 21));
   assert.equal((await onTarget())?.guest, "u600");
   assert.notEqual((await onTarget())?.incarnation, before?.incarnation);
   await lab.n2.storage.replication?.remove(root, "600-0");
@@ -61,11 +61,11 @@ test("a copy regains its name wherever its rollback was interrupted", {
     const newer = await run();
     const marks = ["-o", "canmount=noauto", "-o", "readonly=on", "-o", "dev.quorate:replica=600-0"];
     await lab.n2.machine.zfs("clone", ...marks, `${dataset}@${base.name}`, staged);
-    assert.equal(await storage?.finishBranch(root), false, "it has its name");
+    assert.equal(await storage?.finishRecoveryPoint(root), false, "it has its name");
     await storage?.setAside(root, Date.UTC(2026, 10, promoted ? 22 : 23));
     if (promoted) await lab.n2.machine.zfs("promote", staged);
-    assert.equal(await storage?.finishBranch(root), true);
-    assert.equal(await storage?.finishBranch(root), false);
+    assert.equal(await storage?.finishRecoveryPoint(root), true);
+    assert.equal(await storage?.finishRecoveryPoint(root), false);
     const state = await onTarget();
     assert.equal(state?.versions.at(-1)?.id, base.id);
     assert.equal(state?.replicaOf, "600-0");
@@ -78,6 +78,6 @@ test("a copy regains its name wherever its rollback was interrupted", {
 
 test("an interrupted receive is not mistaken for a copy that lost its name", { skip }, async () => {
   await lab.n2.machine.zfs("create", "tank/guests/.quorate-recv/vm-600-root");
-  assert.equal(await lab.n2.storage.replication?.finishBranch(root), false);
+  assert.equal(await lab.n2.storage.replication?.finishRecoveryPoint(root), false);
   assert.equal((await onTarget())?.exists, false);
 });

@@ -4,8 +4,8 @@ import { systemClock } from "../../lib/clock.ts";
 import { stampOfRun } from "../storage/index.ts";
 import { anyStorage } from "../storage/testing/under-test.ts";
 import { recoverHandover } from "./handover-disks.ts";
+import { ReverseReplication } from "./reverse-replication.ts";
 import { replicate } from "./run.ts";
-import { RunsBack } from "./runs-back.ts";
 import { checksum, scribble, succeeded, TwoNodes, volumeRef } from "./testing/index.ts";
 
 const { skip } = anyStorage;
@@ -34,15 +34,15 @@ test("a failover in the first reverse run has all writes up to the handover, als
   await run();
   for (const ref of volumes) await scribble(n1, ref, { mib: 1 });
   const atHandover = await sums(n1);
-  const versions = (await storage.inspect(volumes)).map(({ id, versions }) => [id.volume, versions.at(-1).id]);
-  const runsBack = new RunsBack({
+  const snapshots = (await storage.inspect(volumes)).map(({ id, versions }) => [id.volume, versions.at(-1).id]);
+  const reverseReplication = new ReverseReplication({
     ...parts,
     report: async () => {},
     guest: () => ({ status: { run: { number: 2 } } }),
   });
   const behind = { guest: "web1", target: "n2", run: 2, volumes, replicated: [], left: async () => {} };
-  runsBack.expect(100, { ...behind, versions: Object.fromEntries(versions) });
-  await runsBack.begins(100, "n2", () => true);
+  reverseReplication.expect(100, { ...behind, versions: Object.fromEntries(snapshots) });
+  await reverseReplication.begins(100, "n2", () => true);
   assert.notDeepEqual(await sums(n1), atHandover);
 
   const failing = { of: () => (calls++ < 5 ? storage : undefined) };

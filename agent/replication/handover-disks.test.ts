@@ -15,7 +15,7 @@ test("a failover replaces no disk if the recovery point of one was deleted", asy
   const storage = {
     inspect: async () => [{ versions: [{ id: "v1" }] }],
     activate: async () => {},
-    branches: {
+    recoveryPoints: {
       list: async () => [{ name: "kept-root" }],
       open: async (name) => (name === "kept-root" ? { path: name } : assert.fail("no such branch")),
       replace: async ({ volume }) => replaced.push(volume),

@@ -65,17 +65,18 @@ export async function recoverHandover(
   if (handover === undefined) return undefined;
   if (!(await isAtSnapshot(parts, handover))) return forgetHandover(host, vmid).then(() => undefined);
   // Check all volumes before replacing any: an administrator may have deleted a recovery point.
-  if (!handover.isBegun && !(await hasBranches(parts, handover))) return giveUp("a recovery point is missing");
+  if (!handover.isBegun && !(await hasRecoveryPoints(parts, handover))) return giveUp("a recovery point is missing");
   await beforeReplace?.();
   await rememberHandover(host, vmid, { ...handover, isBegun: true });
   for (const [i, { ref, branch }] of handover.volumes.entries()) {
     try {
       const storage = storages.of(ref.storage);
-      if (storage?.branches === undefined) throw new QuorateError("StorageMissing", `"${ref.storage}" has no branches`);
-      const source = await storage.branches.open(branch);
+      if (storage?.recoveryPoints === undefined)
+        throw new QuorateError("StorageMissing", `"${ref.storage}" has no branches`);
+      const source = await storage.recoveryPoints.open(branch);
       await storage.activate(ref, uid);
-      await storage.branches.replace(ref, source.path, clock.wallMs());
-      await storage.branches.close(branch).catch(() => undefined);
+      await storage.recoveryPoints.replace(ref, source.path, clock.wallMs());
+      await storage.recoveryPoints.close(branch).catch(() => undefined);
     } catch (error) {
       const why = `volume "${ref.volume}" did not get its data from ${branch}: ${classify(error).message}`;
       if (i > 0 || handover.isBegun)
@@ -113,9 +114,9 @@ async function isAtSnapshot({ storages }: Parts, { run, volumes }: HandoverRecor
   return true;
 }
 
-async function hasBranches({ storages }: Parts, { volumes }: HandoverRecord): Promise<boolean> {
+async function hasRecoveryPoints({ storages }: Parts, { volumes }: HandoverRecord): Promise<boolean> {
   for (const { ref, branch } of volumes) {
-    const kept = await storages.of(ref.storage)?.branches?.list();
+    const kept = await storages.of(ref.storage)?.recoveryPoints?.list();
     if (kept?.some(({ name }) => name === branch) !== true) return false;
   }
   return true;

@@ -2,8 +2,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { LONG } from "../../lib/testing/long.ts";
 import { fc } from "../../lib/testing/properties.ts";
-import { ANY_NODE, Guarantee, marked, type Version, type VolumeState } from "../storage/index.ts";
-import { toldVersion } from "../storage/testing/told-version.ts";
+import { ANY_NODE, BaseTracker, markUpdates, type Snapshot, type VolumeState } from "../storage/index.ts";
+import { snapshotFixture } from "../storage/testing/snapshot-fixture.ts";
 import { leftovers, planCleanup, planVolume } from "./planner.ts";
 
 /**
@@ -13,7 +13,7 @@ import { leftovers, planCleanup, planVolume } from "./planner.ts";
 interface Node {
   readonly name: string;
   exists: boolean;
-  versions: Version[];
+  versions: Snapshot[];
   /** The job that brought the copy; none: the node's own disk. */
   replicaOf?: string | undefined;
   /** The sender of an unfinished first copy. If that node dies, the copy must be restarted by hand. */
@@ -91,12 +91,12 @@ class World {
       return false;
     }
     const keep = { source: 1, target: 1 };
-    const left = new Set(leftovers(job, state(source), state(target), keep, others).map((version) => version.id));
-    source.versions = source.versions.filter((version) => !left.has(version.id));
+    const left = new Set(leftovers(job, state(source), state(target), keep, others).map((snapshot) => snapshot.id));
+    source.versions = source.versions.filter((snapshot) => !left.has(snapshot.id));
     if (plan.kind === "incremental" && plan.beyond !== "Nothing") {
-      const at = target.versions.findIndex((version) => version.id === plan.base.id);
+      const at = target.versions.findIndex((snapshot) => snapshot.id === plan.base.id);
       target.versions = target.versions.slice(0, at + 1);
-      if (plan.beyond === "Branch") Object.assign(target, { replicaOf: job, modified: false });
+      if (plan.beyond === "Keep") Object.assign(target, { replicaOf: job, modified: false });
     }
     if (!continues()) return false;
     const made = snapshot(
@@ -110,8 +110,8 @@ class World {
     let base = plan.kind === "incremental" ? plan.base : undefined;
     const sent = [...plan.via, made];
     const storage = { mark: (_, marks) => store(source, marks) };
-    const guarantee = new Guarantee({ storage, volume: id, job, source: source.name, target: to, others });
-    void guarantee.begins(
+    const baseTracker = new BaseTracker({ storage, volume: id, job, source: source.name, target: to, others });
+    void baseTracker.begins(
       state(source),
       base,
       sent.map((one) => ({ to: one })),
@@ -128,7 +128,7 @@ class World {
         Object.assign(target, { begunBy: undefined, unheardBy: source.name });
       base = one;
       if (one === made) {
-        // As `Guarantee.marksFor`: the first mark of a node replaces its old ones.
+        // As `BaseTracker.marksFor`: the first mark of a node replaces its old ones.
         const told = new Set([ANY_NODE]);
         for (const { id: of, newestOn = [] } of source.versions) {
           for (const name of newestOn.filter((each) => each === ANY_NODE || counts(each))) {
@@ -177,7 +177,7 @@ class World {
   #takeOver(to: Name): void {
     const newest = this.at(to).versions.at(-1);
     assert.ok(newest);
-    for (const version of this.at(to).versions) mark(this.at(to), ANY_NODE, version.id);
+    for (const snapshot of this.at(to).versions) mark(this.at(to), ANY_NODE, snapshot.id);
     this.takeOvers += 1;
     const now = { replicaOf: undefined, unheardBy: undefined, modified: true, tookOverAt: newest.order };
     Object.assign(this.at(to), now);
@@ -279,7 +279,7 @@ for (const last of ["n2", "n3"] as const) {
     world.failOver("n2");
     const plan = planVolume(state(world.at("n2")), state(world.at("n3")));
     assert.ok(plan.kind === "incremental", plan.kind === "conflict" ? plan.message : "");
-    assert.equal(plan.beyond, last === "n2" ? "Nothing" : "Branch");
+    assert.equal(plan.beyond, last === "n2" ? "Nothing" : "Keep");
     assert.ok(world.run("100-1", "n3"));
   });
 }
@@ -324,8 +324,8 @@ function node(name: Name): Node {
   return { name, exists: false, versions: [], replicaOf: undefined, modified: false, untidy: new Map(), down: false };
 }
 
-function snapshot(name: string, of: string, order: number): Version {
-  return toldVersion(id, { name, id: of, order, holds: 1 });
+function snapshot(name: string, of: string, order: number): Snapshot {
+  return snapshotFixture(id, { name, id: of, order, holds: 1 });
 }
 
 function state({ exists, versions, replicaOf, modified, tookOverAt }: Node): VolumeState {
@@ -350,11 +350,11 @@ function mark(on: Node, name: string, of: string | undefined, also = name === AN
 }
 
 function store(on: Node, marks): void {
-  const changes = new Map(marked(on.versions, marks).map(({ version, newestOn }) => [version, newestOn]));
+  const changes = new Map(markUpdates(on.versions, marks).map(({ version, newestOn }) => [version, newestOn]));
   on.versions = on.versions.map((one) => (changes.has(one) ? { ...one, newestOn: changes.get(one) } : one));
 }
 
 function remove(on: Node, refs: readonly { id: string }[]): void {
-  const gone = new Set(refs.map((version) => version.id));
-  on.versions = on.versions.filter((version) => !gone.has(version.id));
+  const gone = new Set(refs.map((snapshot) => snapshot.id));
+  on.versions = on.versions.filter((snapshot) => !gone.has(snapshot.id));
 }

@@ -10,10 +10,10 @@ export { FREEZES_FROM_SECONDS, retentionOf } from "./job-runner.ts";
 export { copyOnTarget, targetOf } from "./job-status.ts";
 export { NodeReplication, type NodeReplicationOptions } from "./node-replication.ts";
 export { epochOn, newestCompleteSet } from "./planner.ts";
+export { ProgressReporter } from "./progress-reporter.ts";
 export type { ReplicationParts, ReplicationRequest, ReplicationSuccess } from "./request.ts";
 export { replicate } from "./run.ts";
-export { RunDisplay } from "./run-display.ts";
-export { SourceTurns } from "./source-turns.ts";
+export { SnapshotMutex } from "./snapshot-mutex.ts";
 export type { ReplicationTarget, VolumeStream } from "./target.ts";
 export {
   abortReceives,

@@ -310,7 +310,7 @@ test("a final sync replaces a hung run, and is recorded before it returns", asyn
   };
   const hanging = lab.run();
   await sending.promise;
-  const last = lab.runner.runLast(lab.job, new AbortController().signal);
+  const last = lab.runner.runFinalSync(lab.job, new AbortController().signal);
   await hanging;
   await lab.clock.advance(100);
   await last;

@@ -20,24 +20,24 @@ import {
   writeStatus,
 } from "../runtime/index.ts";
 import { FirstCopies, type Sender } from "./first-copies.ts";
+import { IntervalScheduler } from "./interval-scheduler.ts";
 import {
+  type AgentJobStatus,
   correction,
+  describesOtherTarget,
   failed,
   nodesOf,
-  type Owned,
   running,
   succeeded,
   targetOf,
-  tellsOfAnother,
   withLog,
   withVolumes,
 } from "./job-status.ts";
-import { Pace } from "./pace.ts";
 import type { Retention } from "./planner.ts";
+import { ProgressReporter } from "./progress-reporter.ts";
 import { type RemovalOptions, Removals } from "./removal.ts";
 import type { ReplicationParts, ReplicationRequest, ReplicationResult } from "./request.ts";
 import { replicate } from "./run.ts";
-import { RunDisplay } from "./run-display.ts";
 import type { ReplicationTarget } from "./target.ts";
 
 export interface JobRunnerOptions extends RemovalOptions {
@@ -71,9 +71,9 @@ const queued = gauge(
   ["namespace"],
 );
 
-interface How {
+interface RunMode {
   /** The run is the final sync of a guest that has just stopped on this node. */
-  readonly isLast: boolean;
+  readonly isFinalSync: boolean;
   readonly skipsUnchanged: boolean;
   readonly onRecorded: (() => void) | undefined;
 }
@@ -94,7 +94,7 @@ export class JobRunner {
   readonly #ended = new Map<string | undefined, { readonly startTime: string; readonly until: number }>();
   /** The `nextSyncTime` that each job had when its last run started on this node, by job name. */
   readonly #usedTimes = new Map<string, string | undefined>();
-  readonly #pace: Pace;
+  readonly #intervals: IntervalScheduler;
   readonly #removals: Removals;
   readonly #firstCopies: FirstCopies;
   /** The last tick, if it left jobs waiting for a transfer slot. `at` is in `Clock.elapsedMs` time. */
@@ -114,7 +114,7 @@ export class JobRunner {
         options.log.error({ job, err: error }, "the status of a replication job was not written");
       },
     });
-    this.#pace = new Pace(options.clock);
+    this.#intervals = new IntervalScheduler(options.clock);
     this.#firstCopies = new FirstCopies(options, (sender, signal) => this.#sendFirst(sender, signal));
     this.#removals = new Removals(
       options,
@@ -124,31 +124,31 @@ export class JobRunner {
         await this.runNow(request, guest, await options.parts(target, guest), signal);
       },
     );
-    options.slots.subscribe(() => this.#passOn());
+    options.slots.subscribe(() => this.#startQueued());
   }
 
   /** Starts due runs and removals. Called about once a second, and only while this host is quorate. */
   tick(signal: AbortSignal, at = this.#options.clock.elapsedMs()): void {
     const due: ReplicationJob[] = [];
-    this.#pace.keep(this.#options.jobs());
+    this.#intervals.keep(this.#options.jobs());
     this.#firstCopies.tick(this.#withPendingVolumes(), signal);
     for (const job of this.#options.jobs()) {
       const { name } = job.metadata;
       const isRunning = this.#tasks.isRunning(name);
       if (job.metadata.deletionTimestamp !== undefined) {
         void this.#tasks.cancel(name);
-        const removal = !isRunning && this.#isAlone(job) ? this.#removals.due(job) : undefined;
+        const removal = !isRunning && this.#hasUniqueId(job) ? this.#removals.due(job) : undefined;
         if (removal !== undefined) this.#tasks.start(name, "", removal);
         continue;
       }
       if (isRunning) continue;
-      if (tellsOfAnother(job) && this.#isOurs(job)) this.#tasks.start(name, "", () => this.#correct(job));
+      if (describesOtherTarget(job) && this.#isOurs(job)) this.#tasks.start(name, "", () => this.#correct(job));
       else if (this.#isDue(job)) due.push(job);
     }
     const { locks, slots, namespace } = this.#options;
     let waiting = 0;
     // Manually requested runs come first, because a user is waiting.
-    const dueSince = (job: ReplicationJob) => (isAskedFor(job) ? 0 : this.#pace.dueSince(job));
+    const dueSince = (job: ReplicationJob) => (isAskedFor(job) ? 0 : this.#intervals.dueSince(job));
     for (const job of due.sort((a, b) => dueSince(a) - dueSince(b))) {
       const guest = this.#sourceOf(job);
       const kind = job.status?.lastSyncTime === undefined ? "Full" : "Incremental";
@@ -162,7 +162,7 @@ export class JobRunner {
   }
 
   /** Starts queued jobs as soon as a slot is free. Ticks alone would start only `maxParallelRuns` runs a second. */
-  #passOn(): void {
+  #startQueued(): void {
     const { signal, at = Number.NEGATIVE_INFINITY } = this.#waiting ?? {};
     if (signal?.aborted === false && this.#options.clock.elapsedMs() - at < TICK_HOLDS_MS) this.tick(signal, at);
   }
@@ -172,7 +172,7 @@ export class JobRunner {
    * bandwidth limit. Resolves when the run has ended and its outcome is in the status.
    * @param onRecorded called once the target has all data and the job's status shows it
    */
-  async runLast(job: ReplicationJob, signal: AbortSignal, onRecorded?: () => void): Promise<void> {
+  async runFinalSync(job: ReplicationJob, signal: AbortSignal, onRecorded?: () => void): Promise<void> {
     const { name } = job.metadata;
     while (!signal.aborted && this.#isOurs(job)) {
       await this.#tasks.cancel(name);
@@ -208,20 +208,20 @@ export class JobRunner {
   /** Sends the first copy of a volume. The volume is not attached yet, so the guest is not quiesced. */
   async #sendFirst(sender: Sender, signal: AbortSignal): Promise<ReplicationResult> {
     const parts = await this.#options.parts(targetOf(sender.job), sender.guest);
-    const request = { ...this.#requestOf(sender, { isLast: false, skipsUnchanged: false }), sparesGuest: true };
+    const request = { ...this.#requestOf(sender, { isFinalSync: false, skipsUnchanged: false }), skipsFreeze: true };
     return replicate(request, { ...parts, clock: this.#options.clock, record: async () => undefined }, signal);
   }
 
   #start(job: ReplicationJob, guest: Guest, lock: GuestLock, kind: TransferKind, onRecorded?: () => void) {
     const slot = this.#options.slots.tryTake(kind);
-    const isLast = kind === "Final";
+    const isFinalSync = kind === "Final";
     // Scheduled runs always take a snapshot, because retention relies on it. Others only keep the copy current.
     const skipsUnchanged =
-      !isAskedFor(job) && (isLast || job.spec.intervalSeconds !== undefined || !this.#isOnTime(job));
+      !isAskedFor(job) && (isFinalSync || job.spec.intervalSeconds !== undefined || !this.#isOnTime(job));
     this.#usedTimes.set(job.metadata.name, job.status?.nextSyncTime);
-    const how = { isLast, skipsUnchanged, onRecorded };
+    const mode = { isFinalSync, skipsUnchanged, onRecorded };
     const run = (stop: AbortSignal) =>
-      this.#run(job, guest, AbortSignal.any([lock.signal, stop]), how).finally(lock.release);
+      this.#run(job, guest, AbortSignal.any([lock.signal, stop]), mode).finally(lock.release);
     return this.#tasks.start(job.metadata.name, "", run).done.then(() => slot?.release());
   }
 
@@ -246,8 +246,8 @@ export class JobRunner {
       .filter(({ spec, status }) => spec.guestName === guest.metadata.name && status?.jobId === request.job);
     // If two jobs have the same id, the owner of the copies is unknown.
     if (twins.length > 0) throw new QuorateError("JobIdNotUnique", sharedId(request.job));
-    if (job !== undefined) await this.#firstCopies.makeWay(job, request.volumes);
-    const { jobs, ...surroundings } = this.#surroundings(guest);
+    if (job !== undefined) await this.#firstCopies.cancelFor(job, request.volumes);
+    const { jobs, ...scope } = this.#retentionScope(guest);
     const ofJob =
       job === undefined
         ? {}
@@ -257,7 +257,7 @@ export class JobRunner {
             ...(jobs === undefined ? {} : { jobs }),
           };
     const result = await replicate(
-      { ...request, ...surroundings, ...ofJob },
+      { ...request, ...scope, ...ofJob },
       { ...parts, record: async () => undefined, clock: this.#options.clock },
       signal,
     );
@@ -265,7 +265,7 @@ export class JobRunner {
   }
 
   /** The nodes and jobs for which a run must keep snapshots. */
-  #surroundings(guest: Guest): Pick<ReplicationRequest, "source" | "nodes" | "mayHave" | "jobs"> {
+  #retentionScope(guest: Guest): Pick<ReplicationRequest, "source" | "nodes" | "mayHave" | "jobs"> {
     const jobs = this.#options.jobs().filter((job) => job.spec.guestName === guest.metadata.name);
     const ids = jobs.flatMap((job) => job.status?.jobId ?? []);
     return {
@@ -281,12 +281,14 @@ export class JobRunner {
   #isOurs(job: ReplicationJob): boolean {
     const { status, metadata } = job;
     return (
-      status?.sourceNodeName === this.#options.node && metadata.deletionTimestamp === undefined && this.#isAlone(job)
+      status?.sourceNodeName === this.#options.node &&
+      metadata.deletionTimestamp === undefined &&
+      this.#hasUniqueId(job)
     );
   }
 
   /** Whether the job's id is unique among its guest's jobs, so that it owns everything named after that id. */
-  #isAlone({ status, spec, metadata }: ReplicationJob): boolean {
+  #hasUniqueId({ status, spec, metadata }: ReplicationJob): boolean {
     if (status?.jobId === undefined) return false;
     return !this.#options
       .jobs()
@@ -300,7 +302,7 @@ export class JobRunner {
 
   #isDue(job: ReplicationJob): boolean {
     if (job.status?.sourceNodeName !== this.#options.node || targetOf(job) === this.#options.node) return false;
-    const isPaced = this.#firstCopies.isDue(job) || this.#pace.isDue(job, this.#options.guest(job.spec.guestName));
+    const isPaced = this.#firstCopies.isDue(job) || this.#intervals.isDue(job, this.#options.guest(job.spec.guestName));
     return (isPaced || (!this.#isOutdated(job) && (isAskedFor(job) || this.#isOnTime(job)))) && this.#isOurs(job);
   }
 
@@ -308,7 +310,8 @@ export class JobRunner {
   #isOnTime(job: ReplicationJob): boolean {
     const { status, spec } = job;
     if (spec.suspend || status?.nextSyncTime === undefined) return false;
-    // `Pace` times interval jobs unless a run has failed. Their first run starts at once, even if the clock is behind.
+    // `IntervalScheduler` times interval jobs unless a run has failed. Their first run starts at once, even if the
+    // clock is behind.
     if (spec.intervalSeconds !== undefined && !status.failCount) return status.lastAttemptTime === undefined;
     const next = Date.parse(status.nextSyncTime);
     if (next > this.#options.clock.wallMs()) return false;
@@ -329,29 +332,29 @@ export class JobRunner {
     return false;
   }
 
-  async #run(job: ReplicationJob, guest: Guest, signal: AbortSignal, how: How): Promise<void> {
+  async #run(job: ReplicationJob, guest: Guest, signal: AbortSignal, mode: RunMode): Promise<void> {
     const { clock, log, namespace } = this.#options;
     const { name, uid } = job.metadata;
     const startedMs = clock.wallMs();
-    const isAwaited = how.isLast || this.#firstCopies.isDue(job);
-    const { volumes, notes } = this.#firstCopies.begins(this.#senderOf(job, guest), how.isLast);
+    const isAwaited = mode.isFinalSync || this.#firstCopies.isDue(job);
+    const { volumes, notes } = this.#firstCopies.begins(this.#senderOf(job, guest), mode.isFinalSync);
     const begun = running(job, startedMs);
     const base = withVolumes(job, begun, volumes);
     // Report the start at once for a manual run, and for the first run, after which there may be copies to remove.
     const isAnnounced = base.observedRunNow !== job.status?.observedRunNow || job.status?.lastAttemptTime === undefined;
-    const { isQuiet, survey } = this.#pace.begins(job, guest, isAnnounced || isAwaited || base !== begun);
+    const { isQuiet, survey } = this.#intervals.begins(job, guest, isAnnounced || isAwaited || base !== begun);
     if (isAnnounced) await this.#write(job, base);
     // An unreachable API server must not fail the run.
-    else if (base !== begun && !how.isLast) await this.#write(job, base).catch(() => undefined);
-    const display = new RunDisplay(clock, isAnnounced, (progress) =>
+    else if (base !== begun && !mode.isFinalSync) await this.#write(job, base).catch(() => undefined);
+    const display = new ProgressReporter(clock, isAnnounced, (progress) =>
       this.#write(job, progress === undefined ? base : { ...base, progress }),
     );
-    let written: Owned | undefined;
+    let written: AgentJobStatus | undefined;
     let result: ReplicationResult;
     try {
       const parts = await this.#options.parts(targetOf(job), guest);
-      const request = this.#requestOf({ job, guest, volumes }, how);
-      await this.#firstCopies.makeWay(job, volumes);
+      const request = this.#requestOf({ job, guest, volumes }, mode);
+      await this.#firstCopies.cancelFor(job, volumes);
       result = await replicate(
         request,
         {
@@ -364,13 +367,14 @@ export class JobRunner {
             const status = succeeded(job, base, { startedMs, finishedMs: clock.wallMs() }, success);
             written = withLog(status, [...lines, ...notes]);
             await this.#write(job, written);
-            how.onRecorded?.();
+            mode.onRecorded?.();
           },
           onProgress: (progress) => display.sent(progress),
         },
         signal,
       );
-      if (result.outcome === "Succeeded") this.#pace.succeeded(job, result.bytes === 0 ? request.volumes : undefined);
+      if (result.outcome === "Succeeded")
+        this.#intervals.succeeded(job, result.bytes === 0 ? request.volumes : undefined);
     } catch (error) {
       const { reason, class: errorClass, message } = classify(error);
       const line = `${new Date(clock.wallMs()).toISOString()} failed: ${reason}: ${message}`;
@@ -387,7 +391,7 @@ export class JobRunner {
     if (result.outcome === "Succeeded") {
       log.info({ ...run, bytes: result.bytes, snapshot: result.snapshot }, "replicated");
     } else {
-      this.#pace.failed(job);
+      this.#intervals.failed(job);
       log.warn({ ...run, reason: result.reason }, result.message);
       outcome = failed(job, base, { startedMs, finishedMs: clock.wallMs() }, result);
     }
@@ -396,18 +400,21 @@ export class JobRunner {
     if (!isDeepStrictEqual(outcome, written)) await this.#write(job, outcome);
   }
 
-  #requestOf({ job, guest, volumes }: Sender, { isLast, skipsUnchanged }: Omit<How, "onRecorded">): ReplicationRequest {
+  #requestOf(
+    { job, guest, volumes }: Sender,
+    { isFinalSync, skipsUnchanged }: Omit<RunMode, "onRecorded">,
+  ): ReplicationRequest {
     const { bandwidth, intervalSeconds } = job.spec;
     return {
       job: job.status?.jobId ?? "",
       target: targetOf(job),
       volumes,
-      ...(bandwidth === undefined || isLast ? {} : { bytesPerSecond: bytesOf(bandwidth) }),
+      ...(bandwidth === undefined || isFinalSync ? {} : { bytesPerSecond: bytesOf(bandwidth) }),
       retention: retentionOf(job),
       settings: job.spec,
       skipsUnchanged,
-      sparesGuest: intervalSeconds !== undefined && intervalSeconds < FREEZES_FROM_SECONDS,
-      ...this.#surroundings(guest),
+      skipsFreeze: intervalSeconds !== undefined && intervalSeconds < FREEZES_FROM_SECONDS,
+      ...this.#retentionScope(guest),
     };
   }
 
@@ -417,7 +424,7 @@ export class JobRunner {
     await patchStatus(this.#options, REPLICATION_JOBS, job, correction(job), { resourceVersion });
   }
 
-  async #write(job: ReplicationJob, status: Owned): Promise<void> {
+  async #write(job: ReplicationJob, status: AgentJobStatus): Promise<void> {
     await writeStatus(this.#options, REPLICATION_JOBS, job, status);
   }
 }

@@ -3,7 +3,7 @@ import { rfc3339 } from "../../kube/index.ts";
 import type { ReplicationSuccess } from "./request.ts";
 
 /** The part of a job's status that the source's agent owns. Written whole at each change. */
-export type Owned = Pick<
+export type AgentJobStatus = Pick<
   ReplicationJobStatus,
   | "state"
   | "observedRunNow"
@@ -36,7 +36,7 @@ export function targetOf(job: ReplicationJob): string {
 }
 
 /** The copy on the job's present target, as of its last recorded run. */
-export function copyOnTarget(job: ReplicationJob): NonNullable<Owned["copies"]>[number] | undefined {
+export function copyOnTarget(job: ReplicationJob): NonNullable<AgentJobStatus["copies"]>[number] | undefined {
   return job.status?.copies?.find(({ nodeName }) => nodeName === targetOf(job));
 }
 
@@ -57,7 +57,7 @@ export function nodesOf(jobs: readonly ReplicationJob[]): string[] {
  * The agent's status fields to carry over from earlier runs. Fields about the copy, such as `lastSyncTime`, are kept
  * only if they describe the current target: the job may have had another target before.
  */
-export function ownedBefore(job: ReplicationJob): Owned {
+export function ownedBefore(job: ReplicationJob): AgentJobStatus {
   const { status } = job;
   if (status === undefined) return {};
   const { state, observedRunNow, lastAttemptTime, durationSeconds, failCount, lastRun, copies, log } = status;
@@ -71,7 +71,7 @@ export function ownedBefore(job: ReplicationJob): Owned {
 }
 
 /** Whether the status describes another node's copy as the target's. */
-export function tellsOfAnother(job: ReplicationJob): boolean {
+export function describesOtherTarget(job: ReplicationJob): boolean {
   const { status } = job;
   if (status?.lastSyncTime === undefined) return false;
   const { lastSyncTime, snapshot } = aboutTarget(job);
@@ -93,7 +93,7 @@ export function correction(job: ReplicationJob): Record<string, unknown> {
   };
 }
 
-function aboutTarget(job: ReplicationJob): Owned {
+function aboutTarget(job: ReplicationJob): AgentJobStatus {
   const { status } = job;
   const copy = copyOnTarget(job);
   if (copy === undefined) return {};
@@ -104,7 +104,7 @@ function aboutTarget(job: ReplicationJob): Owned {
 }
 
 /** The job's status after a run has started. */
-export function running(job: ReplicationJob, startedMs: number): Owned {
+export function running(job: ReplicationJob, startedMs: number): AgentJobStatus {
   const { copies, sourceNodeName } = job.status ?? {};
   return {
     ...ownedBefore(job),
@@ -121,7 +121,11 @@ export function running(job: ReplicationJob, startedMs: number): Owned {
  * a detached volume is hot-plugged again as soon as the status lists it as copied.
  * @returns the same object if there is nothing to remove
  */
-export function withVolumes(job: ReplicationJob, run: Owned, volumes: readonly { readonly volume: string }[]): Owned {
+export function withVolumes(
+  job: ReplicationJob,
+  run: AgentJobStatus,
+  volumes: readonly { readonly volume: string }[],
+): AgentJobStatus {
   const copy = copyOnTarget(job);
   const volumeNames = copy?.volumeNames?.filter((name) => volumes.some(({ volume }) => volume === name));
   if (volumeNames === undefined || volumeNames.length === copy?.volumeNames?.length) return run;
@@ -131,10 +135,10 @@ export function withVolumes(job: ReplicationJob, run: Owned, volumes: readonly {
 /** The job's status after a successful run. `success.createdAt` is the time of the target's data. */
 export function succeeded(
   job: ReplicationJob,
-  run: Owned,
+  run: AgentJobStatus,
   times: { readonly startedMs: number; readonly finishedMs: number },
   success: ReplicationSuccess,
-): Owned {
+): AgentJobStatus {
   const target = targetOf(job);
   const [first] = success.volumes;
   const dataMs = success.createdAt * 1000;
@@ -180,10 +184,10 @@ export function succeeded(
 /** The job's status after a failed run. */
 export function failed(
   job: ReplicationJob,
-  run: Owned,
+  run: AgentJobStatus,
   times: { readonly startedMs: number; readonly finishedMs: number },
   failure: { readonly reason: string; readonly message: string },
-): Owned {
+): AgentJobStatus {
   const finished = rfc3339(times.finishedMs);
   const message = failure.message.slice(0, MESSAGE);
   return {
@@ -202,7 +206,7 @@ export function failed(
 }
 
 /** Replaces the log in the status with as many of the last lines as fit. */
-export function withLog(owned: Owned, lines: readonly string[]): Owned {
+export function withLog(owned: AgentJobStatus, lines: readonly string[]): AgentJobStatus {
   const short = lines.map((line) => line.slice(0, LOG_LINE));
   let remaining = LOG_CHARACTERS;
   const first = short.findLastIndex((line) => {
@@ -220,7 +224,7 @@ export function condition(
   reason: string,
   message: string,
   wall: string,
-): NonNullable<Owned["conditions"]>[number] {
+): NonNullable<AgentJobStatus["conditions"]>[number] {
   const status = holds ? ("True" as const) : ("False" as const);
   const before = job.status?.conditions?.find((each) => each.type === type);
   return {
@@ -239,11 +243,11 @@ function conditions(
   reason: string,
   message: string,
   wall: string,
-): NonNullable<Owned["conditions"]> {
+): NonNullable<AgentJobStatus["conditions"]> {
   return [condition(job, "Failed", !good, reason, message, wall), condition(job, "Fresh", good, reason, message, wall)];
 }
 
-function withoutProgress({ progress: _progress, ...rest }: Owned): Owned {
+function withoutProgress({ progress: _progress, ...rest }: AgentJobStatus): AgentJobStatus {
   return rest;
 }
 

@@ -12,7 +12,7 @@ import {
   configure,
   diskOf,
   failed,
-  keptOn,
+  recoveryPointsOn,
   scribble,
   shell,
   snapshots,
@@ -259,7 +259,7 @@ describe("an encrypted volume", kernelZfs, () => {
     await scribble(lab.n2, root, { mib: 1, at: 6 });
     assert.ok(succeeded(await runBack()).bytes < 2 * MIB);
     assert.deepEqual(
-      (await keptOn(lab.n1, vmid)).map((branch) => branch.checksum),
+      (await recoveryPointsOn(lab.n1, vmid)).map((point) => point.checksum),
       [lost],
     );
     await lab.n2.storage.deactivate(root);

@@ -23,7 +23,7 @@ import { JobRunner } from "./job-runner.ts";
 import { nodesOf, targetOf } from "./job-status.ts";
 import { type CloneGuard, type MirroredGuests, Reception } from "./reception.ts";
 import type { QuiesceLevel, ReplicationParts, ReplicationRequest } from "./request.ts";
-import { type LeftBehind, RunsBack } from "./runs-back.ts";
+import { type MigratedDisks, ReverseReplication } from "./reverse-replication.ts";
 import { startTransferServer, TransferClient, type TransferPeer } from "./transfer/index.ts";
 import type { Transport } from "./transport.ts";
 import { withoutPause } from "./without-pause.ts";
@@ -46,10 +46,10 @@ export interface NodeReplicationOptions
 }
 
 /** A Migration's choice of encryption and network. */
-type Way = Pick<Migration["spec"], "type" | "network">;
+type TransferOptions = Pick<Migration["spec"], "type" | "network">;
 
 interface RunningSend {
-  readonly way: Way;
+  readonly way: TransferOptions;
   /** Defaults to all local volumes. */
   readonly volumes?: ReplicationRequest["volumes"];
   readonly bytesPerSecond?: number;
@@ -74,7 +74,7 @@ export class NodeReplication {
   /** Watched because a migration's target must listen in the network that the Migration names. */
   readonly #migrations: WatchCache<Migration>;
   readonly #bandwidth: Bandwidth;
-  readonly #runsBack: RunsBack;
+  readonly #reverseReplication: ReverseReplication;
   /** Until when runs avoid pausing each guest, by name, in `Clock.elapsedMs` time. */
   readonly #sparedUntil = new Map<string, number>();
   readonly #reception: Reception;
@@ -88,7 +88,7 @@ export class NodeReplication {
       connect: (...peer) => new TransferClient(...peer),
     };
     this.#migrations = watchOf(options, MIGRATIONS);
-    this.#runsBack = new RunsBack({
+    this.#reverseReplication = new ReverseReplication({
       host,
       clock,
       log,
@@ -98,16 +98,16 @@ export class NodeReplication {
         const { items } = await client.list(RECOVERY_POINTS, { namespace });
         return items.flatMap(({ spec }) => (spec.expiry === "Never" ? spec.location.branch : []));
       },
-      onRemoved: this.onKept,
+      onRemoved: this.onRecoveryPoint,
       report: options.report,
     });
-    caches.subscribe(() => this.#runsBack.follow());
+    caches.subscribe(() => this.#reverseReplication.follow());
     this.#bandwidth = new Bandwidth(caches, clock);
     this.#reception = new Reception({
       ...options,
       transport: this.#transport,
       bandwidth: this.#bandwidth,
-      runsBack: this.#runsBack,
+      reverseReplication: this.#reverseReplication,
       running: (guest) => this.#running(guest),
     });
     this.#jobs = new JobRunner({
@@ -151,7 +151,7 @@ export class NodeReplication {
   }
 
   /** The nodes for which snapshots of this vmid are kept. */
-  surroundings(vmid: number) {
+  retentionScope(vmid: number) {
     const { caches } = this.#options;
     const mayHave = nodesOf(caches.jobs().filter(({ status }) => jobVmid(status?.jobId ?? "") === vmid));
     return { nodes: caches.nodes().map(({ metadata }) => metadata.name), mayHave };
@@ -166,7 +166,7 @@ export class NodeReplication {
     };
   }
 
-  async target(node: string, guest: string, way?: Way) {
+  async target(node: string, guest: string, way?: TransferOptions) {
     return this.#transport.connect(await this.#peer(node, { metadata: { name: guest } }, way), this.#options.clock);
   }
 
@@ -175,7 +175,7 @@ export class NodeReplication {
   }
 
   /** Call when a recovery point was created or removed. */
-  readonly onKept = (): void => void this.#reception.branchesKept++;
+  readonly onRecoveryPoint = (): void => void this.#reception.recoveryPointsCreated++;
 
   /** Whether the guest runs here. A guest that is about to start counts too: it may already have opened its disks. */
   #running(guest: string): boolean | "unknown" {
@@ -230,14 +230,14 @@ export class NodeReplication {
    * Prepares for reverse replication after the guest has migrated live from this node.
    * @returns false if no job will send to this node; the caller must then handle the old disks
    */
-  beforeRunBack(guest: Guest, behind: LeftBehind): boolean {
+  prepareReverseRun(guest: Guest, behind: MigratedDisks): boolean {
     const { node, guests, storages } = this.#options;
     // The job may already have reversed its direction.
     if (![behind.target, node].some((end) => this.#jobTo(end, guest)?.spec.suspend === false)) return false;
     // Refresh the list of running guests: incoming runs are refused while the guest seems to run here.
     const left = () => behind.left().then(() => guests.observe());
     const replicated = storages.replicatedVolumes(guest).map(({ volume }) => volume);
-    this.#runsBack.expect(vmidOf(guest), { ...behind, guest: guest.metadata.name, replicated, left });
+    this.#reverseReplication.expect(vmidOf(guest), { ...behind, guest: guest.metadata.name, replicated, left });
     return true;
   }
 
@@ -252,7 +252,7 @@ export class NodeReplication {
   }
 
   /** Creates a client for the channels of a live migration. */
-  async clientFor(guest: Guest, target: string, way: Way): Promise<TransferClient> {
+  async clientFor(guest: Guest, target: string, way: TransferOptions): Promise<TransferClient> {
     return new TransferClient(await this.#peer(target, guest, way), this.#options.clock);
   }
 
@@ -319,10 +319,10 @@ export class NodeReplication {
    * Runs the final sync of a guest that has just stopped here, to all targets in parallel. Skips targets that do not
    * answer promptly or have no copy yet. Never throws.
    */
-  async sendLast(guest: Guest, signal: AbortSignal): Promise<void> {
+  async finalSync(guest: Guest, signal: AbortSignal): Promise<void> {
     const { node, caches, clock } = this.#options;
     if (this.#options.locks.isHeld(guest.metadata.name, "Standby", "Activation")) return;
-    const mirrored = this.#reception.mirrored?.sendLast(guest.metadata.name, signal);
+    const mirrored = this.#reception.mirrored?.finalSync(guest.metadata.name, signal);
     const jobs = caches.jobs().filter((job) => job.spec.guestName === guest.metadata.name && !job.spec.suspend);
     const over = new AbortController();
     const limit = AbortSignal.any([signal, over.signal]);
@@ -330,7 +330,7 @@ export class NodeReplication {
     const first = Promise.withResolvers<void>();
     const send = async (job: ReplicationJob) => {
       if (targetOf(job) !== node && (await this.#hasCopy(targetOf(job), guest)))
-        await this.#jobs.runLast(job, limit, first.resolve);
+        await this.#jobs.runFinalSync(job, limit, first.resolve);
     };
     const wait = (ms: number) => clock.sleep(ms, limit).catch(() => undefined);
     // One complete copy is enough for a restart elsewhere, so a slow target must not prolong the downtime.
@@ -353,8 +353,8 @@ export class NodeReplication {
   }
 
   /** A change counter, incremented when incoming replication creates or removes a recovery point on this node. */
-  get branchesKept(): number {
-    return this.#reception.branchesKept;
+  get recoveryPointsCreated(): number {
+    return this.#reception.recoveryPointsCreated;
   }
 
   get endpoint(): Reception["endpoint"] {
@@ -383,7 +383,7 @@ export class NodeReplication {
   }
 
   /** Builds the dependencies of a run to this target. @throws QuorateError if the target has no usable endpoint */
-  async #parts(targetName: string, guest: Guest, way?: Way) {
+  async #parts(targetName: string, guest: Guest, way?: TransferOptions) {
     const { host, storages } = this.#options;
     return {
       host,
@@ -393,7 +393,7 @@ export class NodeReplication {
     };
   }
 
-  async #peer(targetName: string, guest: Pick<Guest, "metadata">, way?: Way): Promise<TransferPeer> {
+  async #peer(targetName: string, guest: Pick<Guest, "metadata">, way?: TransferOptions): Promise<TransferPeer> {
     const { caches } = this.#options;
     const endpoint = caches.node(targetName)?.status?.agent?.transferEndpoint;
     if (endpoint?.address === undefined) {

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { fc } from "../../lib/testing/properties.ts";
-import { ANY_NODE, type Version, type VolumeState } from "../storage/index.ts";
-import { toldVersion } from "../storage/testing/told-version.ts";
+import { ANY_NODE, type Snapshot, type VolumeState } from "../storage/index.ts";
+import { snapshotFixture } from "../storage/testing/snapshot-fixture.ts";
 import { isAddedAfterBase } from "./added-volumes.ts";
 import { leftovers, newestCompleteSet, planCleanup, planVolume, stepsOf } from "./planner.ts";
 
@@ -15,32 +15,32 @@ const others = (n: number) => `quorate-100-1-202611${String(n).padStart(2, "0")}
 function side(...list: string[]): VolumeState {
   const versions = list.map((entry, i) => {
     const [of = "", name = ""] = entry.split(":");
-    return toldVersion(id, { id: of, name: name || own(Number(of)), order: 100 + i });
+    return snapshotFixture(id, { id: of, name: name || own(Number(of)), order: 100 + i });
   });
   return { id, exists: true, versions };
 }
 
-/** The same with marks: which node's newest copy a version is. */
+/** The same with marks: which node's newest copy a snapshot is. */
 function marked(state: VolumeState, marks: Record<string, string>): VolumeState {
-  const versions = state.versions.map((version) => {
-    const newestOn = Object.keys(marks).filter((node) => marks[node] === version.id);
-    return newestOn.length === 0 ? version : { ...version, newestOn };
+  const versions = state.versions.map((snapshot) => {
+    const newestOn = Object.keys(marks).filter((node) => marks[node] === snapshot.id);
+    return newestOn.length === 0 ? snapshot : { ...snapshot, newestOn };
   });
   return { ...state, versions };
 }
 
-/** Its versions are a mirror's, of these epochs. */
+/** Its snapshots are a mirror's, of these epochs. */
 function inEpoch(state: VolumeState, ...epochs: number[]): VolumeState {
   const stamp = (i: number) => ({ run: 1, sequence: i + 1, dataTime: "", epoch: epochs[i] });
   return {
     ...state,
-    versions: state.versions.map((version, i) => ({ ...version, job: "100-mirror", stamp: stamp(i) })),
+    versions: state.versions.map((snapshot, i) => ({ ...snapshot, job: "100-mirror", stamp: stamp(i) })),
   };
 }
 
 const replica = (...list: string[]): VolumeState => ({ ...side(...list), replicaOf: job });
 const absent: VolumeState = { id, exists: false, versions: [] };
-const names = (refs: readonly { id: string }[]) => refs.map((version) => version.id);
+const names = (refs: readonly { id: string }[]) => refs.map((snapshot) => snapshot.id);
 
 describe("how a volume gets to the target", () => {
   const plans: [string, VolumeState, VolumeState, string][] = [
@@ -203,12 +203,12 @@ describe("how a volume gets to the target", () => {
     ["a target that is no copy was written to", side("1", "2"), { ...side("1"), writtenBytes: 4096 }, "TargetModified"],
     ["the target was not written to", side("1", "2"), { ...replica("1"), writtenBytes: 0 }, "from 1"],
   ];
-  const via = (list: readonly Version[]) => (list.length === 0 ? "" : ` via ${names(list)}`);
+  const via = (list: readonly Snapshot[]) => (list.length === 0 ? "" : ` via ${names(list)}`);
   const AFTER = {
     Nothing: "",
     RollBack: " after rolling back",
-    Branch: " after keeping a branch",
-    BranchIfWritten: " after keeping a branch if it was written to",
+    Keep: " after keeping a branch",
+    KeepIfWritten: " after keeping a branch if it was written to",
   };
   for (const [sentence, source, target, expected] of plans) {
     test(sentence, () => {
@@ -415,7 +415,7 @@ class World {
     if (of.exists) of.versions.push(this.#make(name, String(++this.#id)));
   }
 
-  receive(versions: readonly Version[], base: Version | undefined): void {
+  receive(snapshots: readonly Snapshot[], base: Snapshot | undefined): void {
     if (base === undefined) assert.ok(!this.target.exists, "a whole volume is never received over another");
     else {
       assert.equal(
@@ -429,7 +429,7 @@ class World {
       exists: true,
       modified: false,
       replica: true,
-      versions: [...this.target.versions, ...versions.map((version) => this.#make(version.name, version.id))],
+      versions: [...this.target.versions, ...snapshots.map((snapshot) => this.#make(snapshot.name, snapshot.id))],
     };
   }
 
@@ -443,16 +443,16 @@ class World {
     };
   }
 
-  #make(name: string, of: string): Version {
+  #make(name: string, of: string): Snapshot {
     // Wall clocks mean nothing: here they are as wrong as can be.
     this.#order += 1;
-    return toldVersion(id, { name, id: of, order: this.#order, createdAt: (this.#order * 7919) % 1000 });
+    return snapshotFixture(id, { name, id: of, order: this.#order, createdAt: (this.#order * 7919) % 1000 });
   }
 }
 
 interface Side {
   exists: boolean;
-  versions: Version[];
+  versions: Snapshot[];
   modified: boolean;
   replica: boolean;
 }
@@ -496,7 +496,9 @@ test("in any history a plan is carried out without force, loses nothing that is 
         else if (step === "user snapshot") world.snapshot(world.source, `user-${++name}`);
         else if (step === "other job") world.snapshot(world.source, others(++name));
         else if (step === "other job cleans")
-          world.source.versions = world.source.versions.filter((version) => !version.name.startsWith("quorate-100-1"));
+          world.source.versions = world.source.versions.filter(
+            (snapshot) => !snapshot.name.startsWith("quorate-100-1"),
+          );
         else if (step === "target user snapshot") world.snapshot(world.target, `theirs-${++name}`);
         else if (step === "target lost newest") world.target.versions.pop();
         else if (step === "target removed")
@@ -521,7 +523,7 @@ function runOnce(world: World, how: Step, name: string): void {
   if (plan.kind === "conflict") {
     const newest = target.versions.at(-1);
     assert.ok(
-      newest === undefined || !source.versions.some((version) => version.id === newest.id),
+      newest === undefined || !source.versions.some((snapshot) => snapshot.id === newest.id),
       `no cause: ${plan.message}`,
     );
     return;
@@ -529,12 +531,12 @@ function runOnce(world: World, how: Step, name: string): void {
   const left = new Set(names(leftovers(job, source, target, { source: 1, target: 1 })));
   world.source.versions = world.source.versions.filter(({ id }) => !left.has(id));
   const base = plan.kind === "incremental" ? plan.base : undefined;
-  const branch =
-    plan.kind === "incremental" && plan.beyond.startsWith("Branch")
-      ? target.versions.slice(target.versions.findIndex((version) => version.id === base?.id) + 1)
+  const point =
+    plan.kind === "incremental" && plan.beyond.startsWith("Keep")
+      ? target.versions.slice(target.versions.findIndex((snapshot) => snapshot.id === base?.id) + 1)
       : [];
   if (plan.kind === "incremental" && plan.beyond !== "Nothing") {
-    const at = world.target.versions.findIndex((version) => version.id === base?.id);
+    const at = world.target.versions.findIndex((snapshot) => snapshot.id === base?.id);
     world.target.versions = world.target.versions.slice(0, at + 1);
   }
   world.snapshot(world.source, name);
@@ -554,15 +556,15 @@ function runOnce(world: World, how: Step, name: string): void {
   remove(world.target, old.target);
   const newest = world.source.versions.at(-1);
   assert.equal(world.target.versions.at(-1)?.id, newest?.id, "both sides end with the new base");
-  const survive = (list: readonly Version[], now: readonly Version[], kept: (version: Version) => boolean) => {
-    for (const version of list.filter(kept))
+  const survive = (list: readonly Snapshot[], now: readonly Snapshot[], kept: (snapshot: Snapshot) => boolean) => {
+    for (const snapshot of list.filter(kept))
       assert.ok(
-        now.some((one) => one.id === version.id),
-        `${version.name} was lost`,
+        now.some((one) => one.id === snapshot.id),
+        `${snapshot.name} was lost`,
       );
   };
-  survive(before.source, world.source.versions, (version) => !version.name.startsWith("quorate-100-0"));
-  survive(before.target, [...world.target.versions, ...branch], (version) => !version.name.startsWith("quorate-100-"));
+  survive(before.source, world.source.versions, (snapshot) => !snapshot.name.startsWith("quorate-100-0"));
+  survive(before.target, [...world.target.versions, ...point], (snapshot) => !snapshot.name.startsWith("quorate-100-"));
 }
 
 test("neither names nor clocks decide: with any other names and times the base is the same", () => {
@@ -575,10 +577,10 @@ test("neither names nor clocks decide: with any other names and times the base i
         const plain = planVolume(side(...here.map(String)), replica(...there.map(String)));
         const disguise = (state: VolumeState, salt: string): VolumeState => ({
           ...state,
-          versions: state.versions.map((version) => ({
-            ...version,
-            name: own(mix(version.id, salt) % 29),
-            createdAt: mix(version.name),
+          versions: state.versions.map((snapshot) => ({
+            ...snapshot,
+            name: own(mix(snapshot.id, salt) % 29),
+            createdAt: mix(snapshot.name),
           })),
         });
         const disguised = planVolume(

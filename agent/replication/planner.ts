@@ -6,10 +6,10 @@ import {
   isUserId,
   type JobId,
   neededBy,
-  type Others,
-  type Step,
-  type Version,
-  type VersionRef,
+  type OtherNodes,
+  type SendStep,
+  type Snapshot,
+  type SnapshotRef,
   type VolumeState,
   volumeName,
 } from "../storage/index.ts";
@@ -26,27 +26,27 @@ export type VolumePlan =
        * Intermediate snapshots to send before the new one, oldest first. They include other nodes' bases, so that the
        * target can send incrementally to those nodes after a failover.
        */
-      readonly via: readonly Version[];
+      readonly via: readonly Snapshot[];
       /** The first snapshot of `via` is included only to resume its interrupted stream, and may be skipped. */
       readonly resumes?: true;
     }
   | {
       readonly kind: "incremental";
       /** The newest snapshot that both sides have, as listed on the source. */
-      readonly base: Version;
-      readonly via: readonly Version[];
+      readonly base: Snapshot;
+      readonly via: readonly Snapshot[];
       readonly resumes?: true;
       /**
        * What to do with the target's data after the base.
        * - `RollBack`: discard it, because the source has it too.
-       * - `Branch`: keep it as a recovery point, because the guest lacks it, as after a failover to an older copy.
-       * - `BranchIfWritten`: there may be none. Try the stream, and create a recovery point if the storage refuses it.
+       * - `Keep`: keep it as a recovery point, because the guest lacks it, as after a failover to an older copy.
+       * - `KeepIfWritten`: there may be none. Try the stream, and create a recovery point if the storage refuses it.
        */
       readonly beyond: Beyond;
     }
   | { readonly kind: "conflict"; readonly reason: ConflictReason; readonly message: string };
 
-type Beyond = "Nothing" | "RollBack" | "Branch" | "BranchIfWritten";
+type Beyond = "Nothing" | "RollBack" | "Keep" | "KeepIfWritten";
 
 export type ConflictReason =
   /** The source has no such volume. */
@@ -77,7 +77,7 @@ export interface Retention {
 
 export type ExistingSnapshots = NonNullable<ReplicationJobSpec["existingSnapshots"]>;
 
-const ALL: Others = { counts: () => true };
+const ALL: OtherNodes = { counts: () => true };
 
 /**
  * Plans the transfer of one volume. Called before the run takes its own snapshot.
@@ -86,9 +86,9 @@ const ALL: Others = { counts: () => true };
 export function planVolume(
   source: VolumeState,
   target: VolumeState,
-  others: Others = ALL,
+  others: OtherNodes = ALL,
   existing: ExistingSnapshots = "Skip",
-  carried: readonly Version[] = alwaysSent(source, others),
+  carried: readonly Snapshot[] = alwaysSent(source, others),
 ): VolumePlan {
   const conflict = (reason: ConflictReason, sentence: string): VolumePlan => ({
     kind: "conflict",
@@ -108,7 +108,7 @@ export function planVolume(
     );
   // A first copy may take several runs. It is complete when the target has a snapshot of the copy's own job.
   const isFirst =
-    !target.exists || (target.replicaOf !== undefined && versionsOfJob(target, target.replicaOf).length === 0);
+    !target.exists || (target.replicaOf !== undefined && snapshotsOfJob(target, target.replicaOf).length === 0);
   const wanted = isFirst && existing === "Send" ? inOrder(source.versions) : [...carried];
   if (!target.exists) return { kind: "full", ...withResumed(wanted, source, target) };
   if (target.versions.length === 0) {
@@ -144,7 +144,7 @@ export function planVolume(
 }
 
 /** Snapshots that every copy gets, oldest first: other nodes' bases, and complete user, backup and mirror snapshots. */
-function alwaysSent(source: VolumeState, others: Others): Version[] {
+function alwaysSent(source: VolumeState, others: OtherNodes): Snapshot[] {
   const owned = source.versions.filter(({ job, holds }) => isOwnerId(job) && holds > 0);
   return inOrder([...new Set([...neededBy(source, others), ...owned])]);
 }
@@ -153,17 +153,17 @@ function alwaysSent(source: VolumeState, others: Others): Version[] {
  * Picks the incremental base: the target's newest snapshot that the source has too, or has a bookmark of. A snapshot is
  * preferred to its bookmark.
  */
-function baseOf({ versions, cursors = [] }: VolumeState, target: VolumeState): Version | undefined {
+function baseOf({ versions, cursors = [] }: VolumeState, target: VolumeState): Snapshot | undefined {
   return newestCommon([...cursors, ...versions], target.versions);
 }
 
 /** Prepends the snapshot of the target's interrupted stream to `via`, unless an older one must arrive first. */
 function withResumed(
-  via: Version[],
+  via: Snapshot[],
   source: VolumeState,
   { partial }: VolumeState,
-  base?: Version,
-): { via: Version[]; resumes?: true } {
+  base?: Snapshot,
+): { via: Snapshot[]; resumes?: true } {
   const cut = source.versions.find(({ id, job }) => id === partial?.to && job !== undefined);
   if (cut === undefined || partial?.from !== base?.id || (base !== undefined && cut.order <= base.order))
     return { via };
@@ -180,15 +180,15 @@ export function bothCan(ability: Ability, ...sides: readonly VolumeState[]): boo
  */
 export function stepsOf(
   plan: Exclude<VolumePlan, { kind: "conflict" }>,
-  newest: Version,
+  newest: Snapshot,
   source: VolumeState,
   target: VolumeState,
-): Step[] {
+): SendStep[] {
   const form = source.encrypted
     ? "Raw"
     : (["Compressed", "LargeBlocks"] as const).find((ability) => bothCan(ability, source, target));
   // Rolling a copy back discards its partially received stream.
-  const stays = plan.kind === "full" || plan.beyond === "Nothing" || plan.beyond === "BranchIfWritten";
+  const stays = plan.kind === "full" || plan.beyond === "Nothing" || plan.beyond === "KeepIfWritten";
   const partial = stays && bothCan("Resume", source, target) ? target.partial : undefined;
   const base = plan.kind === "incremental" ? plan.base : undefined;
   const ends = [...plan.via, newest];
@@ -205,7 +205,7 @@ export function stepsOf(
 }
 
 /** Decides what to do with the target's data after the base. `Unknown` is unexplained data, which fails the run. */
-function beyondBase(source: VolumeState, target: VolumeState, base: Version): Beyond | "Unknown" {
+function beyondBase(source: VolumeState, target: VolumeState, base: Snapshot): Beyond | "Unknown" {
   const newer = after(target.versions, base);
   const isOwn = target.replicaOf === undefined;
   // The guest took over the source's copy at or after the base, so the target's later data is an abandoned history.
@@ -216,29 +216,29 @@ function beyondBase(source: VolumeState, target: VolumeState, base: Version): Be
       source.guest !== undefined && target.guest === undefined && target.versions.every(({ job }) => job === undefined);
     if (!hasEnded || isForeign) return newer.length === 0 ? "Nothing" : "Unknown";
     // The guest used the target's disk until a failover or a planned move.
-    return newer.length > 0 || isWritten(target) ? "Branch" : "BranchIfWritten";
+    return newer.length > 0 || isWritten(target) ? "Keep" : "KeepIfWritten";
   }
   const sent = newer.filter(({ job }) => job !== undefined);
   // No run sent anything after the base, so any change to the copy is from a user or a snapshot tool.
   if (sent.length === 0) {
-    if (isWritten(target)) return newer.length === 0 && mayBeRolledBack(target) ? "BranchIfWritten" : "Branch";
-    return newer.length === 0 ? "Nothing" : "BranchIfWritten";
+    if (isWritten(target)) return newer.length === 0 && mayBeRolledBack(target) ? "KeepIfWritten" : "Keep";
+    return newer.length === 0 ? "Nothing" : "KeepIfWritten";
   }
-  if (hasEnded) return areSuperseded(newer, base, source, target) ? "RollBack" : "Branch";
+  if (hasEnded) return areSuperseded(newer, base, source, target) ? "RollBack" : "Keep";
   // An epoch has one primary, so this site sent these snapshots, and pruned them while another peer host received.
   const { epoch } = base.stamp ?? {};
   if (epoch !== undefined && isOwnerId(target.replicaOf) && sent.every(({ stamp }) => stamp?.epoch === epoch))
-    return "Branch";
+    return "Keep";
   // A complete run ends with a snapshot of its own job. Snapshots of other jobs alone mean an interrupted run.
   if (sent.some(({ job }) => job === target.replicaOf)) return "Unknown";
-  return sent.length < newer.length || isWritten(target) ? "Branch" : "RollBack";
+  return sent.length < newer.length || isWritten(target) ? "Keep" : "RollBack";
 }
 
 /**
  * Whether the copy's newer snapshots were taken during a live migration that brought all their data to the source.
  * Always false for a mirror's standby copy.
  */
-function areSuperseded(newer: readonly Version[], base: Version, { stamp }: VolumeState, copy: VolumeState): boolean {
+function areSuperseded(newer: readonly Snapshot[], base: Snapshot, { stamp }: VolumeState, copy: VolumeState): boolean {
   if (stamp?.continues === undefined || isOwnerId(copy.replicaOf) || isWritten(copy)) return false;
   // After a restore of etcd, a start on another node may have had the same run number.
   if (base.stamp?.run !== stamp.continues) return false;
@@ -246,8 +246,8 @@ function areSuperseded(newer: readonly Version[], base: Version, { stamp }: Volu
 }
 
 /** Whether to create a recovery point and retry, rather than fail, if the target refuses a stream as modified. */
-export function mayBranch({ beyond }: { readonly beyond: Beyond }, target: VolumeState): boolean {
-  return beyond === "BranchIfWritten" || (beyond === "Nothing" && target.replicaOf !== undefined);
+export function mayCreateRecoveryPoint({ beyond }: { readonly beyond: Beyond }, target: VolumeState): boolean {
+  return beyond === "KeepIfWritten" || (beyond === "Nothing" && target.replicaOf !== undefined);
 }
 
 /**
@@ -272,23 +272,23 @@ export function leftovers(
   source: VolumeState,
   target: VolumeState,
   retention: Retention,
-  others: Others = ALL,
-): VersionRef[] {
+  others: OtherNodes = ALL,
+): SnapshotRef[] {
   const base = baseOf(source, target);
   if (base === undefined && target.exists) return [];
   const newer = inOrder(source.versions).filter(({ order }) => base === undefined || order > base.order);
-  const own = newer.filter((version) => version.job === job && !isTakenOver(version, source));
+  const own = newer.filter((snapshot) => snapshot.job === job && !isTakenOver(snapshot, source));
   // The base counts as one of the retained snapshots.
   const spared = Math.max(1, retention.source) - (base === undefined ? 0 : 1);
-  const inGrid = keptByGrid(versionsOfJob(source, job), retention.sourceGrid);
+  const inGrid = keptByGrid(snapshotsOfJob(source, job), retention.sourceGrid);
   return own
     .slice(0, Math.max(0, own.length - spared))
-    .filter((version) => !inGrid.has(version) && !isNeeded(version, source, others))
+    .filter((snapshot) => !inGrid.has(snapshot) && !isNeeded(snapshot, source, others))
     .map(ref);
 }
 
 /** Whether the snapshot was already here when the guest took over this copy, and so is not from a failed run. */
-function isTakenOver({ order }: Version, { tookOverAt }: VolumeState): boolean {
+function isTakenOver({ order }: Snapshot, { tookOverAt }: VolumeState): boolean {
   return tookOverAt !== undefined && order <= tookOverAt;
 }
 
@@ -305,32 +305,32 @@ export function planCleanup(
   source: VolumeState,
   target: VolumeState,
   retention: Retention,
-  others: Others = ALL,
+  others: OtherNodes = ALL,
   jobs?: readonly JobId[],
   deleted: readonly string[] = [],
-): { source: VersionRef[]; target: VersionRef[] } {
+): { source: SnapshotRef[]; target: SnapshotRef[] } {
   const base = newestCommon(source.versions, target.versions);
   if (base === undefined) return { source: [], target: [] };
-  const onSource = new Set(source.versions.map((version) => version.id));
-  const own = (version: Version) => version.job === job;
-  const orphan = (version: Version) =>
-    isAnotherJobs(version, job) && !isOwnerId(version.job) && jobs?.includes(version.job ?? "") === false;
-  const stale = (version: Version) =>
-    (!isUserId(version.job) || deleted.includes(version.name)) &&
-    (jobs !== undefined || isOwnerId(version.job)) &&
-    isAnotherJobs(version, job) &&
-    !onSource.has(version.id);
+  const onSource = new Set(source.versions.map((snapshot) => snapshot.id));
+  const own = (snapshot: Snapshot) => snapshot.job === job;
+  const orphan = (snapshot: Snapshot) =>
+    isAnotherJobs(snapshot, job) && !isOwnerId(snapshot.job) && jobs?.includes(snapshot.job ?? "") === false;
+  const stale = (snapshot: Snapshot) =>
+    (!isUserId(snapshot.job) || deleted.includes(snapshot.name)) &&
+    (jobs !== undefined || isOwnerId(snapshot.job)) &&
+    isAnotherJobs(snapshot, job) &&
+    !onSource.has(snapshot.id);
   const olderOnSource = before(source.versions, base);
   const olderOnTarget = before(target.versions, base);
   const inGrid = keptByGrids(job, source, target, retention);
   // The target's record of other nodes' bases dates from the start of this run, so apply the source's too.
   const bases = new Set(neededBy(source, others).map(({ id }) => id));
-  const removed = (volume: VolumeState, ...old: readonly Version[][]) =>
+  const removed = (volume: VolumeState, ...old: readonly Snapshot[][]) =>
     old
       .flat()
-      .filter((version) => !inGrid.has(version) && !bases.has(version.id) && !isNeeded(version, volume, others))
+      .filter((snapshot) => !inGrid.has(snapshot) && !bases.has(snapshot.id) && !isNeeded(snapshot, volume, others))
       .map(ref);
-  const takenOver = olderOnSource.filter((version) => own(version) && isTakenOver(version, source));
+  const takenOver = olderOnSource.filter((snapshot) => own(snapshot) && isTakenOver(snapshot, source));
   // The base is on the target as well.
   const stillNeeded = retention.target - olderOnTarget.filter(own).length;
   const onlyHere = takenOver.filter(({ id }) => !target.versions.some((there) => there.id === id));
@@ -338,13 +338,13 @@ export function planCleanup(
   return {
     source: removed(
       source,
-      beyond(olderOnSource.filter(own), retention.source).filter((version) => !recoveryPoints.has(version)),
+      beyond(olderOnSource.filter(own), retention.source).filter((snapshot) => !recoveryPoints.has(snapshot)),
       olderOnSource.filter(orphan),
     ),
     target: removed(
       target,
       beyond(olderOnTarget.filter(own), retention.target),
-      olderOnTarget.filter((version) => stale(version) || orphan(version)),
+      olderOnTarget.filter((snapshot) => stale(snapshot) || orphan(snapshot)),
     ),
   };
 }
@@ -359,14 +359,14 @@ export function planMirrorCleanup(
   source: VolumeState,
   target: VolumeState,
   retention: Retention,
-  others: Others,
+  others: OtherNodes,
 ): ReturnType<typeof planCleanup> {
-  const bases = (side: VolumeState, other: VolumeState, ends: readonly Version[]) =>
+  const bases = (side: VolumeState, other: VolumeState, ends: readonly Snapshot[]) =>
     ends.map((end) => newestCommon([...before(side.versions, end), end], other.versions)?.id);
   const marked = target.versions.filter(({ newestOn = [] }) => newestOn.length > 0);
   const kept = new Set([...bases(source, target, neededBy(source, others)), ...bases(target, source, marked)]);
-  const own = new Set([...versionsOfJob(source, job), ...versionsOfJob(target, job)].map(({ id }) => id));
-  const goes = ({ id }: VersionRef) => own.has(id) && !kept.has(id);
+  const own = new Set([...snapshotsOfJob(source, job), ...snapshotsOfJob(target, job)].map(({ id }) => id));
+  const goes = ({ id }: SnapshotRef) => own.has(id) && !kept.has(id);
   const old = planCleanup(job, source, target, retention, others);
   return { source: old.source.filter(goes), target: old.target.filter(goes) };
 }
@@ -380,9 +380,9 @@ function keptByGrids(
   source: VolumeState,
   target: VolumeState,
   { sourceGrid, targetGrid }: Retention,
-): ReadonlySet<Version> {
-  const [here, there] = [versionsOfJob(source, job), versionsOfJob(target, job)];
-  const kept = (own: Version[], other: Version[], grid: string | undefined) => [
+): ReadonlySet<Snapshot> {
+  const [here, there] = [snapshotsOfJob(source, job), snapshotsOfJob(target, job)];
+  const kept = (own: Snapshot[], other: Snapshot[], grid: string | undefined) => [
     ...keptByGrid(own, grid),
     ...keptByGrid(
       [...own, ...other].sort((a, b) => a.createdAt - b.createdAt),
@@ -392,8 +392,8 @@ function keptByGrids(
   return new Set([...kept(here, there, sourceGrid), ...kept(there, here, targetGrid)]);
 }
 
-function versionsOfJob({ versions }: VolumeState, job: JobId): Version[] {
-  return inOrder(versions).filter((version) => version.job === job);
+function snapshotsOfJob({ versions }: VolumeState, job: JobId): Snapshot[] {
+  return inOrder(versions).filter((snapshot) => snapshot.job === job);
 }
 
 /**
@@ -406,8 +406,8 @@ export function newestCompleteSet(
 ): { name: string; createdAt: number; ahead: VolumeState[] } | undefined {
   const [first, ...others] = volumes;
   const complete = first?.versions.findLast(
-    (version) =>
-      version.job !== undefined && others.every((other) => other.versions.some(({ name }) => name === version.name)),
+    (snapshot) =>
+      snapshot.job !== undefined && others.every((other) => other.versions.some(({ name }) => name === snapshot.name)),
   );
   if (complete === undefined) return undefined;
   const ahead = volumes.filter((volume) => volume.versions.at(-1)?.name !== complete.name || isWritten(volume));
@@ -420,35 +420,35 @@ export function epochOn(volumes: readonly VolumeState[]): number {
 }
 
 /** The newest snapshot that both lists contain. Returns the source's entry. */
-export function newestCommon(source: readonly Version[], target: readonly Version[]): Version | undefined {
-  const onTarget = new Set(target.map((version) => version.id));
-  return inOrder(source).findLast((version) => onTarget.has(version.id));
+export function newestCommon(source: readonly Snapshot[], target: readonly Snapshot[]): Snapshot | undefined {
+  const onTarget = new Set(target.map((snapshot) => snapshot.id));
+  return inOrder(source).findLast((snapshot) => onTarget.has(snapshot.id));
 }
 
-function after(versions: readonly Version[], base: Version): Version[] {
-  const here = versions.find((version) => version.id === base.id);
-  return here === undefined ? [] : inOrder(versions).filter((version) => version.order > here.order);
+function after(snapshots: readonly Snapshot[], base: Snapshot): Snapshot[] {
+  const here = snapshots.find((snapshot) => snapshot.id === base.id);
+  return here === undefined ? [] : inOrder(snapshots).filter((snapshot) => snapshot.order > here.order);
 }
 
-function before(versions: readonly Version[], base: Version): Version[] {
-  const here = versions.find((version) => version.id === base.id);
-  return here === undefined ? [] : inOrder(versions).filter((version) => version.order < here.order);
+function before(snapshots: readonly Snapshot[], base: Snapshot): Snapshot[] {
+  const here = snapshots.find((snapshot) => snapshot.id === base.id);
+  return here === undefined ? [] : inOrder(snapshots).filter((snapshot) => snapshot.order < here.order);
 }
 
-function inOrder(versions: readonly Version[]): Version[] {
-  return versions.toSorted((a, b) => a.order - b.order);
+function inOrder(snapshots: readonly Snapshot[]): Snapshot[] {
+  return snapshots.toSorted((a, b) => a.order - b.order);
 }
 
 /** The snapshots that exceed a retention of `keep`: all but the newest `keep - 1`, because the base counts as one. */
-function beyond(older: readonly Version[], keep: number): Version[] {
+function beyond(older: readonly Snapshot[], keep: number): Snapshot[] {
   return older.slice(0, Math.max(0, older.length - Math.max(0, keep - 1)));
 }
 
-function isAnotherJobs(version: Version, job: JobId): boolean {
-  return version.job !== undefined && version.job !== job;
+function isAnotherJobs(snapshot: Snapshot, job: JobId): boolean {
+  return snapshot.job !== undefined && snapshot.job !== job;
 }
 
-function ref({ name, id }: Version): VersionRef {
+function ref({ name, id }: Snapshot): SnapshotRef {
   return { name, id };
 }
 

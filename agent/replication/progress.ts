@@ -15,33 +15,33 @@ export class ProgressMeter {
   readonly #volume: string;
   readonly #clock: Clock;
   readonly #totalBytes: number | undefined;
-  readonly #tell: ((progress: Progress) => void) | undefined;
+  readonly #onProgress: ((progress: Progress) => void) | undefined;
   #bytes = 0;
-  #toldBytes = 0;
-  #toldMs: number;
+  #reportedBytes = 0;
+  #reportedMs: number;
 
   constructor(
     volume: string,
     clock: Clock,
     totalBytes: number | undefined,
-    tell: ((progress: Progress) => void) | undefined,
+    onProgress: ((progress: Progress) => void) | undefined,
   ) {
     this.#volume = volume;
     this.#clock = clock;
     this.#totalBytes = totalBytes;
-    this.#tell = tell;
-    this.#toldMs = clock.elapsedMs();
+    this.#onProgress = onProgress;
+    this.#reportedMs = clock.elapsedMs();
   }
 
   add(bytes: number): void {
     this.#bytes += bytes;
-    if (this.#tell === undefined) return;
-    const sinceMs = this.#clock.elapsedMs() - this.#toldMs;
+    if (this.#onProgress === undefined) return;
+    const sinceMs = this.#clock.elapsedMs() - this.#reportedMs;
     if (sinceMs < EVERY_MS) return;
-    const bytesPerSecond = Math.round(((this.#bytes - this.#toldBytes) * 1000) / sinceMs);
-    this.#toldMs += sinceMs;
-    this.#toldBytes = this.#bytes;
-    this.#tell({
+    const bytesPerSecond = Math.round(((this.#bytes - this.#reportedBytes) * 1000) / sinceMs);
+    this.#reportedMs += sinceMs;
+    this.#reportedBytes = this.#bytes;
+    this.#onProgress({
       volume: this.#volume,
       bytes: this.#bytes,
       bytesPerSecond,

@@ -5,14 +5,14 @@ import { type ChannelHandler, DEFAULT_PORT, type TlsIdentity } from "../peer/ind
 import { KeyedMutex } from "../runtime/index.ts";
 import type { Storages, VolumeRef } from "../storage/index.ts";
 import type { Bandwidth } from "./bandwidth.ts";
-import type { RunsBack } from "./runs-back.ts";
+import type { ReverseReplication } from "./reverse-replication.ts";
 import { Admission, type TransferServer, type Verdict } from "./transfer/index.ts";
 import type { Transport } from "./transport.ts";
 
 /** What replication must know of mirrors. */
 export interface MirroredGuests {
   /** Runs the final sync of a stopped or restored guest to the peer site. Never throws. */
-  sendLast(guest: string, signal: AbortSignal): Promise<void>;
+  finalSync(guest: string, signal: AbortSignal): Promise<void>;
   /** As `Admission.vmidOf`, for standby copies. */
   vmidOf(uid: string): number | undefined;
   /** Whether node `from` may forward a standby copy to this node. Undefined if the vmid is not a standby copy's. */
@@ -30,7 +30,7 @@ interface ReceptionOptions extends Pick<NodeAgentOptions, "node" | "host" | "clo
   readonly storages: Storages;
   readonly transport: Transport;
   readonly bandwidth: Bandwidth;
-  readonly runsBack: RunsBack;
+  readonly reverseReplication: ReverseReplication;
   readonly running: (guest: string) => boolean | "unknown";
   readonly report: () => Promise<void>;
 }
@@ -59,7 +59,7 @@ export class Reception {
   /** Handlers of other channels, by the name that their requests carry in place of a Migration's uid. */
   readonly named = new Map<string, ChannelHandler>();
   clones: CloneGuard | undefined;
-  branchesKept = 0;
+  recoveryPointsCreated = 0;
   readonly #options: ReceptionOptions;
   readonly #starts = new KeyedMutex();
   #server: TransferServer | undefined;
@@ -80,8 +80,12 @@ export class Reception {
   }
 
   async abortReceives(vmid: number): Promise<void> {
-    const { runsBack } = this.#options;
-    await Promise.all([this.#server?.abortReceives(vmid), this.mirrored?.abortReceives(vmid), runsBack.forget(vmid)]);
+    const { reverseReplication } = this.#options;
+    await Promise.all([
+      this.#server?.abortReceives(vmid),
+      this.mirrored?.abortReceives(vmid),
+      reverseReplication.forget(vmid),
+    ]);
   }
 
   async close(): Promise<void> {
@@ -113,7 +117,7 @@ export class Reception {
   }
 
   async #startServer(identity: TlsIdentity, address: string): Promise<TransferServer> {
-    const { node, host, log, storages, caches, running, runsBack, bandwidth } = this.#options;
+    const { node, host, log, storages, caches, running, reverseReplication, bandwidth } = this.#options;
     const admission = new Admission({ node, ...caches.admission, running, ledger: this.#options.ledger });
     this.#server = await this.#options.transport.serve({
       host,
@@ -127,7 +131,8 @@ export class Reception {
         const forwarded = this.mirrored?.mayForward(vmid, from);
         const verdict = forwarded ?? admission.mayList(vmid, from);
         if (verdict.allowed) await (forwarded ? this.clones?.save(vmid) : this.clones?.beforeRun(vmid));
-        if (verdict.allowed) await runsBack.begins(vmid, from, () => admission.mayReceive(vmid, from).allowed);
+        if (verdict.allowed)
+          await reverseReplication.begins(vmid, from, () => admission.mayReceive(vmid, from).allowed);
         return verdict;
       },
       mayReceive: async (vmid, from) => this.mirrored?.mayForward(vmid, from) ?? admission.mayReceive(vmid, from),
@@ -135,7 +140,7 @@ export class Reception {
       beforeSetAside: (volume) => this.clones?.save(volume.vmid, volume),
       onChanged: (vmid) => {
         this.mirrored?.onReceived(vmid);
-        void runsBack.received(vmid);
+        void reverseReplication.received(vmid);
       },
       hasFileSystems: (vmid) => admission.hasFileSystems(vmid) || this.mirrored?.hasFileSystems(vmid) === true,
       sharedLimit: (address) => bandwidth.receivingAt(address),
@@ -144,7 +149,7 @@ export class Reception {
         const { handler } = this.channels ?? {};
         return handler && ((peer, request) => (this.named.get(request.migration) ?? handler)(peer, request));
       },
-      onKept: () => this.branchesKept++,
+      onRecoveryPoint: () => this.recoveryPointsCreated++,
       log: log.child({ part: "transfer" }),
     });
     log.info({ address, port: this.#server.port }, "transfers are served");

@@ -15,7 +15,7 @@ import {
   type VolumeState,
   volumeName,
 } from "../storage/index.ts";
-import { condition, nodesOf, type Owned, ownedBefore, targetOf } from "./job-status.ts";
+import { type AgentJobStatus, condition, nodesOf, ownedBefore, targetOf } from "./job-status.ts";
 import { type ConflictReason, mayBeRolledBack, planVolume } from "./planner.ts";
 import type { ReplicationTarget } from "./target.ts";
 
@@ -53,7 +53,7 @@ export interface RemovalOptions {
   readonly slots: TransferSlots;
 }
 
-type WriteStatus = (job: ReplicationJob, status: Owned) => Promise<void>;
+type WriteStatus = (job: ReplicationJob, status: AgentJobStatus) => Promise<void>;
 /** Performs one run of the job to this target. */
 type Send = (job: ReplicationJob, guest: Guest, target: string, signal: AbortSignal) => Promise<void>;
 
@@ -250,7 +250,7 @@ function isRedundant(
   const why = `has data that the guest's disk on ${source} lacks`;
   if (plan.kind === "conflict") throw refusal(plan.reason, why);
   if (plan.kind !== "incremental") return true;
-  if (plan.beyond === "Branch" || !mayBeRolledBack(copy)) throw refusal("Diverged", why);
+  if (plan.beyond === "Keep" || !mayBeRolledBack(copy)) throw refusal("Diverged", why);
   return (copy.writtenBytes ?? 0) === 0;
 }
 
@@ -296,14 +296,14 @@ async function forgetHere(parts: RemovalParts, volume: GuestVolume): Promise<voi
   if (state?.exists !== true) return;
   const counts = (node: string) => node !== source && !targets.includes(node) && nodes.includes(node);
   const needed = new Set(neededBy(state, { counts, mayHave }).map(({ id }) => id));
-  const own = state.versions.filter((version) => version.job === job && !needed.has(version.id));
+  const own = state.versions.filter((snapshot) => snapshot.job === job && !needed.has(snapshot.id));
   await replication.mark(
     volume,
     targets.map((node) => ({ node })),
   );
   await replication.discard(volume, job, own);
   await replication.moveCursor?.(volume, undefined, state.cursors?.filter((cursor) => cursor.job === job) ?? []);
-  const others = state.versions.filter((version) => version.holds > 0 && version.job !== job);
+  const others = state.versions.filter((snapshot) => snapshot.holds > 0 && snapshot.job !== job);
   await replication.release(
     volume,
     job,

@@ -4,9 +4,9 @@ import type { ErrorClass } from "../../lib/errors.ts";
 import type { ReleaseHold } from "../guests/index.ts";
 import type { Host } from "../host/index.ts";
 import type { GuestVolume, JobId, StorageDriver } from "../storage/index.ts";
+import type { ChangeCheck } from "./change-check.ts";
 import type { Retention } from "./planner.ts";
 import type { Progress } from "./progress.ts";
-import type { Survey } from "./survey.ts";
 import type { ReplicationTarget } from "./target.ts";
 
 /** What one replication run should send, and where. */
@@ -31,7 +31,7 @@ export interface ReplicationRequest {
   /** If nothing was written since the copy's snapshot, only update the copy's data time, and take no snapshot. */
   readonly skipsUnchanged?: boolean;
   /** Do not freeze the guest if all its volumes can be snapshotted atomically. */
-  readonly sparesGuest?: boolean;
+  readonly skipsFreeze?: boolean;
   /** The nodes of the cluster. Nothing is kept for a node that has left. Absent: not known, so everything is kept. */
   readonly nodes?: readonly string[];
   /** The nodes that may have a copy of this guest. Absent: not known, so any node may have one. */
@@ -57,7 +57,7 @@ export interface ReplicationParts {
   /** Whether a live migration is copying the guest's memory. Its target gets no snapshot taken meanwhile. */
   readonly isMigrating?: () => boolean;
   /** A storage check shared by idle jobs. With `skipsUnchanged`, the run tries it before reading the disks itself. */
-  readonly survey?: Survey | undefined;
+  readonly survey?: ChangeCheck | undefined;
   /** Records the success in the status, with the log so far. Nothing old is removed before this has resolved. */
   readonly record: (success: ReplicationSuccess, log: readonly string[]) => Promise<void>;
   /** Called every two seconds at most. */

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { localHost } from "../host/index.ts";
-import type { Step } from "../storage/index.ts";
+import type { SendStep } from "../storage/index.ts";
 import type { ReplicationParts } from "./request.ts";
 import { replicate } from "./run.ts";
 import { root, ToyNodes } from "./testing/toy-nodes.ts";
@@ -62,7 +62,7 @@ test("the source is updated later than the target: its runs continue, and after 
   assert.equal(await old.ask({ op: "ping" }), "pong");
   assert.equal((await list())[0]?.exists, false);
 
-  let base: Step["to"] | undefined;
+  let base: SendStep["to"] | undefined;
   for (const [day, text] of ["first", "second"].entries()) {
     await nodes.write(n1, text);
     const name = `quorate-100-0-2026112${day}T000000Z`;

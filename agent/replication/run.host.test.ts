@@ -13,7 +13,7 @@ import {
   checksum,
   diskOf,
   failed,
-  keptOn,
+  recoveryPointsOn,
   scribble,
   shell,
   snapshots,
@@ -151,7 +151,7 @@ describe("a run", { skip }, () => {
     const back = await replicate(request({ source: "n2", target: "n1", volumes: [root] }), lab.parts(lab.n2, lab.n1));
     assert.ok(succeeded(back).bytes < 2 * MIB);
     await same(root);
-    assert.deepEqual(await keptOn(lab.n1, vmid), [], "an orderly move leaves nothing to keep");
+    assert.deepEqual(await recoveryPointsOn(lab.n1, vmid), [], "an orderly move leaves nothing to keep");
     assert.equal(
       await shell(lab.n1, `test -e ${diskOf(root)} || echo gone`),
       "gone",
@@ -337,7 +337,7 @@ function bind(target: ReplicationParts["target"]): ReplicationParts["target"] {
     discard: (...args) => target.discard(...args),
     rollBack: (...args) => target.rollBack(...args),
     setAside: (...args) => target.setAside(...args),
-    branchOff: (...args) => target.branchOff(...args),
+    rollBackWithRecoveryPoint: (...args) => target.rollBackWithRecoveryPoint(...args),
   };
 }
 

@@ -8,7 +8,7 @@ import {
   isUserId,
   jobVmid,
   nextStamp,
-  type Others,
+  type OtherNodes,
   type Stamp,
   type StorageDriver,
   snapshotName,
@@ -16,7 +16,7 @@ import {
   type VolumeState,
   volumeName,
 } from "../storage/index.ts";
-import { inTheWay } from "./in-the-way.ts";
+import { conflictsToSetAside } from "./conflicting-copies.ts";
 import {
   type ConflictReason,
   epochOn,
@@ -27,7 +27,7 @@ import {
 } from "./planner.ts";
 import type { ReplicationParts, ReplicationRequest, ReplicationResult, ReplicationSuccess } from "./request.ts";
 import { RunLog } from "./run-log.ts";
-import { SourceTurns } from "./source-turns.ts";
+import { SnapshotMutex } from "./snapshot-mutex.ts";
 import { observedUnchanged, type Source, surveyedUnchanged, type Unchanged } from "./unchanged.ts";
 import { VolumeRun } from "./volume-run.ts";
 
@@ -73,20 +73,20 @@ function missingOn(copies: readonly VolumeState[], disks: readonly VolumeState[]
 }
 
 /** The state of a run that has taken its snapshots and is ready to send. */
-interface Made {
-  readonly kind: "Made";
+interface PreparedRun {
+  readonly kind: "Prepared";
   readonly disks: readonly VolumeState[];
   readonly volumes: readonly VolumeRun[];
   readonly name: string;
 }
 
-interface InTheWay {
-  readonly kind: "InTheWay";
+interface ConflictingCopies {
+  readonly kind: "Conflicting";
   readonly reasons: readonly (ConflictReason | undefined)[];
 }
 
 class Run {
-  readonly #turns: SourceTurns;
+  readonly #snapshotMutex: SnapshotMutex;
   readonly #startedMs: number;
   /** Lets other runs remove the snapshots that this run had reserved for sending. */
   #endUse = () => {};
@@ -96,7 +96,7 @@ class Run {
   readonly #log: RunLog;
   readonly #signal: AbortSignal | undefined;
   readonly #clock: Clock;
-  readonly #others: Others;
+  readonly #others: OtherNodes;
   readonly #retention: Retention;
   /** One driver per storage for the whole run: volumes with the same driver object are snapshotted together. */
   readonly #drivers = new Map<string, StorageDriver>();
@@ -105,7 +105,7 @@ class Run {
     this.#request = request;
     this.#parts = parts;
     this.#log = log;
-    this.#turns = SourceTurns.of(parts.host, jobVmid(request.job));
+    this.#snapshotMutex = SnapshotMutex.of(parts.host, jobVmid(request.job));
     this.#signal = signal;
     this.#clock = parts.clock ?? systemClock;
     this.#startedMs = this.#clock.elapsedMs();
@@ -129,37 +129,40 @@ class Run {
     const copies = await this.#parts.target.describe(this.#request.volumes);
     const begun =
       (await surveyedUnchanged(this.#source(), copies)) ??
-      (await this.#turns.take(() => this.#begin(copies, maySetAside)));
+      (await this.#snapshotMutex.take(() => this.#begin(copies, maySetAside)));
     if (begun.kind === "Unchanged") return this.#confirm(begun, copies);
-    if (begun.kind === "Made") return this.#send(begun);
+    if (begun.kind === "Prepared") return this.#send(begun);
     await this.#setAside(begun);
     return this.#update(false);
   }
 
   /** Inspects the source once, for all decisions of the run. */
-  async #begin(copies: readonly VolumeState[], maySetAside: boolean): Promise<Unchanged | Made | InTheWay> {
+  async #begin(
+    copies: readonly VolumeState[],
+    maySetAside: boolean,
+  ): Promise<Unchanged | PreparedRun | ConflictingCopies> {
     const disks = await this.#inspect();
-    const reasons = maySetAside ? inTheWay(this.#request, disks, copies) : [];
+    const reasons = maySetAside ? conflictsToSetAside(this.#request, disks, copies) : [];
     if (reasons.some((reason) => reason !== undefined)) {
       // Plan first, which throws on other conflicts: a copy must not be set aside for a run that fails anyway.
       this.#plan(
         disks,
         copies.map((copy, i) => (reasons[i] === undefined ? copy : { ...copy, exists: false, versions: [] })),
       );
-      return { kind: "InTheWay", reasons };
+      return { kind: "Conflicting", reasons };
     }
     const unchanged = await observedUnchanged(this.#source(), disks, copies);
     if (unchanged !== undefined) return unchanged;
     const volumes = this.#plan(disks, copies);
-    this.#endUse = this.#turns.use(volumes.flatMap(({ plan }) => plan.via));
+    this.#endUse = this.#snapshotMutex.use(volumes.flatMap(({ plan }) => plan.via));
     for (const volume of volumes) await volume.prepare();
     const name = await this.#snapshot(volumes, await this.#stamp(disks));
     const [now, whole] = [await this.#inspect(), newestCompleteSet(copies)?.name];
     for (const [i, volume] of volumes.entries()) await volume.made(now[i], name, whole);
-    return { kind: "Made", disks, volumes, name };
+    return { kind: "Prepared", disks, volumes, name };
   }
 
-  async #send({ disks, volumes, name }: Made): Promise<ReplicationSuccess> {
+  async #send({ disks, volumes, name }: PreparedRun): Promise<ReplicationSuccess> {
     const sent: Awaited<ReturnType<VolumeRun["send"]>>[] = [];
     for (const volume of volumes) sent.push(await volume.send());
     this.#endUse();
@@ -213,7 +216,7 @@ class Run {
     return success;
   }
 
-  async #setAside({ reasons }: InTheWay): Promise<void> {
+  async #setAside({ reasons }: ConflictingCopies): Promise<void> {
     const { job, volumes, target } = this.#request;
     for (const [i, ref] of volumes.entries()) {
       if (reasons[i] === undefined) continue;
@@ -262,7 +265,7 @@ class Run {
         others: this.#others,
         retention: this.#retention,
         signal: this.#signal,
-        turns: this.#turns,
+        snapshotMutex: this.#snapshotMutex,
       },
       { ref, storage: replication, source, target, plan },
     );
@@ -270,7 +273,7 @@ class Run {
 
   /** @returns the name of the snapshots */
   async #snapshot(volumes: readonly VolumeRun[], stamp: Stamp | undefined): Promise<string> {
-    const { job, sparesGuest, mirror, target } = this.#request;
+    const { job, skipsFreeze, mirror, target } = this.#request;
     const taken = new Set(volumes.flatMap((volume) => volume.names));
     const name = snapshotName(job, this.#clock.wallMs(), taken);
     const { host, quiesce } = this.#parts;
@@ -285,7 +288,7 @@ class Run {
       stamp,
       // Other jobs also send a snapshot marked as a node's base, so mark several volumes only once all have it.
       newestOn: mirror === undefined && volumes.length === 1 ? target : undefined,
-      sparesGuest,
+      skipsFreeze,
       signal: this.#signal,
     });
     this.#consistency = held.consistency;
@@ -304,7 +307,7 @@ class Run {
   async #tidy(volumes: readonly VolumeRun[], there: readonly VolumeState[]): Promise<void> {
     const onTarget: Promise<void>[] = [];
     try {
-      await this.#turns.take(async () => {
+      await this.#snapshotMutex.take(async () => {
         const here = await this.#inspect("Recent");
         for (const [i, volume] of volumes.entries()) {
           const [source, copy] = [here[i], there[i]];

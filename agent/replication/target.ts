@@ -1,13 +1,13 @@
 import type { ChildProcess } from "node:child_process";
 import type { Socket } from "node:net";
 import type { QuorateError } from "../../lib/errors.ts";
-import type { CopyMark, GuestVolume, JobId, Stamp, Step, VersionRef, VolumeState } from "../storage/index.ts";
+import type { CopyMark, GuestVolume, JobId, SendStep, SnapshotRef, Stamp, VolumeState } from "../storage/index.ts";
 
 /** One send stream of a volume, with the metadata for its receiver. */
 export interface VolumeStream {
   readonly job: JobId;
   readonly volume: GuestVolume;
-  readonly step: Step;
+  readonly step: SendStep;
   /** The newest snapshot of each other node. The receiver stores these, in case it becomes the source. */
   readonly marks?: readonly CopyMark[];
   /** The run number, sequence and data time of the snapshot that is sent. */
@@ -34,18 +34,23 @@ export interface ReplicationTarget {
   /** Receives one stream. Resolves with the number of bytes once the snapshot is durably stored. */
   receive(stream: VolumeStream): Promise<number>;
   /** Advances the data time of a copy's newest snapshot, because the guest has written nothing since. */
-  confirm(job: JobId, volume: GuestVolume, version: VersionRef, stamp: Stamp): Promise<void>;
+  confirm(job: JobId, volume: GuestVolume, snapshot: SnapshotRef, stamp: Stamp): Promise<void>;
   /** As `ReplicationStorage.discard`. */
-  discard(job: JobId, volume: GuestVolume, versions: readonly VersionRef[]): Promise<{ kept: readonly string[] }>;
+  discard(job: JobId, volume: GuestVolume, snapshots: readonly SnapshotRef[]): Promise<{ kept: readonly string[] }>;
   /** Rolls the copy back to this snapshot, and destroys newer ones. */
-  rollBack(job: JobId, volume: GuestVolume, to: VersionRef): Promise<void>;
+  rollBack(job: JobId, volume: GuestVolume, to: SnapshotRef): Promise<void>;
   /**
    * Rolls the copy back to this snapshot, and keeps the newer data as a recovery point.
    * @param unlessDuplicates if the newer snapshots have the same content as `to`, just destroy them. Any writes after
    * them remain, and make the next receive fail
    * @returns the recovery point's name, or "" if the snapshots were duplicates
    */
-  branchOff(job: JobId, volume: GuestVolume, to: VersionRef, unlessDuplicates?: boolean): Promise<string>;
+  rollBackWithRecoveryPoint(
+    job: JobId,
+    volume: GuestVolume,
+    to: SnapshotRef,
+    unlessDuplicates?: boolean,
+  ): Promise<string>;
   /** As `ReplicationStorage.setAside`. */
   setAside(job: JobId, volume: GuestVolume): Promise<string>;
   /** Removes the job's copy of the volume. Refuses other volumes (`NotOurs`). */

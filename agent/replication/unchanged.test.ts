@@ -8,11 +8,11 @@ it("a comparison of two snapshots is remembered while its job uses it, and dropp
   const host = {} as Host;
   const isSame = t.mock.fn(async () => true);
   const storage = { isSame } as unknown as ReplicationStorage;
-  const version = (order: number) => ({ name: `v${order}`, id: `${order}`, order, createdAt: 0, holds: 0 });
-  const state = { id: { vmid: 100, volume: "root" }, exists: true, versions: [version(1), version(2)] };
+  const snapshot = (order: number) => ({ name: `v${order}`, id: `${order}`, order, createdAt: 0, holds: 0 });
+  const state = { id: { vmid: 100, volume: "root" }, exists: true, versions: [snapshot(1), snapshot(2)] };
   const comparisons = async (job: string) => {
     isSame.mock.resetCalls();
-    assert.ok(await hasContentOf({ host, job, storage }, { state, isUnchanged: true }, version(1)));
+    assert.ok(await hasContentOf({ host, job, storage }, { state, isUnchanged: true }, snapshot(1)));
     return isSame.mock.callCount();
   };
   assert.deepEqual([await comparisons("live"), await comparisons("deleted")], [1, 1]);

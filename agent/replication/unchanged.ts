@@ -6,20 +6,20 @@ import {
   isOwnerId,
   type Observed,
   type ReplicationStorage,
+  type Snapshot,
+  type SnapshotRef,
   type Stamp,
-  type Version,
-  type VersionRef,
   type VolumeRef,
   type VolumeState,
   volumeName,
 } from "../storage/index.ts";
-import { hasConsent } from "./in-the-way.ts";
+import { hasConsent } from "./conflicting-copies.ts";
 import type { ReplicationParts, ReplicationRequest } from "./request.ts";
 
 /** A volume, and the newest snapshot of its copy. */
 interface Current {
   readonly ref: GuestVolume;
-  readonly last: Version;
+  readonly last: Snapshot;
 }
 
 /** The finding that the copies have everything that the guest wrote until `stamp.dataTime`. */
@@ -125,18 +125,18 @@ export const MOST_COMPARED = 4096;
 export async function hasContentOf(
   { host, job, storage }: { host: Host; job: string; storage: ReplicationStorage | undefined },
   { state, isUnchanged }: Observed,
-  version: VersionRef,
+  snapshot: SnapshotRef,
 ): Promise<boolean> {
-  const at = state.versions.findIndex(({ id }) => id === version.id);
+  const at = state.versions.findIndex(({ id }) => id === snapshot.id);
   const newest = state.versions.at(-1);
   if (!isUnchanged || at < 0 || newest === undefined) return false;
   const later = state.versions.slice(at + 1);
   if (later.every(({ writtenBytes }) => writtenBytes !== undefined))
     return later.every(({ writtenBytes }) => writtenBytes === 0);
   const known = compared.get(host) ?? new Map<string, string>();
-  const [key, pair] = [`${job} ${volumeName(state.id)}`, `${version.id} ${newest.id}`];
+  const [key, pair] = [`${job} ${volumeName(state.id)}`, `${snapshot.id} ${newest.id}`];
   compared.set(host, known);
-  if (known.get(key) !== pair && (await storage?.isSame?.(state.id, version, newest)) !== true) return false;
+  if (known.get(key) !== pair && (await storage?.isSame?.(state.id, snapshot, newest)) !== true) return false;
   known.delete(key);
   known.set(key, pair);
   if (known.size > MOST_COMPARED) known.delete(known.keys().next().value ?? "");

@@ -2,22 +2,22 @@ import type { Clock } from "../../lib/clock.ts";
 import { classify, QuorateError } from "../../lib/errors.ts";
 import { deletedSets } from "../snapshots/index.ts";
 import {
+  BaseTracker,
   type CopyMark,
-  Guarantee,
   type GuestVolume,
-  type Others,
+  type OtherNodes,
   type ReplicationStorage,
-  type Step,
+  type SendStep,
+  type Snapshot,
+  type SnapshotRef,
   seemsDuplicated,
-  type Version,
-  type VersionRef,
   type VolumeState,
   volumeName,
 } from "../storage/index.ts";
 import {
   bothCan,
   leftovers,
-  mayBranch,
+  mayCreateRecoveryPoint,
   planCleanup,
   planMirrorCleanup,
   type Retention,
@@ -27,7 +27,7 @@ import {
 import { ProgressMeter } from "./progress.ts";
 import type { ReplicationParts, ReplicationRequest, ReplicationSuccess } from "./request.ts";
 import type { RunLog } from "./run-log.ts";
-import type { SourceTurns } from "./source-turns.ts";
+import type { SnapshotMutex } from "./snapshot-mutex.ts";
 
 /** Data that all volumes of a run share. */
 export interface RunContext {
@@ -35,10 +35,10 @@ export interface RunContext {
   readonly parts: ReplicationParts;
   readonly log: RunLog;
   readonly clock: Clock;
-  readonly others: Others;
+  readonly others: OtherNodes;
   readonly retention: Retention;
   readonly signal: AbortSignal | undefined;
-  readonly turns: SourceTurns;
+  readonly snapshotMutex: SnapshotMutex;
 }
 
 interface PlannedVolume {
@@ -62,9 +62,9 @@ export class VolumeRun {
   readonly plan: PlannedVolume["plan"];
   readonly #context: RunContext;
   readonly #planned: PlannedVolume;
-  readonly #guarantee: Guarantee;
-  readonly #base: Version | undefined;
-  #made: { readonly newest: Version; readonly now: VolumeState; readonly steps: readonly Step[] } | undefined;
+  readonly #baseTracker: BaseTracker;
+  readonly #base: Snapshot | undefined;
+  #made: { readonly newest: Snapshot; readonly now: VolumeState; readonly steps: readonly SendStep[] } | undefined;
 
   constructor(context: RunContext, planned: PlannedVolume) {
     this.#context = context;
@@ -74,7 +74,7 @@ export class VolumeRun {
     this.plan = planned.plan;
     this.#base = planned.plan.kind === "incremental" ? planned.plan.base : undefined;
     const { job, source, target } = context.request;
-    this.#guarantee = new Guarantee({
+    this.#baseTracker = new BaseTracker({
       storage: planned.storage,
       volume: planned.ref,
       job,
@@ -92,17 +92,17 @@ export class VolumeRun {
 
   /** Holds the base, and removes what earlier runs left behind. */
   async prepare(): Promise<void> {
-    const { request, retention, others, turns } = this.#context;
+    const { request, retention, others, snapshotMutex } = this.#context;
     const { source, target } = this.#planned;
     const base = this.#base;
-    this.#say(
+    this.#log(
       `sending ${base === undefined ? "the whole volume" : `the changes since ${base.name}`} to ${request.target}`,
     );
     const isHeld = base?.job === request.job && base.holds > 0;
-    if (base !== undefined && !base.isCursor && !isHeld) await this.#guarantee.restsOn(base.name);
-    const left = turns.unused(leftovers(request.job, source, target, retention, others));
+    if (base !== undefined && !base.isCursor && !isHeld) await this.#baseTracker.holdBase(base.name);
+    const left = snapshotMutex.unused(leftovers(request.job, source, target, retention, others));
     if (left.length === 0) return;
-    this.#say(`removing ${namesOf(left)}, which never arrived`);
+    this.#log(`removing ${namesOf(left)}, which never arrived`);
     await this.#discard(source, left);
   }
 
@@ -112,13 +112,13 @@ export class VolumeRun {
    * @param whole the name of the newest snapshot that the target has of all volumes
    */
   async made(now: VolumeState | undefined, name: string, whole: string | undefined): Promise<void> {
-    const newest = now?.versions.find((version) => version.name === name);
+    const newest = now?.versions.find((snapshot) => snapshot.name === name);
     if (now === undefined || newest === undefined)
       throw new QuorateError("SnapshotGone", `${volumeName(this.ref)}@${name} was removed before it was sent`);
     const steps = stepsOf(this.plan, newest, now, this.#planned.target);
     this.#made = { newest, now, steps };
-    await this.#guarantee.restsOn(name);
-    if (this.#isMarked) await this.#guarantee.begins(now, this.#base, steps, whole);
+    await this.#baseTracker.holdBase(name);
+    if (this.#isMarked) await this.#baseTracker.begins(now, this.#base, steps, whole);
   }
 
   /** Sends the streams that bring the target up to the run's snapshot. */
@@ -128,10 +128,10 @@ export class VolumeRun {
     const meter = new ProgressMeter(this.ref.volume, clock, bytesAfter(this.#base, now), parts.onProgress);
     let bytes = 0;
     for (const [i, step] of steps.entries()) {
-      const marks = step.to === newest && this.#isMarked ? this.#guarantee.marksFor(now, newest) : undefined;
-      const stream = (how: Step) => this.#stream(how, marks, meter);
+      const marks = step.to === newest && this.#isMarked ? this.#baseTracker.marksFor(now, newest) : undefined;
+      const stream = (how: SendStep) => this.#stream(how, marks, meter);
       // Hold another tool's snapshot, so that the tool cannot remove it while it is the only common one.
-      if (step.isForeign) await this.#guarantee.restsOn(step.to.name);
+      if (step.isForeign) await this.#baseTracker.holdBase(step.to.name);
       const sent = await (i === 0 ? this.#sendFirst(step, stream) : stream(step));
       if (sent === "Skipped") return this.send(withoutFirst(steps));
       bytes += sent;
@@ -140,24 +140,24 @@ export class VolumeRun {
     }
     const { kind } = this.plan;
     const via = steps.slice(0, -1).map(({ to }) => to);
-    this.#say(`${bytes} bytes sent${via.length === 0 ? "" : `, ${namesOf(via)} with it`}${this.#doneWithout()}`);
+    this.#log(`${bytes} bytes sent${via.length === 0 ? "" : `, ${namesOf(via)} with it`}${this.#doneWithout()}`);
     return { volume: this.ref.volume, kind, id: newest.id, bytes, createdAt: newest.createdAt };
   }
 
   /** Sends the first stream, which must also deal with a partial receive and with the target's data after the base. */
-  async #sendFirst(step: Step, stream: (step: Step) => Promise<number>): Promise<number | "Skipped"> {
+  async #sendFirst(step: SendStep, stream: (step: SendStep) => Promise<number>): Promise<number | "Skipped"> {
     const { request } = this.#context;
     const { target, plan } = this.#planned;
     const { resumeToken, ...fromScratch } = step;
-    const isUnbranched = await this.#takeBack();
-    if (resumeToken !== undefined) this.#say(`resuming ${step.to.name}`);
+    const hasKeptNothing = await this.#rollBack();
+    if (resumeToken !== undefined) this.#log(`resuming ${step.to.name}`);
     else if (target.partial !== undefined)
-      this.#say(`the partial stream on ${request.target} is obsolete, and is discarded`);
+      this.#log(`the partial stream on ${request.target} is obsolete, and is discarded`);
     const afterBase = target.versions.slice(target.versions.findIndex(({ id }) => id === step.from?.id) + 1);
     const foreign = afterBase.filter(({ job }) => job === undefined);
     const removes = foreign.length > 0 && request.settings?.emptySnapshotsOfOthers === "Remove";
     if (foreign.length > 0)
-      this.#say(
+      this.#log(
         `somebody else made ${namesOf(foreign)} on ${request.target}${removes ? "; what is empty is removed" : ""}`,
       );
     try {
@@ -165,16 +165,20 @@ export class VolumeRun {
     } catch (error) {
       const { reason, message } = classify(error);
       if (reason === "NoCommonBase" && request.settings?.setAsideOnNodeName === request.target) await this.#setAside();
-      if (plan.kind === "incremental" && (isUnbranched || mayBranch(plan, target)) && HAS_MORE.includes(reason))
-        await this.#branchOff(plan.base);
+      if (
+        plan.kind === "incremental" &&
+        (hasKeptNothing || mayCreateRecoveryPoint(plan, target)) &&
+        HAS_MORE.includes(reason)
+      )
+        await this.#rollBackWithRecoveryPoint(plan.base);
       else if (resumeToken === undefined || !NOT_RESUMED.includes(reason)) throw error;
       // If the stream made progress, fail, so that the next run resumes it again.
       else if (!(await this.#isStuckAt(resumeToken))) throw error;
       else if (plan.resumes) {
         // This snapshot may be permanently unreadable while later ones are intact.
-        this.#say(`${step.to.name} cannot be resumed, and is left out: ${message}`);
+        this.#log(`${step.to.name} cannot be resumed, and is left out: ${message}`);
         return "Skipped";
-      } else this.#say(`it cannot be resumed, and starts from the beginning: ${message}`);
+      } else this.#log(`it cannot be resumed, and starts from the beginning: ${message}`);
       return stream(fromScratch);
     }
   }
@@ -197,25 +201,26 @@ export class VolumeRun {
    * Rolls the target back to the base as planned, with or without a recovery point.
    * @returns true if it only discarded duplicate snapshots; the stream then reveals any later writes
    */
-  async #takeBack(): Promise<boolean> {
+  async #rollBack(): Promise<boolean> {
     const { request, parts } = this.#context;
     const { plan, target } = this.#planned;
     if (plan.kind !== "incremental") return false;
-    if (plan.beyond === "Branch") return (await this.#branchOff(plan.base, seemsDuplicated(target, plan.base))) === "";
+    if (plan.beyond === "Keep")
+      return (await this.#rollBackWithRecoveryPoint(plan.base, seemsDuplicated(target, plan.base))) === "";
     if (plan.beyond !== "RollBack") return false;
-    this.#say(`taking the target back to ${plan.base.name}`);
+    this.#log(`taking the target back to ${plan.base.name}`);
     await parts.target.rollBack(request.job, this.ref, plan.base).catch((error: unknown) => {
       // A newer snapshot is held or in use, so keep it as a recovery point.
       if (classify(error).reason !== "Locked") throw error;
-      return this.#branchOff(plan.base);
+      return this.#rollBackWithRecoveryPoint(plan.base);
     });
     return false;
   }
 
-  async #branchOff(base: Version, unlessDuplicates = false): Promise<string> {
+  async #rollBackWithRecoveryPoint(base: Snapshot, unlessDuplicates = false): Promise<string> {
     const { request, parts } = this.#context;
-    const kept = await parts.target.branchOff(request.job, this.ref, base, unlessDuplicates);
-    this.#say(
+    const kept = await parts.target.rollBackWithRecoveryPoint(request.job, this.ref, base, unlessDuplicates);
+    this.#log(
       kept === ""
         ? `the snapshots after ${base.name} on ${request.target} had the same data, and are removed`
         : `the disk on ${request.target} had data that the guest lacks here; it continues from ${base.name}, and that data is kept there as ${kept}`,
@@ -223,7 +228,7 @@ export class VolumeRun {
     return kept;
   }
 
-  async #stream(step: Step, marks: readonly CopyMark[] | undefined, meter: ProgressMeter): Promise<number> {
+  async #stream(step: SendStep, marks: readonly CopyMark[] | undefined, meter: ProgressMeter): Promise<number> {
     const { request, parts, signal } = this.#context;
     const { command, args } = this.storage.send(this.ref, step);
     return parts.target.receive({
@@ -265,7 +270,7 @@ export class VolumeRun {
   async old(source: VolumeState, copy: VolumeState): Promise<ReturnType<typeof planCleanup>> {
     const { parts, request, retention, others } = this.#context;
     if (!this.#isMarked) return planMirrorCleanup(request.job, source, copy, retention, others);
-    const here = this.#guarantee.afterArrival(source, this.#begun().newest);
+    const here = this.#baseTracker.afterArrival(source, this.#begun().newest);
     return planCleanup(
       request.job,
       here,
@@ -277,43 +282,43 @@ export class VolumeRun {
     );
   }
 
-  async tidyTarget(old: readonly VersionRef[]): Promise<void> {
+  async tidyTarget(old: readonly SnapshotRef[]): Promise<void> {
     const { request, parts } = this.#context;
     if (old.length > 0) this.#stays((await parts.target.discard(request.job, this.ref, old)).kept);
   }
 
   /** Removes old snapshots from the source, along with outdated base marks, holds and bookmarks. */
-  async tidySource(source: VolumeState, old: readonly VersionRef[]): Promise<void> {
+  async tidySource(source: VolumeState, old: readonly SnapshotRef[]): Promise<void> {
     // Both must finish before the snapshot mutex is released, even if one fails.
     const outcomes = await Promise.allSettled([
       this.#removeOld(source, old),
-      this.#guarantee.moveCursor(source, this.#begun().newest, this.#context.request.jobs),
+      this.#baseTracker.moveCursor(source, this.#begun().newest, this.#context.request.jobs),
     ]);
     for (const outcome of outcomes) if (outcome.status === "rejected") throw outcome.reason;
   }
 
-  async #removeOld(source: VolumeState, old: readonly VersionRef[]): Promise<void> {
+  async #removeOld(source: VolumeState, old: readonly SnapshotRef[]): Promise<void> {
     const { jobs } = this.#context.request;
     const { newest } = this.#begun();
-    await this.#guarantee.release(source, this.#base);
-    const unused = this.#context.turns.unused(old);
+    await this.#baseTracker.release(source, this.#base);
+    const unused = this.#context.snapshotMutex.unused(old);
     const kept = await this.#discard(source, unused);
     this.#stays(kept);
     const gone = new Set(unused.map(({ name }) => name));
     for (const name of kept) gone.delete(name);
     const left = source.versions.filter(({ name }) => !gone.has(name));
-    if (this.#isMarked) await this.#guarantee.arrived(left, newest);
-    const ofOthers = source.versions.filter((version) => version.job === undefined && version.holds > 0);
-    await this.#guarantee.releaseStale([...kept, ...ofOthers.map(({ name }) => name)], jobs);
+    if (this.#isMarked) await this.#baseTracker.arrived(left, newest);
+    const ofOthers = source.versions.filter((snapshot) => snapshot.job === undefined && snapshot.holds > 0);
+    await this.#baseTracker.releaseStale([...kept, ...ofOthers.map(({ name }) => name)], jobs);
   }
 
   /**
    * Destroys old snapshots. One that another job also holds keeps both holds, as that job detects its own by the count.
    * @returns the names of the snapshots that remain
    */
-  async #discard({ versions }: VolumeState, old: readonly VersionRef[]): Promise<string[]> {
+  async #discard({ versions }: VolumeState, old: readonly SnapshotRef[]): Promise<string[]> {
     const { job } = this.#context.request;
-    const isShared = ({ id }: VersionRef) => versions.some((one) => one.id === id && one.job === job && one.holds > 1);
+    const isShared = ({ id }: SnapshotRef) => versions.some((one) => one.id === id && one.job === job && one.holds > 1);
     const free = old.filter((one) => !isShared(one));
     const kept = free.length === 0 ? [] : (await this.storage.discard(this.ref, job, free, versions)).kept;
     return [...old.filter(isShared).map(({ name }) => name), ...kept];
@@ -326,7 +331,7 @@ export class VolumeRun {
 
   #stays(names: readonly string[]): void {
     if (names.length > 0)
-      this.#say(`${names.join(", ")} is kept: it has another hold, or a recovery point depends on it`);
+      this.#log(`${names.join(", ")} is kept: it has another hold, or a recovery point depends on it`);
   }
 
   #begun() {
@@ -334,24 +339,24 @@ export class VolumeRun {
     throw new QuorateError("InternalError", `the run has made no version of ${volumeName(this.ref)}`);
   }
 
-  #say(sentence: string): void {
+  #log(sentence: string): void {
     this.#context.log.add(`${this.ref.volume}: ${sentence}`);
   }
 }
 
 /** Drops the first stream, and makes the second start from the first one's base. */
-function withoutFirst([first, second, ...rest]: readonly Step[]): Step[] {
+function withoutFirst([first, second, ...rest]: readonly SendStep[]): SendStep[] {
   if (second === undefined) return [];
   const { from: _, ...step } = second;
   return [first?.from === undefined ? step : { ...step, from: first.from }, ...rest];
 }
 
-function namesOf(versions: readonly Pick<Version, "name">[]): string {
-  return versions.map(({ name }) => name).join(", ");
+function namesOf(snapshots: readonly Pick<Snapshot, "name">[]): string {
+  return snapshots.map(({ name }) => name).join(", ");
 }
 
 /** Estimates the bytes to send, if the storage reports sizes. */
-function bytesAfter(base: Version | undefined, { versions, referencedBytes }: VolumeState): number | undefined {
+function bytesAfter(base: Snapshot | undefined, { versions, referencedBytes }: VolumeState): number | undefined {
   if (base === undefined) return referencedBytes;
   const written = versions.reduce(
     (sum, { order, writtenBytes = 0 }) => sum + (order > base.order ? writtenBytes : 0),
@@ -360,4 +365,4 @@ function bytesAfter(base: Version | undefined, { versions, referencedBytes }: Vo
   return written === 0 ? undefined : written;
 }
 
-type Sent = ReplicationSuccess["volumes"][number] & Pick<Version, "createdAt">;
+type Sent = ReplicationSuccess["volumes"][number] & Pick<Snapshot, "createdAt">;

@@ -5,6 +5,7 @@
 export { KeyedMutex } from "./keyed-mutex.ts";
 export * from "./locks/index.ts";
 export { loop } from "./loop.ts";
+export { mapSettled } from "./map-settled.ts";
 export { PATHS } from "./paths.ts";
 export { Recheck } from "./recheck.ts";
 export { runReconciler } from "./reconciler.ts";
@@ -23,7 +24,6 @@ export {
   textThat,
 } from "./schema.ts";
 export { sharedCall } from "./shared-call.ts";
-export { sideBySide } from "./side-by-side.ts";
 export { StateFile } from "./state-file.ts";
 export { patchStatus, writeStatus } from "./status-writer.ts";
 export { type WatchParts, watchOf } from "./watch.ts";

@@ -21,7 +21,7 @@ export interface SetOrder {
   /** The node whose replication base the snapshot is marked as. See `ReplicationStorage.snapshot`. */
   readonly newestOn?: string | undefined;
   /** Do not freeze the guest if all its volumes can be snapshotted atomically. */
-  readonly sparesGuest?: boolean | undefined;
+  readonly skipsFreeze?: boolean | undefined;
   readonly signal?: AbortSignal | undefined;
 }
 
@@ -44,7 +44,7 @@ export async function takeSet(order: SetOrder): Promise<Taken> {
   const atOnce = volumes.length === 1 || (groups.length === 1 && (await volumes[0].storage.atomicSnapshots()));
   signal?.throwIfAborted();
   const untouched: ReleaseHold = async () => ({ consistency: "Crash" });
-  const release = atOnce && order.sparesGuest ? untouched : await order.quiesce(atOnce ? "Freeze" : "Pause");
+  const release = atOnce && order.skipsFreeze ? untouched : await order.quiesce(atOnce ? "Freeze" : "Pause");
   let taken: Taken;
   try {
     for (const [storage, group] of groups)
@@ -69,5 +69,5 @@ export async function takeSet(order: SetOrder): Promise<Taken> {
 async function discard({ owner, name, volumes, inspect }: SetOrder): Promise<void> {
   const now = await inspect();
   for (const [i, { storage, ref }] of volumes.entries())
-    await storage.discard(ref, owner, now[i]?.versions.filter((version) => version.name === name) ?? []);
+    await storage.discard(ref, owner, now[i]?.versions.filter((snapshot) => snapshot.name === name) ?? []);
 }

@@ -17,10 +17,17 @@ import { guestDefinition, vmidOf } from "../guests/index.ts";
 import { runReconciler, watchOf } from "../runtime/index.ts";
 import type { GuestVolume } from "../storage/index.ts";
 import type { SnapshotParts } from "./parts.ts";
-import { type Facts, recordOf, rememberDeleted, type SnapshotRecord, SnapshotRecords, vmidOfSet } from "./records.ts";
+import {
+  recordOf,
+  rememberDeleted,
+  type SnapshotMetadata,
+  type SnapshotRecord,
+  SnapshotRecords,
+  vmidOfSet,
+} from "./records.ts";
 import { restoreAsAsked, volumesIn } from "./restores.ts";
 import type { ConsistentSet } from "./sets.ts";
-import { placedAs, reachOf, replicated, say } from "./snapshot-status.ts";
+import { placedAs, reachOf, replicated, updateStatus } from "./snapshot-status.ts";
 
 const LOCK_WITHIN_MS = 2_000;
 
@@ -92,7 +99,7 @@ export class GuestSnapshots {
         waits && of?.copies?.map(({ snapshotName }) => snapshotName),
       ]);
       // Omit failure messages: they may differ with each attempt, which would defeat the backoff.
-      const versions = own.map((object) => {
+      const snapshots = own.map((object) => {
         const { metadata, status: of } = object;
         return [
           metadata.uid,
@@ -106,7 +113,7 @@ export class GuestSnapshots {
         ];
       });
       const places = status?.volumes?.map(({ storageName }) => storageName);
-      return JSON.stringify([uid, nodeName, lastNodeName, startTime, adoptedFrom, places, versions, copies]);
+      return JSON.stringify([uid, nodeName, lastNodeName, startTime, adoptedFrom, places, snapshots, copies]);
     };
     return new Map(caches.guests().map((guest) => [guest.metadata.name, fingerprintOf(guest)]));
   }
@@ -129,7 +136,7 @@ export class GuestSnapshots {
     await attempt(restoreAsAsked(this.#parts, guest, pass.objects, this.#records, signal));
     await this.#remember(pass);
     for (const record of this.#records.of(vmidOf(guest))) await attempt(this.#tidy(pass, record));
-    for (const i of pass.objects.keys()) if (isOwner) await attempt(this.#bring(pass, i, signal));
+    for (const i of pass.objects.keys()) if (isOwner) await attempt(this.#reconcileObject(pass, i, signal));
     if (isOwner) await attempt(this.#recreate(pass));
     if (failures.length > 0) throw failures[0];
   }
@@ -164,7 +171,7 @@ export class GuestSnapshots {
   }
 
   /** Destroys a snapshot, including on volumes that have since been removed from the guest's spec. */
-  #release({ guest, volumes }: Pass, set: string, facts: Facts | undefined): Promise<void> {
+  #release({ guest, volumes }: Pass, set: string, facts: SnapshotMetadata | undefined): Promise<void> {
     const { sets, storages } = this.#parts;
     const removed = (facts?.volumes ?? [])
       .filter(({ name }) => !volumes.some(({ volume }) => volume === name))
@@ -173,7 +180,7 @@ export class GuestSnapshots {
     return sets.release([...volumes, ...removed], set);
   }
 
-  async #bring(pass: Pass, i: number, signal: AbortSignal): Promise<void> {
+  async #reconcileObject(pass: Pass, i: number, signal: AbortSignal): Promise<void> {
     const { node } = this.#parts;
     let object = pass.objects[i];
     if (object?.status?.nodeName !== node) return;
@@ -191,7 +198,7 @@ export class GuestSnapshots {
       signal.throwIfAborted();
       if (error instanceof ConflictError) throw error;
       const { reason, message } = classify(error);
-      await say(this.#parts, object, {}, { type, status: "False", reason, message });
+      await updateStatus(this.#parts, object, {}, { type, status: "False", reason, message });
       throw error;
     }
   }
@@ -200,15 +207,18 @@ export class GuestSnapshots {
     const set = object.status?.snapshotName ?? this.#earlier(pass, object)?.set;
     // Other hosts need the snapshot's name in the status to remove it from their copies.
     if (set !== undefined && set !== object.status?.snapshotName)
-      object = await say(this.#parts, object, { snapshotName: set });
+      object = await updateStatus(this.#parts, object, { snapshotName: set });
     if (set !== undefined && vmidOfSet(set) === vmidOf(pass.guest)) await this.#release(pass, set, object.status);
     pass.sets = pass.sets.filter(({ name }) => name !== set);
     const message = `it is destroyed on ${this.#parts.node}`;
-    await say(this.#parts, object, {}, { type: DATA_REMOVED, status: "True", reason: "Destroyed", message });
+    await updateStatus(this.#parts, object, {}, { type: DATA_REMOVED, status: "True", reason: "Destroyed", message });
   }
 
   /** Finds the existing snapshot of an object that was recreated, or whose status write was lost in a crash. */
-  #earlier({ guest, sets, objects }: Pass, { metadata }: GuestSnapshot): { set: string; facts: Facts } | undefined {
+  #earlier(
+    { guest, sets, objects }: Pass,
+    { metadata }: GuestSnapshot,
+  ): { set: string; facts: SnapshotMetadata } | undefined {
     const found = metadata.annotations?.[FOUND_ANNOTATION];
     const isFree = (name: string) => !objects.some(({ status }) => status?.snapshotName === name);
     const set = sets.findLast(
@@ -221,7 +231,11 @@ export class GuestSnapshots {
     return set && { set: set.name, facts: this.#records.get(set.name)?.facts ?? factsOf(set) };
   }
 
-  async #take(pass: Pass, object: GuestSnapshot, signal: AbortSignal): Promise<{ set: string; facts: Facts }> {
+  async #take(
+    pass: Pass,
+    object: GuestSnapshot,
+    signal: AbortSignal,
+  ): Promise<{ set: string; facts: SnapshotMetadata }> {
     const { drivers, locks, namespace, node, sets, stopped, storages } = this.#parts;
     const { guest } = pass;
     const { name } = guest.metadata;
@@ -243,7 +257,7 @@ export class GuestSnapshots {
     const facts = { ...factsOf(set), ...(consistency && { consistency }), definition: { ...guest.spec } };
     await this.#records.keep(recordOf(object, set.name, facts));
     pass.sets.push(set);
-    if (await order.isAtRest()) await this.#parts.sendLast(guest, signal);
+    if (await order.isAtRest()) await this.#parts.finalSync(guest, signal);
     return { set: set.name, facts };
   }
 
@@ -257,14 +271,20 @@ export class GuestSnapshots {
       const what = set === undefined ? "it" : `its volume "${lacking?.volume}"`;
       const message = `${what} is not on the guest's disks on ${node}. If a failover came before it was replicated, see kubectl quorate recovery-points; else delete the object`;
       const lost = { status: "False", reason: "DataMissing", message } as const;
-      await say(this.#parts, object, { nodeNames: [] }, { type: "Ready", ...lost }, { type: "Replicated", ...lost });
+      await updateStatus(
+        this.#parts,
+        object,
+        { nodeNames: [] },
+        { type: "Ready", ...lost },
+        { type: "Replicated", ...lost },
+      );
       return;
     }
     const jobs = caches.jobs().filter(({ spec }) => spec.guestName === guest.metadata.name);
     const reach = reachOf(set, sets, jobs, node);
     const ready = { type: "Ready", status: "True", reason: "Available", message: "it can be restored" } as const;
     const placed = object.status?.volumes && { volumes: placedAs(set, object.status.volumes) };
-    await say(this.#parts, object, { nodeNames: reach.nodeNames, ...placed }, ready, replicated(reach));
+    await updateStatus(this.#parts, object, { nodeNames: reach.nodeNames, ...placed }, ready, replicated(reach));
   }
 
   /** Creates GuestSnapshot objects for users' snapshots on disk that have none. */
@@ -304,7 +324,7 @@ function isUnwanted(object: GuestSnapshot): boolean {
   return object.metadata.deletionTimestamp !== undefined && findCondition(object, DATA_UNWANTED)?.status === "True";
 }
 
-function factsOf({ createdAt, volumes }: ConsistentSet): Facts {
+function factsOf({ createdAt, volumes }: ConsistentSet): SnapshotMetadata {
   return {
     creationTime: rfc3339(createdAt * 1000),
     volumes: volumes.map(({ volume: name, storage: storageName }) => ({ name, storageName })),

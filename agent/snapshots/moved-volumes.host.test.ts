@@ -45,7 +45,7 @@ describe("a moved volume", { skip: btrfsMissing() }, () => {
     await copier.sync(pair, "AtRest", { signal });
     // The spec stays, as if the next move were already requested.
     await site.setStatus(GUESTS, "web", { volumes: [{ name: "root", storageName: target, size: "4Mi" }] });
-    await site.parts.storages.of(source).branches.retire(from, site.nowMs);
+    await site.parts.storages.of(source).recoveryPoints.retire(from, site.nowMs);
     for (const listener of listeners) listener();
   }
 

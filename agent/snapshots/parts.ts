@@ -21,7 +21,7 @@ export interface SnapshotParts
   readonly drivers: Pick<Guests, "quiesce">;
   readonly locks: GuestLocks;
   /** Replicates a stopped guest's disks, which would otherwise wait for the next scheduled run. Never throws. */
-  readonly sendLast: (guest: Guest, signal: AbortSignal) => Promise<void>;
+  readonly finalSync: (guest: Guest, signal: AbortSignal) => Promise<void>;
   /** See `StoppedGuests`. */
   readonly stopped: {
     isAtRest(guest: Guest): Promise<boolean>;

@@ -6,7 +6,7 @@ import { list, PATHS, record, StateFile, text, textThat } from "../runtime/index
 
 const SET_NAME = /^quorate-([1-9]\d{0,8})-user-\d{8}T\d{6}Z$/;
 
-export type Facts = Pick<GuestSnapshotStatus, "creationTime" | "consistency" | "volumes" | "definition">;
+export type SnapshotMetadata = Pick<GuestSnapshotStatus, "creationTime" | "consistency" | "volumes" | "definition">;
 
 export interface SnapshotRecord {
   /** The name of the GuestSnapshot object. */
@@ -16,7 +16,7 @@ export interface SnapshotRecord {
   readonly description?: string;
   readonly policy?: string;
   /** Absent while the snapshot is being taken, or if that was interrupted. */
-  readonly facts?: Facts;
+  readonly facts?: SnapshotMetadata;
   /** The result of the highest `restoreRequest` so far, so that reapplying a manifest does not restore again. */
   readonly restore?: SnapshotRestore;
   /** The GuestSnapshot was deleted, and this host must destroy its data. */
@@ -37,7 +37,11 @@ export function vmidOfSet(set: string | undefined): number | undefined {
   return vmid === undefined ? undefined : Number(vmid);
 }
 
-export function recordOf({ metadata, spec, status }: GuestSnapshot, set: string, from?: Facts): SnapshotRecord {
+export function recordOf(
+  { metadata, spec, status }: GuestSnapshot,
+  set: string,
+  from?: SnapshotMetadata,
+): SnapshotRecord {
   const policy = metadata.labels?.[POLICY_LABEL];
   const { creationTime, consistency, volumes, definition } = from ?? {};
   const facts = from && { creationTime, consistency, volumes, definition };

@@ -82,7 +82,7 @@ test("a restore is not confirmed after the guest has left the node that did it",
       host: { readFile: async () => undefined },
       client,
       locks: new GuestLocks(systemClock),
-      sendLast() {},
+      finalSync() {},
     };
     const status = { nodeName: "n2", restore: { request: 1, state: "Succeeded", nodeName: restoredOn } };
     const objects = [{ metadata: { name: "before", namespace: "lab", uid: "u" }, spec: { restoreRequest: 1 }, status }];

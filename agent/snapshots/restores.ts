@@ -6,7 +6,7 @@ import type { GuestVolume } from "../storage/index.ts";
 import type { SnapshotParts } from "./parts.ts";
 import type { SnapshotRecords } from "./records.ts";
 import { type AnyJournal, journalFile, type RestoreJournal, readJournal, writeJournal } from "./restore-journal.ts";
-import { say } from "./snapshot-status.ts";
+import { updateStatus } from "./snapshot-status.ts";
 
 /**
  * @param objects the guest's GuestSnapshots, freshly read from the API server
@@ -22,7 +22,7 @@ export async function restoreAsAsked(
   const { host, node, sets, stopped } = parts;
   const answer = async (i: number, restore: SnapshotRestore) => {
     const object = objects[i];
-    if (object?.status?.nodeName === node) objects[i] = await say(parts, object, { restore });
+    if (object?.status?.nodeName === node) objects[i] = await updateStatus(parts, object, { restore });
   };
   const complete = async (journal: RestoreJournal) => {
     const { set, request = 0 } = journal;
@@ -77,14 +77,14 @@ export async function restoreAsAsked(
 
 /** Replicates the restored disks before reporting the final message, so that a failover cannot undo the restore. */
 async function confirm(
-  { client, node, locks, sendLast }: SnapshotParts,
+  { client, node, locks, finalSync }: SnapshotParts,
   guest: Guest,
   restore: SnapshotRestore,
   volumes: readonly { readonly name: string }[],
   signal: AbortSignal,
 ): Promise<SnapshotRestore> {
   const { nodeName: restoredOn = node } = restore;
-  if (restoredOn === node) await sendLast(guest, signal);
+  if (restoredOn === node) await finalSync(guest, signal);
   const now = await client.get(GUESTS, guest.metadata);
   if (restoredOn !== node || now?.status?.nodeName !== node || locks.isHeld(guest.metadata.name, "Standby")) {
     const message = `the guest has left ${restoredOn}, perhaps before its copies had the restored data; check its data, and restore again if needed`;

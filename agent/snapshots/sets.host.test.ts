@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { after, before, describe, it } from "node:test";
 import { systemClock } from "../../lib/clock.ts";
-import { replicate, SourceTurns } from "../replication/index.ts";
+import { replicate, SnapshotMutex } from "../replication/index.ts";
 import {
   checksum,
   diskOf,
-  keptOn,
+  recoveryPointsOn,
   scribble,
   shell,
   snapshots,
@@ -33,7 +33,7 @@ describe("a user's snapshot sets", anyStorage, () => {
       host,
       clock: systemClock,
       storage: () => storage,
-      turns: (vmid) => SourceTurns.of(host, vmid),
+      snapshotMutex: (vmid) => SnapshotMutex.of(host, vmid),
     });
   const sums = async (node: TestNode) => [await checksum(node, root), await checksum(node, data)];
   const run = (from: TestNode, to: TestNode, skipsUnchanged = false) =>
@@ -87,7 +87,7 @@ describe("a user's snapshot sets", anyStorage, () => {
     const { name } = await setsOn(lab.n1).take("backup", volumes, { quiesce: async () => async () => {} });
     succeeded(await run(lab.n1, lab.n2, true));
     const [copy] = await lab.n2.storage.inspect([data]);
-    assert.equal(copy?.versions.find((version) => version.name === name)?.stamp?.run, 1);
+    assert.equal(copy?.versions.find((snapshot) => snapshot.name === name)?.stamp?.run, 1);
   });
 
   it("give a drill a disk from a copy while runs continue", async () => {
@@ -130,8 +130,8 @@ describe("a user's snapshot sets", anyStorage, () => {
     await setsOn(n2).restore(journal, signal);
     assert.equal(await readJournal(n2.machine.host, 100), undefined);
     assert.deepEqual(await sums(n2), set(0).sums);
-    const kept = await keptOn(n2, 100);
-    assert.deepEqual(kept.map((branch) => branch.checksum).sort(), set(2).sums.toSorted());
+    const kept = await recoveryPointsOn(n2, 100);
+    assert.deepEqual(kept.map((point) => point.checksum).sort(), set(2).sums.toSorted());
     const { bytes } = succeeded(await run(n2, n1));
     assert.ok(bytes < 6 * MIB, `${bytes} bytes for 4 MiB that differ`);
     assert.deepEqual(await sums(n1), set(0).sums);
@@ -140,14 +140,14 @@ describe("a user's snapshot sets", anyStorage, () => {
   });
 
   it("fill a volume of another guest from a copy, and so does a recovery point", async () => {
-    const [branch = assert.fail()] = (await lab.n2.storage.branches?.list()) ?? [];
+    const [point = assert.fail()] = (await lab.n2.storage.recoveryPoints?.list()) ?? [];
     const object = {
-      spec: { location: { node: "n2", storage: data.storage, branch: branch.name } },
+      spec: { location: { node: "n2", storage: data.storage, branch: point.name } },
       status: { snapshotName: set(2).name, volumes: [{ name: "data", storageName: data.storage }] },
     };
     for (const [node, source, sum] of [
       [lab.n1, { snapshotName: "third", volumeName: "data" }, set(2).sums[1]],
-      [lab.n2, { recoveryPointName: "kept" }, set(2).sums[branch.volume.volume === "root" ? 0 : 1]],
+      [lab.n2, { recoveryPointName: "kept" }, set(2).sums[point.volume.volume === "root" ? 0 : 1]],
     ] as const) {
       const parts = {
         node: node.name,

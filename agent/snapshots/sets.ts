@@ -9,14 +9,14 @@ import {
   ANY_NODE,
   type GuestVolume,
   inspectVolumes,
-  makerOf,
+  jobOfSnapshot,
   nextStamp,
   ownerId,
-  type SetOwner,
+  type Snapshot,
+  type SnapshotOwner,
+  type SnapshotRef,
   type StorageDriver,
   snapshotName,
-  type Version,
-  type VersionRef,
   type VolumeRef,
   type VolumeState,
 } from "../storage/index.ts";
@@ -28,9 +28,9 @@ export interface ConsistentSetsOptions {
   readonly clock: Clock;
   readonly storage: (name: string) => StorageDriver | undefined;
   /** Returns the guest's snapshot mutex, which its replication runs also use. */
-  readonly turns: (vmid: number) => {
+  readonly snapshotMutex: (vmid: number) => {
     take<T>(work: () => Promise<T>): Promise<T>;
-    unused(versions: readonly VersionRef[]): VersionRef[];
+    unused(snapshots: readonly SnapshotRef[]): SnapshotRef[];
   };
 }
 
@@ -60,11 +60,11 @@ export class ConsistentSets {
   }
 
   /** Takes and holds a snapshot of the guest's own disks. The caller has locked the guest against moves. */
-  async take(owner: SetOwner, volumes: readonly GuestVolume[], order: TakeOrder): Promise<ConsistentSet & Taken> {
+  async take(owner: SnapshotOwner, volumes: readonly GuestVolume[], order: TakeOrder): Promise<ConsistentSet & Taken> {
     const vmid = volumes[0]?.vmid ?? 0;
     for (let attempt = 1; ; attempt++) {
       try {
-        return await this.#options.turns(vmid).take(() => this.#take(ownerId(vmid, owner), volumes, order));
+        return await this.#options.snapshotMutex(vmid).take(() => this.#take(ownerId(vmid, owner), volumes, order));
       } catch (error) {
         if (attempt === TRIES || classify(error).reason !== "SnapshotsTooSlow") throw error;
       }
@@ -84,7 +84,7 @@ export class ConsistentSets {
     for (const [i, { id, exists, replicaOf, guest = refs[i]?.guest }] of before.entries())
       if (!exists || replicaOf !== undefined || guest !== refs[i]?.guest)
         throw new QuorateError("DataMissing", `the guest's own disk "${id.volume}" is not on this node; start it once`);
-    const taken = new Set(before.flatMap(({ versions }) => versions.map((version) => version.name)));
+    const taken = new Set(before.flatMap(({ versions }) => versions.map((snapshot) => snapshot.name)));
     const name = snapshotName(owner, clock.wallMs(), taken);
     await named?.(name);
     try {
@@ -112,7 +112,7 @@ export class ConsistentSets {
    * @throws QuorateError `Locked` if it is still needed; retry later
    */
   release(volumes: readonly GuestVolume[], name: string): Promise<void> {
-    return this.#options.turns(volumes[0]?.vmid ?? 0).take(() => this.#release(volumes, name));
+    return this.#options.snapshotMutex(volumes[0]?.vmid ?? 0).take(() => this.#release(volumes, name));
   }
 
   async #release(volumes: readonly GuestVolume[], name: string): Promise<void> {
@@ -125,7 +125,7 @@ export class ConsistentSets {
     const locked = (why: string) => new QuorateError("Locked", `${name} is destroyed later: ${why}`);
     for (const { ref, state, version } of found) {
       if ((await readJournal(this.#options.host, ref.vmid))?.set === name) throw locked("it is being restored");
-      if (this.#options.turns(ref.vmid).unused([version]).length === 0 || isOnlyBase(version, state))
+      if (this.#options.snapshotMutex(ref.vmid).unused([version]).length === 0 || isOnlyBase(version, state))
         throw locked("replication needs it until its next complete run");
     }
     for (const { ref, version } of found) {
@@ -133,7 +133,7 @@ export class ConsistentSets {
       // An interrupted replication run may have left a hold on the snapshot.
       for (const { job } of (await replication.holdsOn?.(ref, [name])) ?? [])
         await replication.release(ref, job, [name]);
-      const { kept } = await replication.discard(ref, makerOf(ref, name) ?? "", [version]);
+      const { kept } = await replication.discard(ref, jobOfSnapshot(ref, name) ?? "", [version]);
       if (kept.length > 0) throw locked("a clone, a RecoveryPoint or a hold depends on it");
     }
   }
@@ -211,14 +211,14 @@ function setsOf(volumes: readonly GuestVolume[], states: readonly VolumeState[])
 }
 
 /** In seconds, by this site's clock. A peer's snapshot has that time only in its stamp. */
-function timeOf({ stamp, createdAt }: Version): number {
+function timeOf({ stamp, createdAt }: Snapshot): number {
   return stamp?.sourceDataTime === undefined ? createdAt : Date.parse(stamp.dataTime) / 1000;
 }
 
 /** Whether replication has no other base: the snapshot is a copy's newest, or the oldest that a target may have. */
-function isOnlyBase(version: Version, { versions, replicaOf }: VolumeState): boolean {
-  if (replicaOf !== undefined) return versions.at(-1) === version;
-  const older = versions.filter(({ order }) => order < version.order);
+function isOnlyBase(snapshot: Snapshot, { versions, replicaOf }: VolumeState): boolean {
+  if (replicaOf !== undefined) return versions.at(-1) === snapshot;
+  const older = versions.filter(({ order }) => order < snapshot.order);
   const hasOlder = (node: string) => older.some(({ newestOn }) => newestOn?.includes(node));
-  return version.newestOn?.some((node) => node !== ANY_NODE && !hasOlder(node)) === true;
+  return snapshot.newestOn?.some((node) => node !== ANY_NODE && !hasOlder(node)) === true;
 }

@@ -14,7 +14,7 @@ import type { SnapshotParts } from "./parts.ts";
 import type { ConsistentSet } from "./sets.ts";
 
 /** Updates these status fields and conditions, and keeps the others. @returns the updated object */
-export async function say(
+export async function updateStatus(
   { client, clock, node }: SnapshotParts,
   object: GuestSnapshot,
   fields: GuestSnapshotStatus,

@@ -31,7 +31,7 @@ export interface BackupChoice {
   readonly record: (id: string) => Promise<unknown>;
 }
 
-export interface GuestSourcesOptions extends Omit<SnapshotParts, "drivers" | "locks" | "sendLast" | "stopped"> {
+export interface GuestSourcesOptions extends Omit<SnapshotParts, "drivers" | "locks" | "finalSync" | "stopped"> {
   readonly guests: Pick<GuestWatch, "holds" | "listed">;
   readonly drivers: Pick<Guests, "kill" | "provision">;
   /** Creates the guest's volumes from `spec.source.backup`. */
@@ -129,13 +129,14 @@ export class GuestSources {
       await this.#keep({ ...fill, isTemporary: false });
     if (!isWanted || guest.status?.vmid === undefined) return;
     try {
-      if (fill?.isDone !== true && guest.status.source === undefined) await this.#say(guest, { state: "Filling" });
+      if (fill?.isDone !== true && guest.status.source === undefined)
+        await this.#updateStatus(guest, { state: "Filling" });
       await this.#finish(guest, fill?.isDone === true ? fill : await this.#fill(guest, signal));
     } catch (error) {
       signal.throwIfAborted();
       const { reason, message, class: kind } = classify(error);
       const state = kind === "transient" ? "Filling" : "Failed";
-      await this.#say(guest, { state, reason, message: message.slice(0, 1024) });
+      await this.#updateStatus(guest, { state, reason, message: message.slice(0, 1024) });
       throw error;
     }
   }
@@ -145,7 +146,7 @@ export class GuestSources {
    * newest data and are replicated and moved.
    */
   async #finish(known: Guest, { dataTime, filled }: Fill): Promise<void> {
-    const guest = await this.#say(known, { state: "Filled", ...(dataTime !== undefined && { dataTime }) });
+    const guest = await this.#updateStatus(known, { state: "Filled", ...(dataTime !== undefined && { dataTime }) });
     // The guest may have been bound to another node meanwhile, which fills its own disks.
     if (guest.status?.nodeName !== this.#options.node) return;
     const volumes = volumesOf(guest)
@@ -318,7 +319,7 @@ export class GuestSources {
     throw new QuorateError("StorageMissing", `storage "${storage}" is not on ${this.#options.node}`);
   }
 
-  #say(guest: Guest, source: GuestSourceStatus): Promise<Guest> {
+  #updateStatus(guest: Guest, source: GuestSourceStatus): Promise<Guest> {
     return writeStatus(this.#options, GUESTS, guest, { source }, { manager: "/source" });
   }
 }

@@ -126,10 +126,10 @@ async function openPoint(parts: FillParts, name: string): Promise<string> {
   const { location } = (await client.get(RECOVERY_POINTS, { namespace, name }))?.spec ?? {};
   if (location !== undefined && location.node !== node)
     throw new QuorateError("DataMissing", `RecoveryPoint "${name}" is on ${location.node}; move the guest there`);
-  const branches = location && storageHere(parts, location.storage).branches;
-  if (location === undefined || !(await branches?.list())?.some((branch) => branch.name === location.branch))
+  const recoveryPoints = location && storageHere(parts, location.storage).recoveryPoints;
+  if (location === undefined || !(await recoveryPoints?.list())?.some((point) => point.name === location.branch))
     throw new QuorateError("DataMissing", `RecoveryPoint "${name}" does not exist; choose another`);
-  return (await branches?.open(location.branch))?.path ?? "";
+  return (await recoveryPoints?.open(location.branch))?.path ?? "";
 }
 
 async function copy(parts: FillParts, order: VolumeOrder, image: string): Promise<void> {

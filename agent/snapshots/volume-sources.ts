@@ -171,9 +171,9 @@ export class VolumeSources {
     lock.signal.addEventListener("abort", () => {
       if (!shared || locks.waiting(fill.guest).some(({ operation }) => operation === "Start")) lock.release();
     });
-    let toldMs = 0;
+    let reportedMs = 0;
     const tell = (message: string) => {
-      toldMs = clock.elapsedMs();
+      reportedMs = clock.elapsedMs();
       report({ state: "Filling", message }).catch(() => {});
     };
     const watched: VolumeOrder = {
@@ -184,7 +184,7 @@ export class VolumeSources {
         tell("copying");
       },
       onProgress: (bytes, total) => {
-        if (clock.elapsedMs() - toldMs >= PROGRESS_MS)
+        if (clock.elapsedMs() - reportedMs >= PROGRESS_MS)
           tell(`downloading, ${Math.floor((100 * bytes) / (total || 1))} %`);
       },
     };

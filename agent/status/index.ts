@@ -3,7 +3,7 @@
  * their last values are kept while the keeper or corosync does not respond.
  */
 
-export { FoundHere } from "./found.ts";
+export { AdoptionScanner } from "./adoption-scanner.ts";
 export { NodeEvents } from "./node-events.ts";
 export { NodeReport } from "./node-report.ts";
 export { hostAddresses } from "./node-status.ts";

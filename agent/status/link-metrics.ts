@@ -8,7 +8,7 @@ const peers = gauge(
 );
 
 /** Exports this host's link status as metrics. */
-export function showLinks(namespace: string, links: ClusterNodeStatus["linkStatus"] = []): void {
+export function setLinkMetrics(namespace: string, links: ClusterNodeStatus["linkStatus"] = []): void {
   peers.reset();
   for (const { number: link, peersUp = 0, peersTotal = 0 } of links) {
     peers.set({ namespace, link, state: "Up" }, peersUp);

@@ -13,7 +13,7 @@ import { DEFAULT_LRM_PARAMETERS, type LrmEvent } from "../ha/step/index.ts";
 import { FakeHost } from "../host/testing/fake-host.ts";
 import { SignInWatch } from "../identity/index.ts";
 import type { KeeperSupervisor } from "../watchdog/keeper-supervisor.ts";
-import type { FoundHere } from "./found.ts";
+import type { AdoptionScanner } from "./adoption-scanner.ts";
 import { NodeEvents } from "./node-events.ts";
 import { NodeReport } from "./node-report.ts";
 import { ResetWatch } from "./reset-watch.ts";
@@ -73,7 +73,7 @@ describe("a node reports", { skip }, () => {
       usage: () => undefined,
       confinement: () => undefined,
       qdevice: () => undefined,
-      found: {} as FoundHere,
+      found: {} as AdoptionScanner,
       onWritten: (before, now) => news.tell(before, now),
     });
     await report.write(bootId);

@@ -11,8 +11,8 @@ import type { KeyStatus } from "../membership/index.ts";
 import type { NodeAgentOptions } from "../options.ts";
 import { writeStatus } from "../runtime/index.ts";
 import type { KeeperSupervisor } from "../watchdog/index.ts";
-import type { FoundHere } from "./found.ts";
-import { showLinks } from "./link-metrics.ts";
+import type { AdoptionScanner } from "./adoption-scanner.ts";
+import { setLinkMetrics } from "./link-metrics.ts";
 import { hostAddresses, hostCapacity, type NodeFacts, nodeStatus } from "./node-status.ts";
 
 export interface NodeReportOptions
@@ -30,7 +30,7 @@ export interface NodeReportOptions
   readonly storages?: () => NodeFacts["storages"];
   readonly machines?: () => NodeFacts["machines"];
   readonly containers?: () => NodeFacts["containers"];
-  readonly found: FoundHere;
+  readonly found: AdoptionScanner;
   readonly qdevice: () => NodeFacts["qdevice"];
   /** Overrides the addresses and capacity that are read from the kernel. */
   readonly hardware?: Hardware;
@@ -64,7 +64,7 @@ export class NodeReport {
   }
 
   /** Sets the LRM's mode and epoch for the next status write. */
-  lrmIs(mode: ReportedMode, epoch: number | undefined): void {
+  setLrmState(mode: ReportedMode, epoch: number | undefined): void {
     this.#mode = mode;
     this.#epoch = epoch;
   }
@@ -86,7 +86,7 @@ export class NodeReport {
     const before = this.#written ?? self.status;
     const facts = { ...this.#facts(bootId), key: await key(), ...(await this.#findings()) };
     const status = nodeStatus(facts, before, self.metadata.generation ?? 0, rfc3339(clock.wallMs()));
-    showLinks(this.#options.namespace, status.linkStatus);
+    setLinkMetrics(this.#options.namespace, status.linkStatus);
     // If the status was lost on the server, at least the fields for fencing are written again.
     const isThere = self.status?.watchdog?.longestTimeoutSeconds === status.watchdog?.longestTimeoutSeconds;
     if (isThere && isDeepStrictEqual(status, this.#written)) return;

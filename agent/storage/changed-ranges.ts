@@ -18,7 +18,7 @@ export async function changesBetween(
   signal: AbortSignal,
 ): Promise<Changes | undefined> {
   const [state] = await storage.inspect([volume]);
-  const [older, newer] = [from, to].map((id) => state?.versions.find((version) => version.id === id));
+  const [older, newer] = [from, to].map((id) => state?.versions.find((snapshot) => snapshot.id === id));
   if (older === undefined || newer === undefined || storage.replication === undefined) return undefined;
   if (from === to) return { written: [], freed: [] };
   const isBtrfs = storage.type === "Btrfs";

@@ -1,8 +1,8 @@
 /** Notifies a listener of changes made through a storage driver, so that it need not poll the storage. */
 import type { StorageDriver } from "./driver.ts";
 import type { IncomingCopies } from "./incoming.ts";
-import type { KeptBranches } from "./kept-branches.ts";
 import type { VolumeId } from "./names.ts";
+import type { RecoveryPointStorage } from "./recovery-points.ts";
 import type { ReplicationStorage } from "./replication-storage.ts";
 import type { SnapshotAccess } from "./snapshot-access.ts";
 import type { Stamp } from "./stamp.ts";
@@ -29,20 +29,31 @@ const all = <K extends string, E>(effect: E, ...names: K[]) =>
 const ofVolume = ({ vmid }: VolumeId): Change => ({ vmid });
 
 const DRIVER: Effects<StorageDriver> = {
-  ...all(ofVolume, "ensureVolume", "activate", "destroy", "giveTo"),
-  ...all(null, "liftQuota", "name", "type", "shared", "replication", "branches", "incoming", "clones", "snapshots"),
+  ...all(ofVolume, "ensureVolume", "activate", "destroy", "changeOwner"),
+  ...all(
+    null,
+    "liftQuota",
+    "name",
+    "type",
+    "shared",
+    "replication",
+    "recoveryPoints",
+    "incoming",
+    "clones",
+    "snapshots",
+  ),
   ...all(null, "inspect", "examine", "list", "health", "revision", "space", "requireGuest", "grow", "deactivate"),
   trialArea: null,
 };
 const REPLICATION: Effects<ReplicationStorage> = {
   snapshot: ([id]) => ({ vmid: id?.vmid, snapshots: {} }),
   discard: ({ vmid }) => ({ vmid, snapshots: {} }),
-  stamp: ({ vmid }, stamp, version) => ({ vmid, ...(version && { snapshots: { stamp } }) }),
-  ...all(ofVolume, "becomeCopy", "rollBack", "branchOff", "finishBranch", "setAside", "remove"),
+  stamp: ({ vmid }, stamp, snapshot) => ({ vmid, ...(snapshot && { snapshots: { stamp } }) }),
+  ...all(ofVolume, "becomeCopy", "rollBack", "rollBackWithRecoveryPoint", "finishRecoveryPoint", "setAside", "remove"),
   ...all(null, "atomicSnapshots", "observe", "isSame", "send", "receive", "positionOf", "failure"),
   ...all(null, "mark", "moveCursor", "holdsOn", "hold", "release", "usedBytes"),
 };
-const BRANCHES: Effects<KeptBranches> = {
+const RECOVERY_POINTS: Effects<RecoveryPointStorage> = {
   ...all(ofVolume, "replace", "retire", "show"),
   destroy: () => ({}),
   ...all(null, "list", "poolBytes", "open", "close"),
@@ -76,11 +87,11 @@ export function withChanges(driver: StorageDriver, listener: (change: StorageCha
       return { ...receiving, commit: (arrival) => receiving.commit(arrival).finally(() => arrived(arrival.stamp)) };
     },
   });
-  const { replication, branches, incoming, snapshots } = driver;
+  const { replication, recoveryPoints, incoming, snapshots } = driver;
   return {
     ...watch(driver, DRIVER),
     ...(replication && { replication: watchReplication(replication) }),
-    ...(branches && { branches: watch(branches, BRANCHES) }),
+    ...(recoveryPoints && { recoveryPoints: watch(recoveryPoints, RECOVERY_POINTS) }),
     ...(incoming && { incoming: watch(incoming, INCOMING) }),
     ...(snapshots && { snapshots: watch(snapshots, SNAPSHOTS) }),
   };

@@ -1,7 +1,7 @@
 import { QuorateError } from "../../lib/errors.ts";
 import type { ActiveVolume } from "./incoming.ts";
 import { type VolumeId, volumeName } from "./names.ts";
-import type { Version } from "./version.ts";
+import type { Snapshot } from "./snapshot.ts";
 import type { VolumeState } from "./volume-state.ts";
 
 /**
@@ -23,7 +23,7 @@ export interface SyncClones {
 }
 
 /** The newest snapshot of a copy. @throws QuorateError StaleData if the volume is not a copy, or has no snapshot */
-export function newestOfCopy({ id, replicaOf, versions }: VolumeState): Version {
+export function newestOfCopy({ id, replicaOf, versions }: VolumeState): Snapshot {
   const newest = versions.at(-1);
   if (replicaOf !== undefined && newest !== undefined) return newest;
   throw new QuorateError("StaleData", `volume ${volumeName(id)} is no copy on this host`);

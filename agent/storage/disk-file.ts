@@ -130,7 +130,7 @@ export async function overwriteDisk(
 
 /** The apparent size of a regular file, following symlinks. Undefined if it does not exist; other errors throw. */
 export async function fileSize(host: Host, path: string): Promise<number | undefined> {
-  const [, bytes] = /^(\d+) regular/.exec((await askAboutFile(host, "stat", ["-L", "-c", "%s %F"], path)) ?? "") ?? [];
+  const [, bytes] = /^(\d+) regular/.exec((await runOnFile(host, "stat", ["-L", "-c", "%s %F"], path)) ?? "") ?? [];
   return bytes === undefined ? undefined : Number(bytes);
 }
 
@@ -138,7 +138,7 @@ export async function fileSize(host: Host, path: string): Promise<number | undef
  * Runs a program on a file and returns its output, or undefined if the file does not exist. Unlike a system call, a
  * subprocess can time out on a hung share or suspended pool. @throws QuorateError FileNotReadable, CommandTimeout
  */
-export async function askAboutFile(
+export async function runOnFile(
   host: Host,
   program: string,
   options: readonly string[],

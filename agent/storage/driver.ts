@@ -3,8 +3,8 @@ import type { PoolSpace } from "../../relay/index.ts";
 import type { SyncClones } from "./clones.ts";
 import type { FileSystem } from "./file-system.ts";
 import type { ActiveVolume, IncomingCopies } from "./incoming.ts";
-import type { KeptBranches } from "./kept-branches.ts";
 import type { JobId, VolumeId } from "./names.ts";
+import type { RecoveryPointStorage } from "./recovery-points.ts";
 import type { ReplicationStorage } from "./replication-storage.ts";
 import type { SnapshotAccess } from "./snapshot-access.ts";
 import type { VolumeState } from "./volume-state.ts";
@@ -65,7 +65,7 @@ export interface StorageDriver {
   /** Absent if the storage cannot take or send snapshots. */
   readonly replication?: ReplicationStorage;
   /** Manages recovery points. If absent, data that replication sets aside is not shown as RecoveryPoints. */
-  readonly branches?: KeptBranches;
+  readonly recoveryPoints?: RecoveryPointStorage;
   /** Receives disks during live migration. If absent, live migration requires the storage to be shared. */
   readonly incoming?: IncomingCopies;
   /** Absent if the storage cannot be a target of synchronous replication. */
@@ -141,7 +141,7 @@ export interface StorageDriver {
   examine?(id: VolumeId, fileSystem?: FileSystem): Promise<ExistingDisk>;
 
   /** Transfers a volume to the Guest uid `to`, if its owner is one of `from`. @returns whether it was transferred */
-  giveTo(id: VolumeId, from: readonly string[], to: string): Promise<boolean>;
+  changeOwner(id: VolumeId, from: readonly string[], to: string): Promise<boolean>;
 
   /** Returns the state of each volume, in the order of `ids`, normally with a single command. */
   inspect(ids: readonly VolumeId[], how?: Inspection): Promise<VolumeState[]>;

@@ -5,17 +5,17 @@
 import type { VolumeState } from "./driver.ts";
 import { isUserId, type JobId } from "./names.ts";
 import type { ReplicationStorage } from "./replication-storage.ts";
-import type { Version, VersionRef } from "./version.ts";
+import type { Snapshot, SnapshotRef } from "./snapshot.ts";
 
 /**
  * Whether the stamps indicate that all snapshots after `base` have its content. This is only a hint: stamps do not
  * record a guest that was started outside Quorate.
  */
-export function seemsDuplicated(state: VolumeState, base: Version): boolean {
+export function seemsDuplicated(state: VolumeState, base: Snapshot): boolean {
   const later = after(state, base);
   // Each site numbers the guest's starts separately, so prefer the local stamp of the base to the remote one.
   const own = state.versions.at(-later.length - 1)?.stamp ?? base.stamp;
-  const isOfRun = ({ job, stamp }: Version) => job !== undefined && stamp?.run === own?.run;
+  const isOfRun = ({ job, stamp }: Snapshot) => job !== undefined && stamp?.run === own?.run;
   return (
     (own?.final === true || base.stamp?.final === true) &&
     !state.writtenBytes &&
@@ -32,16 +32,16 @@ export async function discardDuplicates(
   storage: ReplicationStorage,
   state: VolumeState,
   job: JobId,
-  base: VersionRef,
+  base: SnapshotRef,
 ): Promise<boolean> {
   const later = after(state, base);
-  if (later.some((version) => isUserId(version.job))) return false;
-  for (const version of later)
-    if (version.job === undefined || (await storage.isSame?.(state.id, base, version)) !== true) return false;
+  if (later.some((snapshot) => isUserId(snapshot.job))) return false;
+  for (const snapshot of later)
+    if (snapshot.job === undefined || (await storage.isSame?.(state.id, base, snapshot)) !== true) return false;
   return later.length > 0 && (await storage.discard(state.id, job, later)).kept.length === 0;
 }
 
-function after({ versions }: VolumeState, base: VersionRef): Version[] {
+function after({ versions }: VolumeState, base: SnapshotRef): Snapshot[] {
   const index = versions.findIndex(({ id, name }) => id === base.id && name === base.name);
   return index === -1 ? [] : versions.slice(index + 1);
 }

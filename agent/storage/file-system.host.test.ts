@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { after, before, describe, it } from "node:test";
 import { systemClock } from "../../lib/clock.ts";
 import { compare } from "../recovery-points/compare.ts";
-import { replicate, SourceTurns } from "../replication/index.ts";
+import { replicate, SnapshotMutex } from "../replication/index.ts";
 import {
   FIRST_CONTAINER,
   isUnchanged,
@@ -190,7 +190,7 @@ describe("a replicated file system", anyStorage, () => {
       host,
       clock: systemClock,
       storage: () => storage,
-      turns: (vmid) => SourceTurns.of(host, vmid),
+      snapshotMutex: (vmid) => SnapshotMutex.of(host, vmid),
     });
   const newest = async (node: TestNode) => (await node.storage.inspect([volume]))[0]?.versions.at(-1) ?? assert.fail();
   const CHANGES = `rm bin/sudo etc/link; mv srv/data srv/moved; cp --reflink=auto srv/moved etc/c..d; ln -s ../srv etc/link
@@ -264,7 +264,7 @@ describe("a replicated file system", anyStorage, () => {
 
   it("fails back beyond the old quota, and the lost writes become a recovery point that can be promoted", async () => {
     const { storage } = lab.n1;
-    const branches = storage.branches ?? assert.fail();
+    const recoveryPoints = storage.recoveryPoints ?? assert.fail();
     const lost = await list(lab.n1, await start(lab.n1, volume));
     await storage.deactivate(volume);
     const path = await start(lab.n2, volume);
@@ -272,17 +272,17 @@ describe("a replicated file system", anyStorage, () => {
     const present = await list(lab.n2, path);
     await run(lab.n2, lab.n1);
     assert.equal(await list(lab.n1, await start(lab.n1, volume, 64 * MIB)), present);
-    const [branch = assert.fail()] = await branches.list();
-    const open = await branches.open(branch.name);
+    const [point = assert.fail()] = await recoveryPoints.list();
+    const open = await recoveryPoints.open(point.name);
     assert.equal(await list(lab.n1, open.path), lost);
     const paths = [open.path, open.basePath ?? assert.fail()] as const;
     assert.deepEqual(await compare(lab.n1.machine.host, paths, signal), { bytes: "lost\n".length, ranges: [] });
-    await branches.replace(volume, open.path, Date.now() + 5000);
-    await branches.close(branch.name);
+    await recoveryPoints.replace(volume, open.path, Date.now() + 5000);
+    await recoveryPoints.close(point.name);
     assert.equal(await list(lab.n1, await start(lab.n1, volume, 64 * MIB)), lost);
-    const replaced = (await branches.list()).find(({ cause }) => cause === "Replaced") ?? assert.fail();
-    assert.equal(await list(lab.n1, (await branches.open(replaced.name)).path), present);
-    for (const { name } of [branch, replaced]) await branches.destroy(name);
+    const replaced = (await recoveryPoints.list()).find(({ cause }) => cause === "Replaced") ?? assert.fail();
+    assert.equal(await list(lab.n1, (await recoveryPoints.open(replaced.name)).path), present);
+    for (const { name } of [point, replaced]) await recoveryPoints.destroy(name);
     await lab.n2.storage.deactivate(volume);
     await storage.replication?.stamp(volume, stampOfRun(3, Date.now()));
     await run(lab.n1, lab.n2);

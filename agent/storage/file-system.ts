@@ -5,7 +5,7 @@
 import { QuorateError } from "../../lib/errors.ts";
 import { type Host, type RunOptions, UntrustedTree } from "../host/index.ts";
 import { PATHS } from "../runtime/index.ts";
-import { askAboutFile, COPY_TIMEOUT_MS } from "./disk-file.ts";
+import { COPY_TIMEOUT_MS, runOnFile } from "./disk-file.ts";
 import { type IdMap, type Root, rangesOf, unpack } from "./unpack.ts";
 
 export interface FileSystem {
@@ -43,7 +43,7 @@ export async function fillFileSystem(
   await run("chown", `+${rootOf("User")}:+${rootOf("Group")}`, "--", folder);
   await run("chmod", "0755", "--", folder);
   if (image !== undefined) {
-    const type = await askAboutFile(host, "stat", ["-L", "-c", "%F"], image);
+    const type = await runOnFile(host, "stat", ["-L", "-c", "%F"], image);
     if (type === undefined)
       throw new QuorateError(
         "ImageMissing",
@@ -66,7 +66,7 @@ export async function fillFileSystem(
  * @throws QuorateError ImageRefused
  */
 export async function requireOwners(host: Host, folder: string, { idMap }: FileSystem): Promise<void> {
-  const owner = Number(await askAboutFile(host, "stat", ["-c", "%u"], folder));
+  const owner = Number(await runOnFile(host, "stat", ["-c", "%u"], folder));
   const isIn = ({ hostId, count }: typeof USUAL_RANGE) => owner >= hostId && owner < hostId + count;
   if (idMap === undefined ? !isIn(USUAL_RANGE) : rangesOf(idMap, "User").some(isIn)) return;
   throw new QuorateError(

@@ -1,6 +1,6 @@
 import { createHash } from "node:crypto";
 import type { Host } from "../host/index.ts";
-import { askAboutFile } from "./disk-file.ts";
+import { runOnFile } from "./disk-file.ts";
 import type { NewVolume } from "./driver.ts";
 
 /** Volumes with the same key can be clones of one prepared image. `bytes` is the size of the file. */
@@ -9,7 +9,7 @@ export async function imageKey(
   { image, sizeBytes, fileSystem }: NewVolume & { readonly image: string },
 ): Promise<{ key: string; bytes: number }> {
   // Include the inode and times in the key, because an image file may be replaced under the same name.
-  const identity = (await askAboutFile(host, "stat", ["-L", "-c", "%s %i %y %z"], image)) ?? "";
+  const identity = (await runOnFile(host, "stat", ["-L", "-c", "%s %i %y %z"], image)) ?? "";
   // An unpacked archive is specific to its id map, and is only known to fit the quota it was unpacked with.
   const shape =
     fileSystem === undefined

@@ -17,9 +17,9 @@ export interface ActiveVolume {
 export interface IncomingCopies {
   /**
    * Opens a writable disk on a copy, which remains a copy.
-   * @param version the id that the copy's newest snapshot must have. Errors: `StaleData`
+   * @param snapshot the id that the copy's newest snapshot must have. Errors: `StaleData`
    */
-  open(id: VolumeId, version: string): Promise<ActiveVolume>;
+  open(id: VolumeId, snapshot: string): Promise<ActiveVolume>;
   /**
    * After a successful migration, makes the disk the guest's own disk on this node, even while it is in use. Does
    * nothing unless the copy is still in the state that `open` set up.
@@ -29,9 +29,9 @@ export interface IncomingCopies {
   drop(id: VolumeId): Promise<void>;
   /**
    * On the migration's source, rolls the disk back to its newest snapshot, and turns it into a copy of the job that
-   * took the snapshot `version`.
+   * took the snapshot `snapshot`.
    */
-  leave(id: VolumeId, version: string): Promise<void>;
+  leave(id: VolumeId, snapshot: string): Promise<void>;
   /** The space that a running guest's disk occupies on the storage. */
   usedBytes(id: VolumeId): Promise<number>;
   freeBytes(): Promise<number>;

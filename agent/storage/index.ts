@@ -1,9 +1,10 @@
 /**
  * Storage drivers, and the rules for volumes and snapshots that they share. A volume is used only by the Guest whose
- * uid it stores, and any two copies keep a common snapshot (guarantee.ts). In the code, a `Version` is a snapshot and a
- * `KeptBranch` is a recovery point. To add a driver, add a folder here and a line in registry.ts.
+ * uid it stores, and any two copies keep a common snapshot (base-tracker.ts). To add a driver, add a folder here and a
+ * line in registry.ts.
  */
 
+export { BaseTracker, isNeeded, marksOfTakeOver, markUpdates, neededBy, type OtherNodes } from "./base-tracker.ts";
 export { type ByteRange, type Changes, changesBetween } from "./changed-ranges.ts";
 export type { StorageChange } from "./changes.ts";
 export { newestOfCopy } from "./clones.ts";
@@ -11,25 +12,23 @@ export { diskSize, overwriteDisk } from "./disk-file.ts";
 export type { Ability, ActiveVolume, FoundVolume, StorageDriver, VolumeState } from "./driver.ts";
 export { discardDuplicates, seemsDuplicated } from "./duplicates.ts";
 export { copyAcross, differingBytes, type FileSystem, NEW_ROOT_MARK, requireOwners } from "./file-system.ts";
-export { Guarantee, isNeeded, marked, marksOfTakeOver, neededBy, type Others } from "./guarantee.ts";
 export { requireGuest } from "./guest-mark.ts";
 export type { IncomingCopies } from "./incoming.ts";
-export { branchName, type KeptBranch, type KeptBranches } from "./kept-branches.ts";
 export { mirrorEpochOn } from "./mirror-epoch.ts";
 export {
   checkedJob,
+  checkedJobOfSnapshot,
   checkedLabel,
-  checkedMaker,
   checkedUid,
   compactTime,
   type GuestVolume,
   isOwnerId,
   isUserId,
   type JobId,
+  jobOfSnapshot,
   jobVmid,
-  makerOf,
   ownerId,
-  type SetOwner,
+  type SnapshotOwner,
   snapshotName,
   timeInName,
   type VolumeId,
@@ -37,20 +36,21 @@ export {
   volumeName,
   volumeOf,
 } from "./names.ts";
+export { type RecoveryPointStorage, recoveryPointName, type StoredRecoveryPoint } from "./recovery-points.ts";
 export type { OpenStorage } from "./registry.ts";
 export type {
-  Arrival,
   Command,
+  ExpectedStream,
   Observed,
+  ReceiveMetadata,
   Receiving,
   ReplicationStorage,
-  Step,
-  StreamOf,
+  SendStep,
 } from "./replication-storage.ts";
 export { openScratch, removeScratch } from "./scratch.ts";
+export { ANY_NODE, type CopyMark, isSnapshotId, type Snapshot, type SnapshotRef } from "./snapshot.ts";
 export { asStamp, nextStamp, type Stamp, stampOfRun, stampOfSalvaged } from "./stamp.ts";
 export { byStorage, inspectVolumes, Storages } from "./storages.ts";
 export { TRIAL_REMEDY, tryStorage } from "./trial.ts";
 export { StorageTrials } from "./trials.ts";
 export { latestSet, usableSet } from "./usable-set.ts";
-export { ANY_NODE, type CopyMark, isVersionId, type Version, type VersionRef } from "./version.ts";

@@ -102,14 +102,14 @@ export function snapshotJob(name: string): JobId | undefined {
 }
 
 /** The job that took the snapshot, from its name. Undefined if it was taken outside Quorate, or for another guest. */
-export function makerOf({ vmid }: VolumeId, name: string): JobId | undefined {
+export function jobOfSnapshot({ vmid }: VolumeId, name: string): JobId | undefined {
   const job = snapshotJob(name);
   return job !== undefined && jobVmid(job) === vmid ? job : undefined;
 }
 
 /** The job that took the snapshot. @throws QuorateError NotOurs if Quorate did not take it for this guest */
-export function checkedMaker(id: VolumeId, name: string): JobId {
-  const maker = makerOf(id, name);
+export function checkedJobOfSnapshot(id: VolumeId, name: string): JobId {
+  const maker = jobOfSnapshot(id, name);
   if (maker !== undefined) return maker;
   throw new QuorateError(
     "NotOurs",
@@ -124,10 +124,10 @@ export function checkedPath(storage: string, path: string): string {
 }
 
 /** The features that own snapshots, other than replication jobs. */
-export type SetOwner = "user" | "backup" | "mirror";
+export type SnapshotOwner = "user" | "backup" | "mirror";
 
 /** The pseudo job id under which a guest's user, backup or mirror snapshots are taken and held. */
-export function ownerId(vmid: number, owner: SetOwner): JobId {
+export function ownerId(vmid: number, owner: SnapshotOwner): JobId {
   return `${vmid}-${owner}`;
 }
 

@@ -1,7 +1,7 @@
 import type { QuorateError } from "../../lib/errors.ts";
 import type { JobId, VolumeId } from "./names.ts";
+import type { CopyMark, Snapshot, SnapshotRef } from "./snapshot.ts";
 import type { Stamp } from "./stamp.ts";
-import type { CopyMark, Version, VersionRef } from "./version.ts";
 import type { VolumeState } from "./volume-state.ts";
 
 /** A command and its arguments: never a shell string. */
@@ -11,9 +11,9 @@ export interface Command {
 }
 
 /** One stream of a replication run: incremental from snapshot `from` to `to`, or a full stream without `from`. */
-export interface Step {
-  readonly from?: VersionRef;
-  readonly to: VersionRef;
+export interface SendStep {
+  readonly from?: SnapshotRef;
+  readonly to: SnapshotRef;
   /** The stream format, which both source and target must support. */
   readonly form?: "Compressed" | "Raw" | "LargeBlocks";
   /** Resumes an interrupted stream. The token comes from the target, so `send` validates it. */
@@ -25,7 +25,7 @@ export interface Step {
 }
 
 /** Describes the stream that a receiver expects, by snapshot ids. The names are in the stream itself. */
-export interface StreamOf {
+export interface ExpectedStream {
   readonly from?: string;
   readonly to: string;
   /** Overrides the snapshot name in the stream, because the guest has a different vmid at another site. */
@@ -39,7 +39,7 @@ export interface StreamOf {
 }
 
 /** What a volume must record after a stream has arrived. */
-export interface Arrival {
+export interface ReceiveMetadata {
   /** The replication job that maintains this copy from now on. */
   readonly job: JobId;
   /** The uid of the owning Guest. Absent if the sender is an older agent. */
@@ -64,9 +64,9 @@ export interface Receiving {
   checkMore?(piece: Buffer): void;
   /**
    * Call this after the command has succeeded. Verifies that the snapshot exists (`StreamBroken`), holds it for the job
-   * that took it, and stores the `Arrival`. After a full stream, the volume gets its final name only then.
+   * that took it, and stores the `ReceiveMetadata`. After a full stream, the volume gets its final name only then.
    */
-  commit(arrival: Arrival): Promise<void>;
+  commit(arrival: ReceiveMetadata): Promise<void>;
   /** Removes the received data, unless the stream can be resumed. */
   discard(): Promise<void>;
 }
@@ -89,13 +89,13 @@ export interface ReplicationStorage {
   snapshot(ids: readonly VolumeId[], name: string, job: JobId, stamp?: Stamp, newestOn?: string): Promise<void>;
 
   /**
-   * Sets or removes a snapshot's stamp, or the disk's if `version` is omitted. On a copy, the disk's stamp takes effect
-   * at `activate`.
+   * Sets or removes a snapshot's stamp, or the disk's if `snapshot` is omitted. On a copy, the disk's stamp takes
+   * effect at `activate`.
    */
-  stamp(id: VolumeId, stamp: Stamp | undefined, version?: VersionRef): Promise<void>;
+  stamp(id: VolumeId, stamp: Stamp | undefined, snapshot?: SnapshotRef): Promise<void>;
 
   /** Turns an unused disk into this job's copy. Errors: `TargetModified` if it is known to have data after `newest`. */
-  becomeCopy(id: VolumeId, job: JobId, newest: VersionRef): Promise<void>;
+  becomeCopy(id: VolumeId, job: JobId, newest: SnapshotRef): Promise<void>;
 
   /**
    * Reports for each disk whether it is unchanged since its newest snapshot, counting all writes before this call. The
@@ -105,28 +105,28 @@ export interface ReplicationStorage {
   observe?(ids: readonly VolumeId[], how?: "Fresh"): Promise<Observed[]>;
 
   /** Whether two snapshots are known to have the same content. Without this method, they count as different. */
-  isSame?(id: VolumeId, earlier: VersionRef, later: VersionRef): Promise<boolean>;
+  isSame?(id: VolumeId, earlier: SnapshotRef, later: SnapshotRef): Promise<boolean>;
 
   /** The command that writes the step's stream to standard output. Intermediate snapshots are not included. */
-  send(id: VolumeId, step: Step): Command;
+  send(id: VolumeId, step: SendStep): Command;
 
   /**
    * Prepares to receive. A full stream goes to a staging name, and an incremental one is applied atomically. Errors:
    * `NameTaken` (full stream, but the volume exists), `DataMissing` (incremental, but it does not), `Locked`.
    */
-  receive(id: VolumeId, stream: StreamOf): Promise<Receiving>;
+  receive(id: VolumeId, stream: ExpectedStream): Promise<Receiving>;
 
   /**
-   * Records which snapshot each node's copy ends with. `marked` (guarantee.ts) merges these with the existing marks.
-   * @param versions the current snapshots, if known, to save a listing
+   * Records which snapshot each node's copy ends with. `marked` (base-tracker.ts) merges these with the existing marks.
+   * @param snapshots the current snapshots, if known, to save a listing
    */
-  mark(id: VolumeId, marks: readonly CopyMark[], versions?: readonly Version[]): Promise<void>;
+  mark(id: VolumeId, marks: readonly CopyMark[], snapshots?: readonly Snapshot[]): Promise<void>;
 
   /**
    * Creates a cursor (ZFS bookmark) at `to`, then removes the `old` ones. A cursor takes no space, and remains a valid
    * incremental base after its snapshot is destroyed. Requires the ability `Cursors`. Errors: `NameTaken`.
    */
-  moveCursor?(id: VolumeId, to: VersionRef | undefined, old: readonly VersionRef[]): Promise<void>;
+  moveCursor?(id: VolumeId, to: SnapshotRef | undefined, old: readonly SnapshotRef[]): Promise<void>;
 
   /** Lists the jobs' holds on the named snapshots, if the storage can report them. */
   holdsOn?(id: VolumeId, names: readonly string[]): Promise<{ name: string; job: JobId }[]>;
@@ -141,30 +141,38 @@ export interface ReplicationStorage {
    * Destroys the `old` snapshots, after releasing the holds of this job and of the job that took each. Missing ones are
    * skipped. Returns the ones kept because of another hold or a dependent recovery point. Throws `NotOurs` up front if
    * a snapshot is not from one of the guest's jobs, or if its id does not match.
-   * @param versions the current snapshots, if known, to save a listing
+   * @param snapshots the current snapshots, if known, to save a listing
    */
   discard(
     id: VolumeId,
     job: JobId,
-    old: readonly VersionRef[],
-    versions?: readonly Version[],
+    old: readonly SnapshotRef[],
+    snapshots?: readonly Snapshot[],
   ): Promise<{ kept: readonly string[] }>;
 
   /**
    * Rolls a copy back to a snapshot, and destroys the newer ones. Throws `NotOurs` if the volume is not a copy, or if a
    * newer snapshot is not from one of the guest's jobs.
    */
-  rollBack(id: VolumeId, job: JobId, to: VersionRef): Promise<void>;
+  rollBack(id: VolumeId, job: JobId, to: SnapshotRef): Promise<void>;
 
   /**
    * Rolls a copy back to a snapshot, and keeps all later data as a recovery point, whose path or dataset is returned.
    * Throws `NotOurs` if the volume is not a copy.
    * @param ranElsewhere also accept the guest's former disk, and make it a copy: the guest has since run elsewhere
    */
-  branchOff(id: VolumeId, job: JobId, to: VersionRef, wallMs: number, ranElsewhere?: boolean): Promise<string>;
+  rollBackWithRecoveryPoint(
+    id: VolumeId,
+    job: JobId,
+    to: SnapshotRef,
+    wallMs: number,
+    ranElsewhere?: boolean,
+  ): Promise<string>;
 
-  /** Completes a `branchOff` that was interrupted between its renames. @returns whether there was one */
-  finishBranch(id: VolumeId): Promise<boolean>;
+  /**
+   * Completes a `rollBackWithRecoveryPoint` that was interrupted between its renames. @returns whether there was one
+   */
+  finishRecoveryPoint(id: VolumeId): Promise<boolean>;
 
   /** Turns a whole diverged copy into a recovery point, and returns its path or dataset. */
   setAside(id: VolumeId, wallMs: number): Promise<string>;

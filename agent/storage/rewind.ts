@@ -16,18 +16,18 @@ export function withRewind(driver: StorageDriver, interrupt: InterruptReaders): 
         if (interrupted === undefined) throw error;
         return await change(id, ...args);
       });
-  const { replication, branches } = driver;
+  const { replication, recoveryPoints } = driver;
   return replacing(driver, {
     ...(replication && {
       replication: replacing(replication, {
-        branchOff: repeated(replication.branchOff.bind(replication)),
+        rollBackWithRecoveryPoint: repeated(replication.rollBackWithRecoveryPoint.bind(replication)),
         setAside: repeated(replication.setAside.bind(replication)),
       }),
     }),
-    ...(branches && {
-      branches: replacing(branches, {
-        replace: repeated(branches.replace.bind(branches)),
-        retire: repeated(branches.retire.bind(branches)),
+    ...(recoveryPoints && {
+      recoveryPoints: replacing(recoveryPoints, {
+        replace: repeated(recoveryPoints.replace.bind(recoveryPoints)),
+        retire: repeated(recoveryPoints.retire.bind(recoveryPoints)),
       }),
     }),
   });

@@ -7,7 +7,7 @@ export interface SnapshotAccess {
    * is returned instead.
    * @returns a host path, which must not be written to. Errors: `DataMissing`, `NotOurs`
    */
-  open(id: VolumeId, version: string, user: string): Promise<string>;
+  open(id: VolumeId, snapshot: string, user: string): Promise<string>;
   close(id: VolumeId, user: string): Promise<void>;
   /** Closes all snapshots that `user` has open on this storage, including those of orphaned volumes. */
   closeAll(user: string): Promise<void>;
@@ -20,7 +20,7 @@ export interface SnapshotAccess {
    * Creates the volume `to` for this Guest uid as a linked clone of a snapshot. On some storages, the snapshot cannot
    * be destroyed while the clone exists.
    */
-  link(to: VolumeId, guest: string, id: VolumeId, version: string): Promise<void>;
+  link(to: VolumeId, guest: string, id: VolumeId, snapshot: string): Promise<void>;
 }
 
 export interface RestoreOrder {

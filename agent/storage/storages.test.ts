@@ -51,7 +51,7 @@ describe("the storages of a cluster on a node", () => {
     using host = new FakeHost();
     class Busy {
       #tries = 0;
-      async branchOff() {}
+      async rollBackWithRecoveryPoint() {}
       async setAside() {
         if (++this.#tries === 1) throw new QuorateError("Locked", "busy");
         return "kept";

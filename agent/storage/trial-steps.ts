@@ -6,8 +6,8 @@ import { classify, QuorateError } from "../../lib/errors.ts";
 import type { Host } from "../host/index.ts";
 import type { StorageDriver, TrialArea } from "./driver.ts";
 import { snapshotName } from "./names.ts";
-import type { Command, ReplicationStorage, Step } from "./replication-storage.ts";
-import type { Version } from "./version.ts";
+import type { Command, ReplicationStorage, SendStep } from "./replication-storage.ts";
+import type { Snapshot } from "./snapshot.ts";
 
 export type TrialOutcome =
   /** `isPartial`: sending was not tested, because the volumes inherit their encryption. */
@@ -78,7 +78,7 @@ async function replicate(host: Host, area: TrialArea, begin: (step: string) => v
   const [source, target] = await area.create();
   const { path } = await source.ensureVolume(SOURCE, { sizeBytes: VOLUME_BYTES });
   let written = "";
-  let from: Version | undefined;
+  let from: Snapshot | undefined;
   // Fixed names keep the message of a lasting failure the same, so that its event is not repeated.
   for (const name of [0, 1000].map((wallMs) => snapshotName(JOB, wallMs, new Set()))) {
     begin("write");
@@ -121,7 +121,7 @@ async function outputOf(host: Host, { command, args }: Command): Promise<Buffer>
   throw new QuorateError("CommandFailed", `${command} ${args[0]}: exit code ${code}: ${stderr?.trim()}`);
 }
 
-async function receive(host: Host, target: ReplicationStorage, { from, to }: Step, stream: Buffer): Promise<void> {
+async function receive(host: Host, target: ReplicationStorage, { from, to }: SendStep, stream: Buffer): Promise<void> {
   const receiving = await target.receive(COPY, { to: to.id, ...(from && { from: from.id }) });
   receiving.check(stream);
   await host

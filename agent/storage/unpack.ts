@@ -6,7 +6,7 @@ import { once } from "node:events";
 import type { GuestIdMapping } from "../../crds/index.ts";
 import { QuorateError } from "../../lib/errors.ts";
 import type { Host } from "../host/index.ts";
-import { askAboutFile, COPY_TIMEOUT_MS } from "./disk-file.ts";
+import { COPY_TIMEOUT_MS, runOnFile } from "./disk-file.ts";
 
 export type IdMap = readonly GuestIdMapping[];
 
@@ -33,7 +33,7 @@ export interface Root {
 
 /** @param root the archive is a container's root. @throws QuorateError ImageRefused, ImageTooLarge */
 export async function unpack(host: Host, archive: string, folder: string, idMap = ALL_IDS, root?: Root): Promise<void> {
-  const head = (await askAboutFile(host, "od", ["-An", "-N4", "-tx1"], archive))?.replaceAll(/\s/g, "") ?? "";
+  const head = (await runOnFile(host, "od", ["-An", "-N4", "-tx1"], archive))?.replaceAll(/\s/g, "") ?? "";
   const compression = Object.entries(COMPRESSIONS).flatMap(([magic, flag]) => (head.startsWith(magic) ? flag : []));
   using namespace = await userNamespace(host, idMap);
   // The host's root opens the archive and the folder, because the container's root can access neither.

@@ -1,6 +1,6 @@
 import type { JobId, VolumeId } from "./names.ts";
+import type { Snapshot } from "./snapshot.ts";
 import type { Stamp } from "./stamp.ts";
-import type { Version } from "./version.ts";
 
 /**
  * Optional storage capabilities. `Resume`: resume an interrupted stream. `Cursors`: use bookmarks as incremental bases.
@@ -9,11 +9,12 @@ import type { Version } from "./version.ts";
  */
 export type Ability = "Resume" | "Cursors" | "Compressed" | "Raw" | "LargeBlocks";
 
-/** The state of one volume on one node. `versions` are in the order of their creation on this node. */
+/** The state of one volume on one node. */
 export interface VolumeState {
   readonly id: VolumeId;
   readonly exists: boolean;
-  readonly versions: readonly Version[];
+  /** The snapshots, in the order of their creation on this node. The key is part of the protocol between agents. */
+  readonly versions: readonly Snapshot[];
   /**
    * Identifies this volume among all that had the same name on this node. A recreated copy has another value. Absent if
    * the storage has no such value.
@@ -40,7 +41,7 @@ export interface VolumeState {
   /** The storage's capabilities: `Ability` values, or unknown ones from a newer agent. */
   readonly abilities?: readonly string[];
   /** The cursors (ZFS bookmarks) of the guest's replication jobs. */
-  readonly cursors?: readonly Version[];
+  readonly cursors?: readonly Snapshot[];
   /** An interrupted receive, whose data is not visible yet. The source can resume it with the token. */
   readonly partial?: { readonly from?: string; readonly to: string; readonly token: string };
 }

@@ -3,7 +3,7 @@ import { type DiskReport, type Guest, syncInForce } from "../../crds/index.ts";
 import { rfc3339 } from "../../kube/index.ts";
 import type { NodeAgentOptions } from "../options.ts";
 import { boolean, list, number, PATHS, record, StateFile, text } from "../runtime/index.ts";
-import { type JobId, type Stamp, stampOfSalvaged, type VersionRef, type VolumeRef } from "../storage/index.ts";
+import { type JobId, type SnapshotRef, type Stamp, stampOfSalvaged, type VolumeRef } from "../storage/index.ts";
 import type { Session } from "./mechanics/index.ts";
 
 export const READ_EVERY_MS = 5_000;
@@ -22,7 +22,7 @@ export interface Reading {
 }
 
 /** A copy's job and newest snapshot. */
-export interface Base extends VersionRef {
+export interface Base extends SnapshotRef {
   readonly volume: string;
   readonly job: JobId;
 }
@@ -127,8 +127,8 @@ export class SyncCopies {
       if (role === "Copy" && this.noSpaceAt.has(copy.guest)) return { ...report, role: "Incomplete" };
       if (role !== "Copy" || final || !isCloned || copy.use === "RecoveryPoint") return report;
       if (copy.isConfirmed) return { ...report, syncId: copy.id };
-      const isOnRecord = record?.id === copy.id && record.state === "InSync" && record.run === run;
-      return isOnRecord ? { ...report, ...unconfirmedStamp(copy, { run, sequence, dataTime }) } : report;
+      const isHandoverRecorded = record?.id === copy.id && record.state === "InSync" && record.run === run;
+      return isHandoverRecorded ? { ...report, ...unconfirmedStamp(copy, { run, sequence, dataTime }) } : report;
     });
   }
 

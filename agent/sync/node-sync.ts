@@ -127,7 +127,7 @@ export class NodeSync {
     this.#knowsSessions = true;
     const names = new Set([...wanted, ...held, ...sessions.map(({ guest }) => guest)]);
     for (const name of new Set([...names, ...this.#sources.keys()])) {
-      this.#sources.get(name)?.heedJob();
+      this.#sources.get(name)?.applyJob();
       if (busy.has(`source ${name}`)) continue;
       const source = this.#sources.get(name) ?? new Source(this.#parts, this.#mechanics, name);
       this.#sources.set(name, source);

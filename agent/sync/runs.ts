@@ -4,7 +4,7 @@ import { targetOf } from "../replication/index.ts";
 import type { GuestLock } from "../runtime/index.ts";
 import { type SyncParts, syncVolumes } from "./parts.ts";
 
-export function turnToRun({ locks }: SyncParts, job: ReplicationJob, signal: AbortSignal): Promise<GuestLock> {
+export function lockForRun({ locks }: SyncParts, job: ReplicationJob, signal: AbortSignal): Promise<GuestLock> {
   const request = { operation: "Replication", name: job.metadata.name, target: targetOf(job) } as const;
   return locks.acquire(job.spec.guestName, request, signal);
 }
@@ -26,7 +26,7 @@ export async function runBeforeMove(parts: SyncParts, name: string, signal: Abor
   const record = syncInForce(guest);
   if (!guest || !job || record?.state !== "InSync" || record.sourceNodeName !== node) return;
   if (guests.running(name) === false && (await hasOwnDisks(parts, guest))) return;
-  using turn = await turnToRun(parts, job, signal);
+  using turn = await lockForRun(parts, job, signal);
   const { bandwidth: _, ...spec } = job.spec;
   await sendRun(parts, guest, { ...job, spec }, turn.signal);
 }

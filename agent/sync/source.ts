@@ -15,8 +15,8 @@ import { targetOf } from "../replication/index.ts";
 import { type GuestLock, patchStatus } from "../runtime/index.ts";
 import type { SourceStatus } from "./mechanics/index.ts";
 import { type SyncMechanics, type SyncParts, syncVolumes } from "./parts.ts";
-import { hasOwnDisks, sendRun, turnToRun } from "./runs.ts";
-import { type Action, awaitsVolume, heardMajority, type Leave, type SourceView, sourceStep } from "./step.ts";
+import { hasOwnDisks, lockForRun, sendRun } from "./runs.ts";
+import { type Action, awaitsVolume, hasMajorityContact, type Leave, type SourceView, sourceStep } from "./step.ts";
 
 /** The delay before rejoining, so that operations that poll for their lock, or take none, can run. */
 const PAUSE_MS = 5_000;
@@ -31,7 +31,7 @@ const STATE_EVERY_MS = 2_000;
 const LOCK = { operation: "Synchronous" } as const;
 
 /** A session, as this agent has observed it. */
-interface Seen {
+interface ObservedSession {
   readonly id: string;
   readonly since: number;
   failedAt?: number | undefined;
@@ -50,7 +50,7 @@ export class Source {
   readonly #mechanics: SyncMechanics;
   readonly #name: string;
   #lock: GuestLock | undefined;
-  #seen: Seen | undefined;
+  #seen: ObservedSession | undefined;
   #failedAt = -Infinity;
   #joinAt = -Infinity;
   /** Consecutive failures since the target's agent became ready. */
@@ -89,14 +89,14 @@ export class Source {
   }
 
   /** Aborts a running join if its job was removed or replaced, or its `onTargetFailure` has changed. */
-  heedJob(): void {
+  applyJob(): void {
     const { job, outdated } = this.#joining ?? {};
     const now = job && syncJobOf(this.#name, this.#parts.caches.jobs());
     if (now?.metadata.uid !== job?.metadata.uid || now?.spec.onTargetFailure !== job?.spec.onTargetFailure)
       outdated?.abort(new QuorateError("Aborted", "the job has changed"));
   }
 
-  #warnOfWait(seen: Seen): void {
+  #warnOfWait(seen: ObservedSession): void {
     const { clock, corosync, log } = this.#parts;
     if (seen.isWarned || clock.elapsedMs() - (seen.failedAt ?? Infinity) < PAUSE_MS) return;
     seen.isWarned = true;
@@ -146,7 +146,8 @@ export class Source {
       conflict: aborted ?? busy,
       keepsLeaving: this.#leavesFor(guest) >= QUICK_LEAVES,
       hasMajority:
-        corosync.quorate() && heardMajority(corosync.quorum, now - (corosync.quorumAgeMs ?? 0) - failedAt, changeMs),
+        corosync.quorate() &&
+        hasMajorityContact(corosync.quorum, now - (corosync.quorumAgeMs ?? 0) - failedAt, changeMs),
       isCaughtUp: succeeded && beganAt >= failedAt && now - endedAt < CAUGHT_UP_MS,
       mayJoin: isReached && now >= this.#joinAt && !isStarting,
       isTargetDown: (!isReached || this.#failedJoins > 1) && !isStarting,
@@ -245,7 +246,7 @@ export class Source {
     await this.#record(guest, { state: "Joining", id, sourceNodeName: node, targetNodeName: targetOf(job), ...run });
     try {
       // No other run may replace the snapshot before it is cloned.
-      using turn = await turnToRun(this.#parts, job, signal);
+      using turn = await lockForRun(this.#parts, job, signal);
       const replicate = () => sendRun(this.#parts, guest, job, turn.signal);
       const prepare = () => ask(guest, targetOf(job), id, signal).finally(turn.release);
       const { disks } = syncVolumes(this.#parts, guest);
@@ -279,7 +280,7 @@ export class Source {
     const run: Run = { beganAt: clock.elapsedMs() };
     this.#run = run;
     try {
-      using turn = await turnToRun(this.#parts, job, signal);
+      using turn = await lockForRun(this.#parts, job, signal);
       await sendRun(this.#parts, guest, job, turn.signal);
       run.succeeded = true;
     } catch (error) {

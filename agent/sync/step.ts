@@ -160,7 +160,7 @@ function leave(reason: string, message: string, hold = false): Leave {
  * after a partition, and a QDevice's vote counts only once the silent members have left the ring.
  * @param membershipChangeMs assumed if a member's silence is unknown: corosync drops a host that is silent for longer
  */
-export function heardMajority(quorum: Quorum | undefined, withinMs: number, membershipChangeMs: number): boolean {
+export function hasMajorityContact(quorum: Quorum | undefined, withinMs: number, membershipChangeMs: number): boolean {
   if (quorum?.state !== "Running" || withinMs < PING_NOTICED_MS) return false;
   // A host has a link to itself, which carries no pings.
   const silences = new Map(quorum.contact?.silences).set(quorum.nodeId, 0);

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { afterReading } from "./copies.ts";
-import { heardMajority, sourceStep } from "./step.ts";
+import { hasMajorityContact, sourceStep } from "./step.ts";
 
 test("a target stops confirming after a gap, a reboot or a restore, and never starts again", () => {
   const first = { bootId: "a", restores: "", askedAt: 0, askedWallMs: 0 };
@@ -20,7 +20,7 @@ test("a majority counts only the members that have reported since the failure", 
   const heard = (ids, ...silences) => {
     const members = ids.map((nodeId) => ({ nodeId, votes: 1 }));
     silences.push([1, 60_000]);
-    return heardMajority(
+    return hasMajorityContact(
       { state: "Running", nodeId: 1, members, votes: { needed: 2 }, contact: { silences } },
       1_000,
       7_000,

@@ -15,7 +15,15 @@ import { classify, QuorateError } from "../../lib/errors.ts";
 import { KeyedMutex } from "../runtime/index.ts";
 import { type Stamp, stampOfRun, type VolumeRef, type VolumeState } from "../storage/index.ts";
 import { afterReading, type Reading, type SyncCopy, unconfirmedStamp } from "./copies.ts";
-import { areCopies, basesOf, baseToRestore, continuesSession, fateOf, haveAllOfRun, holdsWrites } from "./fate.ts";
+import {
+  areCopies,
+  basesOf,
+  baseToRestore,
+  continuesSession,
+  dispositionOf,
+  haveAllOfRun,
+  holdsWrites,
+} from "./disposition.ts";
 import type { Session, SyncExport, SyncTarget, TargetStatus } from "./mechanics/index.ts";
 import { AFTER_NO_SPACE_MS, isGivenUp, noSpace, notSaved } from "./no-space.ts";
 import { type SyncParts, syncVolumes } from "./parts.ts";
@@ -32,7 +40,7 @@ interface Found {
 export class Target {
   readonly #parts: SyncParts;
   readonly #clones: SyncTarget;
-  readonly #turns = new KeyedMutex();
+  readonly #mutex = new KeyedMutex();
   /** By guest: since when its source reports the writes of a session that has ended. */
   readonly #heldSince = new Map<string, number>();
 
@@ -45,7 +53,7 @@ export class Target {
   prepare(from: string, session: Session): Promise<SyncExport> {
     const { node, caches, replication, syncCopies, report } = this.#parts;
     const { guest: name, id } = session;
-    return this.#turns.run(name, async () => {
+    return this.#mutex.run(name, async () => {
       const { guest, reading } = await this.#read(name, caches.cluster());
       const record = syncInForce(guest);
       const isAsked = record?.id === id && record.state === "Joining" && record.targetNodeName === node;
@@ -70,7 +78,7 @@ export class Target {
 
   /** Confirms, discards or saves the guest's clones. @returns whether anything is left of the session */
   reconcile(name: string): Promise<boolean> {
-    return this.#turns.run(name, async () => {
+    return this.#mutex.run(name, async () => {
       const found = await this.#check(name, this.#parts.caches.cluster());
       return found !== undefined || (await this.#session(name)) !== undefined;
     });
@@ -78,7 +86,7 @@ export class Target {
 
   /** Ends the session here, regardless of its record. Clones that may be needed become recovery points. */
   save(name: string): Promise<void> {
-    return this.#turns.run(name, async () => {
+    return this.#mutex.run(name, async () => {
       const found = await this.#check(name, this.#parts.caches.cluster());
       if (found === undefined || found.copy.isPromoted) return;
       // Recovery points are named by the second, and the caller may create another one.
@@ -92,7 +100,7 @@ export class Target {
    */
   async promote(name: string): Promise<void> {
     const { node, namespace, caches, client, log } = this.#parts;
-    await this.#turns.run(name, async () => {
+    await this.#mutex.run(name, async () => {
       const cluster = await client.get(CLUSTERS, { namespace, name: caches.cluster()?.metadata.name ?? "" });
       const { guest, copy } = (await this.#check(name, cluster)) ?? {};
       if (guest === undefined || copy === undefined || copy.isPromoted) return;
@@ -107,7 +115,7 @@ export class Target {
 
   /** Discards or saves the clones without waiting for their source. @returns as `#setAside` */
   async #end({ guest, copy }: Found, volumes: readonly VolumeState[]): Promise<SyncCopy | undefined> {
-    if (fateOf(copy, guest, this.#parts.node, volumes) !== "Discard") return this.#setAside(copy);
+    if (dispositionOf(copy, guest, this.#parts.node, volumes) !== "Discard") return this.#setAside(copy);
     return void (await this.#discard(copy.guest));
   }
 
@@ -152,11 +160,11 @@ export class Target {
     if (before.isConfirmed !== copy.isConfirmed || before.doubt !== copy.doubt) await report();
     const hasEnded = isInForce && guest?.status?.state === "Stopped";
     if (hasEnded && haveAllOfRun(await this.#inspect(copy.volumes), copy.run)) return void (await this.#discard(name));
-    const fate = isInForce ? "Wait" : fateOf(copy, guest, node, await this.#inspect(copy.volumes));
+    const disposition = isInForce ? "Wait" : dispositionOf(copy, guest, node, await this.#inspect(copy.volumes));
     const setAside = () => this.#setAside(copy).then((left) => left && { guest, copy: left });
-    if (fate === "SetAside") return setAside();
-    if (fate === "Discard") return void (await this.#discard(name));
-    if (fate === "Wait") return { guest, copy };
+    if (disposition === "SetAside") return setAside();
+    if (disposition === "Discard") return void (await this.#discard(name));
+    if (disposition === "Wait") return { guest, copy };
     const continues = continuesSession(guest, copy);
     const isOrderly =
       guest !== undefined && continues && read.isConfirmed && reason !== "TargetFailed" && reason !== "Renewing";
@@ -253,11 +261,11 @@ export class Target {
     else copy = await this.#promote(copy, stamp);
     for (const ref of copy.volumes) {
       const storage = storages.of(ref.storage)?.replication;
-      await storage?.finishBranch(ref);
+      await storage?.finishRecoveryPoint(ref);
       const [base] = (await this.#inspect([ref])).map((volume) => baseToRestore(volume, copy));
       if (base === undefined) continue;
-      const kept = await storage?.branchOff(ref, base.job, base, clock.wallMs(), true);
-      replication.onKept();
+      const kept = await storage?.rollBackWithRecoveryPoint(ref, base.job, base, clock.wallMs(), true);
+      replication.onRecoveryPoint();
       log.warn({ guest: copy.guest, kept }, "the synchronous copy may have writes that the guest lacks, and is kept");
     }
     return void (await this.#discard(copy.guest));

@@ -1,6 +1,6 @@
 import type { Duplex } from "node:stream";
 import { QuorateError } from "../../lib/errors.ts";
-import { readPiece, sendPiece, type UsageRequest } from "../../relay/index.ts";
+import { readFrame, sendFrame, type UsageRequest } from "../../relay/index.ts";
 import type { NodeHistory } from "./node-history.ts";
 import type { Pools } from "./pools.ts";
 
@@ -12,9 +12,9 @@ export interface UsageSources {
 /** Answers the requests of a Usage session until the tunnel ends, which throws. */
 export async function serveUsage(tunnel: Duplex, { history, pools }: UsageSources): Promise<never> {
   for (;;) {
-    const request = requestOf((await readPiece(tunnel)).data);
+    const request = requestOf((await readFrame(tunnel)).data);
     const answer = request.ask === "Pools" ? await pools.read() : history.read(request.range, request.guestUid);
-    await sendPiece(tunnel, "Output", JSON.stringify(answer));
+    await sendFrame(tunnel, "Output", JSON.stringify(answer));
   }
 }
 

@@ -14,10 +14,10 @@ function adopted(disks, wanted = "tank") {
   const driverOf = (disk) => ({
     inspect: async () => [{ exists: true, versions: [], ...disk }],
     list: async () => [{ id, ...disk }],
-    giveTo: async (_id, from, to) => from.includes(disk.guest) && Object.assign(disk, { guest: to }),
+    changeOwner: async (_id, from, to) => from.includes(disk.guest) && Object.assign(disk, { guest: to }),
     requireGuest: async (_id, uid) => assert.equal(disk.guest, uid),
     destroy: async () => Object.assign(disk, { end: "destroyed" }),
-    branches: { retire: async () => Object.assign(disk, { end: "retired" }) },
+    recoveryPoints: { retire: async () => Object.assign(disk, { end: "retired" }) },
     replication: {},
     shared: disk.shared,
   });

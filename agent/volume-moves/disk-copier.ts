@@ -22,7 +22,7 @@ export interface DiskCopier {
   /**
    * Creates `to`, which must not exist, as an active disk of the guest. It is empty, or has the content of the last
    * snapshot.
-   * @param snapshots the names of versions of `from`, oldest first. `to` gets them with their ids, stamps and holds;
+   * @param snapshots the names of snapshots of `from`, oldest first. `to` gets them with their ids, stamps and holds;
    * see `keepsSnapshots`
    */
   create(pair: DiskPair, snapshots: readonly string[], options: CopyOptions): Promise<Disk>;

@@ -4,7 +4,7 @@ import type { ClusterStorage } from "../../crds/index.ts";
 import { systemClock } from "../../lib/clock.ts";
 import { LONG } from "../../lib/testing/long.ts";
 import type { Host } from "../host/index.ts";
-import { branchName, type GuestVolume, type StorageDriver, snapshotName, stampOfRun } from "../storage/index.ts";
+import { type GuestVolume, recoveryPointName, type StorageDriver, snapshotName, stampOfRun } from "../storage/index.ts";
 import { listing, makeArchive, UNPRIVILEGED } from "../storage/testing/file-systems.ts";
 import { btrfsMissing, type StorageHost } from "../storage/testing/index.ts";
 import { openStorage } from "../storage/testing/open-storage.ts";
@@ -153,7 +153,7 @@ describe("HostCopier", { skip: anyZfs.skip || btrfsMissing() }, () => {
       await sh(`cmp ${path} ${disk.path}`);
       assert.ok(((await replication.usedBytes?.(to)) ?? 0) < 9 * MIB);
 
-      await driver(from.storage).branches?.retire(from, 0);
+      await driver(from.storage).recoveryPoints?.retire(from, 0);
       const back = { ...pair, from: to, to: from };
       const again = await copier.create(back, names, calm);
       await copier.sync(back, "AtRest", calm);
@@ -187,10 +187,10 @@ dd if=/dev/zero of=data bs=1M count=1 conv=notrunc status=none; touch -r stamp d
     it(`gives a moved disk the content of its retired one: ${storages}`, async () => {
       const { pair, path } = await made(storages);
       const { from, to } = pair;
-      const [sum, kept] = [await sh(`md5sum <${path}`), driver(from.storage).branches ?? assert.fail()];
+      const [sum, kept] = [await sh(`md5sum <${path}`), driver(from.storage).recoveryPoints ?? assert.fail()];
       await scribble((await copier.create(pair, [], calm)).path, 5);
       await kept.retire(from, 0);
-      await driver(to.storage).branches?.replace(to, (await kept.open(branchName(from, 0))).path, 0);
+      await driver(to.storage).recoveryPoints?.replace(to, (await kept.open(recoveryPointName(from, 0))).path, 0);
       const now = (await driver(to.storage).activate(to, "u1")).path;
       assert.equal(await sh(`md5sum <${now}`), sum);
       if (!now.startsWith("/dev/")) assert.equal(await sh(`stat -c %a:%F ${now}`), "600:regular file");

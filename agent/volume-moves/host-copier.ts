@@ -7,10 +7,10 @@ import {
   diskSize,
   type GuestVolume,
   overwriteDisk,
+  type Snapshot,
   type StorageDriver,
   type Storages,
   snapshotName,
-  type Version,
   type VolumeState,
   volumeName,
 } from "../storage/index.ts";
@@ -107,20 +107,20 @@ export class HostCopier implements DiskCopier {
     const form = ([...(state.encrypted ? (["Raw"] as const) : []), "Compressed", "LargeBlocks"] as const).find(
       (ability) => state.abilities?.includes(ability) && abilities?.includes(ability),
     );
-    let base: Version | undefined;
+    let base: Snapshot | undefined;
     let copiedBytes = 0;
     for (const name of names) {
-      const version = state.versions.find((each) => each.name === name);
-      if (version === undefined) throw new QuorateError("DataMissing", `${describe(from)} has no snapshot ${name}`);
-      const send = sender.send(from, { to: version, ...(base && { from: base }), ...(form && { form }) });
-      const stream = { to: version.id, ...(base && { from: base.id }) };
+      const snapshot = state.versions.find((each) => each.name === name);
+      if (snapshot === undefined) throw new QuorateError("DataMissing", `${describe(from)} has no snapshot ${name}`);
+      const send = sender.send(from, { to: snapshot, ...(base && { from: base }), ...(form && { form }) });
+      const stream = { to: snapshot.id, ...(base && { from: base.id }) };
       const receiving = await receiver.receive(to, fileSystem ? { ...stream, isFileSystem: true } : stream);
       await pipeStream(this.#host, send, receiving, options.signal, (bytes) => {
         copiedBytes += bytes;
         options.onProgress?.(copiedBytes);
       }).catch((error: unknown) => Promise.reject(receiver.failure(classify(error))));
-      await receiving.commit({ job: jobOf(to), guest: to.guest, stamp: version.stamp });
-      base = version;
+      await receiving.commit({ job: jobOf(to), guest: to.guest, stamp: snapshot.stamp });
+      base = snapshot;
     }
   }
 

@@ -1,7 +1,7 @@
 import type { Guest } from "../../crds/index.ts";
 import { QuorateError } from "../../lib/errors.ts";
 import type { NodeCaches } from "../caches.ts";
-import type { Guests, GuestWatch, HostMemory } from "../guests/index.ts";
+import type { GuestRecords, Guests, GuestWatch } from "../guests/index.ts";
 import type { Inventory } from "../inventory/index.ts";
 import type { NodeAgentOptions } from "../options.ts";
 import type { NodeReplication } from "../replication/index.ts";
@@ -18,7 +18,7 @@ export interface MoveParts extends Pick<NodeAgentOptions, "node" | "namespace" |
   readonly storages: Pick<Storages, "of" | "replicatedVolumes">;
   readonly drivers: Pick<Guests, "quiesce" | "states" | "switcher">;
   readonly guests: Pick<GuestWatch, "latest" | "reportNow" | "running">;
-  readonly memory: HostMemory;
+  readonly memory: GuestRecords;
   readonly inventory: Pick<Inventory, "disksOf">;
   readonly locks: GuestLocks;
   readonly slots: TransferSlots;
@@ -40,7 +40,7 @@ export function driverOf({ storages, node }: MoveParts, { storage }: VolumeRef):
 export async function retire(parts: MoveParts, ref: VolumeRef & { readonly guest?: string }): Promise<void> {
   const driver = driverOf(parts, ref);
   await driver.requireGuest(ref, ref.guest);
-  await driver.branches?.retire(ref, parts.clock.wallMs());
+  await driver.recoveryPoints?.retire(ref, parts.clock.wallMs());
   parts.onRetired();
 }
 
@@ -55,5 +55,5 @@ export async function adoptLeftover(
   ref: VolumeRef,
 ): Promise<void> {
   if (uid === undefined || !status?.adoptedFrom?.length) return;
-  await parts.storages.of(ref.storage)?.giveTo(ref, status.adoptedFrom, uid);
+  await parts.storages.of(ref.storage)?.changeOwner(ref, status.adoptedFrom, uid);
 }

@@ -12,7 +12,7 @@ const MOST_NAMES = 10;
 export interface Source {
   readonly pair: DiskPair;
   readonly state: VolumeState;
-  /** The versions of its GuestSnapshots, oldest first. */
+  /** The snapshots of its GuestSnapshots, oldest first. */
   readonly snapshots: readonly string[];
 }
 

@@ -3,17 +3,17 @@ import { test } from "node:test";
 import { obstacleTo } from "./obstacles.ts";
 import { addsNothing, sweep } from "./sweep.ts";
 
-const version = (name, run, sequence) => ({ name, job: "100-0", stamp: run && { run, sequence } });
+const snapshot = (name, run, sequence) => ({ name, job: "100-0", stamp: run && { run, sequence } });
 const copy = (...versions) => ({ exists: true, replicaOf: "100-0", versions });
 
 test("a copy on a former storage is destroyed only if the valid one has all of its data", () => {
-  const stray = copy(version("a", 1, 5));
-  assert.ok(addsNothing(stray, copy(version("b", 1, 6))));
-  assert.ok(addsNothing(stray, copy(version("a", 1, 5), version("b", 2, 1))));
-  assert.ok(!addsNothing(stray, copy(version("b", 1, 4))));
-  assert.ok(!addsNothing(stray, copy(version("b", 2, 1))), "a failover may have begun that run with older data");
-  assert.ok(!addsNothing(stray, copy(version("b"))), "nothing says what the valid copy has");
-  assert.ok(!addsNothing(copy(version("old", 1, 1), version("a", 1, 5)), copy(version("b", 1, 6))));
+  const stray = copy(snapshot("a", 1, 5));
+  assert.ok(addsNothing(stray, copy(snapshot("b", 1, 6))));
+  assert.ok(addsNothing(stray, copy(snapshot("a", 1, 5), snapshot("b", 2, 1))));
+  assert.ok(!addsNothing(stray, copy(snapshot("b", 1, 4))));
+  assert.ok(!addsNothing(stray, copy(snapshot("b", 2, 1))), "a failover may have begun that run with older data");
+  assert.ok(!addsNothing(stray, copy(snapshot("b"))), "nothing says what the valid copy has");
+  assert.ok(!addsNothing(copy(snapshot("old", 1, 1), snapshot("a", 1, 5)), copy(snapshot("b", 1, 6))));
 });
 
 test("a second storage with the same dataset is no target of a move, and is not swept", async () => {
@@ -29,7 +29,7 @@ test("a second storage with the same dataset is no target of a move, and is not 
     inspect: async () => [{ exists: true, versions: [] }],
     list: async () => [{ id: { vmid: 100, volume: "root" }, guest: "u" }],
     requireGuest: async () => undefined,
-    branches: { retire: async () => retired.push(storage) },
+    recoveryPoints: { retire: async () => retired.push(storage) },
   });
   const parts = {
     ...{ client: { get: async () => guest }, memory: { complete: async () => guest }, storages: { of: driverOf } },

@@ -79,7 +79,7 @@ function lineageOf({ replicaOf, stamp, versions }: VolumeState): Pick<Stamp, "ru
 export function addsNothing(stray: VolumeState, valid: VolumeState): boolean {
   const run = lineageOf(stray)?.run;
   const isContinued = run !== undefined && run === lineageOf(valid)?.run && !isNewer(stray, valid);
-  const isKept = (name: string) => valid.versions.some((version) => version.name === name);
+  const isKept = (name: string) => valid.versions.some((snapshot) => snapshot.name === name);
   return stray.versions.every(
     ({ job, name }, i, { length }) => job !== undefined && (isKept(name) || (isContinued && i === length - 1)),
   );

@@ -102,7 +102,7 @@ export async function installKeeper(
     const restarts = running !== undefined || (isStarting && !isInstalled);
     await start(host, release.version, { restarts, isArmed: running?.armed === true }, checked.timeoutSeconds, clock);
   } catch (error) {
-    throw await takenBack(host, before, release.version, error);
+    throw await rollBack(host, before, release.version, error);
   }
   await pointCurrent(host, release.version);
   await removeOtherVersions(host, [release.version, versionOf(before.unit)]);
@@ -233,7 +233,7 @@ async function start(
   throw new QuorateError("KeeperNotStarted", `not seen at work within ${waitedMs} ms: ${last}`);
 }
 
-async function takenBack(
+async function rollBack(
   host: Host,
   before: { config: string | undefined; unit: string | undefined },
   version: string,

@@ -5,7 +5,7 @@ import { dirname } from "node:path";
 import { afterEach, beforeEach, describe, it } from "node:test";
 import { setImmediate } from "node:timers/promises";
 import { pino } from "pino";
-import { type KeeperLine, type Request, SOCKET_PATH, UNIT_NAME } from "../../keeper/index.ts";
+import { type KeeperTransport, type Request, SOCKET_PATH, UNIT_NAME } from "../../keeper/index.ts";
 import { listen as serve } from "../../keeper/server.ts";
 import { World } from "../../keeper/testing/world.ts";
 import { timePasses } from "../../kube/testing/until.ts";
@@ -423,7 +423,7 @@ describe("the keeper of a node", () => {
 it("notifies the keeper of a quorum override's end, and clears it only when corosync runs a later configuration", async () => {
   using files = new FakeHost();
   let limit: Request["override"];
-  const keeper: KeeperLine = async ({ op, override }) => {
+  const keeper: KeeperTransport = async ({ op, override }) => {
     if (op === "override") limit = override;
     const told = limit === undefined ? {} : { overrideExpirationTime: limit.expirationTime };
     return { ok: true, nowMs: 500, armed: false, expiring: false, device: "", quorate: true, held: false, ...told };

@@ -41,7 +41,7 @@ const SETTLE_MARGIN_MS = 500;
 /**
  * Problems that do not go away by waiting: the device is missing, in use or unsuitable, or its state cannot be stored.
  */
-function isOfTheDevice(reason: string): boolean {
+function isDeviceProblem(reason: string): boolean {
   return /^Watchdog|^(InvalidWatchdog|NoDescriptorStore|StateNotWritten)$/.test(reason);
 }
 
@@ -50,7 +50,7 @@ export class KeeperSupervisor {
   readonly #options: KeeperSupervisorOptions;
   readonly #client: KeeperClient;
   #status: KeeperStatus | undefined;
-  #hasToldRenewal = false;
+  #hasSentRenewal = false;
   #problem: string | undefined;
   #program: string | undefined;
   #armingProblem: string | undefined;
@@ -63,7 +63,7 @@ export class KeeperSupervisor {
   #configured: number | undefined;
   /** A pending watchdog timeout in seconds, held from just before it is published until it is applied. */
   #intended: number | undefined;
-  #turn: Promise<unknown> = Promise.resolve();
+  #queue: Promise<unknown> = Promise.resolve();
   /** Incremented before and after arming, so that a status reply that overlaps the arming is discarded. */
   #orders = 0;
   #holder: { at: number; name: string | undefined } | undefined;
@@ -125,7 +125,7 @@ export class KeeperSupervisor {
 
   /** Installs or updates the keeper, and refreshes its status. */
   async keep(): Promise<void> {
-    await this.#tellOfOverride().catch((error: unknown) =>
+    await this.#syncOverride().catch((error: unknown) =>
       this.#options.log.warn(`the keeper does not know when the quorum override ends: ${classify(error).message}`),
     );
     const { release, caches, corosync, log, goesDown } = this.#options;
@@ -147,7 +147,7 @@ export class KeeperSupervisor {
       consensusMilliseconds === undefined
     ) {
       await this.#readConfigured();
-      await this.#ask();
+      await this.#refreshStatus();
       return;
     }
     const config = {
@@ -163,7 +163,7 @@ export class KeeperSupervisor {
     try {
       const what = JSON.stringify([config, this.#status?.askedSeconds]);
       if (this.#status !== undefined && this.#problem === undefined && !this.#installed.isDue(what)) return;
-      const installed = this.#inTurn(() => this.#install(config));
+      const installed = this.#serialized(() => this.#install(config));
       this.#installing = installed.catch(() => undefined);
       if (await installed) log.info({ version: release.version }, "keeper installed");
       else this.#installed.confirm(what);
@@ -172,7 +172,7 @@ export class KeeperSupervisor {
       this.#problem = classify(error).message;
       throw error;
     } finally {
-      await this.#ask();
+      await this.#refreshStatus();
     }
   }
 
@@ -180,7 +180,7 @@ export class KeeperSupervisor {
    * Passes the quorum override's expiry to the keeper, which enforces it even if the host is cut off. Clears it once
    * corosync runs a later configuration.
    */
-  async #tellOfOverride(): Promise<void> {
+  async #syncOverride(): Promise<void> {
     const { caches, clock, corosync } = this.#options;
     const cluster = caches.cluster();
     if (this.#status === undefined || cluster?.status?.config?.expectedVotes === undefined) return;
@@ -198,7 +198,7 @@ export class KeeperSupervisor {
       if (told === undefined || !isCurrent || !isPast) return;
       await this.#client.override(undefined);
     }
-    await this.#ask();
+    await this.#refreshStatus();
   }
 
   /** @returns whether anything was changed */
@@ -216,16 +216,16 @@ export class KeeperSupervisor {
       return changed;
     } finally {
       // An older keeper does not record renewals, so its successor would announce that no agent has run in this boot.
-      this.#hasToldRenewal = false;
+      this.#hasSentRenewal = false;
       await this.#readConfigured();
       this.#intended = undefined;
     }
   }
 
   /** Runs installing and arming one at a time, so that the armed time-out is the announced one. */
-  async #inTurn<T>(work: () => Promise<T>): Promise<T> {
-    const mine = this.#turn.then(work);
-    this.#turn = mine.catch(() => undefined);
+  async #serialized<T>(work: () => Promise<T>): Promise<T> {
+    const mine = this.#queue.then(work);
+    this.#queue = mine.catch(() => undefined);
     return mine;
   }
 
@@ -257,10 +257,10 @@ export class KeeperSupervisor {
   async renewing(renew: () => Promise<boolean>): Promise<void> {
     const livesByLease = this.#status?.armed === true && this.#status.leaseMaxAgeMs !== undefined;
     // The first renewal also notifies the keeper that an agent has run in this boot.
-    const isOfUse = livesByLease || (this.#status?.armed === false && !this.#hasToldRenewal);
+    const isOfUse = livesByLease || (this.#status?.armed === false && !this.#hasSentRenewal);
     const sentAtMs = isOfUse ? await this.#client.clock().catch(() => undefined) : undefined;
     if (!(await renew()) || sentAtMs === undefined) return;
-    this.#hasToldRenewal = await this.#client.renewed(sentAtMs).then(
+    this.#hasSentRenewal = await this.#client.renewed(sentAtMs).then(
       () => true,
       () => false,
     );
@@ -276,7 +276,7 @@ export class KeeperSupervisor {
     } catch (error) {
       const failure = classify(error);
       const { message } = failure;
-      this.#armingProblem = failure.class !== "transient" && isOfTheDevice(failure.reason) ? message : undefined;
+      this.#armingProblem = failure.class !== "transient" && isDeviceProblem(failure.reason) ? message : undefined;
       throw error;
     }
   }
@@ -288,7 +288,7 @@ export class KeeperSupervisor {
       return;
     }
     await this.#ensureDevice();
-    await this.#inTurn(() => this.#announceAndArm());
+    await this.#serialized(() => this.#announceAndArm());
   }
 
   async #announceAndArm(): Promise<void> {
@@ -333,7 +333,7 @@ export class KeeperSupervisor {
       this.#status = await this.#client.disarm();
     } catch (error) {
       // The keeper may have closed the device despite the error.
-      await this.#ask();
+      await this.#refreshStatus();
       throw error;
     }
   }
@@ -362,7 +362,7 @@ export class KeeperSupervisor {
   async remove(): Promise<void> {
     this.#retired = true;
     await this.#installing;
-    await this.#ask();
+    await this.#refreshStatus();
     if (this.#status?.armed === true) {
       throw new QuorateError("KeeperArmed", "the keeper stays while the watchdog is armed; disarm it first");
     }
@@ -387,7 +387,7 @@ export class KeeperSupervisor {
     }
   }
 
-  async #ask(): Promise<void> {
+  async #refreshStatus(): Promise<void> {
     const before = `${this.#status?.armed} ${this.#status?.expiring}`;
     const orders = this.#orders;
     const status = await this.#client.status().catch(() => undefined);

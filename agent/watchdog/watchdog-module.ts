@@ -30,7 +30,7 @@ export async function ensureWatchdogDevice(
       "InvalidWatchdog",
       `spec.watchdog.module ${JSON.stringify(module)} is not the name of a kernel module`,
     );
-  await refuseToothless(host, device);
+  await refuseSoftNoboot(host, device);
   if (await host.folders.isThere(device)) return false;
   if (module?.replace("-", "_") === "ipmi_watchdog" && device !== "/dev/watchdog")
     throw new QuorateError(
@@ -52,7 +52,7 @@ export async function ensureWatchdogDevice(
  * Checks for a softdog that only logs when it expires. The kernel does not show how the module was loaded, so the
  * configuration files are checked.
  */
-async function refuseToothless(host: Host, device: string): Promise<void> {
+async function refuseSoftNoboot(host: Host, device: string): Promise<void> {
   // sysfs knows /dev/watchdog only by its other name.
   const name = basename(device).replace(/^watchdog$/, "watchdog0");
   const identity = (await text(host, `/sys/class/watchdog/${name}/identity`)).trim();

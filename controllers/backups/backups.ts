@@ -14,8 +14,8 @@ import {
   reachesStore,
 } from "../../crds/index.ts";
 import { patch, remove } from "../../kube/index.ts";
-import { tell, type Work } from "../runtime/index.ts";
-import { backupsOf, newest, nodesOf, storeNamed, timeOf, toPhase, type Why, type World } from "./world.ts";
+import { recordEvent, type Work } from "../runtime/index.ts";
+import { backupsOf, type Explanation, newest, nodesOf, storeNamed, timeOf, toPhase, type World } from "./world.ts";
 
 const COPY_WAIT_MS = 20 * 60_000;
 /** How long an unscheduled backup's snapshot is kept. It grows as the guest overwrites data. */
@@ -38,7 +38,7 @@ export function planBackups(world: World): Work[] {
       const wanted = String(!hasEnded(backup) || isBase(world, backup, all, guest));
       if (label === wanted) return hasEnded(backup) ? [] : advance(world, backup, guest);
       const metadata = { uid: backup.metadata.uid, labels: { [BACKUP_IN_USE_LABEL]: wanted } };
-      return [patch(BACKUPS, backup.metadata, { metadata }, MANAGERS.backups), ...tellFailure(backup)];
+      return [patch(BACKUPS, backup.metadata, { metadata }, MANAGERS.backups), ...failureEvent(backup)];
     });
   });
 }
@@ -48,10 +48,10 @@ function storeIsGone(world: World, { spec, status }: Backup): boolean {
   return status?.phase === "Completed" && storeNamed(world, spec.storeName) === undefined;
 }
 
-function tellFailure(regarding: Backup): Work[] {
+function failureEvent(regarding: Backup): Work[] {
   const ready = findCondition(regarding, "Ready");
   return ready?.status === "False"
-    ? [tell(ready.message, { regarding, type: "Warning", reason: "BackupFailed", action: "BackUp" })]
+    ? [recordEvent(ready.message, { regarding, type: "Warning", reason: "BackupFailed", action: "BackUp" })]
     : [];
 }
 
@@ -68,7 +68,8 @@ function isBase(world: World, backup: Backup, all: readonly Backup[], guest: Gue
 
 function advance(world: World, backup: Backup, guest: Guest | undefined): Work[] {
   const { guestName, storeName } = backup.spec;
-  const to = (phase: string, why: Why, nodeName?: string) => toPhase(world, BACKUPS, backup, phase, why, { nodeName });
+  const to = (phase: string, why: Explanation, nodeName?: string) =>
+    toPhase(world, BACKUPS, backup, phase, why, { nodeName });
   const fail = (reason: string, message: string) => to("Failed", { reason, message });
   const store = storeNamed(world, storeName);
   const { phase = "Pending", nodeName = "" } = backup.status ?? {};

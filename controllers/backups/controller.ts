@@ -1,5 +1,5 @@
 import { type Backup, hadDisks, hasEnded, type Restore, withoutStandbys } from "../../crds/index.ts";
-import { apart, attempt, type Controller, inOrder, NOTHING, type Snapshot } from "../runtime/index.ts";
+import { apart, attempt, type CacheSnapshot, type Controller, inOrder, NOTHING } from "../runtime/index.ts";
 import { planBackups } from "./backups.ts";
 import { planPolicy, planStore } from "./policies.ts";
 import { planRestore } from "./restores.ts";
@@ -58,7 +58,7 @@ export function backupsController(): Controller<never, Record<never, never>> {
   };
 }
 
-function worldOf(snapshot: Snapshot, wallMs: number): World {
+function worldOf(snapshot: CacheSnapshot, wallMs: number): World {
   const agents = snapshot.agents();
   const isLost = (node: string) => {
     const liveness = agents.get(node)?.liveness;

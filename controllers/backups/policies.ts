@@ -25,7 +25,7 @@ import type { Work } from "../runtime/index.ts";
 import { scheduleState } from "../schedule-state.ts";
 import { hasData } from "./backups.ts";
 import { agesOf, coverage, freshness, unselected } from "./coverage.ts";
-import { backupsOf, newest, nodesOf, statusPatch, storeNamed, timeOf, type Why, type World } from "./world.ts";
+import { backupsOf, type Explanation, newest, nodesOf, statusPatch, storeNamed, timeOf, type World } from "./world.ts";
 
 const TRIES = 3;
 const RETRY_MS = 300_000;
@@ -58,13 +58,13 @@ export function planPolicy(world: World, policy: BackupPolicy): Work[] {
   return guests.flatMap((guest) => backupIfDue(world, policy, guest, own(guest), lastScheduleTime));
 }
 
-function problemOf(world: World, { spec }: BackupPolicy, invalid: string | undefined): Why | undefined {
+function problemOf(world: World, { spec }: BackupPolicy, invalid: string | undefined): Explanation | undefined {
   if (invalid !== undefined) return { reason: "InvalidSchedule", message: invalid };
   if (storeNamed(world, spec.storeName) !== undefined) return undefined;
   return { reason: "StoreMissing", message: `there is no BackupStore "${spec.storeName}"; create it` };
 }
 
-function failure(backup: Backup, count: number): Why {
+function failure(backup: Backup, count: number): Explanation {
   const { reason = "", message = "" } = findCondition(backup, "Ready") ?? {};
   return { reason, message: `the last backup of ${count} of its guests failed. ${backup.metadata.name}: ${message}` };
 }

@@ -24,7 +24,7 @@ import { create, patch } from "../../kube/index.ts";
 import { ifRefused, inOrder, type Work } from "../runtime/index.ts";
 import { nodesOf, storeNamed, toPhase, type World } from "./world.ts";
 
-type To = (phase: string, reason: string, message: string, nodeName?: string) => Work[];
+type PhaseTransition = (phase: string, reason: string, message: string, nodeName?: string) => Work[];
 
 /** How long a Restore may wait to begin, e.g. for a new store's first listing. It must not fire unexpectedly later. */
 const WAIT_MS = 600_000;
@@ -33,7 +33,7 @@ export function planRestore(world: World, restore: Restore): Work[] {
   const { metadata, spec, status = {} } = restore;
   const backup = world.backups.find((each) => each.metadata.name === spec.backupName && each.status?.id !== undefined);
   const guestName = status.guestName ?? spec.guestName ?? backup?.spec.guestName;
-  const to: To = (phase, reason, message, nodeName) =>
+  const to: PhaseTransition = (phase, reason, message, nodeName) =>
     toPhase(world, RESTORES, restore, phase, { reason, message }, { nodeName, ...(guestName && { guestName }) });
   const guest = world.guests.find((each) => each.metadata.name === guestName);
   if (guest !== undefined && guest.metadata.annotations?.[RESTORE_ANNOTATION] === metadata.uid)
@@ -92,7 +92,7 @@ export function planRestore(world: World, restore: Restore): Work[] {
 }
 
 /** The agent resumes the restore after a reboot, unless the guest has left the node. */
-function followInPlace(world: World, restore: Restore, guest: Guest | undefined, to: To): Work[] {
+function followInPlace(world: World, restore: Restore, guest: Guest | undefined, to: PhaseTransition): Work[] {
   const { nodeName = "" } = restore.status ?? {};
   if (world.isLost(nodeName))
     return guest?.status?.nodeName === nodeName
@@ -127,7 +127,7 @@ function mark({ metadata }: Restore): Work[] {
     : [patch(RESTORES, metadata, change, MANAGERS.backups)];
 }
 
-function follow(world: World, guest: Guest, to: To): Work[] {
+function follow(world: World, guest: Guest, to: PhaseTransition): Work[] {
   const { name } = guest.metadata;
   const { nodeName, source } = guest.status ?? {};
   const { state, reason = "Downloading", message = "its disks are downloaded" } = source ?? {};

@@ -10,11 +10,11 @@ import {
   reachesStore,
 } from "../../crds/index.ts";
 import { type KubeObject, patch, type ResourceType, rfc3339, type Write } from "../../kube/index.ts";
-import type { Snapshot } from "../runtime/index.ts";
+import type { CacheSnapshot } from "../runtime/index.ts";
 
 export interface World
   extends Pick<
-    Snapshot,
+    CacheSnapshot,
     | "clusters"
     | "guests"
     | "inventories"
@@ -34,7 +34,7 @@ export interface World
   readonly wallMs: number;
 }
 
-export type Why = Pick<Finding, "reason" | "message">;
+export type Explanation = Pick<Finding, "reason" | "message">;
 
 /** Conditional on the resourceVersion, because an agent writes the same status. */
 export function statusPatch(type: ResourceType, { metadata }: KubeObject, status: object): Write {
@@ -48,7 +48,7 @@ export function toPhase(
   type: ResourceType,
   object: Backup | Restore,
   phase: string,
-  why: Why,
+  why: Explanation,
   more: { nodeName?: string | undefined; guestName?: string } = {},
 ): Write[] {
   const { status } = object;

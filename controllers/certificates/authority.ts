@@ -38,17 +38,17 @@ export async function newAuthority(commonName: string, wallMs: number): Promise<
 }
 
 /** The identity in the subject of a certificate request. */
-export interface Asked {
+export interface ParsedRequest {
   readonly node: string;
   readonly namespace: string;
 }
 
-export interface Unsound {
+export interface MalformedRequest {
   readonly problem: string;
 }
 
 /** Whose identity the request asks for, or what is wrong with it. */
-export async function readRequest(pem: string): Promise<Asked | Unsound> {
+export async function readRequest(pem: string): Promise<ParsedRequest | MalformedRequest> {
   let request: x509.Pkcs10CertificateRequest;
   try {
     request = new x509.Pkcs10CertificateRequest(pem);
@@ -76,7 +76,7 @@ export async function readRequest(pem: string): Promise<Asked | Unsound> {
 export async function sign(
   authority: Authority,
   pem: string,
-  asked: Asked,
+  asked: ParsedRequest,
   addresses: readonly string[],
   wallMs: number,
 ): Promise<string> {

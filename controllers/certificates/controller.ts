@@ -7,16 +7,23 @@ import {
   rfc3339,
 } from "../../kube/index.ts";
 import {
+  type CacheSnapshot,
   type Controller,
   inOrder,
   type Moment,
   NOTHING,
   type Plan,
-  type Snapshot,
-  tell,
+  recordEvent,
   type Work,
 } from "../runtime/index.ts";
-import { type Asked, type Authority, newAuthority, readRequest, sign, type Unsound } from "./authority.ts";
+import {
+  type Authority,
+  type MalformedRequest,
+  newAuthority,
+  type ParsedRequest,
+  readRequest,
+  sign,
+} from "./authority.ts";
 import { type AuthorityRead, decideAuthority, readAuthority } from "./keeping.ts";
 import { refusalOf } from "./policy.ts";
 
@@ -58,7 +65,7 @@ export function authorityController(options: CertificatesOptions): Controller<ne
 }
 
 export interface RequestFacts extends AuthorityFacts {
-  readonly asked: Asked | Unsound;
+  readonly asked: ParsedRequest | MalformedRequest;
   /** The node that the request names. */
   readonly node: ClusterNode | undefined;
   /** PEM. */
@@ -77,13 +84,13 @@ export function certificateController(options: CertificatesOptions): Controller<
     gather: {
       asked: ({ request }) => readRequest(pemOf(request)),
       node: async (_, __, facts) => {
-        const { namespace, node } = soundOf(facts);
+        const { namespace, node } = requireWellFormed(facts);
         return client.get(CLUSTER_NODES, { namespace, name: node });
       },
-      authority: (_, __, facts) => readAuthority(client, releaseNamespace, soundOf(facts).namespace),
-      newAuthority: (_, { wallMs }, facts) => newAuthority(nameOf(soundOf(facts).namespace), wallMs),
+      authority: (_, __, facts) => readAuthority(client, releaseNamespace, requireWellFormed(facts).namespace),
+      newAuthority: (_, { wallMs }, facts) => newAuthority(nameOf(requireWellFormed(facts).namespace), wallMs),
       certificate: async ({ request }, { wallMs }, { authority, node, ...facts }) => {
-        const asked = soundOf(facts);
+        const asked = requireWellFormed(facts);
         const decided = authority && decideAuthority(asked.namespace, releaseNamespace, authority, undefined);
         if (decided === undefined || !("authority" in decided)) throw new TypeError("no authority to sign with");
         const addresses = (node?.status?.links ?? []).flatMap((link) => link.address ?? []);
@@ -95,7 +102,7 @@ export function certificateController(options: CertificatesOptions): Controller<
 }
 
 export function planRequest(
-  { request: found }: Pick<Snapshot, "request">,
+  { request: found }: Pick<CacheSnapshot, "request">,
   now: Moment,
   facts: Partial<RequestFacts>,
   releaseNamespace: string,
@@ -130,7 +137,7 @@ export function planRequest(
       decided.work,
       setCondition(request, "Approved", "AgentOfItsNode", `asked for by the agent of ${node}`, now),
       patch(CERTIFICATE_SIGNING_REQUESTS, { name }, signed, MANAGERS.certificates, "status"),
-      tell("certificate signed", undefined, { request: name, node, namespace }),
+      recordEvent("certificate signed", undefined, { request: name, node, namespace }),
     ),
   };
 }
@@ -145,7 +152,7 @@ function pemOf(request: CertificateSigningRequest | undefined): string {
 }
 
 /** The requested identity. Throws unless the request was parsed and is valid. */
-function soundOf({ asked }: Partial<RequestFacts>): Asked {
+function requireWellFormed({ asked }: Partial<RequestFacts>): ParsedRequest {
   if (asked === undefined || "problem" in asked) throw new TypeError("it was not read whose certificate is asked for");
   return asked;
 }
@@ -159,7 +166,7 @@ function deny(request: Request, reason: string, message: string, now: Moment): W
   const details = { request: request.metadata.name, user: request.spec.username, reason };
   return inOrder(
     setCondition(request, "Denied", reason, message, now),
-    tell(`certificate denied: ${message}`, undefined, details, "warn"),
+    recordEvent(`certificate denied: ${message}`, undefined, details, "warn"),
   );
 }
 

@@ -1,5 +1,5 @@
 /** Who may have which certificate. Pure. */
-import type { Asked } from "./authority.ts";
+import type { ParsedRequest } from "./authority.ts";
 
 /** Who made the request. The API server fills this in; the requester cannot. */
 export interface Requester {
@@ -14,7 +14,7 @@ export interface Requester {
  * @param releaseNamespace where the agents' service account is
  */
 export function refusalOf(
-  asked: Asked,
+  asked: ParsedRequest,
   { username, boundNode }: Requester,
   releaseNamespace: string,
 ): string | undefined {

@@ -1,6 +1,6 @@
 import { CONSOLE_SESSIONS, type ConsoleSession, SESSION_LIMIT_MS } from "../../crds/index.ts";
 import { type KubeApi, remove } from "../../kube/index.ts";
-import { apart, type Controller, type Moment, type Plan, type Snapshot } from "../runtime/index.ts";
+import { apart, type CacheSnapshot, type Controller, type Moment, type Plan } from "../runtime/index.ts";
 
 /** Sessions are few and nothing waits for their deletion. So they are listed now and then, not watched. */
 const REQUEUE_MS = 120_000;
@@ -10,13 +10,13 @@ interface Facts {
 }
 
 /** When each session was first seen, by uid, on the monotonic clock. */
-type Seen = ReadonlyMap<string, number>;
+type FirstSeenTimes = ReadonlyMap<string, number>;
 
 /**
  * Deletes the ConsoleSessions that no agent deletes: those that nobody answers, those of lost nodes, and those past the
  * time limit.
  */
-export function consoleController(client: Pick<KubeApi, "list">): Controller<Seen, Facts> {
+export function consoleController(client: Pick<KubeApi, "list">): Controller<FirstSeenTimes, Facts> {
   return {
     name: "console",
     reads: { clusters: (cluster) => cluster?.metadata.uid ?? "" },
@@ -26,11 +26,11 @@ export function consoleController(client: Pick<KubeApi, "list">): Controller<See
 }
 
 export function planCleanUp(
-  { clusters, agents }: Pick<Snapshot, "clusters" | "agents">,
-  before: Seen | undefined,
+  { clusters, agents }: Pick<CacheSnapshot, "clusters" | "agents">,
+  before: FirstSeenTimes | undefined,
   { elapsedMs }: Pick<Moment, "elapsedMs">,
   { sessions }: Partial<Facts>,
-): Plan<Seen, Facts> {
+): Plan<FirstSeenTimes, Facts> {
   if (sessions === undefined) return { needs: ["sessions"] };
   const seen = new Map(sessions.map(({ metadata: { uid = "" } }) => [uid, before?.get(uid) ?? elapsedMs]));
   const isOver = ({ metadata: { uid = "" }, spec, status }: ConsoleSession) => {

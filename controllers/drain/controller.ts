@@ -2,9 +2,9 @@ import { CLUSTER_NAMESPACE_LABEL, CLUSTER_UID, COROSYNC_CONFIG, theCluster } fro
 import { ConflictError, NODES, PODS, parseKey, WatchCache, WorkQueue } from "../../kube/index.ts";
 import type { QuorateError } from "../../lib/errors.ts";
 import { type ClusterCaches, type ControllerParts, carryOut, type RunningController } from "../runtime/index.ts";
-import { type DrainSettings, looksDrained, planDrain } from "./plan.ts";
+import { appearsDrained, type DrainSettings, planDrain } from "./plan.ts";
 import { POD_LABELS, POD_PREFIX } from "./pod.ts";
-import type { Surroundings } from "./remaining.ts";
+import type { DrainObjects } from "./remaining.ts";
 
 export type DrainParts = ControllerParts & DrainSettings & { readonly caches: ClusterCaches };
 
@@ -32,7 +32,7 @@ export function runDrain(parts: DrainParts): RunningController {
     const known = { nodes: nodesOf(host), pod: pods.get(`${releaseNamespace}/${POD_PREFIX}${host}`) };
     let kubeNode = kubeNodes.get(host);
     // The watch of pods may report the eviction before that of Nodes reports the cordon.
-    if (kubeNode?.spec?.unschedulable !== true && looksDrained(known))
+    if (kubeNode?.spec?.unschedulable !== true && appearsDrained(known))
       kubeNode = await client.get(NODES, { name: host }, { signal });
     const objectsOf = (namespace: string) => objectsIn(caches, namespace);
     const view = { ...known, kubeNode, objectsOf, drained, wallMs: clock.wallMs() };
@@ -63,7 +63,7 @@ export function runDrain(parts: DrainParts): RunningController {
   };
 }
 
-function objectsIn(caches: ClusterCaches, namespace: string): Surroundings {
+function objectsIn(caches: ClusterCaches, namespace: string): DrainObjects {
   const clusters = caches.clusters.list(namespace);
   const followed = caches.configMaps.get(`${namespace}/${COROSYNC_CONFIG}`)?.data?.[CLUSTER_UID];
   // Guests keep running under a recreated Cluster that is not adopted yet.

@@ -23,9 +23,9 @@ import {
   rfc3339,
 } from "../../kube/index.ts";
 import { conditionsOf, type Finding, ownStatusDiffers } from "../conditions.ts";
-import { apart, inOrder, NOTHING, tell, type Work } from "../runtime/index.ts";
+import { apart, inOrder, NOTHING, recordEvent, type Work } from "../runtime/index.ts";
 import { FINALIZER, podFor } from "./pod.ts";
-import { remainingOn, remainingText, type Surroundings } from "./remaining.ts";
+import { type DrainObjects, remainingOn, remainingText } from "./remaining.ts";
 
 export interface DrainView {
   /** Undefined if the Node does not exist or lacks the cluster label. */
@@ -33,7 +33,7 @@ export interface DrainView {
   /** The ClusterNodes of the host's name, in all namespaces. */
   readonly nodes: readonly ClusterNode[];
   readonly pod: Pod | undefined;
-  readonly objectsOf: (namespace: string) => Surroundings;
+  readonly objectsOf: (namespace: string) => DrainObjects;
   /** Hosts whose drain has completed. Caches lag, and two concurrent drains must not each count on the other host. */
   readonly drained: ReadonlySet<string>;
   readonly wallMs: number;
@@ -55,7 +55,7 @@ const WHILE_WAITING_MS = 1_000;
 const WHILE_DRAINED_MS = 10_000;
 
 /** Whether the drain pod is being evicted, or was evicted earlier. Meaningful only while the Node is cordoned. */
-export function looksDrained({ pod, nodes }: Pick<DrainView, "pod" | "nodes">): boolean {
+export function appearsDrained({ pod, nodes }: Pick<DrainView, "pod" | "nodes">): boolean {
   return pod?.metadata.deletionTimestamp !== undefined || nodes.some((node) => findCondition(node, DRAINED));
 }
 
@@ -69,7 +69,7 @@ export function planDrain(view: DrainView, { releaseNamespace, drainImage }: Dra
     return { work: apart(...clearOthers(), discard(pod)) };
 
   const isCordoned = kubeNode.spec?.unschedulable === true;
-  const isDraining = isCordoned && looksDrained({ pod, nodes: [node] });
+  const isDraining = isCordoned && appearsDrained({ pod, nodes: [node] });
   const drained = isDraining ? drainedOf(node, view) : undefined;
   const findings = [...(isCordoned ? [cordoned(node)] : []), ...(drained ? [drained] : [])];
   const holds = drained?.status === "False";
@@ -86,7 +86,7 @@ export function planDrain(view: DrainView, { releaseNamespace, drainImage }: Dra
   };
   const work = apart(
     ...clearOthers(node),
-    inOrder(show(node, findings, wallMs), ...news(node, pod, drained), keepPod()),
+    inOrder(show(node, findings, wallMs), ...drainEvents(node, pod, drained), keepPod()),
   );
   return isDraining
     ? { work, isDrained: !holds, requeueAfterMs: holds ? WHILE_WAITING_MS : WHILE_DRAINED_MS }
@@ -134,7 +134,7 @@ function waitOf(node: ClusterNode, view: DrainView): Pick<Finding, "reason" | "m
  */
 function quorumRisk(
   node: ClusterNode,
-  { cluster, nodes }: Surroundings,
+  { cluster, nodes }: DrainObjects,
   { drained, wallMs }: DrainView,
 ): string | undefined {
   const { quorum } = cluster?.status ?? {};
@@ -153,12 +153,12 @@ function show(node: ClusterNode, findings: readonly Finding[], wallMs: number): 
 }
 
 /** Emits progress events, also on the pod, which is the only object that kubectl drain names. */
-function news(node: ClusterNode, pod: Pod | undefined, drained: Finding | undefined): Work[] {
+function drainEvents(node: ClusterNode, pod: Pod | undefined, drained: Finding | undefined): Work[] {
   if (drained === undefined || drained.message === findCondition(node, DRAINED)?.message) return [];
   const { reason, message } = drained;
   const type = ["GuestsCannotLeave", "QuorumAtRisk", "EtcdAtRisk"].includes(reason) ? "Warning" : "Normal";
   return [node, ...(pod ? [pod] : [])].map((regarding) =>
-    tell(message, { regarding, type, reason, action: "Drain" }, { node: node.metadata.name }),
+    recordEvent(message, { regarding, type, reason, action: "Drain" }, { node: node.metadata.name }),
   );
 }
 

@@ -15,7 +15,7 @@ import {
 import { type ClusterObjects, onRecord, place, type World, worldOf } from "../ha/index.ts";
 
 /** Guests outlive their Cluster object. */
-export type Surroundings = Omit<ClusterObjects, "cluster"> & { readonly cluster: Cluster | undefined };
+export type DrainObjects = Omit<ClusterObjects, "cluster"> & { readonly cluster: Cluster | undefined };
 
 export interface Remaining {
   readonly guest: string;
@@ -26,11 +26,11 @@ export interface Remaining {
 }
 
 /** In these states HA starts nothing. The guest may run all the same. */
-const AT_REST = new Set<HAState | undefined>([undefined, "Queued", "Stopped", "Error", "Ignored"]);
+const INACTIVE_STATES = new Set<HAState | undefined>([undefined, "Queued", "Stopped", "Error", "Ignored"]);
 const NAMED_GUESTS = 8;
 
 /** The guests that run on the host, are about to, or move from or to it. Stopped guests stay, with their disks. */
-export function remainingOn(host: string, { cluster, ...others }: Surroundings, wallMs: number): Remaining[] {
+export function remainingOn(host: string, { cluster, ...others }: DrainObjects, wallMs: number): Remaining[] {
   const processes = processesOn(host, others);
   const isKnown = (name: string) =>
     cluster !== undefined && others.guests.some(({ metadata }) => metadata.name === name);
@@ -74,7 +74,7 @@ function isOn(host: string, { status }: Guest, resource: AnyResource | undefined
   const { state, targetNodeName } = resource?.status ?? {};
   if (targetNodeName === host) return true;
   if (status?.nodeName !== host) return false;
-  return !AT_REST.has(state) || ["Running", "Starting", "Stopping"].includes(status.state ?? "");
+  return !INACTIVE_STATES.has(state) || ["Running", "Starting", "Stopping"].includes(status.state ?? "");
 }
 
 function causeOf(

@@ -16,12 +16,12 @@ import { conditionsOf, ownStatusDiffers } from "../conditions.ts";
 import { standbyCopy } from "../mirrors/index.ts";
 import {
   apart,
+  type CacheSnapshot,
   type Controller,
   ifRefused,
   inOrder,
   NOTHING,
-  type Snapshot,
-  tell,
+  recordEvent,
   type Work,
 } from "../runtime/index.ts";
 import { cloneOf, failed, nodeFor, unfit, type Verdict, verdictOf } from "./drill.ts";
@@ -50,7 +50,10 @@ export function drillsController(): Controller<never, Record<never, never>> {
 }
 
 /** A drill's whole state is in its status, so a new leader can resume it. Orphaned clones are removed. */
-export function planDrills(snapshot: Snapshot, wallMs: number): { work: Work; requeueAfterMs: number | undefined } {
+export function planDrills(
+  snapshot: CacheSnapshot,
+  wallMs: number,
+): { work: Work; requeueAfterMs: number | undefined } {
   const tests = snapshot.failoverTests;
   const running = tests.flatMap(({ status }) => status?.current?.cloneName ?? []);
   // Run one drill at a time, to use the resources of at most one guest.
@@ -65,7 +68,7 @@ export function planDrills(snapshot: Snapshot, wallMs: number): { work: Work; re
   };
 }
 
-function step(test: FailoverTest, snapshot: Snapshot, begins: boolean, wallMs: number): Work {
+function step(test: FailoverTest, snapshot: CacheSnapshot, begins: boolean, wallMs: number): Work {
   const { metadata, spec, status = {} } = test;
   const guestOf = (name: string) => snapshot.guests.find((each) => each.metadata.name === name);
   const copy = spec.backupStoreName === undefined ? standbyCopy(snapshot, spec.guestName, wallMs) : undefined;
@@ -145,7 +148,10 @@ function end(
   const event = passed
     ? ({ type: "Normal", reason: "DrillPassed" } as const)
     : ({ type: "Warning", reason: "DrillFailed" } as const);
-  return inOrder(show(test, ended, wallMs), tell(verdict.message, { regarding: test, action: "Test", ...event }));
+  return inOrder(
+    show(test, ended, wallMs),
+    recordEvent(verdict.message, { regarding: test, action: "Test", ...event }),
+  );
 }
 
 /** Writes the status with a resourceVersion check, so that a stale cache cannot begin or end a drill twice. */

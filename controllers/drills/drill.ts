@@ -19,7 +19,7 @@ import {
   type Written,
   withoutReferences,
 } from "../../crds/index.ts";
-import type { Snapshot } from "../runtime/index.ts";
+import type { CacheSnapshot } from "../runtime/index.ts";
 
 export type Verdict = Pick<EndedDrill, "outcome" | "reason" | "message">;
 
@@ -50,7 +50,7 @@ export function unfit({ spec }: FailoverTest, guest: Guest | undefined): Verdict
 export function nodeFor(
   { spec }: FailoverTest,
   guest: Guest,
-  snapshot: Snapshot,
+  snapshot: CacheSnapshot,
   wallMs: number,
   standbyNodes?: readonly string[],
 ): { nodeName?: string } | Verdict {

@@ -10,8 +10,8 @@ import {
   MAX_UIDS,
   volumesOf,
 } from "../../crds/index.ts";
-import type { Given } from "../binding.ts";
-import { type Home, homeOf, type On } from "./adopt-home.ts";
+import type { AssignedStatus } from "../binding.ts";
+import { type FoundOnNode, type Home, homeOf } from "./adopt-home.ts";
 import { usedDisks, volumesOnDisks, whichStorage } from "./adopt-storages.ts";
 
 /** What the Guest object takes over. */
@@ -21,7 +21,7 @@ export interface GuestAdoption extends Home {
   /** Earlier uids of this guest. Its disks may name them. */
   readonly uids: readonly string[];
   /** Set when a disk is on another storage than the spec names. */
-  readonly volumes?: Given["volumes"];
+  readonly volumes?: AssignedStatus["volumes"];
 }
 
 /**
@@ -30,15 +30,16 @@ export interface GuestAdoption extends Home {
  */
 export function adoptGuest(
   guest: Guest,
-  known: readonly On<FoundGuest>[],
-  allDisks: readonly On<FoundDisk>[],
-  missing: readonly On<string>[] = [],
+  known: readonly FoundOnNode<FoundGuest>[],
+  allDisks: readonly FoundOnNode<FoundDisk>[],
+  missing: readonly FoundOnNode<string>[] = [],
 ): GuestAdoption | string | undefined {
   const { metadata, spec, status } = guest;
   const { name, namespace = "", uid } = metadata;
   const chosen = chosenNodeOf(guest);
   // Disks that other software made name no Guest. An imported guest gets them only with consent.
-  const isForeign = ({ what }: On<FoundDisk>) => spec.source?.importedFrom !== undefined && what.uid === undefined;
+  const isForeign = ({ what }: FoundOnNode<FoundDisk>) =>
+    spec.source?.importedFrom !== undefined && what.uid === undefined;
   const disks = allDisks.filter((disk) => !isForeign(disk));
   const records = known.filter(({ what }) => what.name === name);
   const runsOn = records.filter(({ what }) => what.running).map(({ node }) => node);
@@ -84,9 +85,9 @@ export function adoptGuest(
   if (doubt !== undefined)
     return `Guest "${name}" is stopped, and ${home.node} has disks of it, but ${doubt}, and may have newer ones; import or mount it, correct its nodeNames in the Cluster, or continue without it: kubectl quorate adopt ${name} -n ${namespace} --node ${home.node}`;
   // Half an import: a start would take the rest without its checks.
-  const isOwn = ({ what }: On<FoundDisk>) =>
+  const isOwn = ({ what }: FoundOnNode<FoundDisk>) =>
     own.some((disk) => disk.node === home.node && disk.what.volume === what.volume);
-  const isNamed = ({ what }: On<FoundDisk>) =>
+  const isNamed = ({ what }: FoundOnNode<FoundDisk>) =>
     spec.volumes?.some((volume) => volume.name === what.volume && volume.storageName === what.storageName);
   const left = allDisks.find((disk) => isForeign(disk) && disk.what.vmid === vmid && isNamed(disk) && !isOwn(disk));
   if (left !== undefined && runsOn.length === 0)
@@ -98,7 +99,11 @@ export function adoptGuest(
 }
 
 /** Such a record has the storages, and its agent reports them. */
-function isOfLastRun(record: FoundGuest, disks: readonly On<FoundDisk>[], uids: (string | undefined)[]): boolean {
+function isOfLastRun(
+  record: FoundGuest,
+  disks: readonly FoundOnNode<FoundDisk>[],
+  uids: (string | undefined)[],
+): boolean {
   const isSameGuest = record.uids?.some((uid) => uids.includes(uid)) ?? true;
   return isSameGuest && disks.every(({ what }) => what.replicaOf === undefined);
 }
@@ -107,13 +112,13 @@ function isOfLastRun(record: FoundGuest, disks: readonly On<FoundDisk>[], uids: 
  * Recovery points, and the disks of a host that was off, keep the uids from before earlier adoptions. Those come last,
  * because a mirror takes the first uid as its id.
  */
-function withOlderUids(uids: readonly string[], records: readonly On<FoundGuest>[], own?: string): string[] {
+function withOlderUids(uids: readonly string[], records: readonly FoundOnNode<FoundGuest>[], own?: string): string[] {
   const found = uids.filter((uid) => uid !== own).sort();
   const older = records.flatMap(({ what: { uids = [] } }) => (uids.some((uid) => found.includes(uid)) ? uids : []));
   return [...new Set([...found, ...older])].filter((uid) => uid !== own).slice(0, MAX_UIDS);
 }
 
-function missingStorageOf(guest: Guest, missing: readonly On<string>[]): string | undefined {
+function missingStorageOf(guest: Guest, missing: readonly FoundOnNode<string>[]): string | undefined {
   const volumes = volumesOf(guest).filter(({ ifMissing }) => ifMissing !== "CreateEmpty");
   const used = missing.filter(({ what }) => volumes.some(({ storageName }) => storageName === what));
   const nodes = used.filter(({ what }) => what === used[0]?.what).map(({ node }) => node);
@@ -121,7 +126,7 @@ function missingStorageOf(guest: Guest, missing: readonly On<string>[]): string 
 }
 
 /** The status that binds an adopted guest. */
-export function bindingOf({ node, vmid, uids, run, volumes }: GuestAdoption): Given {
+export function bindingOf({ node, vmid, uids, run, volumes }: GuestAdoption): AssignedStatus {
   return {
     nodeName: node,
     ...(vmid !== undefined && { vmid }),

@@ -2,7 +2,7 @@
 import { type FoundDisk, type FoundGuest, type Guest, rankOf, volumesOf } from "../../crds/index.ts";
 
 /** What was found on a node. */
-export interface On<T> {
+export interface FoundOnNode<T> {
   readonly node: string;
   readonly what: T;
 }
@@ -36,8 +36,8 @@ interface Holding {
 /** @param chosen the node that an administrator named. It counts only where the disks do not decide. */
 export function homeOf(
   guest: Guest,
-  records: readonly On<FoundGuest>[],
-  disks: readonly On<FoundDisk>[],
+  records: readonly FoundOnNode<FoundGuest>[],
+  disks: readonly FoundOnNode<FoundDisk>[],
   chosen: string | undefined,
 ): Home | { problem: string } {
   const { name, namespace = "" } = guest.metadata;
@@ -71,7 +71,7 @@ export function homeOf(
 }
 
 /** Sorted with the newest data first. */
-function holdingsOf(guest: Guest, disks: readonly On<FoundDisk>[]): Holding[] {
+function holdingsOf(guest: Guest, disks: readonly FoundOnNode<FoundDisk>[]): Holding[] {
   const local = disks.filter(({ what }) => what.shared !== true);
   const needed = volumesOf(guest).filter(
     ({ name, ifMissing }) => ifMissing !== "CreateEmpty" && local.some(({ what }) => what.volume === name),

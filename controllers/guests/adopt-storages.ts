@@ -1,24 +1,24 @@
 /** Which disk of a volume counts, where a storage move has left one on another storage than the Guest names. Pure. */
 import { type FoundDisk, type Guest, hadDisks, isNewVolume, volumesOf } from "../../crds/index.ts";
-import type { On } from "./adopt-home.ts";
+import type { FoundOnNode } from "./adopt-home.ts";
 
-export interface UsedDisk extends On<FoundDisk> {
+export interface UsedDisk extends FoundOnNode<FoundDisk> {
   /** Another storage of the node with a disk that could be the right one too. */
   readonly rival?: string;
 }
 
 /** One disk for each node and volume. */
-export function usedDisks(guest: Guest, disks: readonly On<FoundDisk>[]): UsedDisk[] {
+export function usedDisks(guest: Guest, disks: readonly FoundOnNode<FoundDisk>[]): UsedDisk[] {
   const named = new Map(volumesOf(guest).map(({ name, storageName }) => [name, storageName]));
   return [...Map.groupBy(disks, ({ node, what }) => `${node}/${what.volume}`).values()].flatMap((found) => {
-    const isNamed = ({ what }: On<FoundDisk>) => Number(what.storageName === named.get(what.volume));
+    const isNamed = ({ what }: FoundOnNode<FoundDisk>) => Number(what.storageName === named.get(what.volume));
     const [used, other] = plausible(found).sort((a, b) => isNamed(b) - isNamed(a));
     return used === undefined ? [] : { ...used, ...(other && { rival: other.what.storageName }) };
   });
 }
 
 /** The disk that the last run wrote to outranks a move's unfinished one. Disks on a shared storage record no run. */
-function plausible(disks: readonly On<FoundDisk>[]): On<FoundDisk>[] {
+function plausible(disks: readonly FoundOnNode<FoundDisk>[]): FoundOnNode<FoundDisk>[] {
   const lastRun = Math.max(...disks.map(({ what }) => what.run ?? 0));
   const isWritten = ({ run, sequence, replicaOf }: FoundDisk) =>
     run === lastRun && (sequence ?? replicaOf) === undefined;

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import type { Guest } from "../../crds/index.ts";
 import { withDefaults } from "../../crds/testing/validate.ts";
-import type { AgentReport, Snapshot, Work } from "../runtime/index.ts";
+import type { AgentReport, CacheSnapshot, Work } from "../runtime/index.ts";
 import { planGuests } from "./controller.ts";
 
 const now = { wallMs: 0 };
@@ -14,7 +14,7 @@ const guest = (name: string, spec: object = {}, status: object = {}) =>
   object("Guest", name, { service: { unit: `${name}.service` }, ...spec }, { status }) as unknown as Guest;
 
 /** Three nodes whose hosts know none of the guests. */
-function snapshot(guests: readonly Guest[], more: object = {}): Snapshot {
+function snapshot(guests: readonly Guest[], more: object = {}): CacheSnapshot {
   const sought = { guestUids: guests.map(({ metadata }) => metadata.uid) };
   const names = ["n1", "n2", "n3"];
   const status = { state: "Online", capacity: { cpu: 8, memoryBytes: 2 ** 34 }, sought };
@@ -35,14 +35,14 @@ function snapshot(guests: readonly Guest[], more: object = {}): Snapshot {
     agents: () => new Map(names.map((name) => [name, { liveness: { state: "Alive" } } as AgentReport])),
     config: { metadata: { name: "quorate-corosync", resourceVersion: "3" } },
     ...more,
-  } as unknown as Snapshot;
+  } as unknown as CacheSnapshot;
 }
 
 /**
  * All writes of the plan, in order, as `kind name: what`.
  * @param present as the API server has it, if the caches are older
  */
-function plan(cached: Snapshot, present: Partial<Snapshot> = {}): string[] {
+function plan(cached: CacheSnapshot, present: Partial<CacheSnapshot> = {}): string[] {
   const { guests, resources, leases } = { ...cached, ...present };
   const first = planGuests(cached, undefined, now, {});
   const made =
@@ -101,7 +101,7 @@ describe("a new guest", () => {
     assert.deepEqual(plan(cached, { guests: [guest("web", {}, { nodeName: "n2", vmid: 100 })] }), []);
     const onRecord = [
       { metadata: { name: "web" }, spec: {}, status: { nodeName: "n3" } },
-    ] as unknown as Snapshot["resources"];
+    ] as unknown as CacheSnapshot["resources"];
     assert.match(plan(cached, { resources: onRecord }).at(-1) ?? "", /"nodeName":"n3"/);
   });
 
@@ -148,7 +148,7 @@ test("a guest that has disks is marked before it is bound to them, so that no em
     const world = snapshot([one]);
     const [n1, ...others] = world.nodes;
     const sought = { guestUids: ["uid-web"], disks: [disk] };
-    return plan({ ...world, nodes: [{ ...n1, status: { ...n1?.status, sought } }, ...others] } as Snapshot);
+    return plan({ ...world, nodes: [{ ...n1, status: { ...n1?.status, sought } }, ...others] } as CacheSnapshot);
   };
   assert.deepEqual(of(lost).slice(2), [
     'Guest web: {"resourceVersion":"7","annotations":{"quorate.dev/provisioned":"true"}}',

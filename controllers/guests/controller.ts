@@ -15,18 +15,18 @@ import {
   theCluster,
 } from "../../crds/index.ts";
 import { type KubeApi, LEASES, patch, rfc3339 } from "../../kube/index.ts";
-import { bind, type Given } from "../binding.ts";
+import { type AssignedStatus, bind } from "../binding.ts";
 import { conditionWrite } from "../conditions.ts";
 import {
   apart,
   attempt,
+  type CacheSnapshot,
   type Controller,
   inOrder,
   type Moment,
   NOTHING,
   type Plan,
-  type Snapshot,
-  tell,
+  recordEvent,
   type Work,
 } from "../runtime/index.ts";
 import { allocateVmids } from "./ids.ts";
@@ -38,7 +38,7 @@ export interface GuestsFacts {
    * Read from the API server before anything is given: caches may be older than a failover, or than the number of
    * another guest.
    */
-  readonly present: Pick<Snapshot, "guests" | "resources" | "leases">;
+  readonly present: Pick<CacheSnapshot, "guests" | "resources" | "leases">;
 }
 
 /** While a guest has no node, everything that it may wait for is looked at this often. */
@@ -48,7 +48,7 @@ const REQUEUE_MS = 2_000;
 export function guestsController(client: Pick<KubeApi, "list">): Controller<never, GuestsFacts> {
   return {
     name: "guests",
-    reads: { clusters: true, configMaps: true, guests: saidByGuest, nodes: saidByNode },
+    reads: { clusters: true, configMaps: true, guests: guestFingerprint, nodes: nodeFingerprint },
     gather: {
       present: async ({ namespace }) => {
         const [guests, resources, leases] = await Promise.all([
@@ -63,18 +63,18 @@ export function guestsController(client: Pick<KubeApi, "list">): Controller<neve
   };
 }
 
-function saidByGuest(guest: Guest | undefined): string {
+function guestFingerprint(guest: Guest | undefined): string {
   const { metadata, spec, status } = guest ?? {};
   const { annotations = {}, uid, deletionTimestamp } = metadata ?? {};
   return JSON.stringify([uid, deletionTimestamp, annotations, spec, status?.nodeName, status?.vmid, status?.volumes]);
 }
 
-function saidByNode(node: ClusterNode | undefined): string {
+function nodeFingerprint(node: ClusterNode | undefined): string {
   return JSON.stringify([node?.spec.availability, node?.status?.state, node?.status?.sought]);
 }
 
 export function planGuests(
-  snapshot: Snapshot,
+  snapshot: CacheSnapshot,
   _: undefined,
   { wallMs }: Pick<Moment, "wallMs">,
   { present }: Partial<GuestsFacts>,
@@ -95,13 +95,13 @@ export function planGuests(
         .map(markProvisioned),
       ...now.guests.filter((guest) => guest.status?.nodeName && chosenNodeOf(guest)).map(clearChoice),
       gives ? attempt(() => give(now, verdicts, wall)) : NOTHING,
-      ...now.guests.flatMap((guest) => say(guest, verdicts.get(guest.metadata.name), wall)),
+      ...now.guests.flatMap((guest) => reportUnplaced(guest, verdicts.get(guest.metadata.name), wall)),
     ),
     ...(verdicts.size === 0 ? {} : { requeueAfterMs: REQUEUE_MS }),
   };
 }
 
-interface Now extends Snapshot {
+interface PlanContext extends CacheSnapshot {
   readonly cluster: Cluster;
 }
 
@@ -110,7 +110,7 @@ interface Now extends Snapshot {
  * its own write is refused.
  * @throws QuorateError UsedVmidsUnreadable
  */
-function give(now: Now, verdicts: ReadonlyMap<string, Verdict>, wall: string): Work {
+function give(now: PlanContext, verdicts: ReadonlyMap<string, Verdict>, wall: string): Work {
   const { cluster, guests } = now;
   const placed = new Map(
     [...verdicts].flatMap(([name, verdict]) => ("given" in verdict ? [[name, verdict.given]] : [])),
@@ -142,11 +142,12 @@ function give(now: Now, verdicts: ReadonlyMap<string, Verdict>, wall: string): W
     if (place === undefined && !lacksNumber(guest)) return [];
     const vmid = place?.vmid ?? guest.status?.vmid ?? vmids.get(name);
     // Of two that ask for one number, the older one gets it. The next look says that to the other.
-    if (vmid === undefined) return guest.spec.vmid === undefined ? say(guest, noVmidLeft(cluster), wall) : [];
+    if (vmid === undefined)
+      return guest.spec.vmid === undefined ? reportUnplaced(guest, noVmidLeft(cluster), wall) : [];
     // Else its agent could make empty disks for it, before it is known that it has some.
     const hasDisks = place?.vmid !== undefined && (guest.spec.volumes ?? []).length > 0;
     if (hasDisks && !isMarked(guest)) return [markProvisioned(guest)];
-    return [inOrder(bind(guest, { ...place, vmid }, MANAGERS.guests), ...tellPlace(guest, place))];
+    return [inOrder(bind(guest, { ...place, vmid }, MANAGERS.guests), ...placementEvent(guest, place))];
   });
   return inOrder(...noteUsed(used, reserved, now, MANAGERS.guests), apart(...given));
 }
@@ -161,11 +162,11 @@ function noVmidLeft({ spec: { guestIds } }: Cluster): Verdict {
   return { reason: "NoVmidLeft", message };
 }
 
-function tellPlace(regarding: Guest, place: Given | undefined): Work[] {
+function placementEvent(regarding: Guest, place: AssignedStatus | undefined): Work[] {
   if (place?.nodeName === undefined) return [];
   const note = `placed on ${place.nodeName}`;
   return [
-    tell(
+    recordEvent(
       note,
       { regarding, type: "Normal", reason: "GuestPlaced", action: "Place" },
       { namespace: regarding.metadata.namespace, guest: regarding.metadata.name },
@@ -174,7 +175,7 @@ function tellPlace(regarding: Guest, place: Given | undefined): Work[] {
 }
 
 /** Why the guest has no node. Its agent says the condition later. */
-function say(guest: Guest, verdict: Verdict | undefined, wall: string): Work[] {
+function reportUnplaced(guest: Guest, verdict: Verdict | undefined, wall: string): Work[] {
   if (verdict === undefined || "given" in verdict) return [];
   const isRoutine = verdict.reason === "HostsAsked" && findCondition(guest, "Ready") === undefined;
   if (isRoutine && isJustCreated(guest, Date.parse(wall))) return [];

@@ -18,13 +18,13 @@ export function importObstacle(guest: Guest, nodes: readonly ClusterNode[]): Imp
   if (problem !== undefined) return { reason: "PlaceUnclear", message: problem };
   if (decidedOf(guest) === "Adopt") return undefined;
   const { name, namespace = "" } = guest.metadata;
-  const disks = adopted.length === 0 ? "" : ` ${whatItTakes(guest, adopted, nodes)}`;
+  const disks = adopted.length === 0 ? "" : ` ${describeImport(guest, adopted, nodes)}`;
   const message = `it may still run under ${source.importedFrom}. Shut it down there, see that nothing starts it again, and confirm that: kubectl quorate adopt ${name} -n ${namespace}.${disks}`;
   return { reason: "NotAdopted", message };
 }
 
 /** A host that does not answer cannot be compared, so the person must know. */
-function whatItTakes(guest: Guest, volumes: readonly GuestVolume[], nodes: readonly ClusterNode[]): string {
+function describeImport(guest: Guest, volumes: readonly GuestVolume[], nodes: readonly ClusterNode[]): string {
   const { metadata, spec } = guest;
   const disks = nodes.find((node) => node.metadata.name === spec.initialNodeName)?.status?.sought?.disks ?? [];
   const described = volumes.map((volume) => {

@@ -1,6 +1,6 @@
 /** The values that controllers give to guests: their numbers and nodes. The only way in. */
 export { adoptGuest, bindingOf, type GuestAdoption } from "./adopt-guest.ts";
-export type { On } from "./adopt-home.ts";
+export type { FoundOnNode } from "./adopt-home.ts";
 export { guestsController } from "./controller.ts";
 export { allocateVmids } from "./ids.ts";
 export { ledgersController } from "./ledgers.ts";

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import type { ClusterNode, Guest } from "../../crds/index.ts";
 import { withDefaults } from "../../crds/testing/validate.ts";
-import { type Neighbourhood, Places } from "./placement.ts";
+import { type PlacementContext, Places } from "./placement.ts";
 
 const object = <T>(kind: string, name: string, spec: object, status: object = {}) =>
   ({
@@ -28,7 +28,7 @@ const cluster = object("Cluster", "lab", {
 });
 const ON_TANK = { volumes: [{ name: "root", storageName: "tank", size: "1Gi" }] };
 
-function place(subject: Guest, around: { [Kind in keyof Neighbourhood]?: unknown } = {}): string {
+function place(subject: Guest, context: { [Kind in keyof PlacementContext]?: unknown } = {}): string {
   const all = {
     cluster,
     nodes: ["n1", "n2", "n3"].map((name) => node(name)),
@@ -41,9 +41,9 @@ function place(subject: Guest, around: { [Kind in keyof Neighbourhood]?: unknown
     leases: [],
     migrations: [],
     wallMs: 0,
-    ...around,
+    ...context,
   };
-  const answer = new Places({ ...all, guests: [...all.guests, subject] } as Neighbourhood).choose(subject);
+  const answer = new Places({ ...all, guests: [...all.guests, subject] } as PlacementContext).choose(subject);
   return typeof answer === "string" ? answer : `${answer.reason}: ${answer.message}`;
 }
 

@@ -12,7 +12,7 @@ import { type ClusterObjects, type NodeVerdict, onRecord, place, type World, wor
 import { lowest } from "../ranking.ts";
 
 /** What the choice depends on, of one namespace. */
-export type Neighbourhood = ClusterObjects & { readonly wallMs: number };
+export type PlacementContext = ClusterObjects & { readonly wallMs: number };
 
 /** Why a guest has no node yet, and what to do. */
 export interface Obstacle {
@@ -21,7 +21,7 @@ export interface Obstacle {
 }
 
 /** A wish for a node goes before these. */
-const WISHABLE: ReadonlySet<NodeVerdict | undefined> = new Set([
+const OVERRIDABLE_VERDICTS: ReadonlySet<NodeVerdict | undefined> = new Set([
   "Possible",
   "LessPreferred",
   "MustStayApart",
@@ -30,19 +30,19 @@ const WISHABLE: ReadonlySet<NodeVerdict | undefined> = new Set([
 
 /** The nodes of all guests while new ones are placed. A stopped guest counts too: its disks are there. */
 export class Places {
-  readonly #around: Neighbourhood;
+  readonly #around: PlacementContext;
   readonly #world: World;
   readonly #nodeOf = new Map<string, string>();
   /** By node: what its guests are defined with. */
   readonly #defined = new Map<string, { cpu: number; bytes: number }>();
 
-  constructor(around: Neighbourhood) {
-    this.#around = around;
-    const { state, view } = onRecord(around, around.wallMs);
+  constructor(context: PlacementContext) {
+    this.#around = context;
+    const { state, view } = onRecord(context, context.wallMs);
     // A guest is made without a watchdog.
     const nodes = Object.entries(view.nodes).map(([name, { watchdogProblem: _, ...node }]) => [name, node] as const);
     this.#world = worldOf(state, { ...view, nodes: Object.fromEntries(nodes) });
-    for (const guest of around.guests) this.add(guest, guest.status?.nodeName);
+    for (const guest of context.guests) this.add(guest, guest.status?.nodeName);
   }
 
   /** The guest counts on this node for those that are placed after it. */
@@ -59,9 +59,9 @@ export class Places {
     const { initialNodeName: requested } = guest.spec;
     if (requested === undefined && node !== undefined) return node;
     const found = verdicts();
-    if (requested !== undefined && WISHABLE.has(found.get(requested))) return requested;
+    if (requested !== undefined && OVERRIDABLE_VERDICTS.has(found.get(requested))) return requested;
     const { nodes } = this.#around;
-    const why = (each: ClusterNode) => this.#words(found.get(each.metadata.name), guest, each);
+    const why = (each: ClusterNode) => this.#describeVerdict(found.get(each.metadata.name), guest, each);
     if (requested === undefined) {
       const message = nodes.map((each) => `"${each.metadata.name}" ${why(each)}`).join("; ");
       return { reason: "NoNodeFits", message: message || "there is no ClusterNode; apply one for each host" };
@@ -105,7 +105,7 @@ export class Places {
   }
 
   /** The end of a sentence that begins with the node's name. */
-  #words(verdict: NodeVerdict | undefined, guest: Guest, node: ClusterNode): string {
+  #describeVerdict(verdict: NodeVerdict | undefined, guest: Guest, node: ClusterNode): string {
     const view = named(this.#world.view.guests, guest.metadata.name);
     const data = named(view?.data ?? {}, node.metadata.name);
     const storage = data !== undefined && "volume" in data ? data.volume.storageName : "";

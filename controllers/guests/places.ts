@@ -1,23 +1,23 @@
 /** What becomes of the guests that have no node: one is given to them, or is not, with the reason. Pure. */
 import { awaitsTemplate, byAge, type Guest, isGuestOf, STORE_WENT_BACK } from "../../crds/index.ts";
-import type { Given, NotPlaced } from "../binding.ts";
+import type { AssignedStatus, NotPlaced } from "../binding.ts";
 import { importObstacle } from "./imported.ts";
-import { type Neighbourhood, Places } from "./placement.ts";
+import { type PlacementContext, Places } from "./placement.ts";
 import { type Witnesses, whereaboutsOf } from "./whereabouts.ts";
 
 export type Verdict =
-  | { readonly given: Given }
+  | { readonly given: AssignedStatus }
   /** As the condition Ready of the guest says it. */
   | { readonly reason: NotPlaced; readonly message: string };
 
 /** By guest. The older ones choose first, and each one counts for those after it. */
-export function decidePlaces(around: Neighbourhood & Witnesses): ReadonlyMap<string, Verdict> {
+export function decidePlaces(context: PlacementContext & Witnesses): ReadonlyMap<string, Verdict> {
   const verdicts = new Map<string, Verdict>();
-  let { guests } = around;
+  let { guests } = context;
   let places: Places | undefined;
   for (const guest of guests.filter(isUnplaced).sort(byAge)) {
-    places ??= new Places(around);
-    const verdict = decide(guest, { ...around, guests }, places);
+    places ??= new Places(context);
+    const verdict = decide(guest, { ...context, guests }, places);
     if ("given" in verdict) places.add(guest, verdict.given.nodeName);
     verdicts.set(guest.metadata.name, verdict);
     if ("given" in verdict) guests = guests.map((each) => (each === guest ? withGiven(guest, verdict.given) : each));
@@ -31,12 +31,12 @@ function isUnplaced(guest: Guest): boolean {
   );
 }
 
-export function withGiven(guest: Guest, given: Given): Guest {
+export function withGiven(guest: Guest, given: AssignedStatus): Guest {
   return { ...guest, status: { ...guest.status, ...given } };
 }
 
 /** A manifest that was copied from another guest's export leads to that guest's disks. */
-function takenBy(guest: Guest, { vmid, adoptedFrom }: Given, guests: readonly Guest[]): Verdict | undefined {
+function takenBy(guest: Guest, { vmid, adoptedFrom }: AssignedStatus, guests: readonly Guest[]): Verdict | undefined {
   const holder = adoptedFrom && guests.find((other) => other !== guest && other.status?.vmid === vmid);
   if (holder === undefined) return undefined;
   const { name, namespace = "" } = guest.metadata;
@@ -45,28 +45,28 @@ function takenBy(guest: Guest, { vmid, adoptedFrom }: Given, guests: readonly Gu
   return { reason: "PlaceUnclear", message };
 }
 
-function decide(guest: Guest, around: Neighbourhood & Witnesses, places: Places): Verdict {
-  const { conditions = [] } = around.cluster.status ?? {};
+function decide(guest: Guest, context: PlacementContext & Witnesses, places: Places): Verdict {
+  const { conditions = [] } = context.cluster.status ?? {};
   if (conditions.some(({ type, status }) => type === STORE_WENT_BACK && status === "True"))
     return {
       reason: "HostsAsked",
       message: "the API server was restored from a backup; it waits until the hosts have reported what runs there",
     };
   const { vmid } = guest.spec;
-  const holder = around.guests.find((other) => other !== guest && vmid !== undefined && other.status?.vmid === vmid);
+  const holder = context.guests.find((other) => other !== guest && vmid !== undefined && other.status?.vmid === vmid);
   if (holder !== undefined && guest.status?.vmid === undefined) {
     const message = `Guest "${holder.metadata.name}" has vmid ${vmid}, which spec.vmid asks for; choose another one, or remove the field`;
     return { reason: "VmidTaken", message };
   }
-  const standby = around.guestMirrors?.find((record) => vmid !== undefined && record.status?.vmid === vmid);
+  const standby = context.guestMirrors?.find((record) => vmid !== undefined && record.status?.vmid === vmid);
   if (standby !== undefined && !isGuestOf(standby, guest) && standby.status?.role === "Standby") {
     const message = `the copy of GuestMirror "${standby.metadata.name}" has vmid ${vmid}, which spec.vmid asks for; choose another one, or remove the field`;
     return { reason: "VmidTaken", message };
   }
-  const whereabouts = whereaboutsOf(guest, around);
-  if (whereabouts.is === "Known") return takenBy(guest, whereabouts.given, around.guests) ?? whereabouts;
+  const whereabouts = whereaboutsOf(guest, context);
+  if (whereabouts.is === "Known") return takenBy(guest, whereabouts.given, context.guests) ?? whereabouts;
   if (whereabouts.is !== "New") return { reason: whereabouts.is, message: whereabouts.message };
   const place = places.choose(guest);
   if (typeof place !== "string") return place;
-  return importObstacle(guest, around.nodes) ?? { given: { nodeName: place } };
+  return importObstacle(guest, context.nodes) ?? { given: { nodeName: place } };
 }

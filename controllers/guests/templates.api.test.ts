@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
 import { seedFiles } from "../../agent/cloud-init/seed-files.ts";
-import { memoryOf } from "../../agent/guests/memory.ts";
+import { recordOf } from "../../agent/guests/guest-records.ts";
 import { controllersClient, startApiWithAccess } from "../../charts/quorate/testing.ts";
 import { API_VERSION, CLUSTER_NODES, CLUSTERS, findCondition, GUEST_TEMPLATES, GUESTS } from "../../crds/index.ts";
 import { KubeClient } from "../../kube/index.ts";
@@ -125,7 +125,7 @@ describe("templates, with the chart's roles and policies", {
       ["web4", 104, true],
     ]) {
       const before = await complete(name);
-      const { uids, template } = memoryOf({ ...before, status: { vmid } });
+      const { uids, template } = recordOf({ ...before, status: { vmid } });
       const answer = async (guestUids) => {
         const has = {
           guests: [{ name, running: false, vmid, uids, template }],

@@ -15,7 +15,15 @@ import {
 import { applyStatus, identityOf, patch, rfc3339, type Write } from "../../kube/index.ts";
 import type { NotPlaced } from "../binding.ts";
 import { conditionsOf, conditionWrite, ownStatusDiffers } from "../conditions.ts";
-import { apart, type Controller, ifRefused, NOTHING, type Snapshot, tell, type Work } from "../runtime/index.ts";
+import {
+  apart,
+  type CacheSnapshot,
+  type Controller,
+  ifRefused,
+  NOTHING,
+  recordEvent,
+  type Work,
+} from "../runtime/index.ts";
 import { difference, overridden, rememberedSpec, templateFields } from "./template-spec.ts";
 import { whereaboutsOf } from "./whereabouts.ts";
 
@@ -52,7 +60,7 @@ export function templatesController(): Controller<never, Record<never, never>> {
 }
 
 /** A guest that hosts know gets what it took when it was made. Only a new one takes the template as it is. */
-function complete(guest: Guest, cluster: Cluster | undefined, snapshot: Snapshot, wall: string): Work {
+function complete(guest: Guest, cluster: Cluster | undefined, snapshot: CacheSnapshot, wall: string): Work {
   if (cluster === undefined) return NOTHING;
   const say = (reason: NotPlaced, message: string) => {
     const ready = { type: "Ready", status: "False", reason, message: message.slice(0, MESSAGE_LENGTH) } as const;
@@ -91,7 +99,7 @@ function override(guest: Guest): Work {
   const change = difference(present, overridden(present, guest.spec.template?.overrides));
   if (Object.keys(change).length === 0) return NOTHING;
   return ifRefused(specWrite(guest, change), ({ message }) =>
-    tell(`spec.template.overrides is not in effect; correct it: ${message}`.slice(0, MESSAGE_LENGTH), {
+    recordEvent(`spec.template.overrides is not in effect; correct it: ${message}`.slice(0, MESSAGE_LENGTH), {
       regarding: guest,
       type: "Warning",
       reason: "OverridesRefused",

@@ -13,7 +13,7 @@ import { type Whereabouts, type Witnesses, whereaboutsOf } from "./whereabouts.t
 const disk = { vmid: 100, volume: "root", storageName: "tank", uid: "new" };
 const ROOT = [{ name: "root", storageName: "tank", size: "1Gi" }];
 
-interface Told {
+interface GuestSetup {
   readonly uid?: string;
   readonly spec?: object;
   readonly status?: object;
@@ -38,7 +38,7 @@ function of({
   status,
   annotations = {},
   ...told
-}: Told): Whereabouts {
+}: GuestSetup): Whereabouts {
   const guest = {
     metadata: { name: "web", namespace: "lab", uid: told.uid ?? "new", annotations },
     spec,
@@ -60,11 +60,11 @@ function of({
   } as unknown as Witnesses;
   return whereaboutsOf(guest, witnesses);
 }
-const says = (told: Told) => {
+const says = (told: GuestSetup) => {
   const answer = of(told);
   return "message" in answer ? `${answer.is}: ${answer.message}` : answer.is;
 };
-const given = (told: Told) => {
+const given = (told: GuestSetup) => {
   const answer = of(told);
   return answer.is === "Known" ? answer.given : answer;
 };
@@ -104,7 +104,7 @@ describe("a guest whose status was lost belongs where it was", () => {
 });
 
 describe("a guest of which it is unclear where it was gets no node", () => {
-  const unclear = (told: Told, why: RegExp) => {
+  const unclear = (told: GuestSetup, why: RegExp) => {
     assert.match(says(told), /^PlaceUnclear: it had a node before, so it is not placed again: /);
     assert.match(says(told), why);
   };
@@ -240,7 +240,7 @@ describe("a guest that was recreated", () => {
     const runs = {
       ...told,
       hosts: { n1: {}, n2: { guests: [{ ...guests[0], running: true }], disks: [old] } },
-    } as Told;
+    } as GuestSetup;
     assert.doesNotMatch(says(runs), /--as-new/);
     assert.match(says({ ...runs, annotations: { "quorate.dev/adopt": "new/new" } }), /^NotAdopted/);
   });

@@ -17,9 +17,9 @@ import {
   type ReplicationJob,
 } from "../../crds/index.ts";
 import type { Lease } from "../../kube/index.ts";
-import type { Given } from "../binding.ts";
+import type { AssignedStatus } from "../binding.ts";
 import { adoptGuest, bindingOf, type GuestAdoption } from "./adopt-guest.ts";
-import type { On } from "./adopt-home.ts";
+import type { FoundOnNode } from "./adopt-home.ts";
 
 /** All who may know where a guest was. */
 export interface Witnesses {
@@ -34,7 +34,7 @@ export interface Witnesses {
 export type Whereabouts =
   | { readonly is: "New" }
   /** It belongs to this node. With the vmid of its disks, if it has any. */
-  | { readonly is: "Known"; readonly given: Given }
+  | { readonly is: "Known"; readonly given: AssignedStatus }
   | Unknown;
 
 /** It gets no node now. The message says why, and what to do. */
@@ -75,7 +75,7 @@ export function whereaboutsOf(guest: Guest, witnesses: Witnesses): Whereabouts {
     : answer;
 }
 
-function on<T>(node: string, found: readonly T[] = []): On<T>[] {
+function on<T>(node: string, found: readonly T[] = []): FoundOnNode<T>[] {
   return found.map((what) => ({ node, what }));
 }
 
@@ -108,8 +108,8 @@ function hasCopies({ metadata: { name } }: Guest, { jobs }: Witnesses): boolean 
 /** Nothing says that Quorate made the disks that were found. */
 function isOfOthers(
   { guest, vmid }: GuestAdoption,
-  known: readonly On<FoundGuest>[],
-  disks: readonly On<FoundDisk>[],
+  known: readonly FoundOnNode<FoundGuest>[],
+  disks: readonly FoundOnNode<FoundDisk>[],
 ): boolean {
   return (
     !known.some(({ what }) => what.name === guest) &&

@@ -22,13 +22,13 @@ import { QuorateError } from "../../lib/errors.ts";
 import type { Logger } from "../../lib/log.ts";
 import { execute } from "../runtime/index.ts";
 import type { FenceConfirmation } from "./cluster-watch.ts";
-import { type Known, type ProvenFence, writeOf } from "./effect-writes.ts";
+import { type ProvenFence, type StatusContext, writeOf } from "./effect-writes.ts";
 import { rebind } from "./guest-status.ts";
 import { type ClusterObjects, leaseOf } from "./objects.ts";
 import { type CrmEffect, REBOOTED } from "./step/index.ts";
 import { lockOf } from "./view.ts";
 
-export interface ApplyContext extends Known {
+export interface ApplyContext extends StatusContext {
   readonly client: KubeApi;
   readonly clock: Clock;
   readonly log: Logger;

@@ -9,10 +9,10 @@ import { type CrmState, initialCrmState, type Milliseconds } from "./step/index.
 import { storeWentBackOf } from "./store-went-back.ts";
 
 /** The part of the state that no object holds. It must be kept when a write has failed. */
-export type Remembered = Pick<CrmState, "left" | "settledReturns" | "settledAt">;
+export type VolatileState = Pick<CrmState, "left" | "settledReturns" | "settledAt">;
 
 /** @param objects as the API server has them, not as a cache shows them */
-export function stateOnRecord(objects: ClusterObjects, remembered: Remembered, now: Milliseconds): CrmState {
+export function stateOnRecord(objects: ClusterObjects, remembered: VolatileState, now: Milliseconds): CrmState {
   const guests = new Map(objects.guests.map((guest) => [guest.metadata.name, guest]));
   const records = Object.fromEntries(
     resourcesOf(objects).flatMap((resource) => {
@@ -35,9 +35,12 @@ export function stateOnRecord(objects: ClusterObjects, remembered: Remembered, n
 }
 
 /** HAResource -> the command that it had when a leader began, and the version of the object. */
-export type Begun = ReadonlyMap<string, { readonly command: string | undefined; readonly version: string | undefined }>;
+export type InitialCommands = ReadonlyMap<
+  string,
+  { readonly command: string | undefined; readonly version: string | undefined }
+>;
 
-export function begunWith(resources: readonly HAResource[]): Begun {
+export function initialCommands(resources: readonly HAResource[]): InitialCommands {
   return new Map(
     resources.map(({ metadata, status }) => [
       metadata.name,
@@ -51,7 +54,7 @@ export function begunWith(resources: readonly HAResource[]): Begun {
  * the record is not what this leader goes on from, and the agent obeys a command that nobody waits for.
  * @param own the prefix of the commands that this leader gives
  */
-export function isOverwritten(begun: Begun, resources: readonly HAResource[], own: string): boolean {
+export function isOverwritten(begun: InitialCommands, resources: readonly HAResource[], own: string): boolean {
   return resources.some(({ metadata, status }) => {
     const before = begun.get(metadata.name);
     const uid = status?.command?.uid;

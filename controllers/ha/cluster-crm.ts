@@ -7,13 +7,20 @@ import type { Logger } from "../../lib/log.ts";
 import { execute, type Leadership, wallAt } from "../runtime/index.ts";
 import { type ApplyContext, applyCrmEffects } from "./apply.ts";
 import { BackgroundWriter } from "./background-writer.ts";
-import { type Begun, begunWith, isOverwritten, type Remembered, stateOnRecord } from "./beginning.ts";
+import {
+  type InitialCommands,
+  initialCommands,
+  isOverwritten,
+  stateOnRecord,
+  type VolatileState,
+} from "./beginning.ts";
 import { unrecoverableNodes } from "./cluster-status.ts";
 import { ClusterWatch, observerInput } from "./cluster-watch.ts";
 import type { ProvenFence } from "./effect-writes.ts";
 import { emitEvent, recordedEvents } from "./emit-events.ts";
 import { failoverNotes } from "./failover-notes.ts";
 import { FenceOrders, fenceRequests } from "./fence-orders.ts";
+import { isIdle } from "./idle.ts";
 import { countLiveMoves, forgetLiveMoves } from "./live-metrics.ts";
 import { CrmMetrics } from "./metrics.ts";
 import { Migrations } from "./migrations.ts";
@@ -23,7 +30,6 @@ import { proofWrite } from "./proof-display.ts";
 import { observationOf } from "./readiness.ts";
 import { type OnRecord, readInventories, readOnRecord } from "./reading.ts";
 import { spentResults } from "./records.ts";
-import { isAtRest } from "./rest.ts";
 import { withdrawnConfirmations } from "./restored-confirmations.ts";
 import { sideWrites, writesBeside } from "./side-writes.ts";
 import {
@@ -90,12 +96,12 @@ export class ClusterCrm {
   readonly #fences = new Map<string, ProvenFence>();
   #fenceOrders: FenceOrders;
   #state: CrmState | undefined;
-  #remembered: Remembered = {};
+  #remembered: VolatileState = {};
   #incarnation = "";
   /** Since this CRM began to lead: the prefix of its command uids, and the results that were there before. */
   #beginning = "";
   #spentResults: ReadonlyMap<string, string> = new Map();
-  #begun: Begun = new Map();
+  #begun: InitialCommands = new Map();
   /** Since when this leader hears agents: it leads, and the API server is there. */
   #listensSince: Milliseconds = Number.NEGATIVE_INFINITY;
   #lastRound: Milliseconds = Number.NEGATIVE_INFINITY;
@@ -241,7 +247,7 @@ export class ClusterCrm {
       return { leasesChanged: true, quiet: false };
     }
     // This was no full round, so the work of full rounds is still to be done.
-    return { leasesChanged, quiet: !sameRound && isWritten && view.quorate && isAtRest(result) };
+    return { leasesChanged, quiet: !sameRound && isWritten && view.quorate && isIdle(result) };
   }
 
   #report(events: readonly HaEvent[], objects: ClusterObjects): void {
@@ -384,7 +390,7 @@ export class ClusterCrm {
     const { randomBytes = systemRandomBytes } = this.#options;
     this.#beginning = `${incarnation}-${randomBytes(6).toString("hex")}`;
     this.#spentResults = spentResults(resourcesOf(objects));
-    this.#begun = begunWith(resourcesOf(objects));
+    this.#begun = initialCommands(resourcesOf(objects));
     return stateOnRecord(objects, this.#remembered, now);
   }
 }

@@ -23,7 +23,7 @@ type RecordedEffect = Exclude<
 export type ProvenFence = Omit<FenceRecord, "fenceTime">;
 
 /** What the shell knows in addition to the effects. It is only shown in statuses. */
-export interface Known {
+export interface StatusContext {
   readonly observed: (guest: string, node: string) => GuestObservation;
   readonly notes: (guest: string, record: GuestRecord, now: Now) => FailoverNotes | undefined;
   /**
@@ -38,7 +38,12 @@ export interface Known {
 type Now = Pick<Moment, "elapsedMs" | "wallMs">;
 
 /** @returns undefined when nothing is to be written. @throws QuorateError BindingChanged */
-export function writeOf(effect: RecordedEffect, objects: ClusterObjects, known: Known, now: Now): Write | undefined {
+export function writeOf(
+  effect: RecordedEffect,
+  objects: ClusterObjects,
+  known: StatusContext,
+  now: Now,
+): Write | undefined {
   const wall = rfc3339(now.wallMs);
   switch (effect.type) {
     case "setResource": {

@@ -87,7 +87,7 @@ export class FenceOrders {
       const kept = taken.has(name) ? before?.order : undefined;
       const order = isAsked ? this.#orderFor(node, objects, view, now, !lost.has(name)) : kept;
       if (order === undefined) this.#given.delete(name);
-      events.push(...told(name, before, this.#given.get(name), objects.nodes, request));
+      events.push(...orderEvents(name, before, this.#given.get(name), objects.nodes, request));
       return isDeepStrictEqual(node.status?.fence?.order, order) ? [] : [orderWrite(node, order)];
     });
     return { writes, events };
@@ -155,7 +155,7 @@ export function fenceRequests({ nodes, leases }: ClusterObjects, wallMs: number)
 }
 
 /** What a person wants to know of the change from one order to the next. */
-function told(
+function orderEvents(
   node: string,
   before: GivenOrder | undefined,
   now: GivenOrder | undefined,

@@ -12,7 +12,7 @@ import {
   vmidNotUnique,
 } from "../../crds/index.ts";
 import type { Write } from "../../kube/index.ts";
-import { bind, type Given, NOT_PLACED } from "../binding.ts";
+import { type AssignedStatus, bind, NOT_PLACED } from "../binding.ts";
 import { conditionPatch, conditionsOf, conditionWrite, type Finding } from "../conditions.ts";
 
 export const VMID_UNIQUE = "VmidUnique";
@@ -90,7 +90,7 @@ export function awaitsAgent(guest: Guest): boolean {
 }
 
 /** For a guest that awaits its agent. @returns undefined where it says so already */
-export function firstWord(guest: Guest, ready: Finding, now: string): Write | undefined {
+export function initialReadyWrite(guest: Guest, ready: Finding, now: string): Write | undefined {
   return conditionWrite(GUESTS, guest, ready, MANAGERS.haGuests, now);
 }
 
@@ -113,7 +113,7 @@ export function withdrawal(guest: Guest, now: string): Write | undefined {
  * Binds the guest to another node. The same write withdraws the Ready of the old one, so that nobody takes it for the
  * new one's. After a live migration, which gives the run, the guest is still Running.
  */
-export function rebind(guest: Guest, given: Given, now: string): Write {
+export function rebind(guest: Guest, given: AssignedStatus, now: string): Write {
   if (findCondition(guest, "Ready")?.status !== "True") return bind(guest, given, MANAGERS.ha);
   const message = `it ran on ${guest.status?.nodeName}, and the agent of ${given.nodeName} has not reported it yet`;
   const fields = { ...given, ...(given.run === undefined && { state: "Unknown" }) };

@@ -7,11 +7,11 @@ import type { ClusterObjects } from "./objects.ts";
 export function ignoredWrites(objects: ClusterObjects, wall: string): Write[] {
   return objects.resources
     .filter(({ spec, status }) => spec.state === "Ignored" && status?.state !== "Ignored")
-    .map((resource) => leftAlone(resource, wall));
+    .map((resource) => ignoreWrite(resource, wall));
 }
 
 /** Tells the agent to leave the guest alone, whether it runs or not. */
-function leftAlone(resource: HAResource, wall: string): Write {
+function ignoreWrite(resource: HAResource, wall: string): Write {
   const { nodeName, command, lastFailover } = resource.status ?? {};
   const status: HAResourceStatus = {
     observedGeneration: resource.metadata.generation ?? 0,

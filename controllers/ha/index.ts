@@ -32,7 +32,7 @@ import type { ClusterObjects } from "./objects.ts";
 export type { ClusterObjects } from "./objects.ts";
 export { onRecord } from "./on-record.ts";
 export { type NodeVerdict, place, type World, worldOf } from "./step/index.ts";
-export { type Fate, type Forecast, type Supposition, whatIf } from "./what-if.ts";
+export { type Forecast, type GuestOutcome, type Hypothesis, whatIf } from "./what-if.ts";
 
 export interface CrmOptions {
   readonly client: KubeApi;
@@ -79,7 +79,7 @@ export class Crm {
   readonly #clusters = new Map<string, Entry>();
   readonly #caches: ClusterCaches;
   readonly #ownsCaches: boolean;
-  readonly #saidByLeases = new Map<string, string>();
+  readonly #leaseFingerprints = new Map<string, string>();
   #leadership: Leadership | undefined;
   readonly #stopping = new AbortController();
 
@@ -168,17 +168,17 @@ export class Crm {
    */
   #leaseChanged(key: string): void {
     const lease = this.#caches.leases.get(key);
-    const said = saidBy(lease);
+    const said = leaseFingerprint(lease);
     const { namespace = "" } = parseKey(key);
-    if (this.#saidByLeases.get(key) === said) {
+    if (this.#leaseFingerprints.get(key) === said) {
       const entry = this.#clusters.get(namespace);
       if (entry?.crm.waitsForRenewals !== true) return;
       this.#observe(namespace);
       if (entry.crm.needsRound()) this.#act(namespace, entry);
       return;
     }
-    if (lease === undefined) this.#saidByLeases.delete(key);
-    else this.#saidByLeases.set(key, said);
+    if (lease === undefined) this.#leaseFingerprints.delete(key);
+    else this.#leaseFingerprints.set(key, said);
     this.#observe(namespace);
     this.#changed(namespace);
   }
@@ -279,7 +279,7 @@ export class Crm {
 }
 
 /** Everything in a Lease that decisions depend on, except its renew time. */
-function saidBy(lease: Lease | undefined): string {
+function leaseFingerprint(lease: Lease | undefined): string {
   if (lease === undefined) return "";
   const annotations = lease.metadata.annotations ?? {};
   const report = reportWithoutAge(annotations[MEMBERSHIP_ANNOTATION] ?? "");

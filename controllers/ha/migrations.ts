@@ -62,7 +62,7 @@ export class Migrations {
     const begin = this.#queues(objects, state).flatMap(([first]) =>
       first !== undefined && mayBegin(first, objects, state) ? [requestOf(first)] : [],
     );
-    return [...takenBack(objects, state), ...begin];
+    return [...cancelRequests(objects, state), ...begin];
   }
 
   /** The view for the step. It names the node that a guest is forced to. */
@@ -212,7 +212,7 @@ function requestOf(migration: Migration): GuestRequest {
 }
 
 /** To delete a Migration is to cancel it. */
-function takenBack({ migrations }: ClusterObjects, { guests }: CrmState): GuestRequest[] {
+function cancelRequests({ migrations }: ClusterObjects, { guests }: CrmState): GuestRequest[] {
   const uids = new Set(migrations.map(uidOf));
   return Object.entries(guests).flatMap(([guest, { queued, command }]) => {
     const id = (queued?.op === "move" ? queued.id : undefined) ?? command.request;

@@ -30,7 +30,7 @@ const clusterNode = (name: string, nodeId: number, status: ClusterNodeStatus = {
     status,
   }) as ClusterNode;
 
-interface Said {
+interface ReportSetup {
   readonly members: readonly number[];
   readonly names?: readonly string[];
   readonly ageMilliseconds?: number;
@@ -44,7 +44,7 @@ class Watched {
   spec: object = { links: [], qdevice: { host: "q", algorithm: "FFSplit" } };
   status: ClusterStatus = { config: { version: 1, expectedVotes: 3 }, qdevice: { votes: 1 } };
   readonly observer = new LeaseObserver();
-  readonly renewals = new Map<string, { count: number; said: Said; ring: string }>();
+  readonly renewals = new Map<string, { count: number; said: ReportSetup; ring: string }>();
   now = 0;
   quorumOverride = false;
   mayRunOverride: string[] = [];
@@ -53,7 +53,7 @@ class Watched {
     this.observer.setTimings({ fenceDelay: 20_000, leaseDuration: 16_000, reportFreshness: 6_000 });
   }
 
-  pass(seconds: number, said: Readonly<Record<string, Said>>): this {
+  pass(seconds: number, said: Readonly<Record<string, ReportSetup>>): this {
     for (let i = 0; i < seconds; i += 1) {
       this.now += 1000;
       for (const [node, now] of Object.entries(said))
@@ -179,12 +179,12 @@ class Three extends Watched {
   override status: ClusterStatus = { config: { version: 1, expectedVotes: 3 } };
 
   /** All are there, then n2 and n3 say this for so long. */
-  lose(said: Said, seconds = 40): this {
+  lose(said: ReportSetup, seconds = 40): this {
     const all = { members: [1, 2, 3], names: ["n1", "n2", "n3"] };
     return this.pass(10, { n1: all, n2: all, n3: all }).pass(seconds, { n2: said, n3: said });
   }
 }
-const without1: Said = { members: [2, 3], names: ["n2", "n3"] };
+const without1: ReportSetup = { members: [2, 3], names: ["n2", "n3"] };
 
 describe("a quorum override", () => {
   const others = { n2: without1, n3: without1 };
@@ -304,7 +304,7 @@ test("a member without a ClusterNode is one more member, where its name is known
 test("a report without the age of its answer counts as one of three seconds", () => {
   const after = (seconds: number, said: object) => new Three().lose({ ...without1, ...said }, seconds).verdict.proven;
   assert.deepEqual([after(21, {}), after(22, {})], [false, true]);
-  const old = { ageMilliseconds: undefined } as unknown as Said;
+  const old = { ageMilliseconds: undefined } as unknown as ReportSetup;
   assert.deepEqual([after(24, old), after(25, old)], [false, true]);
 });
 
@@ -324,13 +324,13 @@ describe("timings that do not hold any more", () => {
 
 describe("a proof that is judged once more, by Leases as the store has them", () => {
   /** After M; `late` is what the streams have not brought yet. */
-  const judged = (late: Readonly<Record<string, Said>>, more: object = {}) => {
+  const judged = (late: Readonly<Record<string, ReportSetup>>, more: object = {}) => {
     const cut = new Three().lose(without1);
     assert.equal(cut.verdict.proven, true, cut.verdict.reasons.join());
     for (const [node, said] of Object.entries(late)) cut.renewals.set(node, { count: 1000, said, ring: "1.9" });
     return cut.observer.confirm("n1", { ...cut.input, ...more }, cut.now);
   };
-  const all: Said = { members: [1, 2, 3], names: ["n1", "n2", "n3"] };
+  const all: ReportSetup = { members: [1, 2, 3], names: ["n1", "n2", "n3"] };
 
   test("holds when nothing is new, or says the same", () => {
     assert.equal(judged({}).proven, true);

@@ -90,7 +90,7 @@ export class LeaseObserver {
   /** Node -> when its beat was last seen to go down. */
   readonly #wentDown = new Map<string, string>();
   /** What live agents say about a store that went back. */
-  #toldReturns: readonly string[] = [];
+  #reportedReturns: readonly string[] = [];
   /** When an agent's beat was last seen to change. */
   readonly #beatAt = new Map<string, Milliseconds>();
 
@@ -147,7 +147,7 @@ export class LeaseObserver {
 
   /** Signs that the store went back in time, one word for each. A later return has other signs. */
   get returns(): readonly string[] {
-    return [...this.#wentDown.values(), ...this.#toldReturns];
+    return [...this.#wentDown.values(), ...this.#reportedReturns];
   }
 
   /** The leader has settled all signs that were seen so far. */
@@ -182,7 +182,7 @@ export class LeaseObserver {
       if (since !== undefined && says && spokeAt.has(node))
         told.push(`the agent of ${node} reports this since ${since.slice(0, 40)}`);
     }
-    this.#toldReturns = told.sort();
+    this.#reportedReturns = told.sort();
   }
 
   /** The membership of the last look as one string. It differs whenever anything in the membership has changed. */
@@ -279,7 +279,11 @@ export class LeaseObserver {
   /**
    * A person confirmed that this boot of the host is off, and its agent has been silent since then, or for long enough.
    */
-  #isSaidOff({ metadata: { name, annotations } }: ClusterNode, leases: readonly Lease[], now: Milliseconds): boolean {
+  #isConfirmedOff(
+    { metadata: { name, annotations } }: ClusterNode,
+    leases: readonly Lease[],
+    now: Milliseconds,
+  ): boolean {
     const said = annotations?.[HOST_OFF_ANNOTATION];
     const lease = leaseOf(name, leases);
     const seen = this.#observations[name];
@@ -301,7 +305,7 @@ export class LeaseObserver {
     const lease = leaseOf(name, leases);
     const confirmed = confirmedOff?.get(name);
     const byDevice = confirmed !== undefined && isStillOff(confirmed, lease, isMember) ? confirmed.by : undefined;
-    const device = this.#isSaidOff(node, leases, now) ? BY_HAND : byDevice;
+    const device = this.#isConfirmedOff(node, leases, now) ? BY_HAND : byDevice;
     if (mayRunOverride?.includes(name) && observations[name]?.released !== true && device === undefined)
       return overriddenAway(name);
     const from = this.#overriddenUntil.get(name);

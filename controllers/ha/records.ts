@@ -250,12 +250,12 @@ function lastFailover(
       before.fenceTime === notes?.fenceTime &&
       (notes?.fenceTime !== undefined || (status?.nodeName === record.node && !isJustRecovered));
     // The time of the fence is derived from two clocks, so it can differ between two writes.
-    const isOnRecord =
+    const isHandoverRecorded =
       before?.sourceNodeName === record.failover.from &&
       status?.nodeName !== record.failover.from &&
       status?.state !== "Fence" &&
       status?.state !== "Recovery";
-    if ((same || isOnRecord) && before !== undefined) return withStart(before, record, status, wall);
+    if ((same || isHandoverRecorded) && before !== undefined) return withStart(before, record, status, wall);
     return { sourceNodeName: record.failover.from, targetNodeName: record.node, ...(notes ?? {}) };
   }
   return before === undefined ? undefined : withStart(before, record, status, wall);

@@ -10,7 +10,14 @@ import {
 } from "../../crds/index.ts";
 import { applyStatus, identityOf, remove, type Write } from "../../kube/index.ts";
 import { ownStatusDiffers } from "../conditions.ts";
-import { awaitsAgent, firstWord, guestStatus, readyWithoutAgent, VMID_UNIQUE, withdrawal } from "./guest-status.ts";
+import {
+  awaitsAgent,
+  guestStatus,
+  initialReadyWrite,
+  readyWithoutAgent,
+  VMID_UNIQUE,
+  withdrawal,
+} from "./guest-status.ts";
 import { expired, spentStarts } from "./migrations.ts";
 import type { ClusterObjects } from "./objects.ts";
 import type { GuestObservation } from "./readiness.ts";
@@ -37,7 +44,7 @@ export function shownWrites(
       if (!awaitsAgent(guest))
         return observed(metadata.name, status?.nodeName ?? "").lost ? (withdrawal(guest, wall) ?? []) : [];
       const ready = readyWithoutAgent(guest, nodes, (node) => observed(metadata.name, node).heard);
-      return (ready && firstWord(guest, ready, wall)) ?? [];
+      return (ready && initialReadyWrite(guest, ready, wall)) ?? [];
     }),
   ];
 }

@@ -3,7 +3,7 @@ import { rfc3339, type Write } from "../../kube/index.ts";
 import type { Moment } from "../runtime/index.ts";
 import { clusterStatusWrite } from "./cluster-status.ts";
 import { FRESH } from "./data-loss.ts";
-import { type Known, writeOf } from "./effect-writes.ts";
+import { type StatusContext, writeOf } from "./effect-writes.ts";
 import { ignoredWrites } from "./ignored.ts";
 import { spentLifecycles } from "./lifecycle-writes.ts";
 import type { ClusterObjects } from "./objects.ts";
@@ -16,7 +16,7 @@ import type { CrmStepResult } from "./step/index.ts";
 type Now = Pick<Moment, "elapsedMs" | "wallMs">;
 
 /** Writes that the round waits for, in this order. */
-export function sideWrites(objects: ClusterObjects, result: CrmStepResult, known: Known, now: Now): Write[] {
+export function sideWrites(objects: ClusterObjects, result: CrmStepResult, known: StatusContext, now: Now): Write[] {
   const wall = rfc3339(now.wallMs);
   const said = known.word(result.state.disarm);
   const word = clusterStatusWrite(objects.cluster, said, wall);
@@ -37,7 +37,7 @@ export function sideWrites(objects: ClusterObjects, result: CrmStepResult, known
 export function writesBeside(
   objects: ClusterObjects,
   { droppedRules }: CrmStepResult,
-  { observed }: Pick<Known, "observed">,
+  { observed }: Pick<StatusContext, "observed">,
   now: Now,
 ): Write[] {
   return [...shownWrites(objects, droppedRules, observed, rfc3339(now.wallMs)), ...tidyingWrites(objects, now.wallMs)];

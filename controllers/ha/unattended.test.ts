@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { Cluster, Condition } from "../../crds/index.ts";
 import type { PatchWrite, Write } from "../../kube/write.ts";
-import type { Snapshot } from "../runtime/index.ts";
+import type { CacheSnapshot } from "../runtime/index.ts";
 import { planUnattended } from "./unattended.ts";
 
 const wallMs = Date.parse("2026-01-01T00:00:00Z");
@@ -12,7 +12,7 @@ const object = (status?: object, spec: object = {}) => ({
   spec,
   ...(status === undefined ? {} : { status }),
 });
-const snapshot = (changes: object): Snapshot =>
+const snapshot = (changes: object): CacheSnapshot =>
   ({
     namespace: "lab",
     clusters: [],
@@ -22,7 +22,7 @@ const snapshot = (changes: object): Snapshot =>
     rules: [],
     migrations: [],
     ...changes,
-  }) as unknown as Snapshot;
+  }) as unknown as CacheSnapshot;
 const writes = (changes: object) => {
   const plan = planUnattended(snapshot(changes), undefined, { wallMs });
   assert.ok("work" in plan);

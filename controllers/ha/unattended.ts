@@ -12,8 +12,8 @@ import {
 } from "../../crds/index.ts";
 import { type ResourceType, rfc3339 } from "../../kube/index.ts";
 import { type Conditioned, conditionWrite, type Finding } from "../conditions.ts";
-import { apart, type Controller, type Moment, type Plan, type Snapshot } from "../runtime/index.ts";
-import { awaitsAgent, firstWord } from "./guest-status.ts";
+import { apart, type CacheSnapshot, type Controller, type Moment, type Plan } from "../runtime/index.ts";
+import { awaitsAgent, initialReadyWrite } from "./guest-status.ts";
 import { isEnded } from "./migrations.ts";
 import { isQueued, queuedWrite } from "./queued.ts";
 
@@ -36,7 +36,7 @@ export function unattendedController(): Controller<never, Record<never, never>> 
 }
 
 export function planUnattended(
-  snapshot: Snapshot,
+  snapshot: CacheSnapshot,
   _: undefined,
   { wallMs }: Pick<Moment, "wallMs">,
 ): Plan<never, Record<never, never>> {
@@ -51,7 +51,7 @@ export function planUnattended(
   const waits: Finding = { ...ready, type: "Succeeded", status: "Unknown" };
   return {
     work: apart(
-      ...guests.filter(awaitsAgent).flatMap((guest) => firstWord(guest, ready, wall) ?? []),
+      ...guests.filter(awaitsAgent).flatMap((guest) => initialReadyWrite(guest, ready, wall) ?? []),
       ...resources.flatMap((resource) =>
         isQueued(resource) ? (queuedWrite(resource, ready, wall) ?? []) : say(HA_RESOURCES)(resource),
       ),

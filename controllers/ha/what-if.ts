@@ -15,13 +15,13 @@ import {
   worldOf,
 } from "./step/index.ts";
 
-export interface Supposition {
+export interface Hypothesis {
   readonly lose: readonly string[];
   readonly drain: readonly string[];
 }
 
 /** What becomes of one running guest that is affected. */
-export interface Fate {
+export interface GuestOutcome {
   readonly guest: string;
   readonly from: string;
   /** `Stays`: it runs on where it is, on a drained node. */
@@ -46,7 +46,7 @@ export interface NodeMemory {
 
 export interface Forecast {
   readonly quorate: boolean;
-  readonly guests: readonly Fate[];
+  readonly guests: readonly GuestOutcome[];
   /** The nodes that get guests, and have less memory than their guests are defined with. */
   readonly overcommitted: readonly NodeMemory[];
 }
@@ -61,18 +61,21 @@ const MOST_STEPS = 64;
 const STEP_MS = 10_000;
 
 /** @param present as `onRecord` makes it of the objects */
-export function whatIf(objects: ClusterObjects, present: Moment, supposed: Supposition, wallMs: number): Forecast {
-  const quorate = keepsQuorum(objects, supposed.lose, present.view);
-  const { ages, ...end } = play({ state: present.state, view: { ...supposing(present.view, supposed), quorate } });
+export function whatIf(objects: ClusterObjects, present: Moment, hypothesis: Hypothesis, wallMs: number): Forecast {
+  const quorate = keepsQuorum(objects, hypothesis.lose, present.view);
+  const { ages, ...end } = play({
+    state: present.state,
+    view: { ...applyHypothesis(present.view, hypothesis), quorate },
+  });
   const world = worldOf(end.state, end.view);
   const needed = new Map<string, number>();
-  const guests = objects.guests.flatMap(({ metadata: { name: guest }, spec }): Fate[] => {
+  const guests = objects.guests.flatMap(({ metadata: { name: guest }, spec }): GuestOutcome[] => {
     const { owner: from, running } = named(present.view.guests, guest) ?? {};
     if (from === undefined || running !== true) return [];
     const record = named(end.state.guests, guest);
     const to = record?.node ?? from;
     needed.set(to, (needed.get(to) ?? 0) + bytesOf(spec.resources.memory));
-    const isLost = supposed.lose.includes(from);
+    const isLost = hypothesis.lose.includes(from);
     if (to !== from) {
       const time = ages.get(guest) ?? Infinity;
       // 0 promises that nothing is lost.
@@ -80,7 +83,7 @@ export function whatIf(objects: ClusterObjects, present: Moment, supposed: Suppo
       const age = time !== UNKNOWN_TIME && { ageOfDataSeconds: Math.max(least, Math.round((wallMs - time) / 1000)) };
       return [{ guest, from, to, ...(isLost ? { outcome: "Recovered", ...age } : { outcome: "Moved" }) }];
     }
-    if (!isLost && !supposed.drain.includes(from)) return [];
+    if (!isLost && !hypothesis.drain.includes(from)) return [];
     const stays = { guest, from, outcome: isLost ? "Down" : "Stays" } as const;
     const isUnderHa = objects.resources.some((one) => one.metadata.name === guest && one.spec.state !== "Ignored");
     const isUnmovable = record === undefined || named(present.view.guests, guest)?.withoutHa === "Unset";
@@ -106,7 +109,7 @@ function keepsQuorum({ cluster, nodes }: ClusterObjects, lose: readonly string[]
   return lost.reduce((votes, { status }) => votes - (status?.votes ?? 0), totalVotes) >= neededVotes;
 }
 
-function supposing(view: CrmView, { lose, drain }: Supposition): CrmView {
+function applyHypothesis(view: CrmView, { lose, drain }: Hypothesis): CrmView {
   const fenced = { member: false, agentAlive: false, lease: "crm", fence: { proven: true, reasons: [] } } as const;
   const nodeOf = (name: string, node: NodeView): NodeView => {
     if (lose.includes(name)) return { ...node, ...fenced };
@@ -132,7 +135,7 @@ function play({ state, view }: Moment): Moment & { ages: Map<string, number> } {
       if (guest === undefined || !isAsked || named(view.nodes, record.node)?.agentAlive !== true) continue;
       const data = named(guest.data ?? {}, record.node);
       if (record.failover !== undefined && !ages.has(id)) ages.set(id, data?.is === "Older" ? data.time : Infinity);
-      guests[id] = obeyed(guest, record);
+      guests[id] = afterCommand(guest, record);
       isBusy = true;
     }
     view = { ...view, guests };
@@ -141,7 +144,7 @@ function play({ state, view }: Moment): Moment & { ages: Map<string, number> } {
   return { state, view, ages };
 }
 
-function obeyed(guest: GuestView, { node, target, state, command }: GuestRecord): GuestView {
+function afterCommand(guest: GuestView, { node, target, state, command }: GuestRecord): GuestView {
   const result = { uid: command.uid, outcome: "Ok", nodeName: node, armed: true } as const;
   const data = guest.data && { data: { ...guest.data, [target ?? node]: NEWEST } };
   return { ...guest, ...data, result, owner: node, running: state === "Started" };

@@ -44,7 +44,7 @@ export function imageStatus(image: GuestImage, nodes: readonly string[], now: st
   const pinned = status?.observedGeneration === generation ? status.digest : undefined;
   const digest =
     spec.digest?.toLowerCase() ?? pinned ?? entries.find((entry) => DIGEST.test(entry.digest ?? ""))?.digest;
-  const summary = entries.map(wordOf).join(", ").slice(0, SUMMARY_LENGTH);
+  const summary = entries.map(describeNode).join(", ").slice(0, SUMMARY_LENGTH);
   return {
     observedGeneration: generation,
     ...(digest === undefined ? {} : { digest }),
@@ -76,7 +76,7 @@ function readiness({ spec }: GuestImage, entries: readonly GuestImageNode[]): Om
   };
 }
 
-function wordOf({ name, state, progress }: GuestImageNode): string {
+function describeNode({ name, state, progress }: GuestImageNode): string {
   if (state === "Ready") return name;
   return `${name} (${progress === undefined ? state : `${progress}%`})`;
 }

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import { chooseAddress, isInside, type LinkQuestion } from "./addresses.ts";
+import { chooseAddress, isInside, type LinkInput } from "./addresses.ts";
 
-const question = (changes: Partial<LinkQuestion> = {}): LinkQuestion => ({
+const input = (changes: Partial<LinkInput> = {}): LinkInput => ({
   node: "n3",
   link: 1,
   network: "10.6.1.0/24",
@@ -12,21 +12,21 @@ const question = (changes: Partial<LinkQuestion> = {}): LinkQuestion => ({
   current: undefined,
   ...changes,
 });
-const problemOf = (changes: Partial<LinkQuestion>) => {
-  const answer = chooseAddress(question(changes));
+const problemOf = (changes: Partial<LinkInput>) => {
+  const answer = chooseAddress(input(changes));
   assert.ok("problem" in answer, JSON.stringify(answer));
   return `${answer.problem}: ${answer.message}`;
 };
 
 describe("the address of a node on a link", () => {
-  test("is the one it has in the network", () => assert.deepEqual(chooseAddress(question()), { address: "10.6.1.3" }));
+  test("is the one it has in the network", () => assert.deepEqual(chooseAddress(input()), { address: "10.6.1.3" }));
   test("may be IPv6, and is normalized", () => {
     const reported = ["10.6.1.3/24", "fd00:6:0:0::0003/64", "fd00:6::3/128"];
-    assert.deepEqual(chooseAddress(question({ network: "fd00:6::/64", reported })), { address: "fd00:6::3" });
+    assert.deepEqual(chooseAddress(input({ network: "fd00:6::/64", reported })), { address: "fd00:6::3" });
   });
   test("is used as specified, whether reported or not", () => {
-    assert.deepEqual(chooseAddress(question({ given: "10.6.1.33" })), { address: "10.6.1.33" });
-    assert.deepEqual(chooseAddress(question({ given: "172.16.0.3", network: undefined })), { address: "172.16.0.3" });
+    assert.deepEqual(chooseAddress(input({ given: "10.6.1.33" })), { address: "10.6.1.33" });
+    assert.deepEqual(chooseAddress(input({ given: "172.16.0.3", network: undefined })), { address: "172.16.0.3" });
   });
   test("given outside of the link's network is a problem, unless it is in force", () => {
     assert.equal(
@@ -34,7 +34,7 @@ describe("the address of a node on a link", () => {
       'AddressOutsideNetwork: ClusterNode "n3", link 1: 172.16.0.3 is not in 10.6.1.0/24, the network of the link; correct spec.links[number 1].address, or remove it and the address that the host has there is taken',
     );
     const current = { address: "172.16.0.3" };
-    assert.deepEqual(chooseAddress(question({ given: "172.16.0.3", current })), current);
+    assert.deepEqual(chooseAddress(input({ given: "172.16.0.3", current })), current);
   });
   test("if missing, is reported with the node, the network, the node's addresses and the remedy", () => {
     assert.equal(
@@ -55,29 +55,29 @@ describe("the address of a node on a link", () => {
 describe("a member keeps its address", () => {
   const current = { address: "10.6.1.3" };
   test("when its agent is silent, or reports a second one", () => {
-    assert.deepEqual(chooseAddress(question({ reported: [], current })), current);
-    assert.deepEqual(chooseAddress(question({ reported: ["10.6.1.4/24", "10.6.1.5/24"], current })), current);
+    assert.deepEqual(chooseAddress(input({ reported: [], current })), current);
+    assert.deepEqual(chooseAddress(input({ reported: ["10.6.1.4/24", "10.6.1.5/24"], current })), current);
   });
   test("until the network of the link is another one", () =>
-    assert.deepEqual(chooseAddress(question({ network: "192.168.1.0/24", current })), { address: "192.168.1.3" }));
+    assert.deepEqual(chooseAddress(input({ network: "192.168.1.0/24", current })), { address: "192.168.1.3" }));
   test("until another one is given", () =>
-    assert.deepEqual(chooseAddress(question({ given: "10.6.1.9", current })), { address: "10.6.1.9" }));
+    assert.deepEqual(chooseAddress(input({ given: "10.6.1.9", current })), { address: "10.6.1.9" }));
 });
 
 describe("a host name", () => {
   test("is resolved", () =>
-    assert.deepEqual(chooseAddress(question({ given: "n3.lab", resolved: "10.6.1.3" })), {
+    assert.deepEqual(chooseAddress(input({ given: "n3.lab", resolved: "10.6.1.3" })), {
       address: "10.6.1.3",
       hostName: "n3.lab",
     }));
   test("is resolved once, and later results are only shown", () => {
     const current = { address: "10.6.1.3", hostName: "n3.lab" };
-    assert.deepEqual(chooseAddress(question({ given: "n3.lab", resolved: "10.6.1.7", current })), {
+    assert.deepEqual(chooseAddress(input({ given: "n3.lab", resolved: "10.6.1.7", current })), {
       ...current,
       resolvesTo: "10.6.1.7",
     });
-    assert.deepEqual(chooseAddress(question({ given: "n3.lab", resolved: "10.6.1.3", current })), current);
-    assert.deepEqual(chooseAddress(question({ given: "n3.lab", current })), current);
+    assert.deepEqual(chooseAddress(input({ given: "n3.lab", resolved: "10.6.1.3", current })), current);
+    assert.deepEqual(chooseAddress(input({ given: "n3.lab", current })), current);
   });
   test("that does not resolve is a problem", () =>
     assert.match(problemOf({ given: "n3.lab" }), /NameUnresolved: .*"n3\.lab" does not resolve/));

@@ -1,7 +1,7 @@
 import ipaddr from "ipaddr.js";
 
 /** The input for choosing one node's address on one corosync link. */
-export interface LinkQuestion {
+export interface LinkInput {
   node: string;
   link: number;
   /** The link's network in CIDR notation. Without a network, the address must be set in the spec. */
@@ -16,16 +16,16 @@ export interface LinkQuestion {
   current: { address: string; hostName?: string } | undefined;
 }
 
-export type LinkAnswer =
+export type LinkResult =
   | { address: string; hostName?: string; resolvesTo?: string }
   | { problem: "NoAddress" | "AddressOutsideNetwork" | "AmbiguousAddress" | "NameUnresolved"; message: string };
 
 /** The one address of a node on a link, or why there is none. */
-export function chooseAddress(question: LinkQuestion): LinkAnswer {
-  const { node, link, network, given, current } = question;
+export function chooseAddress(input: LinkInput): LinkResult {
+  const { node, link, network, given, current } = input;
   const place = `ClusterNode "${node}", link ${link}`;
-  if (given !== undefined && ipaddr.isValid(given)) return chooseGiven(question, canonical(given), place);
-  if (given !== undefined) return chooseNamed(question, given, place);
+  if (given !== undefined && ipaddr.isValid(given)) return chooseGiven(input, canonical(given), place);
+  if (given !== undefined) return chooseNamed(input, given, place);
   if (network === undefined) {
     return {
       problem: "NoAddress",
@@ -36,7 +36,7 @@ export function chooseAddress(question: LinkQuestion): LinkAnswer {
   if (current !== undefined && current.hostName === undefined && isInside(current.address, network)) {
     return { address: current.address };
   }
-  const addresses = question.reported.map(withoutPrefix).filter((address) => ipaddr.isValid(address));
+  const addresses = input.reported.map(withoutPrefix).filter((address) => ipaddr.isValid(address));
   const inside = [...new Set(addresses.filter((address) => isInside(address, network)).map(canonical))];
   const [only, ...more] = inside;
   if (only === undefined) {
@@ -59,7 +59,7 @@ export function chooseAddress(question: LinkQuestion): LinkAnswer {
  * Checks that an explicit address is in the link's network. The current address is exempt, because a link's network is
  * changed before its addresses. Mixed IP versions are checked later, for the whole link.
  */
-function chooseGiven({ link, network, current }: LinkQuestion, address: string, place: string): LinkAnswer {
+function chooseGiven({ link, network, current }: LinkInput, address: string, place: string): LinkResult {
   const isApart =
     network !== undefined &&
     addressFamily(address) === addressFamily(withoutPrefix(network)) &&
@@ -72,7 +72,7 @@ function chooseGiven({ link, network, current }: LinkQuestion, address: string, 
 }
 
 /** Resolves a host name only once. Later DNS answers are reported as drift, and do not change the address. */
-function chooseNamed({ resolved, current }: LinkQuestion, name: string, place: string): LinkAnswer {
+function chooseNamed({ resolved, current }: LinkInput, name: string, place: string): LinkResult {
   const now = resolved === undefined ? undefined : canonical(resolved);
   if (current?.hostName === name) {
     const drift = now !== undefined && now !== current.address ? { resolvesTo: now } : {};

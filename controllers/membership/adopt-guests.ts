@@ -11,7 +11,7 @@ import {
   type Guest,
   hadDisks,
 } from "../../crds/index.ts";
-import { adoptGuest, type GuestAdoption, type On } from "../guests/index.ts";
+import { adoptGuest, type FoundOnNode, type GuestAdoption } from "../guests/index.ts";
 
 export interface GuestsInput {
   readonly nodes: readonly ClusterNode[];
@@ -31,13 +31,13 @@ export interface GuestsAdoption {
 /** @returns a problem only while a Guest still waits for its GuestTemplate to be applied */
 export function adoptGuests({ nodes, guests, alive }: GuestsInput): GuestsAdoption | { readonly problem: string } {
   const hosts = nodes.filter(({ metadata }) => alive.has(metadata.name));
-  const known = hosts.flatMap(({ metadata, status }): On<FoundGuest>[] =>
+  const known = hosts.flatMap(({ metadata, status }): FoundOnNode<FoundGuest>[] =>
     (status?.found?.guests ?? []).map((what) => ({ node: metadata.name, what })),
   );
-  const disks = hosts.flatMap(({ metadata, status }): On<FoundDisk>[] =>
+  const disks = hosts.flatMap(({ metadata, status }): FoundOnNode<FoundDisk>[] =>
     (status?.found?.disks ?? []).map((what) => ({ node: metadata.name, what })),
   );
-  const missing = hosts.flatMap(({ metadata, status }): On<string>[] =>
+  const missing = hosts.flatMap(({ metadata, status }): FoundOnNode<string>[] =>
     (status?.found?.missingStorages ?? []).map((what) => ({ node: metadata.name, what })),
   );
   const matched: GuestAdoption[] = [];

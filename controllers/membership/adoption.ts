@@ -56,7 +56,7 @@ export function judgeAdoption(input: AdoptionInput): Adoption {
   if (foreign !== undefined) return { state: "Blocked", ...foreign };
   const configs = configsOf(input, wantedName);
   const newest = newestOf(configs, published);
-  if (newest === undefined) return isFree(input) ? { state: "New" } : { state: "Blocked", ...unheard(input) };
+  if (newest === undefined) return isFree(input) ? { state: "New" } : { state: "Blocked", ...hostsNotReporting(input) };
   const problem = problemOf(input, newest, configs);
   if (problem !== undefined) return { state: "Blocked", ...problem };
   const guests = adoptGuests(input);
@@ -116,7 +116,7 @@ function isFree({ nodes, alive, published }: AdoptionInput): boolean {
   return [...members, ...nodes.map(({ metadata }) => metadata.name)].every(isEmpty);
 }
 
-function unheard({ cluster: { metadata } }: AdoptionInput): { reason: string; message: string } {
+function hostsNotReporting({ cluster: { metadata } }: AdoptionInput): { reason: string; message: string } {
   const message =
     `the hosts of namespace "${metadata.namespace}" run the configuration of another Cluster object, which is gone, and no host reported ` +
     "a cluster of this name; this object has no effect on them, and their guests keep running. Bring their agents back; if spec.clusterName is another, apply it with the one in /etc/corosync/corosync.conf";

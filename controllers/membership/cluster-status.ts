@@ -15,7 +15,7 @@ import { conditionsOf, type Finding } from "../conditions.ts";
 import { counted } from "../counted.ts";
 import type { Adoption } from "./adoption.ts";
 import { type CorosyncConfig, type FormerNode, formerNodesOf } from "./corosync-config.ts";
-import type { DeafPair } from "./deaf-pairs.ts";
+import type { DisconnectedPair } from "./disconnected-pairs.ts";
 import { overrideRisk } from "./override-risk.ts";
 import type { Problem } from "./problem.ts";
 import { deviceVotes, qdeviceConnected, qdeviceStatus } from "./qdevice-status.ts";
@@ -90,7 +90,7 @@ export interface ClusterStatusInput {
   readonly qdeviceHeld?: string | undefined;
   /** The public key to which members encrypt the corosync key. Set only while the Secret lacks that key. */
   readonly keyRecipient?: string | undefined;
-  readonly deafPairs: readonly DeafPair[];
+  readonly disconnectedPairs: readonly DisconnectedPair[];
   /** RFC 3339. */
   readonly now: string;
 }
@@ -160,10 +160,15 @@ function findingsOf(input: ClusterStatusInput, online: number): Finding[] {
     );
   }
   if (published !== undefined) {
-    const shape = { config: published.config, nodes, deafPairs: input.deafPairs, deviceVotes: deviceVotes(input) };
+    const topology = {
+      config: published.config,
+      nodes,
+      disconnectedPairs: input.disconnectedPairs,
+      deviceVotes: deviceVotes(input),
+    };
     const membershipMilliseconds = timings?.publishedMilliseconds;
     const silenceMilliseconds = timings?.timings?.silenceDelay?.milliseconds;
-    findings.push(judgeTopology({ ...shape, membershipMilliseconds, silenceMilliseconds }));
+    findings.push(judgeTopology({ ...topology, membershipMilliseconds, silenceMilliseconds }));
   }
   if (cluster.spec.qdevice !== undefined) findings.push(qdeviceConnected(input));
   findings.push(overridden(input));

@@ -4,22 +4,22 @@ import { type KubeApi, NAMESPACES, patch } from "../../kube/index.ts";
 import type { Clock } from "../../lib/clock.ts";
 import { QnetdObserver } from "../qdevice/index.ts";
 import {
+  type CacheSnapshot,
   type Controller,
   inOrder,
   leaseContent,
   type Moment,
   NOTHING,
   type Plan,
-  type Snapshot,
-  tell,
+  recordEvent,
   type Work,
 } from "../runtime/index.ts";
 import { gatherKeys } from "./corosync-key.ts";
-import { describePair } from "./deaf-pairs.ts";
+import { describePair } from "./disconnected-pairs.ts";
 import { HostNames, hostNamesOf, type Resolve, resolveHere } from "./host-names.ts";
 import { IN_USE_LABEL, isInUse } from "./in-use.ts";
 import { planMembership, type View } from "./plan.ts";
-import { holds } from "./quiet-plans.ts";
+import { isPlanValid } from "./plan-cache.ts";
 import { quorumTransition } from "./quorum-events.ts";
 import { buildView, type Memory, type ViewFacts } from "./view.ts";
 import { workOf } from "./writes.ts";
@@ -48,7 +48,7 @@ export function membershipController(options: MembershipOptions): Controller<Mem
   const { client, clock, releaseNamespace, randomBytes = systemRandomBytes, resolve = resolveHere } = options;
   const names = new HostNames(resolve, clock);
   const qnetd = new QnetdObserver(client, releaseNamespace, clock);
-  const ifLeaving = (object: { metadata: { resourceVersion?: string } } | undefined, snapshot: () => Snapshot) =>
+  const ifLeaving = (object: { metadata: { resourceVersion?: string } } | undefined, snapshot: () => CacheSnapshot) =>
     snapshot().nodes.some(isLeaving) ? (object?.metadata.resourceVersion ?? "gone") : "";
   return {
     name: "membership",
@@ -92,7 +92,7 @@ async function isEnding(client: MembershipOptions["client"], namespace: string):
 
 /** @param releaseNamespace the namespace of the Secret with the corosync keys */
 export function planNamespace(
-  snapshot: Snapshot,
+  snapshot: CacheSnapshot,
   before: Memory | undefined,
   now: Moment,
   facts: Partial<MembershipFacts>,
@@ -101,7 +101,7 @@ export function planNamespace(
   const { namespace, clusters, nodes, config } = snapshot;
   const agentStates = [...snapshot.agents().values()].map(({ liveness }) => liveness);
   const known = JSON.stringify([now.changes, agentStates]);
-  if (before !== undefined && holds(before.rest, known, now.elapsedMs))
+  if (before !== undefined && isPlanValid(before.rest, known, now.elapsedMs))
     return { work: NOTHING, memory: before, requeueAfterMs: REQUEUE_MS };
   const label = labelWork(snapshot);
   if (clusters.length === 0 && nodes.length === 0) return { work: label };
@@ -123,7 +123,7 @@ export function planNamespace(
     work: inOrder(
       label,
       news,
-      ...deafEvents(plan.cluster, view),
+      ...disconnectionEvents(plan.cluster, view),
       workOf(view, plan, { namespace, releaseNamespace, config }),
     ),
     // The plan can be cached even if it writes: each write causes a watch event, which invalidates it.
@@ -157,18 +157,18 @@ function quorumEvents(
   const { told, news } = quorumTransition(quorum, cluster, cluster.status, nodes);
   if (news === undefined) return { news: NOTHING, told: { quorum: told } };
   const { note, ...event } = news;
-  return { news: tell(note, { regarding: cluster, action: "WatchQuorum", ...event }), told: { quorum: told } };
+  return { news: recordEvent(note, { regarding: cluster, action: "WatchQuorum", ...event }), told: { quorum: told } };
 }
 
 /** Emits one warning event for each pair of hosts that has newly lost contact on all links. */
-function deafEvents(cluster: View["clusters"][number] | undefined, { deafPairs }: View): Work[] {
+function disconnectionEvents(cluster: View["clusters"][number] | undefined, { disconnectedPairs }: View): Work[] {
   if (cluster === undefined) return [];
   const event = { regarding: cluster, type: "Warning", reason: "HostsDeaf", action: "WatchLinks" } as const;
-  return deafPairs.flatMap((pair) => (pair.isNew ? [tell(describePair(pair), event)] : []));
+  return disconnectedPairs.flatMap((pair) => (pair.isNew ? [recordEvent(describePair(pair), event)] : []));
 }
 
 /** Keeps the label up to date for the policy quorate-namespace-deletion. Policies cannot look up other objects. */
-function labelWork({ namespace, self, clusters }: Snapshot): Work {
+function labelWork({ namespace, self, clusters }: CacheSnapshot): Work {
   if (self === undefined || self.metadata.deletionTimestamp !== undefined) return NOTHING;
   const label = clusters.some(isInUse) ? "true" : null;
   if ((self.metadata.labels?.[IN_USE_LABEL] ?? null) === label) return NOTHING;

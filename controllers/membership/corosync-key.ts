@@ -4,7 +4,7 @@ import { COROSYNC_KEYS, KEYS_NAMESPACE, MANAGERS, nextKeyOf } from "../../crds/i
 import { type KubeApi, remove, SECRETS, type Secret } from "../../kube/index.ts";
 import { QuorateError } from "../../lib/errors.ts";
 import { isMoved, type Keys, readKeys, writeKeys } from "../keys/index.ts";
-import type { Controller, Snapshot, Work } from "../runtime/index.ts";
+import type { CacheSnapshot, Controller, Work } from "../runtime/index.ts";
 import { type KeyOfMembers, type OpenedKeys, openedKey, openKeys } from "./key-of-members.ts";
 import type { PublishedKey } from "./rollout-types.ts";
 
@@ -37,7 +37,7 @@ export type KeyDecision =
   /** The stored key is wrong or missing. If `recipient` is set, members are asked to encrypt their key to it. */
   | { readonly problem: QuorateError; readonly recipient?: Recipient };
 
-export interface KeyQuestion {
+export interface KeyInput {
   readonly namespace: string;
   readonly releaseNamespace: string;
   /** A key may be generated, because no host has one yet. */
@@ -61,7 +61,7 @@ export function gatherKeys(
 ): Controller<{ readonly keyRecipient?: Recipient | undefined }, KeyFacts>["gather"] {
   return {
     keys: () => readKeys(client, { namespace: releaseNamespace, name: COROSYNC_KEYS }),
-    keyElsewhere: async ({ namespace, config }: Snapshot) => {
+    keyElsewhere: async ({ namespace, config }: CacheSnapshot) => {
       const before = config?.data?.[KEYS_NAMESPACE];
       if (before === undefined || before === releaseNamespace) return undefined;
       return (await readKeys(client, { namespace: before, name: COROSYNC_KEYS })).data[namespace];
@@ -80,27 +80,27 @@ export function gatherKeys(
  * Creates the key of a new cluster, or migrates one from its previous Secret. Once a configuration is published, a lost
  * key is recovered from the members and never regenerated, because nodes with different keys cannot communicate.
  */
-export function decideKey(question: KeyQuestion, facts: Partial<KeyFacts>): KeyDecision {
-  const { namespace, mayCreate, isFirst } = question;
+export function decideKey(input: KeyInput, facts: Partial<KeyFacts>): KeyDecision {
+  const { namespace, mayCreate, isFirst } = input;
   if (facts.keys === undefined) return { needs: ["keys"] };
   const kept = facts.keys.data[namespace];
   if (kept !== undefined) {
     if (isFirst && !("formerKey" in facts)) return { needs: ["formerKey"] };
     const former = isFirst ? facts.formerKey : undefined;
     if (former !== undefined && isMoved(former, { authkey: kept })) return { work: remove(SECRETS, former) };
-    return rotate(question, facts, facts.keys, kept);
+    return rotate(input, facts, facts.keys, kept);
   }
   if (!("formerKey" in facts && "keyElsewhere" in facts)) return { needs: ["keyElsewhere", "formerKey"] };
   const found = facts.keyElsewhere ?? facts.formerKey?.data?.authkey;
-  if (found === undefined && !mayCreate) return takeFromMembers(question, facts, facts.keys);
+  if (found === undefined && !mayCreate) return takeFromMembers(input, facts, facts.keys);
   const key = found ?? facts.newKey;
   if (key === undefined) return { needs: ["newKey"] };
-  return { work: write(question, facts.keys, { [namespace]: key }) };
+  return { work: write(input, facts.keys, { [namespace]: key }) };
 }
 
 /** Stores the next key in a second Secret entry, which replaces the first once all members use that key. */
-function rotate(question: KeyQuestion, facts: Partial<KeyFacts>, keys: Keys, kept: string): KeyDecision {
-  const { namespace, published, isLoaded, isRotated } = question;
+function rotate(input: KeyInput, facts: Partial<KeyFacts>, keys: Keys, kept: string): KeyDecision {
+  const { namespace, published, isLoaded, isRotated } = input;
   const entry = nextKeyOf(namespace);
   const nextKey = keys.data[entry];
   const fingerprint = fingerprintIn(kept);
@@ -108,36 +108,36 @@ function rotate(question: KeyQuestion, facts: Partial<KeyFacts>, keys: Keys, kep
   if (published?.replaces !== undefined) return { fingerprint, ...(next === undefined ? {} : { next }) };
   if (nextKey !== undefined && published !== undefined && next === published.fingerprint)
     return isLoaded
-      ? { work: write(question, keys, { [namespace]: nextKey, [entry]: null }) }
+      ? { work: write(input, keys, { [namespace]: nextKey, [entry]: null }) }
       : { fingerprint: published.fingerprint };
-  if (differs(question, fingerprint)) return { problem: keyDiffers(question) };
-  if (nextKey !== undefined && !isRotated) return { work: write(question, keys, { [entry]: null }) };
+  if (differs(input, fingerprint)) return { problem: keyDiffers(input) };
+  if (nextKey !== undefined && !isRotated) return { work: write(input, keys, { [entry]: null }) };
   if (next !== undefined || !isRotated) return { fingerprint, ...(next === undefined ? {} : { next }) };
   if (facts.newKey === undefined) return { needs: ["newKey"] };
-  return { work: write(question, keys, { [entry]: facts.newKey }) };
+  return { work: write(input, keys, { [entry]: facts.newKey }) };
 }
 
 /** Detects an outdated or wrong key in the Secret. The members' fingerprint takes precedence over the published one. */
-function differs({ published, members }: KeyQuestion, fingerprint: string): boolean {
+function differs({ published, members }: KeyInput, fingerprint: string): boolean {
   return published !== undefined && (members ?? published).fingerprint !== fingerprint;
 }
 
 /** Recovers the key from the members. Called only when the Secret has none, so it never overwrites a stored key. */
-function takeFromMembers(question: KeyQuestion, facts: Partial<KeyFacts>, keys: Keys): KeyDecision {
-  const { namespace, members } = question;
-  const recipient = question.recipient ?? facts.recipient;
+function takeFromMembers(input: KeyInput, facts: Partial<KeyFacts>, keys: Keys): KeyDecision {
+  const { namespace, members } = input;
+  const recipient = input.recipient ?? facts.recipient;
   if (recipient === undefined) return { needs: ["recipient"] };
   if (facts.opened === undefined) return { needs: ["opened"] };
   const key = members && openedKey(members, facts.opened);
-  if (key === undefined) return { problem: keyMissing(question), recipient };
-  return { work: write(question, keys, { [namespace]: key.toString("base64") }), isTaken: true };
+  if (key === undefined) return { problem: keyMissing(input), recipient };
+  return { work: write(input, keys, { [namespace]: key.toString("base64") }), isTaken: true };
 }
 
-function write({ releaseNamespace }: KeyQuestion, keys: Keys, data: Record<string, string | null>): Work {
+function write({ releaseNamespace }: KeyInput, keys: Keys, data: Record<string, string | null>): Work {
   return writeKeys({ namespace: releaseNamespace, name: COROSYNC_KEYS }, keys, data, MANAGERS.membership);
 }
 
-function keyMissing({ namespace, releaseNamespace, members }: KeyQuestion): QuorateError {
+function keyMissing({ namespace, releaseNamespace, members }: KeyInput): QuorateError {
   const then =
     members === undefined
       ? "it is taken from the members as soon as they are quorate, and the agents of more than half of them report the same key; bring them back, or restore it by hand (docs/reference/recovery.md)"
@@ -149,7 +149,7 @@ function keyMissing({ namespace, releaseNamespace, members }: KeyQuestion): Quor
   );
 }
 
-function keyDiffers({ namespace, releaseNamespace }: KeyQuestion): QuorateError {
+function keyDiffers({ namespace, releaseNamespace }: KeyInput): QuorateError {
   return new QuorateError(
     "KeyDiffers",
     `entry "${namespace}" of Secret ${releaseNamespace}/${COROSYNC_KEYS} is not the corosync key that the hosts run with; they keep running, and no change reaches them; ` +

@@ -1,7 +1,7 @@
 /** Derives the desired corosync configuration from a cluster's objects, and lists their problems. Pure. */
 import { byAge, type Cluster, type ClusterNode, corosyncName } from "../../crds/index.ts";
 import { tokenCoefficientOf } from "../timings-in-force.ts";
-import { addressFamily, chooseAddress, type LinkAnswer } from "./addresses.ts";
+import { addressFamily, chooseAddress, type LinkResult } from "./addresses.ts";
 import type { CorosyncConfig } from "./corosync-config.ts";
 import type { NodeIds } from "./node-ids.ts";
 import type { Problem } from "./problem.ts";
@@ -40,7 +40,7 @@ export interface DesiredOutput {
   readonly desired: Desired;
   readonly problems: readonly Problem[];
   /** The addresses found, for ClusterNode.status.links: node name -> link number -> answer. */
-  readonly addresses: ReadonlyMap<string, ReadonlyMap<number, LinkAnswer>>;
+  readonly addresses: ReadonlyMap<string, ReadonlyMap<number, LinkResult>>;
 }
 
 /** Set to "no" on a Cluster whose hosts have no real-time budget for corosync (containers). */
@@ -106,10 +106,10 @@ function cryptoObstacle(nodes: readonly ClusterNode[]): string | undefined {
 const CIPHERS = { AES256: "aes256", AES192: "aes192", AES128: "aes128" } as const;
 const HASHES = { SHA256: "sha256", SHA384: "sha384", SHA512: "sha512" } as const;
 
-function findAddresses(node: ClusterNode, { cluster, current, resolved }: DesiredInput): Map<number, LinkAnswer> {
+function findAddresses(node: ClusterNode, { cluster, current, resolved }: DesiredInput): Map<number, LinkResult> {
   const { name } = node.metadata;
   const known = current?.nodes.find((one) => one.name === name);
-  const answers = new Map<number, LinkAnswer>();
+  const answers = new Map<number, LinkResult>();
   for (const [index, link] of cluster.spec.links.entries()) {
     const number = link.number ?? index;
     const given = node.spec.links?.find((one) => one.number === number)?.address;
@@ -132,7 +132,7 @@ function findAddresses(node: ClusterNode, { cluster, current, resolved }: Desire
 
 function desiredLink(
   { number, priority = 1, optional }: Cluster["spec"]["links"][number] & { readonly number: number },
-  answers: ReadonlyMap<string, ReadonlyMap<number, LinkAnswer>>,
+  answers: ReadonlyMap<string, ReadonlyMap<number, LinkResult>>,
   problems: Problem[],
 ): DesiredLink {
   const addresses = new Map<string, { address: string; hostName?: string }>();
@@ -170,7 +170,7 @@ function clashOf(address: string, others: ReadonlyMap<string, { address: string 
 function desiredNode(
   node: ClusterNode,
   { facts, current, nodeIds }: DesiredInput,
-  answers: ReadonlyMap<number, LinkAnswer>,
+  answers: ReadonlyMap<number, LinkResult>,
   links: readonly DesiredLink[],
   problems: Problem[],
 ): DesiredNode | undefined {

@@ -11,7 +11,7 @@ import { conditionsOf, type Finding } from "../conditions.ts";
 import { counted } from "../counted.ts";
 import { foreignDevices } from "../foreign-devices.ts";
 import type { AgentLiveness } from "../runtime/index.ts";
-import type { LinkAnswer } from "./addresses.ts";
+import type { LinkResult } from "./addresses.ts";
 import type { Problem } from "./problem.ts";
 import type { Agreement } from "./reports.ts";
 import type { Decision } from "./rollout.ts";
@@ -35,7 +35,7 @@ export interface NodeStatusInput {
   readonly decision: Decision;
   readonly agreement: Agreement | undefined;
   readonly agent: AgentLiveness;
-  readonly answers: ReadonlyMap<number, LinkAnswer>;
+  readonly answers: ReadonlyMap<number, LinkResult>;
   readonly problems: readonly Problem[];
   /** The results of checks of this node's fence devices, from agents that are alive. */
   readonly deviceChecks: readonly FenceDeviceCheck[];
@@ -112,7 +112,7 @@ function fencingFinding({ node, nodes, deviceChecks }: NodeStatusInput): Finding
   return { type, status: "True", reason: "DevicesAnswer", message: "its fence devices answer" };
 }
 
-function linkStatus(answers: ReadonlyMap<number, LinkAnswer>): NodeLinkAddress[] {
+function linkStatus(answers: ReadonlyMap<number, LinkResult>): NodeLinkAddress[] {
   return [...answers]
     .sort(([a], [b]) => a - b)
     .flatMap(([number, answer]) => ("problem" in answer ? [] : [{ number, ...answer }]));
@@ -234,7 +234,7 @@ function removableFinding({ node, published, decision, removal }: NodeStatusInpu
   return { type, status: "False", reason: "LeavingConfiguration", message: decision.reason };
 }
 
-function driftFinding(answers: ReadonlyMap<number, LinkAnswer>): Finding | undefined {
+function driftFinding(answers: ReadonlyMap<number, LinkResult>): Finding | undefined {
   const named = [...answers.values()].flatMap((answer) =>
     "problem" in answer || answer.hostName === undefined ? [] : [answer],
   );

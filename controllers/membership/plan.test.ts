@@ -71,7 +71,7 @@ const view = (changes: Partial<View> = {}): View => ({
   jobs: [],
   published: undefined,
   agents: new Map([1, 2, 3].map((n) => [`n${n}`, alive(n)])),
-  deafPairs: [],
+  disconnectedPairs: [],
   resolved: new Map(),
   publishedForMs: 60_000,
   behindForMs: 0,
@@ -428,10 +428,10 @@ describe("problems are named", () => {
     );
   });
   test("topology names hosts that cannot reach each other, before all else", () => {
-    const deafPairs = [{ names: ["n1", "n3"] as const, heardBy: ["n2"], isNew: true }];
+    const disconnectedPairs = [{ names: ["n1", "n3"] as const, heardBy: ["n2"], isNew: true }];
     const nodes = [node(1, { votes: 3 }, runs(1)), node(2, {}, runs(1)), node(3, {}, runs(1))];
     assert.match(
-      problem({ nodes, deafPairs }, "TopologySound"),
+      problem({ nodes, disconnectedPairs }, "TopologySound"),
       /^False HostsDeaf: n1 and n3 cannot reach each other on any link, n2 reaches both; .*; also: without n1 and its 3 votes/,
     );
   });

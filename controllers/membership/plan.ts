@@ -19,9 +19,9 @@ import type { AgentReport } from "../runtime/index.ts";
 import { type Adoption, judgeAdoption, type Takeover } from "./adoption.ts";
 import { clusterStatus, type OverrideState, secondClusterStatus } from "./cluster-status.ts";
 import { formerNodesOf, normalize, type VotingConfig } from "./corosync-config.ts";
-import type { LastingPair } from "./deaf-pairs.ts";
 import { type DesiredOutput, desiredFrom, type NodeFacts } from "./desired.ts";
 import { desiredQDevice } from "./desired-qdevice.ts";
+import type { LastingPair } from "./disconnected-pairs.ts";
 import { type NodeIds, nodeIdsOf } from "./node-ids.ts";
 import { nodeStatus, nodeStatusWithoutCluster } from "./node-status.ts";
 import type { Problem } from "./problem.ts";
@@ -53,7 +53,7 @@ export interface View {
   /** By node name. */
   readonly agents: ReadonlyMap<string, AgentReport>;
   /** Pairs of hosts that cannot reach each other, although a third host reaches both. */
-  readonly deafPairs: readonly LastingPair[];
+  readonly disconnectedPairs: readonly LastingPair[];
   /** What host names resolve to. */
   readonly resolved: ReadonlyMap<string, string>;
   /** The corosync-qnetd that runs in Kubernetes, if `spec.qdevice.managed` is set. */
@@ -167,10 +167,13 @@ function factsOf(
   );
 }
 
-type Held = Extract<Adoption, { state: "Proposed" | "Blocked" }>;
+type PendingAdoption = Extract<Adoption, { state: "Proposed" | "Blocked" }>;
 
 /** `held`: the pending adoption, which blocks all changes. `takes`: what it writes, once the user has confirmed. */
-function heldBy(adoption: Adoption): { readonly held: Held | undefined; readonly takes: Takeover | undefined } {
+function heldBy(adoption: Adoption): {
+  readonly held: PendingAdoption | undefined;
+  readonly takes: Takeover | undefined;
+} {
   if (adoption.state === "Blocked") return { held: adoption, takes: undefined };
   if (adoption.state === "Proposed") return { held: adoption, takes: adoption.consents ? adoption.takes : undefined };
   return { held: undefined, takes: undefined };
@@ -186,7 +189,7 @@ function isShorter(watchdog: WatchdogTimeouts | undefined, { status }: Cluster):
 /** The cleanup for leaving nodes. Before adoption no host is removed, and deleted ClusterNodes are released. */
 function leaving(
   view: View,
-  held: Held | undefined,
+  held: PendingAdoption | undefined,
   published: Published | undefined,
   removals: ReturnType<typeof removalsOf>,
 ): Pick<Plan, "jobsToRemove" | "released"> {

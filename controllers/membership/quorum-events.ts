@@ -2,7 +2,7 @@
 import type { Cluster, ClusterNode, ClusterStatus } from "../../crds/index.ts";
 
 /** `Silent`: no agent reports a membership, and no host's last status shows a loss of quorum. */
-export type QuorumStanding = "Quorate" | "Lost" | "Silent";
+export type QuorumState = "Quorate" | "Lost" | "Silent";
 
 export interface QuorumEvent {
   readonly type: "Normal" | "Warning";
@@ -15,10 +15,7 @@ export interface QuorumEvent {
  * their Leases. So without any report, the last corosync status in the ClusterNodes decides.
  * @returns undefined before the cluster is formed, or while only a minority reports
  */
-export function quorumStanding(
-  status: ClusterStatus | undefined,
-  nodes: readonly ClusterNode[],
-): QuorumStanding | undefined {
+export function quorumState(status: ClusterStatus | undefined, nodes: readonly ClusterNode[]): QuorumState | undefined {
   switch (conditionOf(status)?.reason) {
     case "Quorate":
       return "Quorate";
@@ -35,7 +32,7 @@ export function quorumStanding(
 export interface LastQuorumEvent {
   /** The uid of the Cluster object. */
   readonly uid: string | undefined;
-  readonly standing: QuorumStanding | undefined;
+  readonly standing: QuorumState | undefined;
 }
 
 /**
@@ -50,21 +47,21 @@ export function quorumTransition(
   nodes: readonly ClusterNode[],
 ): { readonly told: LastQuorumEvent; readonly news?: QuorumEvent } {
   const { uid } = cluster.metadata;
-  const before = told !== undefined && told.uid === uid ? told.standing : quorumStanding(cluster.status, nodes);
-  const after = next(before, quorumStanding(status, nodes));
+  const before = told !== undefined && told.uid === uid ? told.standing : quorumState(cluster.status, nodes);
+  const after = next(before, quorumState(status, nodes));
   const news = after === before ? undefined : quorumEvents(before, after, conditionOf(status)?.message ?? "", nodes);
   return { told: { uid, standing: after }, ...(news === undefined ? {} : { news }) };
 }
 
 /** A cluster that never had quorum cannot lose it. After a loss, silence means that it is still lost. */
-function next(before: QuorumStanding | undefined, now: QuorumStanding | undefined): QuorumStanding | undefined {
+function next(before: QuorumState | undefined, now: QuorumState | undefined): QuorumState | undefined {
   if (now === undefined || (before === undefined && now !== "Quorate")) return before;
   return before === "Lost" && now === "Silent" ? before : now;
 }
 
 function quorumEvents(
-  before: QuorumStanding | undefined,
-  after: QuorumStanding | undefined,
+  before: QuorumState | undefined,
+  after: QuorumState | undefined,
   message: string,
   nodes: readonly ClusterNode[],
 ): QuorumEvent | undefined {

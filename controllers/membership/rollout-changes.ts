@@ -38,7 +38,9 @@ const STABLE: Change = { step: "Stable", reason: "all members run what the objec
 export function nextChange(published: Published, desired: Desired, observed: Observed): Change {
   const { config } = published;
   const changes = [
-    ...config.nodes.filter(({ name }) => goes(desired, name)).map((node) => leave(published, desired, observed, node)),
+    ...config.nodes
+      .filter(({ name }) => isLeaving(desired, name))
+      .map((node) => leave(published, desired, observed, node)),
     ...(refusedLinks(config, desired) ?? [settings(config, desired), links(config, desired, observed)]),
     votes(config, desired, observed),
     ...desired.nodes.filter((node) => isNew(config, node)).map((node) => join(config, desired, observed, node)),
@@ -77,7 +79,7 @@ function staysQuorate(now: CorosyncConfig, next: CorosyncConfig, { membership }:
   return presentVotes(next, isMember) + (deviceStays ? deviceVotes : 0) >= neededVotes(next);
 }
 
-function goes(desired: Desired, name: string): boolean {
+function isLeaving(desired: Desired, name: string): boolean {
   return (
     desired.nodes.find((node) => node.name === name)?.leaving !== undefined ||
     !desired.nodes.some((node) => node.name === name)
@@ -125,7 +127,7 @@ function leave(published: Published, desired: Desired, observed: Observed, node:
  * never applied in part. Undefined: nothing is blocked.
  */
 function refusedLinks(config: CorosyncConfig, desired: Desired): Change[] | undefined {
-  const staying = config.nodes.filter(({ name }) => !goes(desired, name));
+  const staying = config.nodes.filter(({ name }) => !isLeaving(desired, name));
   for (const { number, addresses } of desired.links) {
     const without = staying.find(({ name }) => !addresses.has(name))?.name;
     if (without === undefined) continue;
@@ -171,7 +173,7 @@ function links(config: CorosyncConfig, desired: Desired, observed: Observed): Ch
     const reason = `link ${moved.number} moves to other addresses`;
     const mayAllBeDown = others.every((other) => desired.links.some((link) => link.number === other && link.optional));
     const spare = [7, 6, 5, 4, 3, 2, 1, 0].find((number) => !present.includes(number));
-    if (spare === undefined || !mayAllBeDown || others.some((other) => carriesAll(config, other, observed)))
+    if (spare === undefined || !mayAllBeDown || others.some((other) => connectsAllMembers(config, other, observed)))
       return dropLink(config, moved.number, others, observed, "MoveLink", reason);
     return addLink(config, moved, spare, "MoveLink", `${reason}; meanwhile link ${spare} carries the traffic`);
   }
@@ -213,7 +215,7 @@ function addLink(
 }
 
 /** Whether a link connects all members. */
-function carriesAll(config: CorosyncConfig, link: number, { membership, nodes }: Observed): boolean {
+function connectsAllMembers(config: CorosyncConfig, link: number, { membership, nodes }: Observed): boolean {
   const members = config.nodes.filter(({ nodeId }) => membership?.has(nodeId));
   return members.length < 2 || members.every(({ name }) => nodes.get(name)?.linksUp.has(link));
 }
@@ -226,7 +228,7 @@ function dropLink(
   step: string,
   reason: string,
 ): Change {
-  if (!others.some((other) => carriesAll(config, other, observed))) {
+  if (!others.some((other) => connectsAllMembers(config, other, observed))) {
     return {
       step,
       reason: `${reason} as soon as another link reaches all members; repair link ${others.join(" or ")} first`,
@@ -270,7 +272,9 @@ function withVotes(config: CorosyncConfig, name: string, votes: number): Corosyn
 function join(config: CorosyncConfig, desired: Desired, observed: Observed, node: DesiredNode): Change {
   const step = { step: "Join", node: node.name };
   if (node.notReady !== undefined) return { ...step, reason: node.notReady };
-  const missing = config.nodes.find(({ nodeId, name }) => !goes(desired, name) && !observed.membership?.has(nodeId));
+  const missing = config.nodes.find(
+    ({ nodeId, name }) => !isLeaving(desired, name) && !observed.membership?.has(nodeId),
+  );
   if (missing) return { ...step, reason: `${node.name} joins when all nodes are members; ${missing.name} is not` };
   const addresses: ConfigAddress[] = [];
   for (const { number } of config.links) {
@@ -309,7 +313,9 @@ function qdevice(
   const step = "AddQDevice";
   if ("problem" in wanted) return { step, reason: wanted.message };
   if (desired.qdevice?.held !== undefined) return { step, reason: desired.qdevice.held };
-  const unsettled = config.nodes.find(({ name, nodeId }) => goes(desired, name) || !observed.membership?.has(nodeId));
+  const unsettled = config.nodes.find(
+    ({ name, nodeId }) => isLeaving(desired, name) || !observed.membership?.has(nodeId),
+  );
   if (unsettled)
     return {
       step,

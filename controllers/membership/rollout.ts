@@ -43,7 +43,7 @@ function decide(published: Published | undefined, desired: Desired, observed: Ob
   if (newest > published.version) {
     // Somebody restored an older copy of the published configuration. Its version must still grow, or nodes would
     // refuse it.
-    return say("Recover", `nodes run version ${newest}, newer than the published ${published.version}`, {
+    return publishing("Recover", `nodes run version ${newest}, newer than the published ${published.version}`, {
       ...published,
       version: newest + 1,
     });
@@ -62,17 +62,22 @@ function decide(published: Published | undefined, desired: Desired, observed: Ob
     return reform(published, desired, observed);
   }
   if (!published.formed)
-    return say("Formed", "the cluster is quorate for the first time", { ...published, formed: true });
+    return publishing("Formed", "the cluster is quorate for the first time", { ...published, formed: true });
   if (desired.override !== undefined)
     return { step: "Overridden", reason: "no other change is made while spec.quorumOverride is active" };
   if (inSync !== undefined) return awaitSync(published, observed, inSync);
 
   const waiting = published.config.nodes.find(
-    (node) => !published.admitted.includes(node.name) && wantsIn(desired, node.name),
+    (node) => !published.admitted.includes(node.name) && shouldJoin(desired, node.name),
   );
   if (waiting) {
     const admitted = [...published.admitted, waiting.name].sort();
-    return say("Join", `all members know ${waiting.name}, so it may start`, { ...published, admitted }, waiting.name);
+    return publishing(
+      "Join",
+      `all members know ${waiting.name}, so it may start`,
+      { ...published, admitted },
+      waiting.name,
+    );
   }
   const change = nextChange(published, desired, observed);
   const key =
@@ -89,8 +94,9 @@ function decide(published: Published | undefined, desired: Desired, observed: Ob
 }
 
 function apply(published: Published, { step, reason, node, admitted, config, addedLinks }: Change): Decision {
-  if (admitted !== undefined) return say(step, reason, { ...published, admitted }, node);
-  if (config !== undefined) return say(step, reason, publishNext(published, normalize(config), addedLinks), node);
+  if (admitted !== undefined) return publishing(step, reason, { ...published, admitted }, node);
+  if (config !== undefined)
+    return publishing(step, reason, publishNext(published, normalize(config), addedLinks), node);
   return { step, reason, ...(node === undefined ? {} : { node }) };
 }
 
@@ -106,11 +112,11 @@ function publishNext(published: Published, config: CorosyncConfig, addedLinks?: 
   };
 }
 
-function say(step: string, reason: string, publish: Published, node?: string): Decision {
+function publishing(step: string, reason: string, publish: Published, node?: string): Decision {
   return { step, reason, publish, ...(node === undefined ? {} : { node }) };
 }
 
-function wantsIn(desired: Desired, name: string): boolean {
+function shouldJoin(desired: Desired, name: string): boolean {
   const node = desired.nodes.find((one) => one.name === name);
   return node !== undefined && node.leaving === undefined;
 }
@@ -140,7 +146,7 @@ function form(desired: Desired, observed: Observed): Decision {
   if (!recovered && observed.declaredForMs < FORMING_SETTLE_MS)
     return { step: "WaitForNodes", reason: "a ClusterNode was just declared or deleted; more may follow" };
   const config = normalize(configOf(desired, ready));
-  return say(
+  return publishing(
     recovered ? "Recover" : "Form",
     recovered
       ? `the published configuration was lost; nodes run version ${newest}`
@@ -168,7 +174,7 @@ function reform(published: Published, desired: Desired, observed: Observed): Dec
     return { ...waiting, reason: desired.settingsHeld ?? waiting.reason };
   const config = normalize(configOf(desired, complete));
   if (!sameConfig(config, published.config)) {
-    return say("Form", "the objects changed before the first quorum", {
+    return publishing("Form", "the objects changed before the first quorum", {
       ...publishNext(published, config),
       admitted: complete.map(({ name }) => name).sort(),
     });
@@ -215,7 +221,7 @@ function applyOverride(published: Published, desired: Desired): Decision | undef
   };
   const reason =
     wanted === undefined ? "the quorum override has ended" : `the quorum override expects ${counted(wanted, "vote")}`;
-  return say("Override", reason, { version, config, admitted, formed });
+  return publishing("Override", reason, { version, config, admitted, formed });
 }
 
 /** The first member that does not run the published version as it should, or undefined when all do. */
@@ -256,7 +262,7 @@ function awaitSync(published: Published, observed: Observed, behind: { node: str
   if (before === undefined || !alive || observed.behindForMs < LOAD_DEADLINE_MS) return { step: "Load", ...behind };
   const { version, config, admitted, formed } = published;
   const names = new Set(before.nodes.map(({ name }) => name));
-  return say(
+  return publishing(
     "Revert",
     behind.reason,
     {

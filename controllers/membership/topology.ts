@@ -3,17 +3,17 @@ import type { ClusterNode } from "../../crds/index.ts";
 import type { Finding } from "../conditions.ts";
 import { counted } from "../counted.ts";
 import { type CorosyncConfig, neededVotes, presentVotes } from "./corosync-config.ts";
-import { type DeafPair, describePair } from "./deaf-pairs.ts";
+import { type DisconnectedPair, describePair } from "./disconnected-pairs.ts";
 
 /** The label that names a host's site. Hosts without it count as one site. */
 export const SITE_LABEL = "topology.kubernetes.io/zone";
 
-export interface Shape {
+export interface Topology {
   readonly config: CorosyncConfig;
   readonly nodes: readonly ClusterNode[];
   /** Whether members report the QDevice's vote. A QDevice that does not vote only raises the votes needed. */
   readonly deviceVotes: boolean;
-  readonly deafPairs: readonly DeafPair[];
+  readonly disconnectedPairs: readonly DisconnectedPair[];
   /**
    * How long corosync takes to form a new membership. `silenceMilliseconds` is the time after which a silent host has
    * been reset. Both are undefined without valid timings.
@@ -28,29 +28,29 @@ interface Weakness {
 }
 
 /** The condition TopologySound. It names every weakness; its reason is that of the worst. */
-export function judgeTopology(shape: Shape): Finding {
+export function judgeTopology(topology: Topology): Finding {
   const type = "TopologySound";
   const weaknesses = [
-    ...shape.deafPairs.map((pair) => ({ reason: "HostsDeaf", message: describePair(pair) })),
-    ...vitalParts(shape),
-    ...vitalLink(shape),
-    ...slowPeers(shape),
-    ...size(shape),
+    ...topology.disconnectedPairs.map((pair) => ({ reason: "HostsDeaf", message: describePair(pair) })),
+    ...singlePointsOfFailure(topology),
+    ...vitalLink(topology),
+    ...slowPeers(topology),
+    ...size(topology),
   ];
   const [worst] = weaknesses;
   if (worst !== undefined) {
     const message = weaknesses.map((weakness) => weakness.message).join("; also: ");
     return { type, status: "False", reason: worst.reason, message: message.slice(0, 4096) };
   }
-  const sites = sitesOf(shape);
+  const sites = sitesOf(topology);
   const how = sites.length > 1 ? `any one node or any one of ${sites.length} sites` : "any one node";
   return { type, status: "True", reason: "Sound", message: `the loss of ${how} leaves a majority` };
 }
 
 /** The node or site whose loss ends the quorum. */
-function vitalParts(shape: Shape): Weakness[] {
-  const { config, deviceVotes } = shape;
-  const weakness = vitalNode(shape) ?? vitalSite(shape);
+function singlePointsOfFailure(topology: Topology): Weakness[] {
+  const { config, deviceVotes } = topology;
+  const weakness = vitalNode(topology) ?? vitalSite(topology);
   if (weakness === undefined) return [];
   if (config.qdevice === undefined || deviceVotes) return [weakness];
   const mute = `no member reports that the QDevice votes, and it is expected to, with ${counted(config.qdevice.votes, "vote")}: remove spec.qdevice, or make sure that it votes`;
@@ -58,16 +58,16 @@ function vitalParts(shape: Shape): Weakness[] {
 }
 
 /** Whether a majority remains after the loss of the nodes that `isLost` selects. */
-function survives({ config, deviceVotes }: Shape, isLost: (name: string) => boolean): boolean {
+function survives({ config, deviceVotes }: Topology, isLost: (name: string) => boolean): boolean {
   const device = deviceVotes ? (config.qdevice?.votes ?? 0) : 0;
   return presentVotes(config, ({ name }) => !isLost(name)) + device >= neededVotes(config);
 }
 
-function vitalNode(shape: Shape): Weakness | undefined {
-  const { nodes } = shape.config;
+function vitalNode(topology: Topology): Weakness | undefined {
+  const { nodes } = topology.config;
   if (nodes.length === 1)
     return { reason: "SingleNode", message: "one node has nowhere to fail over to; add two more" };
-  const vital = nodes.filter(({ name }) => !survives(shape, (lost) => lost === name));
+  const vital = nodes.filter(({ name }) => !survives(topology, (lost) => lost === name));
   const [first] = vital;
   if (first === undefined) return undefined;
   if (vital.length === 2 && nodes.length === 2) {
@@ -80,10 +80,10 @@ function vitalNode(shape: Shape): Weakness | undefined {
   return { reason: "NodeHasTooManyVotes", message: `without ${whose} there is no majority; ${remedy}` };
 }
 
-function vitalSite(shape: Shape): Weakness | undefined {
-  const sites = sitesOf(shape);
+function vitalSite(topology: Topology): Weakness | undefined {
+  const sites = sitesOf(topology);
   if (sites.length < 2) return undefined;
-  const vital = sites.find((site) => !survives(shape, (name) => site.nodes.includes(name)));
+  const vital = sites.find((site) => !survives(topology, (name) => site.nodes.includes(name)));
   if (vital === undefined) return undefined;
   if (sites.length === 2) {
     const message = `of two sites one always holds the majority, here "${vital.name}": when it is lost, or its lines are, the other stops; put a node without guests at a third site`;
@@ -94,7 +94,7 @@ function vitalSite(shape: Shape): Weakness | undefined {
 }
 
 /** Warns of a single link, whose switch is a single point of failure. */
-function vitalLink({ config: { links, nodes } }: Shape): Weakness[] {
+function vitalLink({ config: { links, nodes } }: Topology): Weakness[] {
   const [only, ...others] = links;
   if (only === undefined || others.length > 0 || nodes.length < 2) return [];
   const message = `link ${only.number} is the only one, so the loss of its switch stops all hosts; add a second link that shares no switch with it`;
@@ -102,8 +102,8 @@ function vitalLink({ config: { links, nodes } }: Shape): Weakness[] {
 }
 
 /** Warns of the pair of hosts with the highest latency, if any agent reports a slow link. */
-function slowPeers(shape: Shape): Weakness[] {
-  const { config, nodes } = shape;
+function slowPeers(topology: Topology): Weakness[] {
+  const { config, nodes } = topology;
   const nameOf = (id: number) => config.nodes.find(({ nodeId }) => nodeId === id)?.name;
   const found = nodes.flatMap(({ metadata, status }) =>
     (status?.linkStatus ?? []).flatMap(({ number, slowPeers = [] }) =>
@@ -117,7 +117,7 @@ function slowPeers(shape: Shape): Weakness[] {
     (a, b) => b.milliseconds - a.milliseconds || (String(a.names) < String(b.names) ? -1 : 1),
   );
   if (slowest === undefined) return [];
-  const sites = sitesOf(shape).filter((site) => slowest.names.some((name) => site.nodes.includes(name)));
+  const sites = sitesOf(topology).filter((site) => slowest.names.some((name) => site.nodes.includes(name)));
   const where = sites.length === 2 ? `, at the sites ${sites.map(({ name }) => `"${name}"`).join(" and ")},` : "";
   const message = `${slowest.names.join(" and ")}${where} have a latency of ${slowest.milliseconds} ms over link ${slowest.number}, but corosync needs 3 ms at most; check their CPU load, use a faster network, or set spec.tokenMilliseconds higher`;
   return [{ reason: "SlowNetwork", message }];
@@ -125,7 +125,7 @@ function slowPeers(shape: Shape): Weakness[] {
 
 const MOST_NODES = 32;
 
-function size({ config: { nodes }, membershipMilliseconds = 0, silenceMilliseconds }: Shape): Weakness[] {
+function size({ config: { nodes }, membershipMilliseconds = 0, silenceMilliseconds }: Topology): Weakness[] {
   const found: Weakness[] = [];
   if (nodes.length > MOST_NODES) {
     const message = `${nodes.length} nodes are more than the ${MOST_NODES} that corosync is made for; make two clusters of them`;
@@ -139,7 +139,7 @@ function size({ config: { nodes }, membershipMilliseconds = 0, silenceMillisecon
   return found;
 }
 
-function sitesOf({ config, nodes }: Shape): { name: string; nodes: string[] }[] {
+function sitesOf({ config, nodes }: Topology): { name: string; nodes: string[] }[] {
   const sites = new Map<string, string[]>();
   for (const { name } of config.nodes) {
     const site = nodes.find(({ metadata }) => metadata.name === name)?.metadata.labels?.[SITE_LABEL] ?? "";

@@ -3,14 +3,21 @@ import type { Recipient } from "../../corosync/key/index.ts";
 import { type ClusterNode, decidedOf, findCondition, theCluster } from "../../crds/index.ts";
 import { classify, type QuorateError } from "../../lib/errors.ts";
 import type { Qnetd } from "../qdevice/index.ts";
-import { type AgentReport, inOrder, type Moment, type Snapshot, tell, type Work } from "../runtime/index.ts";
-import { decideKey, type KeyFacts, type KeyQuestion } from "./corosync-key.ts";
-import { type DeafMemory, deafPairs, lastingPairs } from "./deaf-pairs.ts";
+import {
+  type AgentReport,
+  type CacheSnapshot,
+  inOrder,
+  type Moment,
+  recordEvent,
+  type Work,
+} from "../runtime/index.ts";
+import { decideKey, type KeyFacts, type KeyInput } from "./corosync-key.ts";
+import { type DisconnectedPairMemory, disconnectedPairs, lastingPairs } from "./disconnected-pairs.ts";
 import { hostNamesOf } from "./host-names.ts";
 import { keyOfMembers } from "./key-of-members.ts";
 import { agreementOf, awaitsHosts, type View } from "./plan.ts";
+import type { CachedPlan } from "./plan-cache.ts";
 import { readPublished } from "./publication.ts";
-import type { Rest } from "./quiet-plans.ts";
 import type { LastQuorumEvent } from "./quorum-events.ts";
 import type { Published } from "./rollout-types.ts";
 
@@ -36,8 +43,8 @@ export interface Memory {
   /** The uids of the Clusters. When they change, the wait for agents restarts. */
   readonly clusters: string;
   readonly quorum?: LastQuorumEvent;
-  readonly deaf?: DeafMemory;
-  readonly rest?: Rest;
+  readonly deaf?: DisconnectedPairMemory;
+  readonly rest?: CachedPlan;
 }
 
 export interface ViewFacts extends KeyFacts {
@@ -56,7 +63,7 @@ export type ViewResult =
   | { readonly view: View; readonly memory: Memory };
 
 export function buildView(
-  snapshot: Snapshot,
+  snapshot: CacheSnapshot,
   before: Memory | undefined,
   now: Moment,
   facts: Partial<ViewFacts>,
@@ -70,7 +77,7 @@ export function buildView(
   let { obstacle } = read;
   const { published } = read;
   // A key is generated only after the hosts have reported whether they have one.
-  const mayRead = !isNew(published, nodes) || (isSaid(nodes) && !awaitsHosts({ nodes, agents, agentsForMs }));
+  const mayRead = !isNew(published, nodes) || (anyHostReported(nodes) && !awaitsHosts({ nodes, agents, agentsForMs }));
   if (obstacle === undefined && clusters.length > 0 && mayRead) {
     const key = observeKey(snapshot, published, memory, now.elapsedMs, facts, releaseNamespace);
     if ("needs" in key || "first" in key) return key;
@@ -88,7 +95,7 @@ export function buildView(
   if (needs.some((name) => facts[name] === undefined)) return { needs };
   const alive = new Set([...agents].flatMap(([name, { liveness }]) => (liveness.state === "Alive" ? [name] : [])));
   const deaf = lastingPairs(
-    deafPairs(published?.config.nodes ?? [], nodes, alive),
+    disconnectedPairs(published?.config.nodes ?? [], nodes, alive),
     before?.deaf,
     clusters.map((cluster) => findCondition(cluster, "TopologySound")?.message).join(),
     now.elapsedMs,
@@ -96,7 +103,7 @@ export function buildView(
   const view: View = {
     clusters,
     nodes,
-    deafPairs: deaf.lasting,
+    disconnectedPairs: deaf.lasting,
     ...(isLeaving && facts.ends ? { ends: true } : {}),
     ...(memory.keyFingerprint === undefined ? {} : { keyFingerprint: memory.keyFingerprint }),
     ...(memory.nextKey === undefined ? {} : { nextKey: memory.nextKey }),
@@ -120,7 +127,7 @@ export function buildView(
 
 /** Reads the corosync key when its cached fingerprint has expired, or a different key is wanted. */
 function observeKey(
-  snapshot: Snapshot,
+  snapshot: CacheSnapshot,
   published: Published | undefined,
   memory: Memory,
   nowMs: number,
@@ -136,7 +143,7 @@ function observeKey(
     ((wanted === undefined || wanted.fingerprint === memory.keyFingerprint) &&
       isRotated === (memory.nextKey !== undefined));
   if (memory.keyGoodUntilMs > nowMs && isAsWanted) return { memory, obstacle: undefined };
-  const question: KeyQuestion = {
+  const input: KeyInput = {
     namespace,
     releaseNamespace,
     mayCreate: isNew(published, nodes),
@@ -147,12 +154,12 @@ function observeKey(
     members: membersKey(snapshot, published, cluster?.spec.clusterName ?? cluster?.metadata.name ?? ""),
     recipient: memory.keyRecipient,
   };
-  const key = decideKey(question, facts);
+  const key = decideKey(input, facts);
   if ("needs" in key) return key;
   if ("work" in key) {
     const note = "the lost corosync key was taken from the members";
     const event = cluster && ({ regarding: cluster, type: "Normal", reason: "KeyTaken", action: "TakeKey" } as const);
-    return { first: key.isTaken ? inOrder(key.work, tell(note, event, { namespace })) : key.work, memory };
+    return { first: key.isTaken ? inOrder(key.work, recordEvent(note, event, { namespace })) : key.work, memory };
   }
   const { keyRecipient: _, nextKey: __, ...rest } = memory;
   if ("problem" in key)
@@ -161,7 +168,7 @@ function observeKey(
   return { memory: { ...rest, keyFingerprint, nextKey, keyGoodUntilMs: nowMs + KEY_TTL_MS }, obstacle: undefined };
 }
 
-function membersKey(snapshot: Snapshot, published: Published | undefined, clusterName: string) {
+function membersKey(snapshot: CacheSnapshot, published: Published | undefined, clusterName: string) {
   const { nodes } = snapshot;
   const agents = snapshot.agents();
   const alive = new Set([...agents].flatMap(([name, { liveness }]) => (liveness.state === "Alive" ? [name] : [])));
@@ -170,7 +177,7 @@ function membersKey(snapshot: Snapshot, published: Published | undefined, cluste
 }
 
 /** Whether every node with a live agent and a running corosync has loaded the published configuration. */
-function isLoaded(published: Published | undefined, snapshot: Snapshot): boolean {
+function isLoaded(published: Published | undefined, snapshot: CacheSnapshot): boolean {
   const agents = snapshot.agents();
   return snapshot.nodes.every(({ metadata: { name }, status }) => {
     const isHeard = agents.get(name)?.liveness.state === "Alive" && status?.corosync?.running === true;
@@ -179,7 +186,7 @@ function isLoaded(published: Published | undefined, snapshot: Snapshot): boolean
 }
 
 function remember(
-  { clusters }: Snapshot,
+  { clusters }: CacheSnapshot,
   agents: ReadonlyMap<string, AgentReport>,
   before: Memory | undefined,
   nowMs: number,
@@ -240,6 +247,6 @@ function isNew(published: Published | undefined, nodes: readonly ClusterNode[]):
   return published === undefined && !nodes.some((node) => isOfAnother(node) && decidedOf(node) !== "StartAsNew");
 }
 
-function isSaid(nodes: readonly ClusterNode[]): boolean {
+function anyHostReported(nodes: readonly ClusterNode[]): boolean {
   return nodes.some(({ status }) => status?.corosync !== undefined);
 }

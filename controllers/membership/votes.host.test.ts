@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { applyConfig } from "../../agent/corosync/config-file.ts";
-import { needOnlyMajority } from "../../agent/corosync/needed-votes.ts";
+import { recalculateQuorum } from "../../agent/corosync/needed-votes.ts";
 import { readQuorum } from "../../agent/corosync/quorum.ts";
 import { makeRing, type RingNode, ringUnavailable, until } from "../../agent/corosync/testing/ring.ts";
 import { renderCorosync } from "./render.ts";
@@ -25,7 +25,7 @@ test("the second host gains and loses its vote, whichever host loads that first"
   const untilQuorate = async (total: number) => {
     const counts = async ({ host }: RingNode) => {
       const quorum = await readQuorum(host, { timeoutMs: 60_000 });
-      await needOnlyMajority(host, quorum);
+      await recalculateQuorum(host, quorum);
       return (
         quorum.state === "Running" && quorum.quorate && quorum.members.length === 2 && quorum.votes.total === total
       );

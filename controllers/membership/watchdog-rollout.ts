@@ -5,7 +5,7 @@
  * lowered once every host has reported that it has no longer timeout. Pure.
  */
 import type { Cluster, ClusterNode } from "../../crds/index.ts";
-import { saidWatchdog } from "../timings-in-force.ts";
+import { reportedWatchdog } from "../timings-in-force.ts";
 import type { Published } from "./rollout-types.ts";
 
 /** The watchdog fields of `Cluster.status.config`. */
@@ -34,7 +34,7 @@ export function watchdogTimeouts(
   const { config, awaitedWatchdogTimeoutSeconds: awaited = 0, timings } = cluster.status ?? {};
   const { watchdogTimeoutSeconds: given, longestWatchdogTimeoutSeconds: noted } = config ?? {};
   const wanted = accepted ? cluster.spec.ha.watchdogTimeoutSeconds : given;
-  const said = Math.max(0, ...nodes.map(saidWatchdog));
+  const said = Math.max(0, ...nodes.map(reportedWatchdog));
   const stay = (longest: number): WatchdogTimeouts => ({
     ...(given === undefined ? {} : { watchdogTimeoutSeconds: given }),
     longestWatchdogTimeoutSeconds: longest,
@@ -51,11 +51,11 @@ export function watchdogTimeouts(
   if (wanted > (given ?? 0) && awaited < wanted) return stay(Math.max(noted, said));
   if (wanted !== given) return { watchdogTimeoutSeconds: wanted, longestWatchdogTimeoutSeconds: Math.max(noted, said) };
   const longest = Math.max(wanted, said);
-  return stay(longest < noted && !allHaveSaid(nodes, published) ? noted : longest);
+  return stay(longest < noted && !allHaveReported(nodes, published) ? noted : longest);
 }
 
 /** Every host that may follow the published configuration has reported its time-out, or that its device is closed. */
-function allHaveSaid(nodes: readonly ClusterNode[], published: Published | undefined): boolean {
+function allHaveReported(nodes: readonly ClusterNode[], published: Published | undefined): boolean {
   return (published?.config.nodes ?? []).every(({ name }) => {
     const { watchdog } = nodes.find(({ metadata }) => metadata.name === name)?.status ?? {};
     if (watchdog === undefined) return false;

@@ -10,7 +10,7 @@ import {
 } from "../../crds/index.ts";
 import { apply, applyStatus, type ConfigMap, identityOf, LEASES, patch, remove } from "../../kube/index.ts";
 import { ownStatusDiffers } from "../conditions.ts";
-import { inOrder, NOTHING, tell, type Work } from "../runtime/index.ts";
+import { inOrder, NOTHING, recordEvent, type Work } from "../runtime/index.ts";
 import { CLUSTER_CONDITIONS, CLUSTER_STATUS_KEYS } from "./cluster-status.ts";
 import { NODE_CONDITIONS, NODE_STATUS_KEYS } from "./node-status.ts";
 import type { Plan, View } from "./plan.ts";
@@ -34,7 +34,7 @@ export function workOf(view: View, plan: Plan, place: Place): Work {
     ...(cluster === undefined
       ? []
       : [
-          ...view.nodes.map((node) => claim(node)),
+          ...view.nodes.map((node) => addFinalizer(node)),
           takes === undefined ? NOTHING : takeOver({ cluster, nodes: view.nodes, guests: view.guests }, takes),
           publication(cluster, view, plan, place),
         ]),
@@ -59,26 +59,31 @@ export function workOf(view: View, plan: Plan, place: Place): Work {
 function publication(cluster: Cluster, view: View, plan: Plan, { namespace, releaseNamespace, config }: Place): Work {
   const { decision } = plan;
   const write = (published: Published) => publish(namespace, releaseNamespace, config, published);
-  if (decision.publish !== undefined) return inOrder(write(decision.publish), news(cluster, plan, view.published));
+  if (decision.publish !== undefined)
+    return inOrder(write(decision.publish), rolloutEvent(cluster, plan, view.published));
   const { published, obstacle } = view;
   const isOurs = published !== undefined && published.cluster === cluster.metadata.uid && obstacle === undefined;
   return isOurs && config !== undefined && !namesKeysIn(config, releaseNamespace) ? write(published) : NOTHING;
 }
 
-function news(cluster: Cluster, { decision }: Plan, before: Published | undefined): Work {
+function rolloutEvent(cluster: Cluster, { decision }: Plan, before: Published | undefined): Work {
   const { step, reason, publish: now, node } = decision;
   const { namespace } = cluster.metadata;
   const details = { namespace, step, node, version: now?.version, admitted: now?.admitted };
   // Only the Cluster's uid was added.
-  if (step === "Stable") return tell(reason, undefined, details);
+  if (step === "Stable") return recordEvent(reason, undefined, details);
   const isWarning = ["Revert", "Override", "Recover"].includes(step);
   const version = now?.version === before?.version ? "" : ` (version ${now?.version})`;
   const type = isWarning ? "Warning" : "Normal";
-  return tell(`${reason}${version}`, { regarding: cluster, type, reason: `Config${step}`, action: step }, details);
+  return recordEvent(
+    `${reason}${version}`,
+    { regarding: cluster, type, reason: `Config${step}`, action: step },
+    details,
+  );
 }
 
 /** Adds the finalizer, so that deleting the ClusterNode triggers an orderly removal. */
-function claim(node: ClusterNode): Work {
+function addFinalizer(node: ClusterNode): Work {
   const { finalizers = [], deletionTimestamp } = node.metadata;
   if (finalizers.includes(FINALIZER) || deletionTimestamp !== undefined) return NOTHING;
   const claimed = { metadata: { ...identityOf(node), finalizers: [FINALIZER] } };
@@ -93,6 +98,6 @@ function release(node: ClusterNode, cluster: Cluster | undefined): Work {
   return inOrder(
     { verb: "delete", type: LEASES, key: { namespace, name: nodeLeaseName(name) } },
     patch(CLUSTER_NODES, node.metadata, { metadata }, MANAGERS.membership),
-    tell(`${name} has left the cluster`, cluster && { ...event, regarding: cluster }, { namespace, node: name }),
+    recordEvent(`${name} has left the cluster`, cluster && { ...event, regarding: cluster }, { namespace, node: name }),
   );
 }

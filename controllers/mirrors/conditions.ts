@@ -15,20 +15,21 @@ import { guestOf, heldOf, isConnected, peerOf, type Site } from "./site.ts";
 import { isTie } from "./step.ts";
 import { isUntouched } from "./take-over.ts";
 
-type Why = readonly [reason: string, message: string];
+type Explanation = readonly [reason: string, message: string];
 
 /** @param record with its next status @param was as it is stored */
 export function findingsOf(site: Site, record: GuestMirror, was: GuestMirror): Finding[] {
   const late = (lateMs(record) ?? Infinity) <= site.wallMs;
   const { dataTime, role } = record.status ?? {};
-  const stale: Why | undefined =
+  const stale: Explanation | undefined =
     dataTime === undefined
       ? ["NoCopy", "the first copy is not complete yet"]
       : late
         ? ["Stale", `the copy is of ${dataTime}, which is older than the schedule allows`]
         : undefined;
   const problem = roleProblem(site, record) ?? changeOfRoles(site, record) ?? transferProblem(site, record) ?? stale;
-  const well: Why = role === "Primary" ? ["Mirrored", "the peer has a copy"] : ["Standby", "this site has a copy"];
+  const well: Explanation =
+    role === "Primary" ? ["Mirrored", "the peer has a copy"] : ["Standby", "this site has a copy"];
   return [
     finding("Ready", problem === undefined, problem ?? well),
     finding("Fresh", stale === undefined, stale ?? ["OnSchedule", "the copy is as new as the schedule promises"]),
@@ -44,11 +45,11 @@ export function lateMs({ metadata, status = {} }: GuestMirror): number | undefin
   return seconds && seconds * 1000;
 }
 
-function finding(type: string, holds: boolean, [reason, message]: Why): Finding {
+function finding(type: string, holds: boolean, [reason, message]: Explanation): Finding {
   return { type, status: holds ? "True" : "False", reason, message };
 }
 
-function roleProblem(site: Site, record: GuestMirror): Why | undefined {
+function roleProblem(site: Site, record: GuestMirror): Explanation | undefined {
   const { metadata, spec, status = {} } = record;
   const { phase, epoch = 0, peer } = status;
   const guest = guestOf(site, record);
@@ -74,7 +75,7 @@ function roleProblem(site: Site, record: GuestMirror): Why | undefined {
   return undefined;
 }
 
-function changeOfRoles(site: Site, record: GuestMirror): Why | undefined {
+function changeOfRoles(site: Site, record: GuestMirror): Explanation | undefined {
   const { metadata, status: { phase } = {} } = record;
   const { reason, message = "" } = heldOf(record) ?? {};
   const resource = site.resources.get(metadata.name);
@@ -98,7 +99,7 @@ function changeOfRoles(site: Site, record: GuestMirror): Why | undefined {
   return phase === undefined || phase === "Active" || phase === "Following" ? undefined : [phase, words[phase]];
 }
 
-function transferProblem(site: Site, record: GuestMirror): Why | undefined {
+function transferProblem(site: Site, record: GuestMirror): Explanation | undefined {
   const { metadata, spec, status = {} } = record;
   const { role, refusal, peer, transfer, settings, vmid, nodeNames = [] } = status;
   const link = peerOf(site, record);

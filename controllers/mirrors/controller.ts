@@ -14,7 +14,7 @@ import {
   theCluster,
 } from "../../crds/index.ts";
 import { CONFIG_MAPS, ForbiddenError, InvalidError, type KubeApi, LEASES, type Lease } from "../../kube/index.ts";
-import { apart, type Controller, type Moment, NOTHING, type Plan, type Snapshot } from "../runtime/index.ts";
+import { apart, type CacheSnapshot, type Controller, type Moment, NOTHING, type Plan } from "../runtime/index.ts";
 import { planSite, setFinalizers } from "./plan.ts";
 import { isOpen, namesOf } from "./promotions.ts";
 import { awaitsRest } from "./record.ts";
@@ -41,7 +41,7 @@ const RENEWED_MS = 5_000;
 const IDLE_MS = 10_000;
 
 export function mirrorsController(client: Pick<KubeApi, "get" | "list" | "create">): Controller<Memory, Facts> {
-  const isUsed = (snapshot: () => Snapshot) => snapshot().mirrors.length + snapshot().guestMirrors.length > 0;
+  const isUsed = (snapshot: () => CacheSnapshot) => snapshot().mirrors.length + snapshot().guestMirrors.length > 0;
   return {
     name: "mirrors",
     retryWithinMs: 2_000,
@@ -56,7 +56,7 @@ export function mirrorsController(client: Pick<KubeApi, "get" | "list" | "create
           Object.keys(cluster?.metadata.annotations ?? {}),
           cluster?.status?.conditions,
         ]),
-      guests: saidByGuest,
+      guests: guestFingerprint,
       resources: (resource) =>
         JSON.stringify([resource?.metadata.uid, resource?.metadata.generation, resource?.status?.state === "Error"]),
       jobs: (job, snapshot) => (isUsed(snapshot) ? `${job?.metadata.uid} ${job?.metadata.generation}` : ""),
@@ -78,7 +78,7 @@ export function mirrorsController(client: Pick<KubeApi, "get" | "list" | "create
   };
 }
 
-function saidByGuest(guest: Guest | undefined): string {
+function guestFingerprint(guest: Guest | undefined): string {
   const { metadata, status } = guest ?? {};
   const { state, nodeName, lastNodeName, vmid, volumes, hardware, lifecycle, adoptedFrom } = status ?? {};
   const { uid, generation, labels, annotations } = metadata ?? {};
@@ -87,7 +87,7 @@ function saidByGuest(guest: Guest | undefined): string {
 }
 
 function planMirrors(
-  snapshot: Snapshot,
+  snapshot: CacheSnapshot,
   memory: Memory | undefined,
   now: Moment,
   facts: Partial<Facts>,
@@ -135,13 +135,13 @@ function planMirrors(
   };
 }
 
-export function clusterOf({ clusters, config }: Snapshot): Cluster | undefined {
+export function clusterOf({ clusters, config }: CacheSnapshot): Cluster | undefined {
   const cluster = theCluster(clusters, config?.data?.[CLUSTER_UID]);
   return cluster !== undefined && isAdopted(cluster) ? cluster : undefined;
 }
 
 export function siteOf(
-  snapshot: Snapshot,
+  snapshot: CacheSnapshot,
   cluster: Cluster,
   { wallMs }: Pick<Moment, "wallMs">,
   before: readonly LeaseBeat[] = [],
@@ -178,7 +178,7 @@ export function siteOf(
  */
 async function refusedDefinitions(
   client: Pick<KubeApi, "create">,
-  snapshot: Snapshot,
+  snapshot: CacheSnapshot,
   now: Moment,
 ): Promise<Map<string, string>> {
   const invalid = new Map<string, string>();

@@ -1,6 +1,6 @@
 /** What a FailoverTest at a standby tests. Pure. */
 import { API_VERSION, type Finding, type Guest } from "../../crds/index.ts";
-import type { Snapshot } from "../runtime/index.ts";
+import type { CacheSnapshot } from "../runtime/index.ts";
 import { clusterOf, siteOf } from "./controller.ts";
 import { guestOf } from "./site.ts";
 import { definitionOrWhy } from "./take-over.ts";
@@ -14,7 +14,7 @@ export interface StandbyCopy {
 
 /** @returns undefined unless this site is the standby of that guest, and no other Guest has its name */
 export function standbyCopy(
-  snapshot: Snapshot,
+  snapshot: CacheSnapshot,
   name: string,
   wallMs: number,
 ): StandbyCopy | Pick<Finding, "reason" | "message"> | undefined {

@@ -36,13 +36,13 @@ export interface PromotionForecast {
   readonly newGuest?: Written<Guest>;
 }
 
-type Asked = Pick<Promotion["spec"], "type"> & { readonly acceptDataAgeSeconds?: number | undefined };
+type ForecastRequest = Pick<Promotion["spec"], "type"> & { readonly acceptDataAgeSeconds?: number | undefined };
 
 /** @returns the guests in their start order */
 export function forecastPromotion(
   objects: SiteObjects,
   records: readonly GuestMirror[],
-  asked: Asked,
+  asked: ForecastRequest,
   wallMs: number,
 ): PromotionForecast[] {
   const alive = objects.nodes.flatMap((node) =>
@@ -70,7 +70,7 @@ export function forecastPromotion(
 function forecast(
   site: Site,
   record: GuestMirror,
-  { type, acceptDataAgeSeconds = Infinity }: Asked,
+  { type, acceptDataAgeSeconds = Infinity }: ForecastRequest,
 ): PromotionForecast {
   const {
     metadata: { name },

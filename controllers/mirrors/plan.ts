@@ -20,7 +20,16 @@ import {
 import { type KubeObject, type Lease, patch, type ResourceType, rfc3339, type Write } from "../../kube/index.ts";
 import type { QuorateError } from "../../lib/errors.ts";
 import { conditionsOf } from "../conditions.ts";
-import { apart, attempt, ifRefused, inOrder, NOTHING, type Snapshot, tell, type Work } from "../runtime/index.ts";
+import {
+  apart,
+  attempt,
+  type CacheSnapshot,
+  ifRefused,
+  inOrder,
+  NOTHING,
+  recordEvent,
+  type Work,
+} from "../runtime/index.ts";
 import { findingsOf } from "./conditions.ts";
 import { isHandingOver } from "./order.ts";
 import type { Progress } from "./progress.ts";
@@ -40,7 +49,7 @@ export interface Found {
 
 export function planSite(
   site: Site,
-  { promotions, config }: Pick<Snapshot, "promotions" | "config">,
+  { promotions, config }: Pick<CacheSnapshot, "promotions" | "config">,
   found: Found,
 ): Work {
   const progress = new Map<string, { readonly promotionRequest: PromotionRequest; readonly writes: readonly Work[] }>();
@@ -147,12 +156,12 @@ function planRecord(site: Site, record: GuestMirror, given: Given, first: readon
   ];
   const write = show(GUEST_MIRRORS, record, was, { ...next, conditions }, true);
   const stop = was.phase === "Demoting" && guest !== undefined ? forcedStop(site, guest) : [];
-  if (before.length === 0) return inOrder(...write, news(record, whole), ...stop);
+  if (before.length === 0) return inOrder(...write, roleEvent(record, whole), ...stop);
   // A cache that lags must not prepare a guest that runs already. So a write that changes nothing checks the revision
   // first.
   const { uid, resourceVersion } = metadata;
   const check = patch(GUEST_MIRRORS, metadata, { metadata: { uid, resourceVersion } }, MANAGERS.mirrors, "status");
-  return inOrder(check, ...before, ...write, news(record, whole));
+  return inOrder(check, ...before, ...write, roleEvent(record, whole));
 }
 
 /**
@@ -176,7 +185,7 @@ function finalize(site: Site, record: GuestMirror): Work {
       record,
       metadata.finalizers.filter((name) => name !== FINALIZER),
     ),
-    tell(note, { regarding: guest ?? site.cluster, type: "Normal", reason: "MirrorEnded", action: "Mirror" }),
+    recordEvent(note, { regarding: guest ?? site.cluster, type: "Normal", reason: "MirrorEnded", action: "Mirror" }),
   );
 }
 
@@ -189,14 +198,14 @@ export function setFinalizers({ metadata }: GuestMirror, finalizers: readonly st
   return patch(GUEST_MIRRORS, metadata, { metadata: { uid, resourceVersion, finalizers } }, MANAGERS.mirrors);
 }
 
-function news(regarding: GuestMirror, { status: { role, phase, epoch } = {} }: GuestMirror): Work {
+function roleEvent(regarding: GuestMirror, { status: { role, phase, epoch } = {} }: GuestMirror): Work {
   if (regarding.status?.phase === phase && regarding.status?.epoch === epoch) return NOTHING;
   const { namespace, name: guest } = regarding.metadata;
   const type = phase === "Demoting" && regarding.status?.role === "Primary" ? "Warning" : "Normal";
   const event = { regarding, type, reason: "MirrorPhaseChanged", action: "Mirror" } as const;
   return phase === undefined
     ? NOTHING
-    : tell(`"${guest}" is ${role} and ${phase} at this site, in epoch ${epoch}`, event, { namespace, guest });
+    : recordEvent(`"${guest}" is ${role} and ${phase} at this site, in epoch ${epoch}`, event, { namespace, guest });
 }
 
 function showPromotion(site: Site, promotion: Promotion, guests: PromotedGuest[]): Work {
@@ -219,7 +228,7 @@ function showPromotion(site: Site, promotion: Promotion, guests: PromotedGuest[]
       ? ({ type: "Warning", reason: "PromotionFailed" } as const)
       : ({ type: "Normal", reason: "Promoted" } as const);
   const told =
-    phase === "Running" ? NOTHING : tell(ready.message, { regarding: promotion, action: "Promote", ...event });
+    phase === "Running" ? NOTHING : recordEvent(ready.message, { regarding: promotion, action: "Promote", ...event });
   return inOrder(...show(PROMOTIONS, promotion, was, status, true), told);
 }
 

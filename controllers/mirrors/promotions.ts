@@ -21,7 +21,7 @@ import { jobWrites } from "./protection.ts";
 import { guestOf, heldOf, isConnected, peerOf, type Site } from "./site.ts";
 import { isTie } from "./step.ts";
 import { definitionOrWhy, newGuest, preparation } from "./take-over.ts";
-import { seize } from "./unplanned.ts";
+import { promoteUnplanned } from "./unplanned.ts";
 
 const START_MS = 300_000;
 
@@ -124,7 +124,7 @@ function wait(asked: Case): Progress {
       : ". If the peer was promoted meanwhile, it takes the guest back when it returns, and the writes here become a recovery point";
     return { entry: now(entry, "Completed", "AlreadyPrimary", `this site is its primary${risk}`) };
   }
-  return promotion.spec.type === "Unplanned" ? seize(asked) : request(asked);
+  return promotion.spec.type === "Unplanned" ? promoteUnplanned(asked) : request(asked);
 }
 
 /** Asks the peer for the guest. A failure withdraws the request, and the peer starts the guest again. */

@@ -13,7 +13,7 @@ import {
 } from "../../crds/index.ts";
 import { create } from "../../kube/index.ts";
 import { storageProblem } from "../replication/index.ts";
-import { ifRefused, tell, type Work } from "../runtime/index.ts";
+import { ifRefused, recordEvent, type Work } from "../runtime/index.ts";
 import { peerOf, type Site } from "./site.ts";
 
 type Protected = Pick<Guest, "metadata" | "spec">;
@@ -82,7 +82,7 @@ export function jobWrites(
     // Only the API server can judge what the peer has sent.
     return ifRefused(job(definition.jobs?.[i] ?? definition.jobs?.[0] ?? ofMirror), () =>
       ifRefused(job(ofMirror), ({ message }) =>
-        tell(`"${guestName}" is promoted without a job to ${targetNodeName}: ${message}`, {
+        recordEvent(`"${guestName}" is promoted without a job to ${targetNodeName}: ${message}`, {
           regarding: guest,
           type: "Warning",
           reason: "JobNotCreated",

@@ -15,9 +15,9 @@ import {
 import { type Lease, rfc3339 } from "../../kube/index.ts";
 import { dueAfter } from "../../lib/schedule/index.ts";
 import { describe, sha256, volumesToSend } from "./definition.ts";
-import { guestOf, heldOf, isAtRest, isDisarmed, isRestored, mirrorOf, type Site } from "./site.ts";
+import { guestOf, heldOf, isDisarmed, isRestored, isStoppedEverywhere, mirrorOf, type Site } from "./site.ts";
 import { accept, holders } from "./standby.ts";
-import { type Facts, isTie, roleOf, type Standing, step } from "./step.ts";
+import { type Facts, isTie, type RoleState, roleOf, step } from "./step.ts";
 import { copiedDefinition, isUntouched } from "./take-over.ts";
 
 /** What the open Promotion of a guest asks of its record. */
@@ -102,7 +102,11 @@ export function nextStatus(site: Site, record: GuestMirror, given: Given): Guest
 }
 
 /** After a restore, nobody knows whether the guest has run since. */
-function promotedDataTime(site: Site, record: GuestMirror, { phase, epoch, isFromCopy }: Standing): string | undefined {
+function promotedDataTime(
+  site: Site,
+  record: GuestMirror,
+  { phase, epoch, isFromCopy }: RoleState,
+): string | undefined {
   const { status: was = {} } = record;
   if (isFromCopy) return heldOf(record)?.dataTime;
   const isSame =
@@ -111,7 +115,7 @@ function promotedDataTime(site: Site, record: GuestMirror, { phase, epoch, isFro
 }
 
 /** No statement of a peer may use up the epochs. */
-const HIGHEST_HEARD_EPOCH = 1_000_000;
+const HIGHEST_PEER_EPOCH = 1_000_000;
 
 function factsOf(
   site: Site,
@@ -121,7 +125,7 @@ function factsOf(
 ): Facts {
   const { metadata, status = {} } = record;
   const { sent, epoch = 0, nodeNames: [node = ""] = [] } = status;
-  const peer = (status.peer?.epoch ?? 0) > HIGHEST_HEARD_EPOCH ? undefined : status.peer;
+  const peer = (status.peer?.epoch ?? 0) > HIGHEST_PEER_EPOCH ? undefined : status.peer;
   const held = heldOf(record);
   const hasAnswered = isFresh(site, record, promotionRequest);
   // The first run puts an epoch on the disks. Those of a later Guest, restored or empty, have none either.
@@ -144,7 +148,11 @@ function factsOf(
     volumes: status.nodes ?? [],
     held,
     isFresh: hasAnswered,
-    isAtRest: leases !== undefined && isGated && !isRestored(site) && (isOfAnother || isAtRest(metadata.name, leases)),
+    isAtRest:
+      leases !== undefined &&
+      isGated &&
+      !isRestored(site) &&
+      (isOfAnother || isStoppedEverywhere(metadata.name, leases)),
     hasGuest: guest !== undefined,
     runs: guest?.status?.state === "Running",
     isUnreported: isAdopted && guest.status?.state === undefined,
@@ -200,14 +208,14 @@ function runBefore(request: string): string {
 }
 
 /** The run that a request causes. An abandoned handover is repeated once; further attempts follow scheduled runs. */
-function runFor(request: string, { phase: before, settings }: GuestMirrorStatus, { phase }: Standing): string {
+function runFor(request: string, { phase: before, settings }: GuestMirrorStatus, { phase }: RoleState): string {
   const again = `${runBefore(request)}-again`;
   const isAbandoned = phase === "Active" && (before === "Stopping" || before === "Sending");
   return isAbandoned || settings?.runNow === again ? again : runBefore(request);
 }
 
 /** A host that was up together with a witness becomes one. So hosts may reboot in turns while the peer is away. */
-function clearanceOf(site: Site, { status }: GuestMirror, standing: Standing): GuestMirrorStatus["clearance"] {
+function clearanceOf(site: Site, { status }: GuestMirror, standing: RoleState): GuestMirrorStatus["clearance"] {
   if (standing.isConfirmed) return { witnesses: [...site.boots] };
   const { clearance, contactRequest: asked, epoch, peer } = status ?? {};
   const isSame = epoch === standing.epoch && asked?.startsWith(storeMark(site.cluster)) === true;
@@ -223,7 +231,7 @@ export function isUnselected(site: Site, record: GuestMirror, guest: Guest | und
   return record.status?.selected === true && guest !== undefined && mirrorOf(site, record, guest) === undefined;
 }
 
-function scheduleOf(site: Site, record: GuestMirror, guest: Guest | undefined, standing: Standing) {
+function scheduleOf(site: Site, record: GuestMirror, guest: Guest | undefined, standing: RoleState) {
   const { phase, epoch } = standing;
   const { peer, sent, ...was } = record.status ?? {};
   const mirror = mirrorOf(site, record, guest);
@@ -249,7 +257,7 @@ function scheduleOf(site: Site, record: GuestMirror, guest: Guest | undefined, s
   };
 }
 
-function placeOf(site: Site, record: GuestMirror, guest: Guest | undefined, standing: Standing, given: Given) {
+function placeOf(site: Site, record: GuestMirror, guest: Guest | undefined, standing: RoleState, given: Given) {
   const { phase, handover } = standing;
   const { vmid: had, nodeNames, nodes = [], sent, dataTime, promotedDataTime: takenTime } = record.status ?? {};
   const { promotionRequest, load } = given;
@@ -296,7 +304,7 @@ function definitionOf(
   site: Site,
   { status }: GuestMirror,
   guest: Guest | undefined,
-  { phase, epoch }: Standing,
+  { phase, epoch }: RoleState,
 ): string | undefined {
   const { definition, peer, phase: before } = status ?? {};
   // Once the peer has run the guest, this one is outdated, and must not replace the peer's after a failed handover.

@@ -19,11 +19,11 @@ import {
   STORE_WENT_BACK,
 } from "../../crds/index.ts";
 import type { Lease } from "../../kube/index.ts";
-import type { Snapshot } from "../runtime/index.ts";
+import type { CacheSnapshot } from "../runtime/index.ts";
 
 export interface Site
   extends Pick<
-    Snapshot,
+    CacheSnapshot,
     | "namespace"
     | "peers"
     | "guestMirrors"
@@ -38,7 +38,7 @@ export interface Site
   /** The oldest first. */
   readonly mirrors: readonly Mirror[];
   readonly guests: ReadonlyMap<string, Guest>;
-  readonly resources: ReadonlyMap<string, Snapshot["resources"][number]>;
+  readonly resources: ReadonlyMap<string, CacheSnapshot["resources"][number]>;
   readonly wallMs: number;
   /** The boot of each host, by its Lease. */
   readonly boots: readonly string[];
@@ -67,7 +67,7 @@ export function beatsIn(leases: readonly Lease[]): LeaseBeat[] {
  * Whether no node has a process of the guest, or is about to start one.
  * @param leases read with quorum after starts were forbidden
  */
-export function isAtRest(guest: string, leases: readonly Lease[]): boolean {
+export function isStoppedEverywhere(guest: string, leases: readonly Lease[]): boolean {
   return leases.every(({ metadata }) => {
     const said = metadata.annotations?.[GUESTS_ANNOTATION];
     return said === undefined || parseRunningGuests(said)?.has(guest) === false;

@@ -1,7 +1,7 @@
 /** The roles of one mirrored guest at this site (docs/internals/mirror-protocol.md, mirror.pml). Pure. */
 import type { MirrorPhase, MirrorRole, MirrorRun, MirrorVolumes, PeerStatement } from "../../crds/index.ts";
 
-export interface Standing {
+export interface RoleState {
   /** Absent while it is not known what this site is. */
   readonly phase: MirrorPhase | undefined;
   readonly epoch: number;
@@ -59,22 +59,25 @@ export function roleOf(phase: MirrorPhase | undefined): MirrorRole | undefined {
 }
 
 /** Only a restore or two unplanned promotions lead here. Nobody knows whose data count, so a person decides. */
-export function isTie({ phase, epoch }: Pick<Standing, "phase" | "epoch">, peer: PeerStatement | undefined): boolean {
+export function isTie({ phase, epoch }: Pick<RoleState, "phase" | "epoch">, peer: PeerStatement | undefined): boolean {
   return roleOf(phase) === "Primary" && peer?.role === "Primary" && peer.epoch === epoch;
 }
 
-type Change = Partial<Standing> | undefined;
+type Change = Partial<RoleState> | undefined;
 
 /** One change at a time: each is stored before the next is decided. */
-export function step(now: Standing, facts: Facts): Standing {
+export function step(now: RoleState, facts: Facts): RoleState {
   const change =
-    catchUp(now, facts) ?? giveWay(now, facts) ?? seize(now, facts) ?? RULES[now.phase ?? "Unknown"](now, facts);
+    catchUp(now, facts) ??
+    yieldToPeer(now, facts) ??
+    promoteUnplanned(now, facts) ??
+    RULES[now.phase ?? "Unknown"](now, facts);
   const next = { ...now, ...change };
   return change === undefined && isConfirmed(now, facts) ? { ...next, isConfirmed: true } : next;
 }
 
 /** The record is from a backup, or was lost. The volumes know better. */
-function catchUp({ epoch }: Standing, { volumes, runs, isUnreported, adoptedOn, endedEpoch }: Facts): Change {
+function catchUp({ epoch }: RoleState, { volumes, runs, isUnreported, adoptedOn, endedEpoch }: Facts): Change {
   const [newest] = volumes.toSorted(
     (a, b) => (b.epoch ?? 0) - (a.epoch ?? 0) || Number(b.role === "Primary") - Number(a.role === "Primary"),
   );
@@ -87,7 +90,7 @@ function catchUp({ epoch }: Standing, { volumes, runs, isUnreported, adoptedOn, 
 }
 
 /** The peer has the higher epoch. */
-function giveWay({ phase, epoch }: Standing, { peer, isFresh, hasGuest, endedEpoch, runs, held }: Facts): Change {
+function yieldToPeer({ phase, epoch }: RoleState, { peer, isFresh, hasGuest, endedEpoch, runs, held }: Facts): Change {
   if (peer?.role === undefined || peer.epoch <= epoch) return undefined;
   // A new record has epoch 0, which says nothing. A guest that runs has a node that will tell the epoch of its disks.
   if (phase === undefined && endedEpoch >= peer.epoch) return { phase: "Active", epoch: endedEpoch };
@@ -105,7 +108,7 @@ function giveWay({ phase, epoch }: Standing, { peer, isFresh, hasGuest, endedEpo
   return { phase: "Demoting", epoch: peer.epoch - 1, handover: undefined };
 }
 
-function seize(now: Standing, facts: Facts): Change {
+function promoteUnplanned(now: RoleState, facts: Facts): Change {
   const { phase, epoch } = now;
   const { isSeized, peer } = facts;
   if (!isSeized || phase === "Demoting" || phase === "Releasing") return undefined;
@@ -127,7 +130,7 @@ function isOnConfirmation({ isSeized, isPeerUp }: Facts): boolean {
   return isSeized && !isPeerUp;
 }
 
-function isConfirmed(now: Standing, facts: Facts): boolean {
+function isConfirmed(now: RoleState, facts: Facts): boolean {
   const { peer, isFresh, isWithoutPeer, sent, volumes } = facts;
   if (roleOf(now.phase) !== "Primary" || isTie(now, peer)) return false;
   if (isWithoutPeer || isOnConfirmation(facts)) return true;
@@ -138,7 +141,7 @@ function isConfirmed(now: Standing, facts: Facts): boolean {
   return isFresh && (hasNothing || peer?.phase === "Released" || peer?.phase === "Following");
 }
 
-const RULES: Readonly<Record<MirrorPhase | "Unknown", (now: Standing, facts: Facts) => Change>> = {
+const RULES: Readonly<Record<MirrorPhase | "Unknown", (now: RoleState, facts: Facts) => Change>> = {
   Unknown: (_, { isFirst, isWithoutPeer }) =>
     isFirst || isWithoutPeer ? { phase: "Active", epoch: 1, isConfirmed: true } : undefined,
   Promoting: (now, facts) => {
@@ -170,20 +173,20 @@ const RULES: Readonly<Record<MirrorPhase | "Unknown", (now: Standing, facts: Fac
   Following: take,
 };
 
-function follow({ epoch }: Standing, { peer }: Facts): Change {
+function follow({ epoch }: RoleState, { peer }: Facts): Change {
   return peer?.role === "Primary" && peer.epoch === epoch ? { phase: "Following", handover: undefined } : undefined;
 }
 
-function isAsked({ epoch }: Standing, { peer, isFresh }: Facts): boolean {
+function isAsked({ epoch }: RoleState, { peer, isFresh }: Facts): boolean {
   return isFresh && peer?.role === "Standby" && peer.request !== undefined && peer.epoch === epoch;
 }
 
-function giveUp(_: Standing, { peer, hasFailed }: Facts): Change {
+function giveUp(_: RoleState, { peer, hasFailed }: Facts): Change {
   return hasFailed || peer?.request === undefined ? { phase: "Active" } : undefined;
 }
 
 /** The peer has given the guest up. Without a Promotion here, it stays stopped. */
-function take({ epoch }: Standing, { peer, held, isFresh }: Facts): Change {
+function take({ epoch }: RoleState, { peer, held, isFresh }: Facts): Change {
   if (!isFresh || peer?.phase !== "Released" || peer.epoch <= epoch || held?.snapshotName === undefined)
     return undefined;
   // A peer that gives back what it never ran has sent nothing, and the copy here may be an old one.

@@ -24,7 +24,7 @@ import { isConnected, peerOf, type Site, selects } from "./site.ts";
 
 export const FINALIZER = "quorate.dev/mirror";
 
-type Why = readonly [reason: string, message: string];
+type Explanation = readonly [reason: string, message: string];
 
 export function planMirror(site: Site, mirror: Mirror): { status: MirrorStatus; writes: Write[] } {
   const records = new Map(site.guestMirrors.map((record) => [record.metadata.name, record]));
@@ -32,7 +32,7 @@ export function planMirror(site: Site, mirror: Mirror): { status: MirrorStatus; 
   const own = guests.filter((guest) => site.mirrors.find((each) => selects(each, guest)) === mirror);
   const hasPeer = peerOf(site, mirror) !== undefined;
   const lacking = own.filter((guest) => hasPeer && !records.has(guest.metadata.name) && hasData(guest));
-  const problems: Why[] = [
+  const problems: Explanation[] = [
     ...(hasPeer
       ? []
       : [
@@ -52,7 +52,7 @@ export function planMirror(site: Site, mirror: Mirror): { status: MirrorStatus; 
     }),
   ];
   const times = own.map(({ metadata }) => records.get(metadata.name)?.status?.dataTime ?? "").sort();
-  const well: Why =
+  const well: Explanation =
     own.length === 0 ? ["NoGuests", "it selects no guest"] : ["Mirrored", `${counted(own.length, "guest")} mirrored`];
   const status = {
     ...shown(site, mirror, problems[0], well),
@@ -74,7 +74,7 @@ function hasData(guest: Guest): boolean {
   );
 }
 
-function problemOf(mirror: Mirror, guest: Guest, record: GuestMirror | undefined): Why | undefined {
+function problemOf(mirror: Mirror, guest: Guest, record: GuestMirror | undefined): Explanation | undefined {
   if (record === undefined) return ["NoDisks", "it is mirrored once it has disks, after its first start"];
   if (record.spec.peerName !== mirror.spec.peerName || !isGuestOf(record, guest))
     return [
@@ -102,7 +102,7 @@ export function peerStatus(site: Site, peer: ClusterPeer, roots: readonly string
   const told = links.find(({ name, reason }) => reason !== undefined && site.alive.includes(name));
   const { trustRoots } = peer.spec;
   const untrusted = trustRoots.length === 0 ? "is empty" : "has only revoked authorities";
-  const problem: Why =
+  const problem: Explanation =
     withoutRevoked(trustRoots, site.cluster.metadata.annotations).length === 0
       ? ["NotTrusted", `spec.trustRoots ${untrusted}; pair the sites with kubectl quorate peer pair`]
       : told === undefined
@@ -119,7 +119,12 @@ export function peerStatus(site: Site, peer: ClusterPeer, roots: readonly string
   };
 }
 
-function shown({ wallMs }: Site, { metadata, status }: Mirror | ClusterPeer, problem: Why | undefined, well: Why) {
+function shown(
+  { wallMs }: Site,
+  { metadata, status }: Mirror | ClusterPeer,
+  problem: Explanation | undefined,
+  well: Explanation,
+) {
   const [reason, message] = problem ?? well;
   const ready: Finding = { type: "Ready", status: problem === undefined ? "True" : "False", reason, message };
   return {

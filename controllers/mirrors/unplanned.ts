@@ -9,7 +9,7 @@ import { definitionOrWhy } from "./take-over.ts";
 /** How long it waits for a statement of a peer that is up. Another of that site's hosts may give one. */
 const ANSWER_MS = 20_000;
 
-export function seize(asked: Case): Progress {
+export function promoteUnplanned(asked: Case): Progress {
   const { site, promotion, record, entry } = asked;
   const { metadata, spec, status } = promotion;
   const { role, epoch = 0, peer } = record.status ?? {};

@@ -2,7 +2,7 @@
 import { type Guest, type GuestMirror, MANAGERS } from "../../crds/index.ts";
 import type { Write } from "../../kube/index.ts";
 import { allocateVmids, noteUsed, reservedBefore, usedBefore } from "../guests/index.ts";
-import type { Snapshot } from "../runtime/index.ts";
+import type { CacheSnapshot } from "../runtime/index.ts";
 import { guestOf, type Site } from "./site.ts";
 import { accept } from "./standby.ts";
 
@@ -21,7 +21,7 @@ export function lacksVmid(site: Site, record: GuestMirror): boolean {
 export function giveVmids(
   site: Site,
   lacking: readonly GuestMirror[],
-  config: Snapshot["config"],
+  config: CacheSnapshot["config"],
 ): { vmids: Map<string, number>; writes: Write[] } {
   if (lacking.length === 0) return { vmids: new Map(), writes: [] };
   const guests = [...site.guests.values()];

@@ -13,7 +13,7 @@ import { classify } from "../../lib/errors.ts";
 import type { Logger } from "../../lib/log.ts";
 import { conditionsOf, ownStatusDiffers } from "../conditions.ts";
 import { type AccessController, accessController } from "../read-access.ts";
-import { type Controller, NOTHING, type Snapshot, type Work } from "../runtime/index.ts";
+import { type CacheSnapshot, type Controller, NOTHING, type Work } from "../runtime/index.ts";
 import { send } from "./send.ts";
 import { afterDeliveries, type Delivery, type State, step } from "./step.ts";
 import { viewOf } from "./view.ts";
@@ -127,7 +127,7 @@ function fingerprint(cluster: Cluster | undefined): string {
 }
 
 /** Falls back to an unadopted Cluster, so that its problems are reported too. */
-function clusterOf({ clusters, config }: Snapshot): Cluster | undefined {
+function clusterOf({ clusters, config }: CacheSnapshot): Cluster | undefined {
   return theCluster(clusters, config?.data?.[CLUSTER_UID]) ?? theCluster(clusters, undefined);
 }
 

@@ -10,7 +10,7 @@ import {
   type Subject,
   wantsMaintenance,
 } from "../../crds/index.ts";
-import type { Snapshot } from "../runtime/index.ts";
+import type { CacheSnapshot } from "../runtime/index.ts";
 
 export interface View {
   readonly cluster: Cluster;
@@ -41,7 +41,7 @@ const KINDS = [
   "guestMirrors",
 ] as const;
 
-export function viewOf(cluster: Cluster, snapshot: Snapshot, { points, ages }: Extras, wallMs: number): View {
+export function viewOf(cluster: Cluster, snapshot: CacheSnapshot, { points, ages }: Extras, wallMs: number): View {
   const incidents = findIncidents(snapshot.nodes, snapshot.resources, wallMs);
   // The absence of these hosts is reported already, or planned.
   const absent = new Set([

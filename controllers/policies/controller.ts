@@ -9,7 +9,7 @@ import {
   theCluster,
 } from "../../crds/index.ts";
 import { unattended } from "../ha/index.ts";
-import { apart, type Controller, type Moment, NOTHING, type Plan, type Snapshot } from "../runtime/index.ts";
+import { apart, type CacheSnapshot, type Controller, type Moment, NOTHING, type Plan } from "../runtime/index.ts";
 import { planHa } from "./ha.ts";
 import { planReplication } from "./replication.ts";
 import { statusWork } from "./status.ts";
@@ -47,7 +47,7 @@ function fingerprintOf(object: KubeObject | undefined, rest: unknown): string {
 }
 
 export function planPolicies(
-  snapshot: Snapshot,
+  snapshot: CacheSnapshot,
   _: undefined,
   { wallMs }: Pick<Moment, "wallMs">,
 ): Plan<never, Record<never, never>> {

@@ -16,10 +16,10 @@ import { patch, remove } from "../../kube/index.ts";
 import { adoptedCopies, storageProblem } from "../replication/index.ts";
 import { inOrder, type Work } from "../runtime/index.ts";
 import { type Copying, copyingOf, copyTimeOf, isOlder, isOnline, isUpToDate } from "./copies.ts";
-import { follow, isMade, make } from "./made.ts";
+import { createManaged, follow, isManaged } from "./managed.ts";
 import { type Candidate, chooseTargets, type Load } from "./targets.ts";
 
-export interface Surroundings {
+export interface JobContext {
   readonly cluster: Cluster;
   /** By name. */
   readonly nodes: ReadonlyMap<string, ClusterNode>;
@@ -50,13 +50,13 @@ export function planGuestJobs(
   guest: Guest,
   policy: ReplicationPolicy,
   jobs: readonly ReplicationJob[],
-  around: Surroundings,
+  context: JobContext,
 ): GuestJobs {
   const { name, deletionTimestamp } = guest.metadata;
   const source = guest.status?.nodeName;
   const waiting = { guest: name, work: [], isPlaced: false, targets: 0, copies: 0, isStale: false, isReplacing: false };
   if (source === undefined || deletionTimestamp !== undefined) return waiting;
-  const { nodes, inventories, wallMs } = around;
+  const { nodes, inventories, wallMs } = context;
   const { targets, maxDataAgeSeconds = Number.POSITIVE_INFINITY } = policy.spec;
   const copying = copyingOf(jobs, source, adoptedCopies(guest, inventories));
   // Right after an adoption, a node that has not reported its disks may have the copy of a reversed job.
@@ -64,9 +64,9 @@ export function planGuestJobs(
     isOnline(node) && !inventories.some(({ metadata, status }) => metadata.name === node.metadata.name && status);
   const lacksTarget = guest.status?.adoptedFrom !== undefined && copying.some(({ target }) => target === undefined);
   if (lacksTarget && [...nodes.values()].some(isUnreported)) return waiting;
-  const byHand = copying.filter(({ job }) => !isMade(job));
-  const made = copying.filter(({ job }) => isMade(job));
-  const chosen = targetsFor(guest, policy, { source, byHand, made }, around);
+  const byHand = copying.filter(({ job }) => !isManaged(job));
+  const made = copying.filter(({ job }) => isManaged(job));
+  const chosen = targetsFor(guest, policy, { source, byHand, made }, context);
   const isChosen = ({ target }: Copying) => target !== undefined && chosen.includes(target);
   const wanted = [...byHand, ...made.filter(isChosen)];
   const surplus = made.filter((each) => !isChosen(each));
@@ -79,7 +79,7 @@ export function planGuestJobs(
   return {
     guest: name,
     work: [
-      ...chosen.flatMap((node) => bring(guest, node, policy, made, jobs) ?? []),
+      ...chosen.flatMap((node) => reconcileJob(guest, node, policy, made, jobs) ?? []),
       // A removed node cannot delete its copy, so only the job is deleted.
       ...replaced.map(({ job, target }) =>
         isLost(nodes, target) && !isOnline(nodes.get(target)) ? remove(REPLICATION_JOBS, job) : removeWithCopies(job),
@@ -104,7 +104,7 @@ function targetsFor(
   guest: Guest,
   { spec }: ReplicationPolicy,
   { source, byHand, made }: Present,
-  { cluster, nodes, load }: Surroundings,
+  { cluster, nodes, load }: JobContext,
 ): string[] {
   const { count, topologyKey, nodeSelector = {} } = spec.targets;
   const placeOf = (name: string) =>
@@ -135,7 +135,7 @@ export function isLost(nodes: ReadonlyMap<string, ClusterNode>, name: string | u
 }
 
 /** Creates the job to this node, or updates it to match the policy. */
-function bring(
+function reconcileJob(
   { metadata }: Guest,
   node: string,
   policy: ReplicationPolicy,
@@ -150,7 +150,7 @@ function bring(
   if (jobs.some((job) => job.metadata.name === name)) return undefined;
   // Keep the copy if anything else deletes the job, as Kubernetes does when the policy is deleted.
   const own = { guestName: metadata.name, targetNodeName: node, removalPolicy: "Keep" };
-  return make(REPLICATION_JOBS, name, policy, settings, own);
+  return createManaged(REPLICATION_JOBS, name, policy, settings, own);
 }
 
 /** The policy's fields that are copied to its jobs. */

@@ -12,23 +12,23 @@ import {
 import { remove } from "../../kube/index.ts";
 import type { Finding } from "../conditions.ts";
 import { counted, listed } from "../counted.ts";
-import { apart, type Snapshot, type Work } from "../runtime/index.ts";
+import { apart, type CacheSnapshot, type Work } from "../runtime/index.ts";
 import { claim, type Overlap } from "./claims.ts";
-import { follow, isMade, make, ownerOf } from "./made.ts";
+import { createManaged, follow, isManaged, ownerOf } from "./managed.ts";
 import { leftToOthers, statusWork } from "./status.ts";
 
-export function planHa({ haPolicies: policies, guests, resources, groups }: Snapshot, wallMs: number): Work {
+export function planHa({ haPolicies: policies, guests, resources, groups }: CacheSnapshot, wallMs: number): Work {
   if (policies.length === 0) return apart();
   const { policyOf, overlaps } = claim(policies, guests);
   const resourceOf = new Map(resources.map((resource) => [resource.metadata.name, resource]));
   const restoring = new Set(guests.filter(isBeingRestored).map(({ metadata }) => metadata.name));
   const work = [...policyOf].flatMap(
-    ([guest, policy]) => bring(guest, policy, resourceOf.get(guest), restoring.has(guest)) ?? [],
+    ([guest, policy]) => reconcileResource(guest, policy, resourceOf.get(guest), restoring.has(guest)) ?? [],
   );
   const names = new Set(guests.map(({ metadata }) => metadata.name));
   const unselected = resources.filter(
     (resource) =>
-      isMade(resource) &&
+      isManaged(resource) &&
       !policyOf.has(resource.metadata.name) &&
       resource.metadata.deletionTimestamp === undefined &&
       ownerOf(resource, policies) !== undefined &&
@@ -51,7 +51,7 @@ function isBeingRestored(guest: Guest): boolean {
   return guest.metadata.annotations?.[RESTORE_ANNOTATION] !== undefined && !hadDisks(guest);
 }
 
-function bring(
+function reconcileResource(
   guest: string,
   policy: HAPolicy,
   resource: HAResource | undefined,
@@ -59,8 +59,8 @@ function bring(
 ): Work | undefined {
   const { guestSelector: _guests, ...settings } = policy.spec;
   if (resource === undefined)
-    return make(HA_RESOURCES, guest, policy, settings, staysStopped ? { state: "Stopped" } : {});
-  return isMade(resource) ? follow(HA_RESOURCES, resource, policy, settings) : undefined;
+    return createManaged(HA_RESOURCES, guest, policy, settings, staysStopped ? { state: "Stopped" } : {});
+  return isManaged(resource) ? follow(HA_RESOURCES, resource, policy, settings) : undefined;
 }
 
 /**

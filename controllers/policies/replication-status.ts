@@ -8,7 +8,7 @@ import type { Work } from "../runtime/index.ts";
 import type { Overlap } from "./claims.ts";
 import type { GuestJobs } from "./guest-jobs.ts";
 import { leftToOthers, statusWork } from "./status.ts";
-import { farewell, type Unselected } from "./unselected.ts";
+import { removalNotice, type Unselected } from "./unselected.ts";
 
 export interface Progress {
   readonly guests: readonly GuestJobs[];
@@ -86,7 +86,7 @@ function fresh(seconds: number, guests: readonly GuestJobs[]): Finding {
 function removalPending(unselected: readonly Unselected[]): Finding {
   const type = "RemovalPending";
   const waiting = unselected.filter(({ removalMs }) => removalMs !== undefined);
-  if (waiting.length > 0) return { type, status: "True", reason: "GuestsUnselected", message: farewell(waiting) };
+  if (waiting.length > 0) return { type, status: "True", reason: "GuestsUnselected", message: removalNotice(waiting) };
   return { type, status: "False", reason: "AllSelected", message: "the guests of all its jobs are selected" };
 }
 

@@ -1,14 +1,14 @@
 /** ReplicationPolicies: the jobs of all their guests. Pure. */
 import type { Cluster, Guest, ReplicationJob } from "../../crds/index.ts";
 import { storageProblem } from "../replication/index.ts";
-import { apart, type Snapshot, type Work } from "../runtime/index.ts";
+import { apart, type CacheSnapshot, type Work } from "../runtime/index.ts";
 import { claim } from "./claims.ts";
 import { copyingOf } from "./copies.ts";
-import { planGuestJobs, type Surroundings } from "./guest-jobs.ts";
-import { isMade } from "./made.ts";
+import { type JobContext, planGuestJobs } from "./guest-jobs.ts";
+import { isManaged } from "./managed.ts";
 import { replicationStatus } from "./replication-status.ts";
 import { Load } from "./targets.ts";
-import { planUnselected, tellOf } from "./unselected.ts";
+import { planUnselected, unselectedEvent } from "./unselected.ts";
 
 /** The polling interval while surplus jobs wait for their replacements' copies. */
 const REPLACING_MS = 10_000;
@@ -21,11 +21,11 @@ export interface ReplicationPlan {
 }
 
 /** @param wallMs milliseconds since the epoch */
-export function planReplication(snapshot: Snapshot, cluster: Cluster, wallMs: number): ReplicationPlan {
+export function planReplication(snapshot: CacheSnapshot, cluster: Cluster, wallMs: number): ReplicationPlan {
   const { replicationPolicies: policies, guests, jobs } = snapshot;
   if (policies.length === 0) return { work: apart() };
   const jobsOf = Map.groupBy(jobs, ({ spec }) => spec.guestName);
-  const around = surroundings(snapshot, cluster, jobsOf, wallMs);
+  const context = jobContext(snapshot, cluster, jobsOf, wallMs);
   const replicable = guests.filter((guest) => isReplicable(guest, cluster));
   const { policyOf, overlaps } = claim(policies, replicable);
 
@@ -33,18 +33,20 @@ export function planReplication(snapshot: Snapshot, cluster: Cluster, wallMs: nu
     const { name } = guest.metadata;
     const policy = policyOf.get(name);
     if (policy === undefined) return [];
-    return [{ policy, plan: planGuestJobs(guest, policy, jobsOf.get(name) ?? [], around) }];
+    return [{ policy, plan: planGuestJobs(guest, policy, jobsOf.get(name) ?? [], context) }];
   });
   const unselected = jobs
-    .filter((job) => isMade(job) && !policyOf.has(job.spec.guestName) && job.metadata.deletionTimestamp === undefined)
-    .map((job) => planUnselected(job, guests, policies, around));
+    .filter(
+      (job) => isManaged(job) && !policyOf.has(job.spec.guestName) && job.metadata.deletionTimestamp === undefined,
+    )
+    .map((job) => planUnselected(job, guests, policies, context));
   const said = policies.flatMap((policy) => {
     const progress = {
       guests: plans.flatMap((each) => (each.policy === policy ? [each.plan] : [])),
       unselected: unselected.filter(({ owner }) => owner === policy),
       overlaps: overlaps.get(policy.metadata.name) ?? [],
     };
-    return [replicationStatus(policy, progress, wallMs), tellOf(policy, progress.unselected)];
+    return [replicationStatus(policy, progress, wallMs), unselectedEvent(policy, progress.unselected)];
   });
   const isReplacing = plans.some(({ plan }) => plan.isReplacing);
   const hasTimes = unselected.length > 0 || policies.some(({ spec }) => spec.maxDataAgeSeconds !== undefined);
@@ -54,12 +56,12 @@ export function planReplication(snapshot: Snapshot, cluster: Cluster, wallMs: nu
   };
 }
 
-function surroundings(
-  { guests, nodes, inventories }: Snapshot,
+function jobContext(
+  { guests, nodes, inventories }: CacheSnapshot,
   cluster: Cluster,
   jobsOf: ReadonlyMap<string, readonly ReplicationJob[]>,
   wallMs: number,
-): Surroundings {
+): JobContext {
   const load = new Load();
   for (const { metadata, status } of guests)
     for (const { source, target } of copyingOf(jobsOf.get(metadata.name) ?? [], status?.nodeName ?? ""))

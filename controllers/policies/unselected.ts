@@ -10,10 +10,10 @@ import {
 } from "../../crds/index.ts";
 import { patch, remove, rfc3339 } from "../../kube/index.ts";
 import { counted, listed } from "../counted.ts";
-import { NOTHING, tell, type Work } from "../runtime/index.ts";
+import { NOTHING, recordEvent, type Work } from "../runtime/index.ts";
 import { isOnline } from "./copies.ts";
-import { isLost, removeWithCopies, type Surroundings } from "./guest-jobs.ts";
-import { ownerOf } from "./made.ts";
+import { isLost, type JobContext, removeWithCopies } from "./guest-jobs.ts";
+import { ownerOf } from "./managed.ts";
 
 export interface Unselected {
   readonly guest: string;
@@ -38,7 +38,7 @@ export function planUnselected(
   job: ReplicationJob,
   guests: readonly Guest[],
   policies: readonly ReplicationPolicy[],
-  { cluster, nodes, inventories, wallMs }: Omit<Surroundings, "load">,
+  { cluster, nodes, inventories, wallMs }: Omit<JobContext, "load">,
 ): Unselected {
   const { metadata, spec, status } = job;
   const found = guests.find((each) => each.metadata.name === spec.guestName);
@@ -64,16 +64,19 @@ export function planUnselected(
 }
 
 /** @param waiting jobs that will be deleted, at least one */
-export function farewell(waiting: readonly Unselected[]): string {
+export function removalNotice(waiting: readonly Unselected[]): string {
   const guests = listed([...new Set(waiting.map(({ guest }) => guest))]);
   const firstMs = Math.min(...waiting.flatMap(({ removalMs }) => removalMs ?? []));
   return `no policy selects the guests of ${counted(waiting.length, "job")} any more (${guests}): from ${rfc3339(firstMs)} on they are deleted with their copies; to keep them, have the guests selected again`;
 }
 
 /** Emits a warning event for newly unselected jobs. */
-export function tellOf(policy: ReplicationPolicy, unselected: readonly Unselected[]): Work {
+export function unselectedEvent(policy: ReplicationPolicy, unselected: readonly Unselected[]): Work {
   const news = unselected.filter(({ isNew }) => isNew);
   if (news.length === 0) return NOTHING;
   const event = { regarding: policy, type: "Warning", reason: "GuestsUnselected", action: "Release" } as const;
-  return tell(farewell(news), event, { namespace: policy.metadata.namespace, policy: policy.metadata.name });
+  return recordEvent(removalNotice(news), event, {
+    namespace: policy.metadata.namespace,
+    policy: policy.metadata.name,
+  });
 }

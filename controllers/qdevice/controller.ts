@@ -24,7 +24,7 @@ import {
   SERVER_AUTH,
 } from "../certificates/index.ts";
 import { type Keys, readKeys, writeKeys } from "../keys/index.ts";
-import { type Controller, inOrder, NOTHING, type Plan, type Snapshot, type Work } from "../runtime/index.ts";
+import { type CacheSnapshot, type Controller, inOrder, NOTHING, type Plan, type Work } from "../runtime/index.ts";
 import { pkcs12 } from "./pkcs12.ts";
 import { type Qnetd, QnetdObserver } from "./qnetd.ts";
 
@@ -94,7 +94,7 @@ export function qdeviceController({
 }
 
 export function planCertificates(
-  { namespace, clusters }: Pick<Snapshot, "namespace" | "clusters">,
+  { namespace, clusters }: Pick<CacheSnapshot, "namespace" | "clusters">,
   facts: Partial<QDeviceFacts>,
   releaseNamespace: string,
 ): Plan<never, QDeviceFacts> {
@@ -119,7 +119,7 @@ export function planCertificates(
 
 /** Moves qnetd off the cluster's hosts before its vote counts. Otherwise one host's failure would lose two votes. */
 export function planPlacement(
-  { clusters, nodes }: Pick<Snapshot, "clusters" | "nodes">,
+  { clusters, nodes }: Pick<CacheSnapshot, "clusters" | "nodes">,
   { place }: Partial<QDeviceFacts>,
 ): Plan<never, QDeviceFacts> {
   const waits = clusters.some(({ spec, status }) => spec.qdevice?.managed && status?.qdevice?.state !== "Connected");

@@ -19,21 +19,28 @@ import { ownStatusDiffers } from "../conditions.ts";
 import {
   apart,
   attempt,
+  type CacheSnapshot,
   type Controller,
   inOrder,
   type Moment,
   NOTHING,
   type Plan,
-  type Snapshot,
-  tell,
+  recordEvent,
   type Work,
 } from "../runtime/index.ts";
 import { AHEAD_REQUEUE_MS, awaitsSibling, decideJob, JOB_CONDITIONS, JOB_STATUS_KEYS, type JobsView } from "./jobs.ts";
-import { ALONE_AFTER_MS, copiesUnwanted, decideRelease, FINALIZER, keptBecause, type Surroundings } from "./removal.ts";
+import {
+  ALONE_AFTER_MS,
+  copiesUnwanted,
+  decideRelease,
+  FINALIZER,
+  keptBecause,
+  type RemovalContext,
+} from "./removal.ts";
 
 export interface ReplicationFacts {
   /** Objects that may have been deleted together with a deleted job, read from the API server, by the job's name. */
-  readonly surroundings: ReadonlyMap<string, Surroundings>;
+  readonly removalContexts: ReadonlyMap<string, RemovalContext>;
 }
 
 /** Says when each replication job runs next. The agent of the guest's node does the runs. */
@@ -55,7 +62,7 @@ export function replicationController(client: Pick<KubeApi, "get">): Controller<
       },
     },
     gather: {
-      surroundings: (snapshot, now) => readSurroundings(client, snapshot, now),
+      removalContexts: (snapshot, now) => readRemovalContext(client, snapshot, now),
     },
     plan: planReplication,
   };
@@ -73,7 +80,7 @@ function syncOf(guest: Guest | undefined): unknown {
 }
 
 export function planReplication(
-  snapshot: Snapshot,
+  snapshot: CacheSnapshot,
   _: undefined,
   { wallMs }: Moment,
   facts: Partial<ReplicationFacts>,
@@ -81,13 +88,14 @@ export function planReplication(
   const { nodes, guests, jobs, inventories } = snapshot;
   const cluster = clusterOf(snapshot);
   const view: JobsView = { cluster, nodes, guests, jobs, inventories, wallMs };
-  if (facts.surroundings === undefined && jobs.some((job) => mayBeAlone(job, view))) return { needs: ["surroundings"] };
+  if (facts.removalContexts === undefined && jobs.some((job) => mayBeAlone(job, view)))
+    return { needs: ["removalContexts"] };
 
   const requeueAfter = jobs.some(({ status }) => isInFuture(status?.lastAttemptTime, wallMs)) ? [AHEAD_REQUEUE_MS] : [];
   const viewOf = viewsByGuest(view);
   const brought = jobs.map((job) =>
     attempt(() => {
-      const { work, requeueAfterMs } = bring(job, viewOf(job), facts.surroundings?.get(job.metadata.name));
+      const { work, requeueAfterMs } = reconcileJob(job, viewOf(job), facts.removalContexts?.get(job.metadata.name));
       if (requeueAfterMs !== undefined) requeueAfter.push(requeueAfterMs);
       return work;
     }),
@@ -111,22 +119,22 @@ function viewsByGuest(view: JobsView): (job: ReplicationJob) => JobsView {
   });
 }
 
-function clusterOf({ clusters, config }: Snapshot): Cluster | undefined {
+function clusterOf({ clusters, config }: CacheSnapshot): Cluster | undefined {
   return theCluster(clusters, config?.data?.[CLUSTER_UID]);
 }
 
 /** Brings one job to what it should be. */
-function bring(
+function reconcileJob(
   job: ReplicationJob,
   view: JobsView,
-  read: Surroundings | undefined,
+  read: RemovalContext | undefined,
 ): { readonly work: Work; readonly requeueAfterMs?: number } {
   const { name, namespace, deletionTimestamp, finalizers } = job.metadata;
   if (deletionTimestamp === undefined) return { work: statusWork(job, view) };
   if (!finalizers?.includes(FINALIZER)) return { work: statusWork(job, view) };
-  const around = read ?? { cluster: view.cluster, guest: guestOf(job, view) };
-  const kept = keptBecause(job, around) ?? keptForTwin(job, view);
-  const isUnwanted = copiesUnwanted(job) || (around.namespace !== undefined && kept === undefined);
+  const context = read ?? { cluster: view.cluster, guest: guestOf(job, view) };
+  const kept = keptBecause(job, context) ?? keptForTwin(job, view);
+  const isUnwanted = copiesUnwanted(job) || (context.namespace !== undefined && kept === undefined);
   const status = statusWork(job, view, isUnwanted);
   const verdict = decideRelease(job, view.nodes, view.wallMs, kept);
   if (!verdict.release) return { work: status, requeueAfterMs: verdict.requeueAfterMs };
@@ -134,7 +142,7 @@ function bring(
   if (verdict.left === undefined) return { work: inOrder(status, released) };
   const note = `copies of Guest "${job.spec.guestName}" stay on ${job.status?.targetNodeName ?? job.spec.targetNodeName}: ${verdict.left}`;
   const event = { regarding: job, type: "Warning", reason: "CopiesLeft", action: "Remove" } as const;
-  return { work: inOrder(status, released, tell(note, event, { namespace, job: name })) };
+  return { work: inOrder(status, released, recordEvent(note, event, { namespace, job: name })) };
 }
 
 /** The twin gets the same id, and continues from the copies. A removal that has been permitted is completed first. */
@@ -160,11 +168,11 @@ function mayBeAlone(job: ReplicationJob, view: Pick<JobsView, "cluster" | "guest
 }
 
 /** Kubernetes marks a namespace before it deletes anything in it. Caches may lag. */
-async function readSurroundings(
+async function readRemovalContext(
   client: Pick<KubeApi, "get">,
-  snapshot: Snapshot,
+  snapshot: CacheSnapshot,
   { wallMs }: Moment,
-): Promise<ReadonlyMap<string, Surroundings>> {
+): Promise<ReadonlyMap<string, RemovalContext>> {
   const { namespace, guests, jobs } = snapshot;
   const cluster = clusterOf(snapshot);
   const [self, clusterNow] = await Promise.all([

@@ -238,7 +238,7 @@ function judge(
   return scheduled(job, { vmid, source, target, schedule: schedule.schedule }, view, refuse);
 }
 
-interface Sound {
+interface ValidJob {
   readonly vmid: number;
   readonly source: string;
   readonly target: string;
@@ -254,7 +254,7 @@ export const AHEAD_REQUEUE_MS = 20_000;
 /** The planner's answer for a valid job. */
 function scheduled(
   { metadata, spec, status }: ReplicationJob,
-  { vmid, source, target, schedule }: Sound,
+  { vmid, source, target, schedule }: ValidJob,
   view: JobsView,
   refuse: (reason: string, message: string) => Verdict,
 ): Verdict {

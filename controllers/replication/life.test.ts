@@ -19,7 +19,7 @@ import { withDefaults } from "../../crds/testing/validate.ts";
 import { NAMESPACES } from "../../kube/index.ts";
 import { ManualClock } from "../../kube/testing/index.ts";
 import { MemoryApi } from "../../simulator/api/memory-api.ts";
-import { runController, type Snapshot } from "../runtime/index.ts";
+import { type CacheSnapshot, runController } from "../runtime/index.ts";
 import { carryOut } from "../runtime/work.ts";
 import { planReplication, replicationController } from "./controller.ts";
 import { COPIES_REMOVED } from "./removal.ts";
@@ -64,7 +64,7 @@ class Life {
   }
 
   /** What the caches of a controller hold now. */
-  async snapshot(): Promise<Snapshot> {
+  async snapshot(): Promise<CacheSnapshot> {
     const list = async <T extends KubeObject>(type: ResourceType<T>) =>
       (await this.client.list(type, { namespace })).items;
     return {
@@ -73,11 +73,11 @@ class Life {
       nodes: await list(CLUSTER_NODES),
       guests: await list(GUESTS),
       jobs: await list(REPLICATION_JOBS),
-    } as Partial<Snapshot> as Snapshot;
+    } as Partial<CacheSnapshot> as CacheSnapshot;
   }
 
   /** Plans from what was seen, and writes it now. */
-  async carryOut(seen: Snapshot): Promise<void> {
+  async carryOut(seen: CacheSnapshot): Promise<void> {
     const now = { elapsedMs: this.clock.elapsedMs(), wallMs: this.clock.wallMs(), changes: 0 };
     const plan = planReplication(seen, undefined, now, {});
     assert.ok("work" in plan);

@@ -56,7 +56,7 @@ export function planJob(job: Job, online: (node: string) => boolean): Plan {
 }
 
 /** The target did not know yet what the source knows, or was busy for a moment. */
-const PASSING = new Set([
+const TRANSIENT = new Set([
   "TargetNotReady",
   "GuestNotFound",
   "NotOwner",
@@ -83,7 +83,7 @@ const SETTLES_SECONDS = 30;
  */
 function retryAt({ lastAttemptTime, failCount, failure = "", targetSince = -Infinity, isSynchronous }: Job): number {
   if (lastAttemptTime < targetSince) return Math.min(targetSince, lastAttemptTime + retryDelaySeconds(failCount));
-  const isPassing = PASSING.has(failure);
+  const isPassing = TRANSIENT.has(failure);
   const longest = isSynchronous ? SYNCHRONOUS_SECONDS : retryDelaySeconds(failCount);
   if (!isPassing && !ABSENT.has(failure) && !isSynchronous) return lastAttemptTime + longest;
   const doubled = backoffMs(failCount, { baseMs: QUICK_SECONDS * 1000, maxMs: Infinity }) / 1000;

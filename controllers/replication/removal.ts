@@ -28,7 +28,7 @@ export type Release =
   | { readonly release: true; readonly left?: string };
 
 /** What a job may be deleted with. */
-export interface Surroundings {
+export interface RemovalContext {
   readonly cluster: Cluster | undefined;
   readonly guest: Guest | undefined;
   /** Undefined: not asked. */
@@ -40,7 +40,7 @@ export interface Surroundings {
  */
 export function keptBecause(
   { spec, metadata }: ReplicationJob,
-  { cluster, guest, namespace }: Surroundings,
+  { cluster, guest, namespace }: RemovalContext,
 ): string | undefined {
   if (namespace?.metadata.deletionTimestamp !== undefined) return `namespace "${metadata.namespace}" is being deleted`;
   if (cluster === undefined) return "there is no Cluster any more";

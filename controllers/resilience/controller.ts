@@ -2,7 +2,7 @@ import { CLUSTER_UID, CLUSTERS, findCondition, isAdopted, MANAGERS, theCluster }
 import { applyStatus, identityOf, rfc3339 } from "../../kube/index.ts";
 import { conditionsOf, type Finding, ownStatusDiffers } from "../conditions.ts";
 import { type ClusterObjects, onRecord, whatIf } from "../ha/index.ts";
-import { type Controller, type Moment, NOTHING, type Plan, type Snapshot } from "../runtime/index.ts";
+import { type CacheSnapshot, type Controller, type Moment, NOTHING, type Plan } from "../runtime/index.ts";
 
 const TYPE = "ToleratesHostLoss";
 /** Simulating the loss of each host takes many CRM steps, so changes are batched. */
@@ -30,7 +30,11 @@ export function resilienceController(): Controller<Memory, Record<never, never>>
   };
 }
 
-function planResilience(snapshot: Snapshot, last: Memory | undefined, now: Moment): Plan<Memory, Record<never, never>> {
+function planResilience(
+  snapshot: CacheSnapshot,
+  last: Memory | undefined,
+  now: Moment,
+): Plan<Memory, Record<never, never>> {
   const cluster = theCluster(snapshot.clusters, snapshot.config?.data?.[CLUSTER_UID]);
   if (cluster === undefined || !isAdopted(cluster) || cluster.status?.quorum?.quorate !== true)
     return { work: NOTHING };

@@ -5,7 +5,15 @@ import { CONFIG_MAPS, type KubeApi, LEASES, patch } from "../../kube/index.ts";
 import { ManualClock } from "../../kube/testing/index.ts";
 import { QuorateError } from "../../lib/errors.ts";
 import { MemoryApi } from "../../simulator/api/memory-api.ts";
-import { apart, type Controller, inOrder, NOTHING, type RunningController, runController, tell } from "./index.ts";
+import {
+  apart,
+  type Controller,
+  inOrder,
+  NOTHING,
+  type RunningController,
+  recordEvent,
+  runController,
+} from "./index.ts";
 
 const log = pino({ level: "silent" });
 
@@ -33,7 +41,8 @@ async function run<Memory, Facts extends object>(
 }
 
 const set = (namespace: string, data: object, name = "c") => patch(CONFIG_MAPS, { namespace, name }, { data }, "test");
-const told = (reason: string) => tell(reason, { regarding: { kind: "Lease" }, type: "Normal", reason, action: "Test" });
+const told = (reason: string) =>
+  recordEvent(reason, { regarding: { kind: "Lease" }, type: "Normal", reason, action: "Test" });
 
 describe("a controller", () => {
   it("that fails in one namespace is tried again there, and holds up no other", async () => {

@@ -2,7 +2,7 @@ import { parseKey, WorkQueue } from "../../kube/index.ts";
 import type { Clock } from "../../lib/clock.ts";
 import { LeaseAges } from "./agents.ts";
 import { ClusterCaches, type Kind, type ObjectOf } from "./caches.ts";
-import { type Snapshot, snapshotOf } from "./snapshot.ts";
+import { type CacheSnapshot, snapshotOf } from "./snapshot.ts";
 import { carryOut, type Work, type WorkParts } from "./work.ts";
 
 /**
@@ -18,7 +18,7 @@ export interface Controller<Memory, Facts extends object> {
   /** How to find out each fact. All I/O and randomness of a controller is here. */
   readonly gather: {
     readonly [Name in keyof Facts]: (
-      snapshot: Snapshot,
+      snapshot: CacheSnapshot,
       now: Moment,
       known: Partial<Facts>,
       memory: Memory | undefined,
@@ -29,7 +29,7 @@ export interface Controller<Memory, Facts extends object> {
    */
   readonly retryWithinMs?: number;
   /** Pure. @param facts the facts that the last plan asked for, found out just now */
-  plan(snapshot: Snapshot, memory: Memory | undefined, now: Moment, facts: Partial<Facts>): Plan<Memory, Facts>;
+  plan(snapshot: CacheSnapshot, memory: Memory | undefined, now: Moment, facts: Partial<Facts>): Plan<Memory, Facts>;
 }
 
 /**
@@ -38,7 +38,7 @@ export interface Controller<Memory, Facts extends object> {
  * change does.
  */
 export type Reads = {
-  readonly [Name in Kind]?: true | ((object: ObjectOf<Name> | undefined, snapshot: () => Snapshot) => string);
+  readonly [Name in Kind]?: true | ((object: ObjectOf<Name> | undefined, snapshot: () => CacheSnapshot) => string);
 };
 
 export interface Moment {
@@ -111,7 +111,7 @@ class Runner<Memory, Facts extends object> {
   /** By namespace. */
   readonly #changes = new Map<string, number>();
   /** Kind and key -> the relevant part of the object at its last change. */
-  readonly #words = new Map<string, string>();
+  readonly #fingerprints = new Map<string, string>();
 
   constructor(controller: Controller<Memory, Facts>, parts: ControllerParts, caches: ClusterCaches) {
     this.#controller = controller;
@@ -144,15 +144,15 @@ class Runner<Memory, Facts extends object> {
       const object = this.#caches[kind].get(key) as ObjectOf<Name> | undefined;
       const word = fingerprintOf(object, () => this.#snapshot(namespace));
       const id = `${kind} ${key}`;
-      if ((this.#words.get(id) ?? "") === word) return;
-      if (word === "") this.#words.delete(id);
-      else this.#words.set(id, word);
+      if ((this.#fingerprints.get(id) ?? "") === word) return;
+      if (word === "") this.#fingerprints.delete(id);
+      else this.#fingerprints.set(id, word);
     }
     this.#count(namespace);
     this.#queue.add(namespace);
   }
 
-  #snapshot(namespace: string): Snapshot {
+  #snapshot(namespace: string): CacheSnapshot {
     return snapshotOf(this.#caches, this.#ages, namespace);
   }
 
@@ -176,7 +176,7 @@ class Runner<Memory, Facts extends object> {
     return plan.requeueAfterMs === undefined ? undefined : { requeueAfterMs: plan.requeueAfterMs };
   }
 
-  async #plan(snapshot: Snapshot, now: Moment) {
+  async #plan(snapshot: CacheSnapshot, now: Moment) {
     const { gather } = this.#controller;
     const memory = this.#memory.get(snapshot.namespace);
     let facts: Partial<Facts> = {};

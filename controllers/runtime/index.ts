@@ -12,5 +12,5 @@ export {
 } from "./controller.ts";
 export { execute } from "./execute.ts";
 export { aborted, type Leadership } from "./leadership.ts";
-export type { Snapshot } from "./snapshot.ts";
-export { apart, attempt, carryOut, ifRefused, inOrder, NOTHING, tell, type Work } from "./work.ts";
+export type { CacheSnapshot } from "./snapshot.ts";
+export { apart, attempt, carryOut, ifRefused, inOrder, NOTHING, recordEvent, type Work } from "./work.ts";

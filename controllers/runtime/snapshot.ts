@@ -30,7 +30,7 @@ import type { AgentReport, LeaseAges } from "./agents.ts";
 import type { ClusterCaches } from "./caches.ts";
 
 /** Everything of one namespace, as the caches hold it at one moment. Frozen objects. */
-export interface Snapshot {
+export interface CacheSnapshot {
   readonly namespace: string;
   /** The namespace itself. */
   readonly self: Namespace | undefined;
@@ -67,7 +67,7 @@ export interface Snapshot {
   readonly request: CertificateSigningRequest | undefined;
 }
 
-export function snapshotOf(caches: ClusterCaches, ages: LeaseAges, namespace: string): Snapshot {
+export function snapshotOf(caches: ClusterCaches, ages: LeaseAges, namespace: string): CacheSnapshot {
   const nodes = caches.nodes.list(namespace);
   let agents: ReadonlyMap<string, AgentReport> | undefined;
   return {

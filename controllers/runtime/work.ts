@@ -18,10 +18,10 @@ import { execute } from "./execute.ts";
  */
 const AT_A_TIME = 4;
 
-export type Work = Write | News | Failure | Several | Refusable;
+export type Work = Write | EventWork | Failure | WorkGroup | Refusable;
 
 /** A log line with an optional Kubernetes event, emitted after the preceding work is done. */
-interface News {
+interface EventWork {
   readonly verb: "tell";
   readonly note: string;
   /** For the log. */
@@ -37,7 +37,7 @@ interface Failure {
   readonly error: QuorateError;
 }
 
-interface Several {
+interface WorkGroup {
   readonly verb: "inOrder" | "apart";
   readonly work: readonly Work[];
 }
@@ -65,11 +65,11 @@ export function apart(...work: readonly Work[]): Work {
 
 export const NOTHING: Work = inOrder();
 
-export function tell(
+export function recordEvent(
   note: string,
   event?: Omit<EventInput, "note">,
-  details: News["details"] = {},
-  level: News["level"] = event?.type === "Warning" ? "warn" : "info",
+  details: EventWork["details"] = {},
+  level: EventWork["level"] = event?.type === "Warning" ? "warn" : "info",
 ): Work {
   return { verb: "tell", note, details, level, ...(event === undefined ? {} : { event }) };
 }

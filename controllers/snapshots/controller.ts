@@ -25,12 +25,12 @@ import {
 import { conditionsOf, conditionWrite } from "../conditions.ts";
 import {
   apart,
+  type CacheSnapshot,
   type Controller,
   inOrder,
   NOTHING,
   type Plan,
-  type Snapshot,
-  tell,
+  recordEvent,
   type Work,
 } from "../runtime/index.ts";
 import { planPolicy } from "./policy.ts";
@@ -72,7 +72,11 @@ export function snapshotsController(client: Pick<KubeApi, "get" | "list">): Cont
   };
 }
 
-export function planSnapshots(snapshot: Snapshot, wallMs: number, { staying }: Partial<Facts>): Plan<never, Facts> {
+export function planSnapshots(
+  snapshot: CacheSnapshot,
+  wallMs: number,
+  { staying }: Partial<Facts>,
+): Plan<never, Facts> {
   const { guestSnapshots: objects, snapshotPolicies: policies } = snapshot;
   const isUp = stays(snapshot.self) && stays(clusterOf(snapshot));
   const guests = new Map(
@@ -125,7 +129,7 @@ function release(object: GuestSnapshot, guest: Guest | undefined, isAlone: boole
   const note = `the snapshot stays on the disks of Guest "${object.spec.guestName}", because that, its Cluster or its namespace is deleted too`;
   return inOrder(
     released,
-    tell(note, { regarding: object, type: "Warning", reason: "SnapshotLeft", action: "Remove" }),
+    recordEvent(note, { regarding: object, type: "Warning", reason: "SnapshotLeft", action: "Remove" }),
   );
 }
 
@@ -161,6 +165,6 @@ function stays(object: KubeObject | undefined): boolean {
   return object !== undefined && object.metadata.deletionTimestamp === undefined;
 }
 
-function clusterOf({ clusters, config }: Snapshot) {
+function clusterOf({ clusters, config }: CacheSnapshot) {
   return theCluster(clusters, config?.data?.[CLUSTER_UID]);
 }

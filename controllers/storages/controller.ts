@@ -1,7 +1,7 @@
 import { CLUSTER_UID, CLUSTERS, hadDisks, isAdopted, MANAGERS, STORAGE_IN_USE, theCluster } from "../../crds/index.ts";
 import { applyStatus, identityOf, rfc3339 } from "../../kube/index.ts";
 import { ownStatusDiffers } from "../conditions.ts";
-import { type Controller, type Moment, NOTHING, type Plan, type Snapshot } from "../runtime/index.ts";
+import { type CacheSnapshot, type Controller, type Moment, NOTHING, type Plan } from "../runtime/index.ts";
 import { storagesOf, storagesStatus } from "./storages.ts";
 
 /** Records the storages in use in the Cluster's status, so that its schema can reject their removal or relocation. */
@@ -19,7 +19,7 @@ export function storagesController(): Controller<never, Record<never, never>> {
 }
 
 export function planStorages(
-  { clusters, config, guests }: Pick<Snapshot, "clusters" | "config" | "guests">,
+  { clusters, config, guests }: Pick<CacheSnapshot, "clusters" | "config" | "guests">,
   _: undefined,
   { wallMs }: Pick<Moment, "wallMs">,
 ): Plan<never, Record<never, never>> {

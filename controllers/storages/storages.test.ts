@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { Cluster, ClusterStatus, ClusterStorage, Guest } from "../../crds/index.ts";
 import type { ApplyWrite } from "../../kube/write.ts";
-import type { Snapshot } from "../runtime/index.ts";
+import type { CacheSnapshot } from "../runtime/index.ts";
 import { planStorages } from "./controller.ts";
 
 const wallMs = Date.parse("2026-01-01T00:00:00Z");
@@ -23,7 +23,7 @@ const guest = (name: string, storage = "tank", status: object = { volumes: [{ na
 
 /** What is written into the Cluster's status; undefined: nothing. */
 function written(of: Cluster, guests: readonly Guest[]): ClusterStatus | undefined {
-  const snapshot = { clusters: [of], config: undefined, guests } satisfies Partial<Snapshot>;
+  const snapshot = { clusters: [of], config: undefined, guests } satisfies Partial<CacheSnapshot>;
   const plan = planStorages(snapshot, undefined, { wallMs });
   assert.ok("work" in plan);
   return plan.work.verb === "applyStatus"

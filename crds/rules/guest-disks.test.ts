@@ -3,7 +3,7 @@ import { describe, it } from "node:test";
 import type { Guest } from "../types.ts";
 import { hadDisks, newVolumes, nodeOfDisk, volumesOf } from "./guest-disks.ts";
 
-interface Told {
+interface GuestSetup {
   /** Of the spec. */
   readonly volumes?: readonly string[];
   /** In the status. */
@@ -11,7 +11,7 @@ interface Told {
   readonly annotation?: string;
 }
 
-const guest = ({ volumes = ["root", "data"], known, annotation }: Told): Guest =>
+const guest = ({ volumes = ["root", "data"], known, annotation }: GuestSetup): Guest =>
   ({
     metadata: {
       name: "web1",
@@ -22,7 +22,7 @@ const guest = ({ volumes = ["root", "data"], known, annotation }: Told): Guest =
   }) as unknown as Guest;
 
 describe("a volume that never had a disk", () => {
-  const cases: readonly [name: string, told: Told, fresh: readonly string[]][] = [
+  const cases: readonly [name: string, told: GuestSetup, fresh: readonly string[]][] = [
     ["is each one of a guest that never had any", {}, ["root", "data"]],
     ["is one that was added since the last start", { known: ["root"] }, ["data"]],
     ["is none that the guest ever ran with, also after it was taken out for a time", { known: ["root", "data"] }, []],

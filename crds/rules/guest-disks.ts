@@ -82,7 +82,7 @@ export function newVolumes(guest: Guest): ReadonlySet<string> {
 export function isNewVolume(guest: Guest, volume: string): boolean {
   if (!hadDisks(guest)) return true;
   const known = guest.status?.volumes ?? [];
-  const had = known.length > 0 ? known.map(({ name }) => name) : namedByPerson(guest);
+  const had = known.length > 0 ? known.map(({ name }) => name) : volumesInAnnotation(guest);
   return had?.includes(volume) === false;
 }
 
@@ -136,7 +136,7 @@ export function isDetachedElsewhere(guest: Guest, volume: string): boolean {
 }
 
 /** Without the name of any volume, the annotation says only that the guest had disks. */
-function namedByPerson({ metadata, spec }: Guest): string[] | undefined {
+function volumesInAnnotation({ metadata, spec }: Guest): string[] | undefined {
   const names = metadata.annotations?.[PROVISIONED_ANNOTATION]?.split(",").map((name) => name.trim()) ?? [];
   return spec.volumes?.some(({ name }) => names.includes(name)) === true ? names : undefined;
 }

@@ -38,7 +38,7 @@ export function keepsSnapshots(source: ClusterStorage, target: ClusterStorage): 
   return source.type !== "Directory" && kindOf(source) === kindOf(target);
 }
 
-interface Surroundings {
+interface VolumeMoveContext {
   readonly cluster: Pick<Cluster, "spec">;
   /** Those of the guest. */
   readonly jobs: readonly ReplicationJob[];
@@ -49,7 +49,7 @@ interface Surroundings {
 export function whyNotMovable(
   guest: Guest,
   { name, targetStorageName }: VolumeMove,
-  { cluster, jobs, isMirrored }: Surroundings,
+  { cluster, jobs, isMirrored }: VolumeMoveContext,
 ): { reason: string; message: string } | undefined {
   const refusal = (reason: string, why: string) => ({
     reason,

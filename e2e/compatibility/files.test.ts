@@ -7,9 +7,9 @@ import { basename, dirname } from "node:path";
 import { describe, it } from "node:test";
 import { requireAllowedConf } from "../../agent/corosync/conf-allowed.ts";
 import { readStarted as startedContainer } from "../../agent/guests/container/started.ts";
+import { readGuestRecords } from "../../agent/guests/guest-records.ts";
 import { RECORD as HARDWARE } from "../../agent/guests/hardware-records.ts";
 import { SYNC_MARK } from "../../agent/guests/machine/sync/marks.ts";
-import { remembered } from "../../agent/guests/memory.ts";
 import { readStarted as startedMachine } from "../../agent/guests/qemu/started.ts";
 import { BootFile } from "../../agent/ha/boot-file.ts";
 import { LeaseFile } from "../../agent/ha/lease-file.ts";
@@ -27,7 +27,7 @@ import { deletedSets, RECORD as SNAPSHOT } from "../../agent/snapshots/records.t
 import { readJournal } from "../../agent/snapshots/restore-journal.ts";
 import { FILL } from "../../agent/snapshots/sources.ts";
 import { FILL as VOLUME_FILL } from "../../agent/snapshots/volume-sources.ts";
-import { BRANCH } from "../../agent/storage/btrfs/btrfs-kept.ts";
+import { RECOVERY_POINT } from "../../agent/storage/btrfs/btrfs-recovery-points.ts";
 import { VOLUME } from "../../agent/storage/btrfs/btrfs-volume.ts";
 import { FILE as SYNC_COPY } from "../../agent/sync/copies.ts";
 import { JOURNAL as SYNC_TARGET } from "../../agent/sync/mechanics/target.ts";
@@ -56,7 +56,7 @@ const READERS: Record<string, Reader> = {
     const [namespace, name] = `${lease}`.split("/");
     return { bootId, lease, ...(await new LeaseFile(host, namespace, name).read(bootId)) };
   },
-  [PATHS.guestRecords]: async (host, path) => (await remembered(host, basename(path).split(".")[0]))[0],
+  [PATHS.guestRecords]: async (host, path) => (await readGuestRecords(host, basename(path).split(".")[0]))[0],
   [PATHS.takeovers]: (host) => readTakeOver(host, "lab", "web1"),
   [PATHS.restores]: (host, _, { vmid }) => readJournal(host, vmid),
   [PATHS.started]: (host, _, key) => startedMachine(host, key),
@@ -77,7 +77,7 @@ const READERS: Record<string, Reader> = {
   [PATHS.volumeMoves]: asIs(VOLUME_MOVE),
   [PATHS.volumeSources]: asIs(VOLUME_FILL),
   "/srv/btrfs/vm-": asIs(VOLUME),
-  "/srv/btrfs/kept-": asIs(BRANCH),
+  "/srv/btrfs/kept-": asIs(RECOVERY_POINT),
 };
 
 /** Not JSON: the input of other programs, and what the topic `upgrade` covers. */

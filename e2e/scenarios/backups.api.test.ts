@@ -9,7 +9,7 @@ import { after, before, describe, it } from "node:test";
 import { execa } from "execa";
 import { NodeBackups } from "../../agent/backups/index.ts";
 import { digestOf, quickRepository, STORAGES } from "../../agent/backups/testing/index.ts";
-import { SourceTurns } from "../../agent/replication/index.ts";
+import { SnapshotMutex } from "../../agent/replication/index.ts";
 import { GuestLocks } from "../../agent/runtime/index.ts";
 import { ConsistentSets, nodeSnapshots, readJournal } from "../../agent/snapshots/index.ts";
 import { Storages } from "../../agent/storage/index.ts";
@@ -129,7 +129,7 @@ describe("backups through the API", { skip: whyNoControlPlane() ?? btrfsMissing(
       clock,
       log,
       caches,
-      sendLast: async () => {},
+      finalSync: async () => {},
       locks,
       storages: new Storages({ host, node, cluster: () => cluster }),
       drivers: { quiesce: async () => async () => {} },
@@ -141,7 +141,7 @@ describe("backups through the API", { skip: whyNoControlPlane() ?? btrfsMissing(
     const sets = new ConsistentSets({
       ...parts,
       storage: (name) => parts.storages.of(name),
-      turns: (vmid) => SourceTurns.of(host, vmid),
+      snapshotMutex: (vmid) => SnapshotMutex.of(host, vmid),
     });
     const snapshots = nodeSnapshots({
       ...parts,

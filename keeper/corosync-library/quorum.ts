@@ -137,7 +137,7 @@ function bind(): Bindings {
  * ring id together with the old "quorate". Only the votes come from votequorum.
  */
 export function quorumLibrary(): QuorumLibrary {
-  return new Conversation();
+  return new QuorumClient();
 }
 
 interface Connection {
@@ -145,7 +145,7 @@ interface Connection {
   readonly votes: bigint;
 }
 
-class Conversation implements QuorumLibrary {
+class QuorumClient implements QuorumLibrary {
   #connection: Connection | undefined;
   #members: { of: string; asked: number; list: QuorumState["members"] } | undefined;
 

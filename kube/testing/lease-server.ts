@@ -45,7 +45,7 @@ export class LeaseServer {
     const lease = this.#leases.get(key);
     if (lease === undefined) return;
     this.#leases.delete(key);
-    this.#tell({ type: "DELETED", object: this.#stamped(lease) });
+    this.#notify({ type: "DELETED", object: this.#stamped(lease) });
   }
 
   /**
@@ -125,7 +125,7 @@ export class LeaseServer {
   #put(key: string, object: KubeObject, type: "ADDED" | "MODIFIED"): Lease {
     const lease = this.#stamped(object as Lease);
     this.#leases.set(key, lease);
-    this.#tell({ type, object: lease });
+    this.#notify({ type, object: lease });
     return structuredClone(lease);
   }
 
@@ -134,7 +134,7 @@ export class LeaseServer {
     return structuredClone({ ...lease, metadata: { ...lease.metadata, resourceVersion: String(this.#revision) } });
   }
 
-  #tell(event: WatchEvent<Lease>): void {
+  #notify(event: WatchEvent<Lease>): void {
     for (const watcher of this.#watchers) watcher(event);
   }
 

@@ -14,7 +14,7 @@ import type { Connection } from "../shared/connection.ts";
 import { editSpec } from "../shared/edit-spec.ts";
 import { usageError } from "../shared/failures.ts";
 import { requireAgent, type Waiter, type WaitFlags, waiterOf, waitForObject } from "../shared/waiting.ts";
-import { newVolume, type Offer, sizeOf, type VolumeFlags } from "./volume.ts";
+import { newVolume, type SourceVolume, sizeOf, type VolumeFlags } from "./volume.ts";
 
 export interface AttachFlags extends WaitFlags, VolumeFlags {
   readonly attachTo?: string;
@@ -28,7 +28,7 @@ const DUPLICATE_IDS =
   "The copy has the UUIDs and labels of its original, so a machine that boots with both may mount the wrong one";
 
 /** @returns the message for the user */
-export async function attach(at: Connection, offer: Offer, flags: AttachFlags): Promise<string> {
+export async function attach(at: Connection, offer: SourceVolume, flags: AttachFlags): Promise<string> {
   const { client, namespace } = at;
   const { attachTo: name = "" } = flags;
   if (!flags.wait && sizeOf(offer) === undefined)

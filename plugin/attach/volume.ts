@@ -17,7 +17,7 @@ export interface VolumeFlags {
 }
 
 /** One volume of a backup, a snapshot or a recovery point. */
-export interface Offer {
+export interface SourceVolume {
   /** Names the object in messages. */
   readonly what: string;
   readonly source: VolumeSource;
@@ -28,7 +28,7 @@ export interface Offer {
   readonly nodeNames: readonly string[] | undefined;
 }
 
-export function sizeOf({ spec, volume }: Offer): string | undefined {
+export function sizeOf({ spec, volume }: SourceVolume): string | undefined {
   return spec?.volumes?.find(({ name }) => name === volume)?.size;
 }
 
@@ -36,7 +36,7 @@ export function sizeOf({ spec, volume }: Offer): string | undefined {
 export function newVolume(
   guest: Guest,
   storages: readonly ClusterStorage[],
-  offer: Offer,
+  offer: SourceVolume,
   flags: VolumeFlags,
 ): GuestVolume {
   const { container, volumes = [] } = guest.spec;
@@ -75,7 +75,7 @@ export function newVolume(
   return { name, storageName, size: sizeOf(offer) ?? "1Mi", replicate, source: offer.source, ...place };
 }
 
-function requireKind({ metadata, spec }: Guest, offer: Offer): void {
+function requireKind({ metadata, spec }: Guest, offer: SourceVolume): void {
   const kindOf = ({ machine, container }: GuestSpec) => (machine ? "machine" : container ? "container" : "service");
   const [own, wanted] = [kindOf(spec), offer.spec && kindOf(offer.spec)];
   if (own === "service")
@@ -88,7 +88,7 @@ function requireKind({ metadata, spec }: Guest, offer: Offer): void {
   );
 }
 
-function requireNode({ metadata: { name, namespace }, status }: Guest, { what, nodeNames }: Offer): string {
+function requireNode({ metadata: { name, namespace }, status }: Guest, { what, nodeNames }: SourceVolume): string {
   const node = status?.nodeName;
   if (node === undefined)
     throw new QuorateError(
@@ -107,7 +107,7 @@ function requireNode({ metadata: { name, namespace }, status }: Guest, { what, n
 }
 
 /** Chooses an unused name for the new volume. A removed volume keeps its disk, so its name stays taken. */
-function nameOf({ metadata, spec, status }: Guest, { volume }: Offer, { volumeName }: VolumeFlags): string {
+function nameOf({ metadata, spec, status }: Guest, { volume }: SourceVolume, { volumeName }: VolumeFlags): string {
   const known = [spec.volumes, status?.volumes, status?.volumeSources].flatMap(
     (list) => list?.map(({ name }) => name) ?? [],
   );

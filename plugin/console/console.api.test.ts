@@ -32,7 +32,7 @@ import { uploadImage } from "../images/upload.ts";
 import { createOva } from "../import/ova/index.ts";
 import { packOva } from "../import/testing/ova.ts";
 import { openGuest } from "./guest.ts";
-import type { Place } from "./session.ts";
+import type { SessionContext } from "./session.ts";
 import { startPlugin, typeOnConsole, type User, vncGreeting } from "./testing/index.ts";
 import { OWN_ADDRESS, publishRelays } from "./testing/relays.ts";
 import { UsageSession } from "./usage.ts";
@@ -66,7 +66,7 @@ describe("consoles through the API server", { skip }, () => {
   const folderOn = (node: "n1" | "n2") => hosts[node].path(runtimeFolder({ namespace, name: "web1" }));
   const sessions = async () => (await admin.list(CONSOLE_SESSIONS, { namespace })).items;
   const noSessions = () => until("all sessions are deleted", async () => (await sessions()).length === 0, 60);
-  const placeOf = async (name: string): Promise<Place> => {
+  const placeOf = async (name: string): Promise<SessionContext> => {
     const client = KubeClient.fromKubeconfig(await controlPlane.kubeconfigFor({ name }));
     return { client, namespace, clock, signal: stop.signal };
   };

@@ -1,8 +1,8 @@
 import type { Duplex } from "node:stream";
-import { readPiece, sendPiece } from "../../relay/index.ts";
+import { readFrame, sendFrame } from "../../relay/index.ts";
 import { usageError } from "../shared/failures.ts";
 import { openGuest } from "./guest.ts";
-import type { Place } from "./session.ts";
+import type { SessionContext } from "./session.ts";
 
 export interface ExecOptions {
   readonly stdin: boolean;
@@ -10,21 +10,21 @@ export interface ExecOptions {
 }
 
 /** Runs a command in a container, on this process's streams. It is never repeated. @returns its exit code */
-export async function execIn(place: Place, name: string, command: readonly string[], options: ExecOptions) {
+export async function execIn(place: SessionContext, name: string, command: readonly string[], options: ExecOptions) {
   const { stdin, stdout, stderr } = process;
   if (options.tty && !stdin.isTTY) throw usageError("--tty needs a terminal as input; leave it out");
   const type = /^[\w.+-]{1,64}$/.exec(process.env.TERM ?? "")?.[0] ?? "xterm";
   const terminal = options.tty ? { name: type, rows: stdout.rows || 24, columns: stdout.columns || 80 } : undefined;
   const { tunnel } = await openGuest(place, { name, type: "Exec" });
   const isRaw = options.tty && options.stdin;
-  const sendSize = () => void sendPiece(tunnel, "Size", `${stdout.rows || 24} ${stdout.columns || 80}`);
+  const sendSize = () => void sendFrame(tunnel, "Size", `${stdout.rows || 24} ${stdout.columns || 80}`);
   try {
-    await sendPiece(tunnel, "Request", JSON.stringify({ command, terminal, followsSize: options.tty }));
+    await sendFrame(tunnel, "Request", JSON.stringify({ command, terminal, followsSize: options.tty }));
     if (isRaw) stdin.setRawMode(true);
     if (options.stdin) passInput(tunnel).catch(() => {});
-    else if (!options.tty) await sendPiece(tunnel, "Input", "");
+    else if (!options.tty) await sendFrame(tunnel, "Input", "");
     for (;;) {
-      const { kind, data } = await readPiece(tunnel);
+      const { kind, data } = await readFrame(tunnel);
       if (kind === "ExitCode") return Number(data.toString()) & 255;
       if (kind === "Size") {
         // The window may have changed while the session was opened.
@@ -41,6 +41,6 @@ export async function execIn(place: Place, name: string, command: readonly strin
 }
 
 async function passInput(tunnel: Duplex): Promise<void> {
-  for await (const data of process.stdin) await sendPiece(tunnel, "Input", data);
-  await sendPiece(tunnel, "Input", "");
+  for await (const data of process.stdin) await sendFrame(tunnel, "Input", data);
+  await sendFrame(tunnel, "Input", "");
 }

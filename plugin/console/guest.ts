@@ -2,7 +2,7 @@ import type { Duplex } from "node:stream";
 import { GUESTS } from "../../crds/index.ts";
 import { classify, QuorateError } from "../../lib/errors.ts";
 import { notFound } from "../shared/failures.ts";
-import { openWithReplay, type Place } from "./session.ts";
+import { openWithReplay, type SessionContext } from "./session.ts";
 
 const AGAIN_MS = 1_000;
 /** A longer retry delay after an agent's refusal, because each attempt creates a new ConsoleSession. */
@@ -17,7 +17,7 @@ export interface GuestSession {
 
 /** Opens a session on the guest's present node. @throws QuorateError */
 export async function openGuest(
-  place: Place,
+  place: SessionContext,
   { name, ...request }: GuestSession,
 ): Promise<{ tunnel: Duplex; replayed: Buffer; node: string }> {
   const node = await nodeOf(place, { name, ...request });
@@ -29,7 +29,7 @@ export async function openGuest(
  * @param tell called whenever the reason for waiting changes
  */
 export async function openScreen(
-  place: Place,
+  place: SessionContext,
   name: string,
   tell: (line: string) => void,
 ): Promise<{ tunnel: Duplex; node: string }> {
@@ -49,7 +49,7 @@ export async function openScreen(
 }
 
 /** The guest's current node. @throws QuorateError if the guest's kind or state rules out this type of session */
-async function nodeOf({ client, namespace, signal }: Place, { name, type }: GuestSession): Promise<string> {
+async function nodeOf({ client, namespace, signal }: SessionContext, { name, type }: GuestSession): Promise<string> {
   const guest = await client.get(GUESTS, { namespace, name }, { signal });
   if (guest === undefined) throw notFound("Guest", "guests", name, namespace);
   if (guest.spec.service !== undefined)
@@ -72,7 +72,7 @@ async function nodeOf({ client, namespace, signal }: Place, { name, type }: Gues
  * @param tell receives a message for the user whenever the connection state changes
  */
 export async function stayConnected(
-  place: Place,
+  place: SessionContext,
   request: GuestSession,
   { use, tell, wait }: { use: (tunnel: Duplex) => Promise<void>; tell: (line: string) => void; wait: boolean },
 ): Promise<void> {

@@ -3,5 +3,5 @@
  * terminal, so that the web UI can use them too.
  */
 export { type GuestSession, openGuest } from "./guest.ts";
-export { openSession, type Place } from "./session.ts";
+export { openSession, type SessionContext } from "./session.ts";
 export { UsageSession } from "./usage.ts";

@@ -3,9 +3,9 @@ import type { Duplex } from "node:stream";
 import { buffer } from "node:stream/consumers";
 import { QuorateError } from "../../lib/errors.ts";
 import { newInLog, readBytes, readMessage } from "../../relay/index.ts";
-import { harmless, harmlessPieces } from "../shared/harmless.ts";
+import { sanitize, streamSanitizer } from "../shared/sanitize.ts";
 import { openGuest, stayConnected } from "./guest.ts";
-import type { Place } from "./session.ts";
+import type { SessionContext } from "./session.ts";
 
 /** A limit above the size of any console log that an agent keeps. */
 const MAX_LOG_BYTES = 4 * 1024 * 1024;
@@ -14,8 +14,12 @@ const MAX_LOG_BYTES = 4 * 1024 * 1024;
  * Prints a guest's serial console log from its current node. Unless `raw` is set, control characters are sanitized even
  * in a pipe, which often ends at a terminal.
  */
-export async function printLog(place: Place, name: string, { follow, raw }: { follow: boolean; raw: boolean }) {
-  const text = harmlessPieces();
+export async function printLog(
+  place: SessionContext,
+  name: string,
+  { follow, raw }: { follow: boolean; raw: boolean },
+) {
+  const text = streamSanitizer();
   const print = async (piece?: Buffer) => {
     if (!process.stdout.write(raw ? (piece ?? "") : text(piece))) await once(process.stdout, "drain");
   };
@@ -35,7 +39,7 @@ export async function printLog(place: Place, name: string, { follow, raw }: { fo
       await print(piece);
     }
   };
-  const tell = (line: string) => process.stderr.write(`[${harmless(line)}]\n`);
+  const tell = (line: string) => process.stderr.write(`[${sanitize(line)}]\n`);
   await stayConnected(place, { name, type: "Log", follow }, { use, tell, wait: false });
 }
 

@@ -1,8 +1,8 @@
 import type { Duplex, Writable } from "node:stream";
-import { harmless } from "../shared/harmless.ts";
+import { sanitize } from "../shared/sanitize.ts";
 import { withoutCursorQueries } from "./cursor-queries.ts";
 import { stayConnected } from "./guest.ts";
-import type { Place } from "./session.ts";
+import type { SessionContext } from "./session.ts";
 
 /** Ctrl-], as in telnet and virsh. */
 const ESCAPE = 0x1d;
@@ -15,11 +15,15 @@ export interface SerialOptions {
 }
 
 /** Connects standard input and output to the serial console of a guest. */
-export async function serialConsole(place: Omit<Place, "signal">, name: string, options: SerialOptions): Promise<void> {
+export async function serialConsole(
+  place: Omit<SessionContext, "signal">,
+  name: string,
+  options: SerialOptions,
+): Promise<void> {
   const { stdin, stdout, stderr } = process;
   const leave = new AbortController();
   const attach = stdin.isTTY ? fromTerminal(leave) : fromPipe(leave, options.idleTimeout);
-  const tell = (line: string) => stderr.write(`${stderr.isTTY ? "\r\n" : ""}[${harmless(line)}]\n`);
+  const tell = (line: string) => stderr.write(`${stderr.isTTY ? "\r\n" : ""}[${sanitize(line)}]\n`);
   const filter = stdout.isTTY && !stdin.isTTY ? withoutCursorQueries() : undefined;
   filter?.pipe(stdout);
   const output: Writable = filter ?? stdout;

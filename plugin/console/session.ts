@@ -12,7 +12,7 @@ const POLL_MS = 150;
 /** How long to wait for the agent's answer. It exceeds the agent's own timeout for reaching the relay. */
 const ANSWER_MS = 20_000;
 /** The reasons for a refused session that are transient, and worth a retry. */
-const PASSING = ["NetworkUnreachable", "ClusterNotFound", "ConnectionLost"];
+const TRANSIENT_REASONS = ["NetworkUnreachable", "ClusterNotFound", "ConnectionLost"];
 const MAX_REPLAY_BYTES = 1024 * 1024;
 const ROLES: Partial<Record<SessionRequest["type"], string>> = {
   Upload: "quorate-admin",
@@ -22,7 +22,7 @@ const ROLES: Partial<Record<SessionRequest["type"], string>> = {
 
 type SessionRequest = Omit<ConsoleSessionSpec, "user" | "publicKey">;
 
-export interface Place {
+export interface SessionContext {
   readonly client: KubeClient;
   readonly namespace: string;
   readonly clock: Clock;
@@ -35,13 +35,13 @@ export interface Place {
  * destroys the stream.
  * @throws QuorateError of the API server, the relay or the agent
  */
-export async function openSession(place: Place, request: SessionRequest): Promise<Duplex> {
+export async function openSession(place: SessionContext, request: SessionRequest): Promise<Duplex> {
   return (await openWithReplay(place, request)).tunnel;
 }
 
 /** Like `openSession`, but also returns the tail of the console log, if requested and supported by the agent. */
 export async function openWithReplay(
-  place: Place,
+  place: SessionContext,
   request: SessionRequest,
 ): Promise<{ tunnel: Duplex; replayed: Buffer }> {
   const { client, namespace, signal } = place;
@@ -70,7 +70,7 @@ export async function openWithReplay(
   }
 }
 
-async function answerTo({ client, clock, signal }: Place, key: ObjectKey, node: string) {
+async function answerTo({ client, clock, signal }: SessionContext, key: ObjectKey, node: string) {
   for (const endMs = clock.elapsedMs() + ANSWER_MS; clock.elapsedMs() < endMs; ) {
     await clock.sleep(POLL_MS, signal);
     const session = await client.get(CONSOLE_SESSIONS, key, { signal });
@@ -80,7 +80,7 @@ async function answerTo({ client, clock, signal }: Place, key: ObjectKey, node: 
     const { reason, message } = findCondition(session, "Ready") ?? {};
     if (reason !== undefined)
       throw new QuorateError(
-        { class: PASSING.includes(reason) ? "transient" : "environment", reason },
+        { class: TRANSIENT_REASONS.includes(reason) ? "transient" : "environment", reason },
         `the agent of node "${node}": ${message}`,
       );
   }

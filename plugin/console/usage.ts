@@ -2,23 +2,23 @@ import type { Duplex } from "node:stream";
 import { classify, QuorateError } from "../../lib/errors.ts";
 import {
   type PoolUsage,
-  readPiece,
-  sendPiece,
+  readFrame,
+  sendFrame,
   USAGE_TARGET,
   type UsageHistory,
   type UsageRange,
   type UsageRequest,
 } from "../../relay/index.ts";
-import { openSession, type Place } from "./session.ts";
+import { openSession, type SessionContext } from "./session.ts";
 
 /** A session for querying one agent's resource usage. It connects on demand, and closes when the signal aborts. */
 export class UsageSession {
-  readonly #place: Place;
+  readonly #place: SessionContext;
   readonly #node: string;
   #tunnel: Duplex | undefined;
   #turn: Promise<unknown> = Promise.resolve();
 
-  constructor(place: Place, node: string) {
+  constructor(place: SessionContext, node: string) {
     this.#place = place;
     this.#node = node;
   }
@@ -41,8 +41,8 @@ export class UsageSession {
       const tunnel = this.#tunnel?.writable ? this.#tunnel : await this.#open();
       this.#tunnel = tunnel;
       try {
-        await sendPiece(tunnel, "Request", JSON.stringify(request));
-        return JSON.parse((await readPiece(tunnel)).data.toString()) as T;
+        await sendFrame(tunnel, "Request", JSON.stringify(request));
+        return JSON.parse((await readFrame(tunnel)).data.toString()) as T;
       } catch (error) {
         tunnel.destroy();
         throw error;

@@ -2,16 +2,16 @@ import { once } from "node:events";
 import { type AddressInfo, createServer, type Socket } from "node:net";
 import { pipeline } from "node:stream/promises";
 import { classify, QuorateError } from "../../lib/errors.ts";
-import { harmless } from "../shared/harmless.ts";
+import { sanitize } from "../shared/sanitize.ts";
 import { openScreen } from "./guest.ts";
-import type { Place } from "./session.ts";
+import type { SessionContext } from "./session.ts";
 
 /**
  * Serves the screen of a guest on a loopback port, until the process ends. Each viewer gets a session on the guest's
  * present node.
  */
-export async function serveScreen(place: Place, name: string, port: number): Promise<void> {
-  const tell = (line: string) => process.stderr.write(`[${harmless(line)}]\n`);
+export async function serveScreen(place: SessionContext, name: string, port: number): Promise<void> {
+  const tell = (line: string) => process.stderr.write(`[${sanitize(line)}]\n`);
   // Connect once, to report a missing permission or screen before a viewer connects.
   (await openScreen(place, name, tell)).tunnel.destroy();
   const show = async (viewer: Socket) => {

@@ -13,7 +13,7 @@ import { bytes } from "../shared/age.ts";
 import { usageError } from "../shared/failures.ts";
 import { GUEST_LABEL, type Request } from "./objects.ts";
 
-export interface Surroundings {
+export interface CreateContext {
   readonly cluster: Cluster;
   readonly nodes: readonly ClusterNode[];
   readonly images: readonly GuestImage[];
@@ -29,24 +29,24 @@ export interface Verdict {
 }
 
 /** @throws QuorateError Usage */
-export function check(request: Request, around: Surroundings): Verdict {
+export function check(request: Request, context: CreateContext): Verdict {
   const { name, node, copies } = request;
-  const storage = storageOf(request, around.cluster.spec.storages ?? []);
-  const nodes = nodesWith(storage, around.nodes);
+  const storage = storageOf(request, context.cluster.spec.storages ?? []);
+  const nodes = nodesWith(storage, context.nodes);
   if (node !== undefined && !nodes.includes(node))
     throw usageError(`--node ${node} is not a node with storage "${storage.name}"; ${choices(nodes)}`);
-  if (request.isContainer) checkContainer(storage, around.nodes);
-  checkImage(request, around.images);
+  if (request.isContainer) checkContainer(storage, context.nodes);
+  checkImage(request, context.images);
   checkTemplate(request);
-  checkBridge(request.bridge, around.nodes);
+  checkBridge(request.bridge, context.nodes);
   const selectsIt = ({ spec }: HAPolicy | ReplicationPolicy) =>
     isSelected(spec.guestSelector, { metadata: { labels: { [GUEST_LABEL]: name } } });
-  const policy = around.replicationPolicies.find(selectsIt)?.metadata.name;
-  if (copies > 0) checkCopies(copies, storage, around.nodes);
+  const policy = context.replicationPolicies.find(selectsIt)?.metadata.name;
+  if (copies > 0) checkCopies(copies, storage, context.nodes);
   // A policy with the guest's own name is reported later, as a name conflict.
   if (copies > 0 && policy !== undefined && policy !== name)
     throw usageError(`ReplicationPolicy "${policy}" selects ${name} and decides on its copies; leave out --copies`);
-  const starts = request.ha === true || around.haPolicies.some(selectsIt);
+  const starts = request.ha === true || context.haPolicies.some(selectsIt);
   const hasLogin = request.sshKeys.length > 0 || request.password !== undefined || request.userData !== undefined;
   const isStuck = starts && copies === 0 && policy === undefined && storage.shared !== true;
   const warnings = [

@@ -8,7 +8,7 @@ import { EXIT, usageError } from "../shared/failures.ts";
 import { examples } from "../shared/help.ts";
 import { addWaitFlags, type WaitFlags, waiterOf } from "../shared/waiting.ts";
 import { check } from "./checks.ts";
-import { createAll, howToDelete, surroundingsOf, validate } from "./create.ts";
+import { createAll, howToDelete, readCreateContext, validate } from "./create.ts";
 import { follow } from "./follow.ts";
 import { passwordOf, readText, sshKeysOf, userDataOf } from "./input-files.ts";
 import { manifestsOf, type NewObject, objectsOf, type Request } from "./objects.ts";
@@ -76,7 +76,7 @@ function withCommonFlags(command: Command): Command {
 
 async function createGuest({ client, namespace }: Connection, name: string, flags: Flags): Promise<void> {
   const request = await requestOf(namespace, name, flags);
-  const { storageName, starts, warnings } = check(request, await surroundingsOf(client, namespace));
+  const { storageName, starts, warnings } = check(request, await readCreateContext(client, namespace));
   const objects = objectsOf(request, storageName);
   await validate(client, objects);
   const overridden = overriddenFields(request.userData ?? "", request);

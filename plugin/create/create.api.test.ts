@@ -9,7 +9,7 @@ import { type ControlPlane, whyNoControlPlane } from "../../kube/testing/control
 import { type Clock, systemClock } from "../../lib/clock.ts";
 import { collected } from "../testing/steps.ts";
 import { check } from "./checks.ts";
-import { createAll, surroundingsOf, validate } from "./create.ts";
+import { createAll, readCreateContext, validate } from "./create.ts";
 import { follow } from "./follow.ts";
 import { objectsOf, type Request } from "./objects.ts";
 
@@ -95,7 +95,7 @@ describe("kubectl quorate create guest", { skip: whyNoControlPlane() ?? false },
     const nodes = [{ name: "n2", observedGeneration: 1, state: "Ready", sizeBytes: 3 * 2 ** 30 }];
     await setStatus("guestimage/debian-13", { nodes });
     await put("ReplicationPolicy", "all", { guestSelector: {} });
-    const around = await surroundingsOf(client, namespace);
+    const context = await readCreateContext(client, namespace);
     const refusals: [Partial<Request>, RegExp][] = [
       [{ image: "debian13" }, /no GuestImage "debian13"; choose debian-13/],
       [{ storage: "pool" }, /no storage "pool"; choose tank/],
@@ -105,8 +105,8 @@ describe("kubectl quorate create guest", { skip: whyNoControlPlane() ?? false },
       [{ copies: 3 }, /needs 4 nodes/],
       [{ name: "web2" }, /ReplicationPolicy "all" selects web2/],
     ];
-    for (const [change, message] of refusals) assert.throws(() => check({ ...REQUEST, ...change }, around), message);
-    await assert.rejects(surroundingsOf(client, "default"), /has no Cluster/);
+    for (const [change, message] of refusals) assert.throws(() => check({ ...REQUEST, ...change }, context), message);
+    await assert.rejects(readCreateContext(client, "default"), /has no Cluster/);
   });
 
   /** Follows web1. Between two polls, the next of these changes happens, and a minute passes. */

@@ -10,11 +10,11 @@ import {
 } from "../../kube/index.ts";
 import { classify, QuorateError } from "../../lib/errors.ts";
 import { AS_PLUGIN } from "../shared/field-manager.ts";
-import type { Surroundings } from "./checks.ts";
+import type { CreateContext } from "./checks.ts";
 import { GUEST_LABEL, type NewObject } from "./objects.ts";
 
 /** @throws QuorateError NoCluster */
-export async function surroundingsOf(client: Pick<KubeApi, "list">, namespace: string): Promise<Surroundings> {
+export async function readCreateContext(client: Pick<KubeApi, "list">, namespace: string): Promise<CreateContext> {
   const all = async <T extends KubeObject>(type: ResourceType<T>) => (await client.list(type, { namespace })).items;
   const [clusters, nodes, images, haPolicies, replicationPolicies] = await Promise.all([
     all(CLUSTERS),

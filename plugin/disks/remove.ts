@@ -83,7 +83,7 @@ export async function removeGuest(name: string, removal: Removal): Promise<void>
     ...jobs.filter(({ spec }) => spec.guestName === name).map((job) => remove(REPLICATION_JOBS, job)),
   ]);
   printer.line(`${name}: its Guest, HAResource and ReplicationJobs are deleted`);
-  await removeBelongings(name, others, removal);
+  await deleteDependents(name, others, removal);
   for (const { nodeName, volume, storageName } of staying)
     printer.line(`${nodeName}: vm-${vmid}-${volume} in storage "${storageName}" names no Guest, and stays`);
   for (const folder of shared) printer.line(`${folder} is on a shared storage, and stays; remove it by hand`);
@@ -98,7 +98,7 @@ export async function removeGuest(name: string, removal: Removal): Promise<void>
  * Deletes the guest's snapshots and drills. Also deletes the policies and the Secret that `create guest` or the web UI
  * created for it, unless another guest uses them.
  */
-async function removeBelongings(name: string, others: readonly Guest[], removal: Removal): Promise<void> {
+async function deleteDependents(name: string, others: readonly Guest[], removal: Removal): Promise<void> {
   const { client, namespace } = removal;
   const secretName = cloudInitSecretName(name);
   const isShared = others.some(({ metadata, spec }) => {

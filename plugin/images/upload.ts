@@ -6,7 +6,7 @@ import { pipeline } from "node:stream/promises";
 import { CLUSTER_NODES, GUEST_IMAGES, type GuestImage } from "../../crds/index.ts";
 import { classify, QuorateError } from "../../lib/errors.ts";
 import { readMessage, sendMessage } from "../../relay/index.ts";
-import { openSession, type Place } from "../console/index.ts";
+import { openSession, type SessionContext } from "../console/index.ts";
 import { notFound, usageError } from "../shared/failures.ts";
 import { AS_PLUGIN } from "../shared/field-manager.ts";
 import type { Printer } from "../shared/printer.ts";
@@ -35,14 +35,19 @@ export interface Upload {
  * Creates the GuestImage unless it exists, and sends the file to each node that lacks it. A node that fails does not
  * hold up the others.
  */
-export async function uploadImage(place: Place, file: string, options: UploadOptions, printer: Printer): Promise<void> {
+export async function uploadImage(
+  place: SessionContext,
+  file: string,
+  options: UploadOptions,
+  printer: Printer,
+): Promise<void> {
   const upload = { file, bytes: await sizeOf(file), name: options.name ?? nameOf(file) };
   await sendImage(place, upload, options.node, printer);
 }
 
 /** Like `uploadImage`, for a prepared `Upload`. @param wanted the target nodes; undefined means all */
 export async function sendImage(
-  place: Place,
+  place: SessionContext,
   upload: Upload,
   wanted: readonly string[] | undefined,
   printer: Printer,
@@ -91,7 +96,10 @@ async function sizeOf(file: string): Promise<number> {
   throw new QuorateError("NoSuchFile", `${file} is empty or no regular file; give the file of an image`);
 }
 
-async function nodesOf({ client, namespace }: Place, wanted: readonly string[] | undefined): Promise<string[]> {
+async function nodesOf(
+  { client, namespace }: SessionContext,
+  wanted: readonly string[] | undefined,
+): Promise<string[]> {
   const nodes = (await client.list(CLUSTER_NODES, { namespace })).items.map(({ metadata }) => metadata.name);
   const unknown = wanted?.find((node) => !nodes.includes(node));
   if (unknown !== undefined) throw notFound("ClusterNode", "clusternodes", unknown, namespace);
@@ -101,7 +109,7 @@ async function nodesOf({ client, namespace }: Place, wanted: readonly string[] |
 
 /** The file's digest, and its GuestImage if that exists. @throws QuorateError NameTaken */
 export async function identify(
-  { client, namespace }: Place,
+  { client, namespace }: SessionContext,
   upload: Upload,
   printer: Printer,
 ): Promise<{ digest: string; present: GuestImage | undefined }> {
@@ -118,7 +126,7 @@ export async function identify(
   return { digest, present };
 }
 
-async function declare(place: Place, upload: Upload, printer: Printer): Promise<GuestImage> {
+async function declare(place: SessionContext, upload: Upload, printer: Printer): Promise<GuestImage> {
   const { client, namespace } = place;
   const { name } = upload;
   const { digest, present } = await identify(place, upload, printer);
@@ -142,7 +150,7 @@ function hasImage({ metadata, status }: GuestImage, node: string): boolean {
   return entry?.state === "Ready" && entry.observedGeneration === metadata.generation;
 }
 
-async function send(place: Place, upload: Upload, node: string, printer: Printer): Promise<void> {
+async function send(place: SessionContext, upload: Upload, node: string, printer: Printer): Promise<void> {
   const tunnel = await openSession(place, { type: "Upload", targetName: upload.name, nodeName: node });
   const show = (percent: number) => printer.progress(`${node}: ${percent < 100 ? `${percent}%` : "converting"}`);
   try {

@@ -107,7 +107,7 @@ test("the objects ask for the cluster that runs: after the consent, no further c
     behindForMs: 0,
     agentsForMs: 60_000,
     declaredForMs: 60_000,
-    deafPairs: [],
+    disconnectedPairs: [],
     wallMs: Date.parse("2026-11-21T01:00:00Z"),
   });
   const taken = planMembership(view(undefined, 4)).decision;

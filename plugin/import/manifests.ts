@@ -21,16 +21,16 @@ export interface Imported {
   readonly notices: readonly string[];
 }
 
-export interface Place {
+export interface SourceLocation {
   readonly file: string;
   readonly line?: number;
 }
 
 export class Notices {
-  readonly #all: (Place & { readonly text: string })[] = [];
+  readonly #all: (SourceLocation & { readonly text: string })[] = [];
 
   /** @param text what is not imported, and the remedy */
-  add(place: Place, text: string): void {
+  add(place: SourceLocation, text: string): void {
     this.#all.push({ ...place, text });
   }
 
@@ -44,7 +44,7 @@ export class Notices {
   }
 
   /** The text for the notes annotation, truncated with a notice if it is too long. */
-  notes(place: Place, text: string | undefined): string | undefined {
+  notes(place: SourceLocation, text: string | undefined): string | undefined {
     const bytes = Buffer.from(text?.trim() ?? "");
     if (bytes.length > MAX_NOTES_BYTES) this.add(place, "the notes are cut after 32 KiB; keep the rest elsewhere");
     return bytes.toString("utf8", 0, MAX_NOTES_BYTES) || undefined;

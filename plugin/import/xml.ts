@@ -1,20 +1,20 @@
 /** Parses XML into elements that record their line number and whether they were read. Pure. */
 import { XMLParser, XMLValidator } from "fast-xml-parser";
 import { classify, QuorateError } from "../../lib/errors.ts";
-import type { Place } from "./manifests.ts";
+import type { SourceLocation } from "./manifests.ts";
 
 type Parsed = Record<string | symbol, unknown>;
 
 export class Element {
   /** The element's name. Namespace prefixes are stripped from it, and from attribute names. */
   readonly name: string;
-  readonly place: Place;
+  readonly place: SourceLocation;
   readonly text: string;
   readonly attributes: Readonly<Record<string, string | undefined>>;
   readonly #children: readonly Element[];
   #isRead = false;
 
-  constructor(parsed: Parsed, placeOf: (index: number) => Place) {
+  constructor(parsed: Parsed, placeOf: (index: number) => SourceLocation) {
     this.name = Object.keys(parsed).find((key) => key !== ":@") ?? "";
     const { startIndex = 0 } = (parsed[XMLParser.getMetaDataSymbol() as symbol] ?? {}) as { startIndex?: number };
     this.place = placeOf(startIndex);

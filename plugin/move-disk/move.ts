@@ -21,7 +21,14 @@ import { palette } from "../shared/palette.ts";
 import { forEachOf } from "../shared/selection.ts";
 import { moveObstacle, moveTexts } from "../shared/volume-move-text.ts";
 import { requireAgent, type Waiter, waitForObject } from "../shared/waiting.ts";
-import { chosenVolumes, type MovePlan, type MoveRequest, planMove, requireStorage, type Surroundings } from "./plan.ts";
+import {
+  chosenVolumes,
+  type MoveDiskContext,
+  type MovePlan,
+  type MoveRequest,
+  planMove,
+  requireStorage,
+} from "./plan.ts";
 
 export interface Order extends MoveRequest {
   /** The guest whose volumes move; absent means all guests. */
@@ -47,10 +54,10 @@ export async function moveDisks(at: Connection, order: Order, waiter: Waiter, te
     waiter.printer.line(`${order.guest ?? "the cluster"} has no volume to move from ${order.from}`);
     return showRemains(at, order, waiter);
   }
-  const around = { cluster, jobs: jobs.items, mirrored: new Set(mirrors.items.map(({ metadata }) => metadata.name)) };
-  checkAll(guests, order, around);
+  const context = { cluster, jobs: jobs.items, mirrored: new Set(mirrors.items.map(({ metadata }) => metadata.name)) };
+  checkAll(guests, order, context);
   const names = guests.map(({ metadata }) => metadata.name).sort();
-  await forEachOf(names, (name) => moveGuest(at, name, order, around, waiter), tell);
+  await forEachOf(names, (name) => moveGuest(at, name, order, context, waiter), tell);
   if (order.from !== undefined && order.guest === undefined)
     waiter.printer.line(`before you remove ${order.from}, repeat this command: it lists what remains there`);
 }
@@ -80,10 +87,10 @@ async function guestsOf({ client, namespace }: Connection, order: Order): Promis
   return [guest].filter(isMeant);
 }
 
-function checkAll(guests: readonly Guest[], order: Order, around: Surroundings): void {
+function checkAll(guests: readonly Guest[], order: Order, context: MoveDiskContext): void {
   const refusals = guests.flatMap((guest) => {
     try {
-      planMove(guest, order, around);
+      planMove(guest, order, context);
       return [];
     } catch (error) {
       if (guests.length === 1 || !(error instanceof QuorateError)) throw error;
@@ -95,10 +102,10 @@ function checkAll(guests: readonly Guest[], order: Order, around: Surroundings):
   throw new QuorateError("NotAllDone", [summary, ...refusals].join("\n"));
 }
 
-async function moveGuest(at: Connection, name: string, order: Order, around: Surroundings, waiter: Waiter) {
+async function moveGuest(at: Connection, name: string, order: Order, context: MoveDiskContext, waiter: Waiter) {
   const [{ to }, { printer }] = [order, waiter];
   const [before, { moving, cancelled }] = await editSpec(at, name, (guest) => {
-    const plan = planMove(guest, order, around);
+    const plan = planMove(guest, order, context);
     return [plan.patch, [guest, plan] as const];
   });
   const tell = (volumes: readonly string[], text: string): undefined => {

@@ -17,7 +17,7 @@ export interface MoveRequest {
   readonly to: string;
 }
 
-export interface Surroundings {
+export interface MoveDiskContext {
   readonly cluster: Cluster;
   readonly jobs: readonly ReplicationJob[];
   /** The names of the guests that are mirrored to a peer. */
@@ -53,7 +53,7 @@ export function chosenVolumes(guest: Guest, { volume, from, to }: MoveRequest): 
 }
 
 /** @throws QuorateError with the cause and the remedy, if the objects forbid the move */
-export function planMove(guest: Guest, request: MoveRequest, { cluster, jobs, mirrored }: Surroundings): MovePlan {
+export function planMove(guest: Guest, request: MoveRequest, { cluster, jobs, mirrored }: MoveDiskContext): MovePlan {
   const [{ name }, { to }, chosen] = [guest.metadata, request, chosenVolumes(guest, request)];
   if (request.volume !== undefined && chosen.length === 0) throw noSuchVolume(guest, request.volume);
   const isChanged = (volume: { name: string; storageName?: string }) =>

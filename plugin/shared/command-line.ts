@@ -3,9 +3,9 @@ import { dump } from "js-yaml";
 import type { Clock } from "../../lib/clock.ts";
 import { clusterClock } from "../../lib/remote-clock.ts";
 import { type Connection, type ConnectionFlags, connectTo } from "./connection.ts";
-import { harmless, makeHarmless } from "./harmless.ts";
 import type { Style } from "./palette.ts";
 import { palette, wantsColour } from "./palette.ts";
+import { sanitize, sanitizeReport } from "./sanitize.ts";
 
 /** The clock that all commands use. */
 export const clock: Clock = clusterClock;
@@ -61,7 +61,7 @@ export function show(format: Format, data: object, text: (nowMs: number, style: 
 export function formatted({ output }: Format, data: object, text: (nowMs: number, style: Style) => string): string {
   if (output === undefined || output === "wide") {
     // Sanitize the data, not the rendered text, whose colours would be stripped too.
-    makeHarmless(data);
+    sanitizeReport(data);
     return text(clock.wallMs(), styleOf(output === "wide"));
   }
   const json = JSON.stringify(data, undefined, 2).replace(
@@ -69,7 +69,7 @@ export function formatted({ output }: Format, data: object, text: (nowMs: number
     (one) => `\\u${one.charCodeAt(0).toString(16).padStart(4, "0")}`,
   );
   // YAML is made from the JSON, which has dropped undefined fields.
-  return harmless(output === "json" ? `${json}\n` : dump(JSON.parse(json), { lineWidth: -1, noRefs: true }));
+  return sanitize(output === "json" ? `${json}\n` : dump(JSON.parse(json), { lineWidth: -1, noRefs: true }));
 }
 
 function styleOf(wide: boolean): Style {
@@ -80,10 +80,10 @@ function styleOf(wide: boolean): Style {
 
 /** Writes sanitized text to standard output, so that strings from objects cannot control the terminal. */
 export function print(text: string): void {
-  process.stdout.write(harmless(text));
+  process.stdout.write(sanitize(text));
 }
 
 /** Writes a sanitized line to standard error. */
 export function printProblem(problem: string): void {
-  process.stderr.write(`${harmless(problem)}\n`);
+  process.stderr.write(`${sanitize(problem)}\n`);
 }

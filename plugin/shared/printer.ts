@@ -1,4 +1,4 @@
-import { harmless } from "./harmless.ts";
+import { sanitize } from "./sanitize.ts";
 
 /** Where a command prints its results and its progress. */
 export interface Printer {
@@ -30,7 +30,7 @@ export function printerOn(results: Output, display: Output = results): Printer {
   };
   const lineOn = (output: Output) => (text: string) => {
     clear();
-    output.write(`${harmless(text)}\n`);
+    output.write(`${sanitize(text)}\n`);
   };
   const step = lineOn(display);
   const progress = (text: string) => {
@@ -40,7 +40,7 @@ export function printerOn(results: Output, display: Output = results): Printer {
     }
     clear();
     // A line that wraps cannot be erased.
-    display.write(harmless(text).slice(0, (display.columns || Infinity) - 1));
+    display.write(sanitize(text).slice(0, (display.columns || Infinity) - 1));
     overwritable = true;
   };
   return { line: lineOn(results), step, progress, clear };

@@ -2,11 +2,11 @@
 
 import type { Command } from "commander";
 import {
-  type Fate,
   type Forecast,
+  type GuestOutcome,
+  type Hypothesis,
   type NodeVerdict,
   onRecord,
-  type Supposition,
   whatIf,
 } from "../../controllers/ha/index.ts";
 import { duration } from "../shared/age.ts";
@@ -33,7 +33,7 @@ export function addSimulating(top: Command): void {
     .option("--drain <node>", "this host goes into maintenance; may be repeated", more, [])
     .addOption(formatOption())
     .action(
-      withConnection(async ({ client, namespace }, options: Supposition & Format) => {
+      withConnection(async ({ client, namespace }, options: Hypothesis & Format) => {
         if (options.lose.length + options.drain.length === 0) throw usageError("name a host with --lose or --drain");
         const forecast = forecastOf(await readCluster(client, namespace, clock.wallMs()), options);
         show(options, forecast, (_, style) => showForecast(forecast, style));
@@ -42,7 +42,7 @@ export function addSimulating(top: Command): void {
 }
 
 /** @throws QuorateError ClusterNodeNotFound */
-export function forecastOf(view: ClusterView, supposed: Supposition): FullForecast {
+export function forecastOf(view: ClusterView, supposed: Hypothesis): FullForecast {
   for (const name of [...supposed.lose, ...supposed.drain])
     if (!view.nodes.some(({ metadata }) => metadata.name === name))
       throw notFound("ClusterNode", "clusternodes", name, view.namespace);
@@ -54,11 +54,11 @@ export function forecastOf(view: ClusterView, supposed: Supposition): FullForeca
 
 export function showForecast({ quorate, guests, overcommitted, lostTargets = [] }: FullForecast, style: Style): string {
   const { colours } = style;
-  const rows = guests.map((fate) => {
-    const { guest, from, to = "", outcome, ageOfDataSeconds: age } = fate;
+  const rows = guests.map((guestOutcome) => {
+    const { guest, from, to = "", outcome, ageOfDataSeconds: age } = guestOutcome;
     const data = age === undefined ? "? old" : age === 0 ? "current" : `${duration(age * 1000)} old`;
     const paint = to === "" ? colours.bad : colours.good;
-    return [guest, from, to, { text: outcome, paint }, outcome === "Recovered" ? data : "", whyNowhere(fate)];
+    return [guest, from, to, { text: outcome, paint }, outcome === "Recovered" ? data : "", whyNowhere(guestOutcome)];
   });
   const gibibytes = (bytes: number) => `${(bytes / 2 ** 30).toFixed(1)} GiB`;
   return `${[
@@ -85,7 +85,7 @@ const AGAINST: Readonly<Partial<Record<NodeVerdict, string>>> = {
   MustStayApart: "has a guest that it must stay apart from",
 };
 
-export function whyNowhere({ reason, verdicts = {}, moveBlockedBy }: Fate): string {
+export function whyNowhere({ reason, verdicts = {}, moveBlockedBy }: GuestOutcome): string {
   if (reason === "LiveOnly") return `its migrationPolicy is LiveOnly, and ${moveBlockedBy}`;
   if (reason === "NoQuorum") return "nothing is started without quorum";
   if (reason === "NotUnderHA") return "it is not under HA";

@@ -1,5 +1,5 @@
 /** What the absence of a host does to the guests that replicate to it synchronously. Pure. */
-import type { Fate, Supposition } from "../../controllers/ha/index.ts";
+import type { GuestOutcome, Hypothesis } from "../../controllers/ha/index.ts";
 import { syncJobOf, whyNotSynchronous } from "../../crds/index.ts";
 import type { ClusterView } from "../shared/cluster-view.ts";
 
@@ -10,16 +10,20 @@ export interface LostTarget {
   readonly paused: boolean;
 }
 
-export function lostTargets(view: ClusterView, { lose, drain }: Supposition, fates: readonly Fate[]): LostTarget[] {
+export function lostTargets(
+  view: ClusterView,
+  { lose, drain }: Hypothesis,
+  outcomes: readonly GuestOutcome[],
+): LostTarget[] {
   return view.guests.flatMap(({ metadata: { name: guest }, spec, status }) => {
     const job = syncJobOf(guest, view.jobs);
     if (!job || status?.state !== "Running" || whyNotSynchronous({ spec })) return [];
-    const fate = fates.find((each) => each.guest === guest);
+    const guestOutcome = outcomes.find((each) => each.guest === guest);
     const target = job.status?.targetNodeName ?? job.spec.targetNodeName;
     // A job reverses when its guest arrives on its target.
-    const node = fate?.to === target ? fate.from : target;
+    const node = guestOutcome?.to === target ? guestOutcome.from : target;
     const paused = job.spec.onTargetFailure === "Pause";
-    const isAffected = fate?.outcome !== "Down" && (lose.includes(node) || (paused && drain.includes(node)));
+    const isAffected = guestOutcome?.outcome !== "Down" && (lose.includes(node) || (paused && drain.includes(node)));
     return isAffected ? { guest, job: job.metadata.name, node, paused } : [];
   });
 }

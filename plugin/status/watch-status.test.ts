@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { it } from "node:test";
-import { harmless } from "../shared/harmless.ts";
+import { sanitize } from "../shared/sanitize.ts";
 import { screen } from "./watch-status.ts";
 
 it("status --watch fits a long report into the terminal, and keeps its problems", () => {
   const guests = Array.from({ length: 50 }, (_, index) => `vm-${index}`);
-  const lines = harmless(screen(["quorum", ...guests, "PROBLEMS", "n1 is lost\n"].join("\n"), 10)).split("\n");
+  const lines = sanitize(screen(["quorum", ...guests, "PROBLEMS", "n1 is lost\n"].join("\n"), 10)).split("\n");
   assert.equal(lines.length, 10);
   assert.deepEqual(
     [lines[0], ...lines.slice(-4, -1)],

@@ -4,7 +4,7 @@ import { type StatusReport, statusReport } from "../reports/status.ts";
 import { readCluster, readSafeguards } from "../shared/cluster-view.ts";
 import { clock, type Format, formatted, isText } from "../shared/command-line.ts";
 import type { Connection } from "../shared/connection.ts";
-import { harmless } from "../shared/harmless.ts";
+import { sanitize } from "../shared/sanitize.ts";
 import { WatchedObjects } from "../shared/watched-objects.ts";
 
 const REDRAW_MS = 1_000;
@@ -31,7 +31,7 @@ export async function watchStatus({ client, namespace }: Connection, format: For
     } catch (error) {
       lost ??= classify(error).message;
     }
-    const outOfDate = lost === undefined ? status.cluster.outOfDate : `this is the last known state: ${harmless(lost)}`;
+    const outOfDate = lost === undefined ? status.cluster.outOfDate : `this is the last known state: ${sanitize(lost)}`;
     const report = { ...status, cluster: { ...status.cluster, outOfDate } };
     const text = () => formatted(format, report, (nowMs, style) => showStatus(report, nowMs, style));
     if (stdout.isTTY && isText(format)) return void stdout.write(screen(text(), stdout.rows));

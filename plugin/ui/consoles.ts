@@ -4,7 +4,7 @@ import { classify } from "../../lib/errors.ts";
 import { type GuestSession, openGuest } from "../console/index.ts";
 import { clock } from "../shared/command-line.ts";
 import type { Connection } from "../shared/connection.ts";
-import { harmless } from "../shared/harmless.ts";
+import { sanitize } from "../shared/sanitize.ts";
 import type { ConsoleOpening } from "./model.ts";
 
 /** Pipes a browser's WebSocket to one console session. The browser reconnects after a move or restart. Never throws. */
@@ -23,7 +23,7 @@ export async function serveConsole(page: WebSocket, connection: Connection, requ
   } catch (error) {
     const failure = classify(error);
     const retry = failure.class === "transient" || failure.reason === "NotStarted";
-    tell({ error: harmless(failure.message), retry, isFinal: /^(Forbidden|GuestNotFound)$/.test(failure.reason) });
+    tell({ error: sanitize(failure.message), retry, isFinal: /^(Forbidden|GuestNotFound)$/.test(failure.reason) });
   }
   page.close();
 }

@@ -1,6 +1,6 @@
 /** Encodes and decodes the messages on the web UI's WebSockets. */
 import { failureOf } from "../shared/failures.ts";
-import { harmless } from "../shared/harmless.ts";
+import { sanitize } from "../shared/sanitize.ts";
 import type { ToForm } from "./forms/model.ts";
 import type { LoadView } from "./load/model.ts";
 import type { ToPage } from "./model.ts";
@@ -11,7 +11,7 @@ export function textOf(error: unknown): string {
 
 /** Serializes a message without control characters, which could reverse text or be pasted into a terminal. */
 export function encode(message: ToPage | ToForm | LoadView): string {
-  return JSON.stringify(message, (_, value: unknown) => (typeof value === "string" ? harmless(value) : value));
+  return JSON.stringify(message, (_, value: unknown) => (typeof value === "string" ? sanitize(value) : value));
 }
 
 export function decode<T>(text: string): T | undefined {

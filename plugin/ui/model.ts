@@ -184,7 +184,7 @@ export interface EventRow {
 }
 
 /** A copy, a mirror, a backup, a snapshot or a recovery point. */
-export interface Kept {
+export interface ProtectionRow {
   readonly name: string;
   readonly place: string;
   /** The point in time that the data represents. */
@@ -204,11 +204,11 @@ export interface GuestView {
   readonly reasons: readonly string[];
   readonly verdicts: readonly { readonly node: string; readonly data: string; readonly verdict: Badge }[];
   readonly transfers: readonly Transfer[];
-  readonly copies: readonly Kept[];
-  readonly mirrors: readonly Kept[];
-  readonly backups: readonly Kept[];
-  readonly snapshots: readonly Kept[];
-  readonly recoveryPoints: readonly Kept[];
+  readonly copies: readonly ProtectionRow[];
+  readonly mirrors: readonly ProtectionRow[];
+  readonly backups: readonly ProtectionRow[];
+  readonly snapshots: readonly ProtectionRow[];
+  readonly recoveryPoints: readonly ProtectionRow[];
   /** Undefined if the user may not read events. */
   readonly events: readonly EventRow[] | undefined;
   readonly yaml: string;

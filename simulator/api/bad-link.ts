@@ -1,5 +1,5 @@
 import { UnreachableError } from "../../kube/index.ts";
-import type { ReasonHeard } from "../../lib/errors.ts";
+import type { ExternalReason } from "../../lib/errors.ts";
 import type { ApiLink } from "./api-link.ts";
 
 /** The process that makes the request. While it is frozen it gets no answer, and a dead one sends nothing. */
@@ -51,7 +51,7 @@ export function askBadly<T>({
     answer.reject(signal.reason);
     return answer.promise;
   }
-  const fail = (reason: "ApiServerTimeout" | ReasonHeard, status: number) =>
+  const fail = (reason: "ApiServerTimeout" | ExternalReason, status: number) =>
     answer.reject(new UnreachableError(reason, status, `${doing}: ${status === 0 ? "no answer" : "not well"}`));
   let isOver = false;
   after(timeoutMs, () => {

@@ -2,7 +2,7 @@ import type { KubeObject, WatchEvent } from "../../kube/index.ts";
 import type { ApiLink } from "./api-link.ts";
 import type { Change } from "./store.ts";
 
-type Told = IteratorResult<WatchEvent<KubeObject>, undefined>;
+type WatchResult = IteratorResult<WatchEvent<KubeObject>, undefined>;
 
 export interface WatchParts {
   readonly link: ApiLink;
@@ -21,7 +21,7 @@ export class Watch implements AsyncGenerator<WatchEvent<KubeObject>, undefined> 
   readonly #parts: WatchParts;
   /** Changes on their way, with the time at which they are there. */
   readonly #coming: { readonly change: Change; readonly dueMs: number }[] = [];
-  #reader: PromiseWithResolvers<Told> | undefined;
+  #reader: PromiseWithResolvers<WatchResult> | undefined;
   #end: { readonly error?: Error } | undefined;
   readonly #unsubscribe: () => void;
 
@@ -53,19 +53,19 @@ export class Watch implements AsyncGenerator<WatchEvent<KubeObject>, undefined> 
     this.#pump();
   }
 
-  next(): Promise<Told> {
-    this.#reader = Promise.withResolvers<Told>();
+  next(): Promise<WatchResult> {
+    this.#reader = Promise.withResolvers<WatchResult>();
     const { promise } = this.#reader;
     this.#pump();
     return promise;
   }
 
-  async return(): Promise<Told> {
+  async return(): Promise<WatchResult> {
     this.end();
     return { done: true, value: undefined };
   }
 
-  async throw(error: unknown): Promise<Told> {
+  async throw(error: unknown): Promise<WatchResult> {
     this.end();
     throw error;
   }

@@ -9,7 +9,7 @@ import { SyncLinks } from "../sync/links.ts";
 import type { VirtualTime } from "../virtual-time.ts";
 import { storagesOf, volumeIds } from "./objects.ts";
 import { PlacedDisks } from "./placed-disks.ts";
-import { contentsOf, Pool, type PoolState, type PoolSurroundings, STORAGE, type Volume } from "./pool.ts";
+import { contentsOf, Pool, type PoolContext, type PoolState, STORAGE, type Volume } from "./pool.ts";
 import { type Content, type DataRecord, includes, isOneMoment, numberOf, TORN } from "./records.ts";
 import { Transfers } from "./transfers.ts";
 
@@ -80,7 +80,7 @@ export interface DiskObserver {
   stopped(guest: Writer, node: string): void;
   /** It runs there, but not with disks of its own that show one moment. */
   lacksDisks(guest: Writer, node: string): void;
-  removed: PoolSurroundings["onRemoved"];
+  removed: PoolContext["onRemoved"];
   /** A fault is about to take the data of this pool away. */
   loses(pool: Pool): void;
 }
@@ -101,8 +101,8 @@ export class Disks {
   readonly migrations = new Migrations();
   readonly sync: SyncLinks = new SyncLinks(this);
   readonly repository = new Repository();
-  /** See `PoolSurroundings`. */
-  readonly snapshots: PoolSurroundings["snapshots"] = new Map();
+  /** See `PoolContext`. */
+  readonly snapshots: PoolContext["snapshots"] = new Map();
   readonly images: Content[] = [];
   /** Counts the names that administrators have given to snapshots, backups and volumes. */
   names = 0;
@@ -118,7 +118,7 @@ export class Disks {
   readonly #diverged = new Set<Writer>();
   readonly #parts: DisksParts;
   readonly #pools = new Map<string, Pool>();
-  readonly #surroundings: PoolSurroundings;
+  readonly #context: PoolContext;
 
   constructor(parts: DisksParts) {
     this.#parts = parts;
@@ -128,7 +128,7 @@ export class Disks {
         this.reached(step.from === undefined ? "seed" : "last", this.writerOf(volume.vmid, from)?.name, from);
     };
     let last = 0;
-    this.#surroundings = {
+    this.#context = {
       next: () => ++last,
       pool: (...place) => this.pool(...place),
       snapshots: this.snapshots,
@@ -168,7 +168,7 @@ export class Disks {
 
   pool(node: string, storage = STORAGE): Pool {
     const key = storage === STORAGE ? node : `${node} ${storage}`;
-    const pool = this.#pools.get(key) ?? new Pool(node, storage, this.#surroundings);
+    const pool = this.#pools.get(key) ?? new Pool(node, storage, this.#context);
     this.#pools.set(key, pool);
     return pool;
   }
@@ -220,9 +220,9 @@ export class Disks {
     );
   }
 
-  /** Permits the loss of the point's records. @returns false if its branch is gone */
+  /** Permits the loss of the point's records. @returns false if its data is gone */
   giveUp({ spec: { location } }: RecoveryPoint): boolean {
-    const { kept } = this.pool(location.node, location.storage).branches.get(location.branch) ?? {};
+    const { kept } = this.pool(location.node, location.storage).recoveryPoints.get(location.branch) ?? {};
     if (kept === undefined) return false;
     const volume = volumeName(kept.id);
     this.discarded.set(volume, [...(this.discarded.get(volume) ?? []), ...contentsOf(kept)]);
@@ -294,11 +294,12 @@ export class Disks {
     return this.pools.flatMap((pool) => (volumes.some((id) => pool.find(id)) ? `${pool.node} ${pool.storage}` : []));
   }
 
-  /** How many kept branches the guest has on all hosts. */
-  branchesOf(name: string): number {
+  /** How many recovery points the guest has on all hosts. */
+  recoveryPointsOf(name: string): number {
     const vmid = this.writers.get(name)?.volumes[0]?.vmid;
-    return this.pools.flatMap(({ branches }) => [...branches.values()]).filter(({ volume }) => volume.vmid === vmid)
-      .length;
+    return this.pools
+      .flatMap(({ recoveryPoints }) => [...recoveryPoints.values()])
+      .filter(({ volume }) => volume.vmid === vmid).length;
   }
 
   /**
@@ -315,7 +316,7 @@ export class Disks {
     }
     if (isEmpty) this.emptied.set(node, (this.emptied.get(node) ?? 0) + 1);
     for (const pool of pools) {
-      if (isEmpty) for (const held of [pool.volumes, pool.branches, pool.clones]) held.clear();
+      if (isEmpty) for (const held of [pool.volumes, pool.recoveryPoints, pool.clones]) held.clear();
       pool.state = state;
     }
   }

@@ -3,10 +3,10 @@
  */
 import { QuorateError } from "../../lib/errors.ts";
 import type { Disk } from "../host/disk.ts";
-import type { Snapshot } from "./pool.ts";
+import type { PoolSnapshot } from "./pool.ts";
 import type { PoolAccess } from "./pool-access.ts";
 
-type Image = Pick<Snapshot, "content" | "sizeBytes">;
+type Image = Pick<PoolSnapshot, "content" | "sizeBytes">;
 
 export function writeImage({ pool, files }: PoolAccess, path: string, { content, sizeBytes }: Image): void {
   files.write(path, `${pool.world.images.push(content) - 1} ${sizeBytes}`);

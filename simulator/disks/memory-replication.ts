@@ -1,23 +1,23 @@
 import {
-  type Arrival,
-  branchName,
   type Command,
   type CopyMark,
-  checkedMaker,
+  checkedJobOfSnapshot,
+  type ExpectedStream,
   type JobId,
-  type KeptBranch,
-  makerOf,
-  marked,
+  jobOfSnapshot,
+  markUpdates,
   type Observed,
+  type ReceiveMetadata,
   type Receiving,
   type ReplicationStorage,
+  recoveryPointName,
+  type SendStep,
+  type Snapshot,
+  type SnapshotRef,
   type Stamp,
-  type Step,
   type StorageDriver,
-  type StreamOf,
+  type StoredRecoveryPoint,
   timeInName,
-  type Version,
-  type VersionRef,
   type VolumeId,
   volumeName,
 } from "../../agent/storage/index.ts";
@@ -48,9 +48,9 @@ export class MemoryReplication implements ReplicationStorage {
     for (const volume of volumes) takeSnapshot(pool, volume, name, wallMs).stamp = stamp;
   }
 
-  async stamp(id: VolumeId, stamp: Stamp | undefined, version?: VersionRef): Promise<void> {
+  async stamp(id: VolumeId, stamp: Stamp | undefined, snapshot?: SnapshotRef): Promise<void> {
     const volume = (await this.#access.change()).get(id);
-    (version === undefined ? volume : snapshotOf(volume, version)).stamp = stamp;
+    (snapshot === undefined ? volume : snapshotOf(volume, snapshot)).stamp = stamp;
   }
 
   async observe(ids: readonly VolumeId[]): Promise<Observed[]> {
@@ -58,23 +58,23 @@ export class MemoryReplication implements ReplicationStorage {
     return states.map((state) => ({ state, isUnchanged: state.versions.length > 0 && state.writtenBytes === 0 }));
   }
 
-  async isSame(id: VolumeId, earlier: VersionRef, later: VersionRef): Promise<boolean> {
+  async isSame(id: VolumeId, earlier: SnapshotRef, later: SnapshotRef): Promise<boolean> {
     const volume = (await this.#access.read()).get(id);
     return snapshotOf(volume, earlier).content === snapshotOf(volume, later).content;
   }
 
-  async becomeCopy(id: VolumeId, job: JobId, newest: VersionRef): Promise<void> {
+  async becomeCopy(id: VolumeId, job: JobId, newest: SnapshotRef): Promise<void> {
     const pool = await this.#access.change();
     requireBase(pool, id, { from: newest.id, to: newest.id });
     pool.get(id).replicaOf ??= job;
   }
 
   /** Nobody runs the command: see `transfers.ts`. */
-  send(id: VolumeId, { to }: Step): Command {
+  send(id: VolumeId, { to }: SendStep): Command {
     return { command: "send", args: [volumeName(id), to.name] };
   }
 
-  async receive(id: VolumeId, stream: StreamOf): Promise<Receiving> {
+  async receive(id: VolumeId, stream: ExpectedStream): Promise<Receiving> {
     requireBase(await this.#access.read(), id, stream);
     return {
       command: { command: "receive", args: [volumeName(id)] },
@@ -99,13 +99,13 @@ export class MemoryReplication implements ReplicationStorage {
       if (names.includes(name)) heldBy.delete(job);
   }
 
-  async discard(id: VolumeId, job: JobId, old: readonly VersionRef[]): Promise<{ kept: string[] }> {
+  async discard(id: VolumeId, job: JobId, old: readonly SnapshotRef[]): Promise<{ kept: string[] }> {
     const pool = await this.#access.change();
     const volume = pool.find(id);
     return { kept: volume === undefined ? [] : discard(pool, volume, job, old) };
   }
 
-  async rollBack(id: VolumeId, job: JobId, to: VersionRef): Promise<void> {
+  async rollBack(id: VolumeId, job: JobId, to: SnapshotRef): Promise<void> {
     const pool = await this.#access.change();
     const volume = requireCopy(pool.get(id));
     const base = snapshotOf(volume, to);
@@ -116,7 +116,13 @@ export class MemoryReplication implements ReplicationStorage {
     pool.world.onRemoved(pool.node, id, [content]);
   }
 
-  async branchOff(id: VolumeId, job: JobId, to: VersionRef, wallMs: number, ranElsewhere = false): Promise<string> {
+  async rollBackWithRecoveryPoint(
+    id: VolumeId,
+    job: JobId,
+    to: SnapshotRef,
+    wallMs: number,
+    ranElsewhere = false,
+  ): Promise<string> {
     const pool = await this.#access.change();
     const volume = ranElsewhere ? pool.get(id) : requireCopy(pool.get(id));
     const { order, content, sizeBytes } = snapshotOf(volume, to);
@@ -127,7 +133,7 @@ export class MemoryReplication implements ReplicationStorage {
   }
 
   /** A copy never loses its name here. */
-  async finishBranch(): Promise<boolean> {
+  async finishRecoveryPoint(): Promise<boolean> {
     return false;
   }
 
@@ -141,9 +147,9 @@ export class MemoryReplication implements ReplicationStorage {
     const volume = pool.find(id);
     if (volume === undefined) return;
     if (volume.replicaOf !== job) throw new QuorateError("NotOurs", `${volumeName(id)} is no copy of job ${job}`);
-    // Its branches take over the history that they depend on.
-    for (const [name, branch] of pool.branches)
-      if (volumeName(branch.volume) === volumeName(id)) pool.clones.delete(name);
+    // Its recovery points take over the history that they depend on.
+    for (const [name, point] of pool.recoveryPoints)
+      if (volumeName(point.volume) === volumeName(id)) pool.clones.delete(name);
     requireNone(discard(pool, volume, job, volume.snapshots));
     pool.volumes.delete(volumeName(id));
     pool.world.onRemoved(pool.node, id, contentsOf(volume));
@@ -164,15 +170,15 @@ export function takeSnapshot(pool: Pool, volume: Volume, name: string, wallMs: n
   return stored;
 }
 
-export function versionsOf({ id: volume, snapshots }: Volume): Version[] {
-  return snapshots.map(({ heldBy, content: _, sizeBytes: _size, newestOn, ...version }) => {
-    const job = makerOf(volume, version.name);
-    return { ...version, holds: heldBy.size, ...(newestOn.length > 0 && { newestOn }), ...(job && { job }) };
+export function snapshotsOf({ id: volume, snapshots }: Volume): Snapshot[] {
+  return snapshots.map(({ heldBy, content: _, sizeBytes: _size, newestOn, ...snapshot }) => {
+    const job = jobOfSnapshot(volume, snapshot.name);
+    return { ...snapshot, holds: heldBy.size, ...(newestOn.length > 0 && { newestOn }), ...(job && { job }) };
   });
 }
 
 export function mark(volume: Volume, marks: readonly CopyMark[]): void {
-  for (const { version, newestOn } of marked(versionsOf(volume), marks))
+  for (const { version, newestOn } of markUpdates(snapshotsOf(volume), marks))
     snapshotOf(volume, version).newestOn = newestOn;
 }
 
@@ -182,7 +188,7 @@ export function isWritten({ content, snapshots }: Volume): boolean {
 }
 
 /** A stream destroys nothing: it continues only from the very state of its base. */
-function requireBase(pool: Pool, id: VolumeId, { from }: StreamOf): void {
+function requireBase(pool: Pool, id: VolumeId, { from }: ExpectedStream): void {
   const name = volumeName(id);
   if (from === undefined) {
     if (pool.find(id) !== undefined) throw new QuorateError("NameTaken", `${name} exists already`);
@@ -193,23 +199,28 @@ function requireBase(pool: Pool, id: VolumeId, { from }: StreamOf): void {
   if (isWritten(volume)) throw new QuorateError("TargetModified", `${name} was written after the base`);
 }
 
-function arrive(pool: Pool, id: VolumeId, stream: StreamOf, { job, guest, marks = [], stamp }: Arrival): void {
+function arrive(
+  pool: Pool,
+  id: VolumeId,
+  stream: ExpectedStream,
+  { job, guest, marks = [], stamp }: ReceiveMetadata,
+): void {
   requireBase(pool, id, stream);
   const snapshot = pool.world.snapshots.get(stream.to);
   if (snapshot === undefined) throw new QuorateError("StreamBroken", `no snapshot has the id ${stream.to}`);
   const { content, name, sizeBytes } = snapshot;
   const volume =
     pool.find(id) ?? pool.put({ id: { vmid: id.vmid, volume: id.volume }, content, sizeBytes, snapshots: [] });
-  const heldBy = new Set([makerOf(id, name) ?? job]);
+  const heldBy = new Set([jobOfSnapshot(id, name) ?? job]);
   volume.snapshots.push({ ...snapshot, order: pool.world.next(), heldBy, newestOn: [], stamp });
   Object.assign(volume, { content, sizeBytes, replicaOf: job, guest: guest ?? volume.guest });
   mark(volume, marks);
 }
 
 /** @returns the names of those that somebody else holds, or that a clone depends on */
-function discard(pool: Pool, volume: Volume, job: JobId, old: readonly VersionRef[]): string[] {
+function discard(pool: Pool, volume: Volume, job: JobId, old: readonly SnapshotRef[]): string[] {
   const named = old.flatMap(({ id, name }) => {
-    const maker = checkedMaker(volume.id, name);
+    const maker = checkedJobOfSnapshot(volume.id, name);
     const snapshot = volume.snapshots.find((each) => each.name === name);
     if (snapshot !== undefined && snapshot.id !== id) throw new QuorateError("NotOurs", `${name} has another id`);
     return snapshot === undefined ? [] : [{ snapshot, maker }];
@@ -223,19 +234,28 @@ function discard(pool: Pool, volume: Volume, job: JobId, old: readonly VersionRe
   return named.filter(({ snapshot }) => !gone.includes(snapshot)).map(({ snapshot }) => snapshot.name);
 }
 
-/** Turns the volume into a branch. @returns its name */
-export function keep(pool: Pool, volume: Volume, wallMs: number, given?: KeptBranch["cause"]): string {
+/** Turns the volume into a recovery point. @returns its name */
+export function keep(pool: Pool, volume: Volume, wallMs: number, given?: StoredRecoveryPoint["cause"]): string {
   const { id, guest, replicaOf } = volume;
-  const name = branchName(id, wallMs);
-  if (pool.branches.has(name)) throw new QuorateError("NameTaken", `${name} exists already`);
+  const name = recoveryPointName(id, wallMs);
+  if (pool.recoveryPoints.has(name)) throw new QuorateError("NameTaken", `${name} exists already`);
   const cause = given ?? (replicaOf === undefined ? "NodeLost" : "NewerCopy");
   const keptAt = wallMs - (wallMs % 1000);
-  pool.branches.set(name, { name, volume: id, keptAt, guest, cause, bytes: 1, hasForeignData: false, kept: volume });
+  pool.recoveryPoints.set(name, {
+    name,
+    volume: id,
+    keptAt,
+    guest,
+    cause,
+    bytes: 1,
+    hasForeignData: false,
+    kept: volume,
+  });
   pool.volumes.delete(volumeName(id));
   return name;
 }
 
-function snapshotOf(volume: Volume, { id, name }: VersionRef): StoredSnapshot {
+function snapshotOf(volume: Volume, { id, name }: SnapshotRef): StoredSnapshot {
   const snapshot = volume.snapshots.find((each) => each.id === id);
   if (snapshot === undefined) throw new QuorateError("DataMissing", `${volumeName(volume.id)} has no ${name}`);
   return snapshot;

@@ -1,5 +1,11 @@
 import { basename } from "node:path";
-import { branchName, type StorageDriver, snapshotName, type VolumeId, volumeName } from "../../agent/storage/index.ts";
+import {
+  recoveryPointName,
+  type StorageDriver,
+  snapshotName,
+  type VolumeId,
+  volumeName,
+} from "../../agent/storage/index.ts";
 import { QuorateError } from "../../lib/errors.ts";
 import { readImage, writeImage } from "./images.ts";
 import { takeSnapshot } from "./memory-replication.ts";
@@ -19,11 +25,11 @@ export class MemorySnapshots implements SnapshotAccess {
     this.#access = access;
   }
 
-  async open(id: VolumeId, version: string, user: string): Promise<string> {
+  async open(id: VolumeId, snapshotName: string, user: string): Promise<string> {
     const pool = await this.#access.change();
     const path = viewOf(this.#access.pool, id, user);
     if (pool.clones.has(path)) return path;
-    const snapshot = snapshotNamed(pool, id, version);
+    const snapshot = snapshotNamed(pool, id, snapshotName);
     pool.clones.set(path, snapshot.id);
     writeImage(this.#access, path, snapshot);
     return path;
@@ -50,33 +56,33 @@ export class MemorySnapshots implements SnapshotAccess {
     volume.content = pool.world.onRestored(pool.node, volume, snapshotNamed(pool, id, version).content);
   }
 
-  /** See `KeptBranches.replace`. */
+  /** See `RecoveryPointStorage.replace`. */
   async replace(id: VolumeId, source: string, wallMs: number): Promise<void> {
     await this.#access.copy();
     const pool = await this.#access.allocate();
-    const [volume, branch] = [pool.get(id), pool.branches.get(basename(source))];
-    const { content } = branch?.kept ?? readImage(this.#access, source);
+    const [volume, point] = [pool.get(id), pool.recoveryPoints.get(basename(source))];
+    const { content } = point?.kept ?? readImage(this.#access, source);
     this.#keep(pool, id, wallMs);
-    // A branch is opened only to recover the writes before a live migration, which is no restore.
-    volume.content = branch === undefined ? pool.world.onRestored(pool.node, volume, content) : content;
+    // A recovery point is opened only to recover the writes before a live migration, which is no restore.
+    volume.content = point === undefined ? pool.world.onRestored(pool.node, volume, content) : content;
   }
 
-  async link(to: VolumeId, guest: string, id: VolumeId, version: string): Promise<void> {
+  async link(to: VolumeId, guest: string, id: VolumeId, snapshotName: string): Promise<void> {
     const pool = await this.#access.allocate();
     if (pool.find(to) !== undefined) return;
-    const { id: origin, content, sizeBytes } = snapshotNamed(pool, id, version);
+    const { id: origin, content, sizeBytes } = snapshotNamed(pool, id, snapshotName);
     pool.put({ id: { vmid: to.vmid, volume: to.volume }, guest, content, sizeBytes, snapshots: [] });
     pool.clones.set(volumeName(to), origin);
   }
 
-  /** Makes a branch of the present content. */
+  /** Makes a recovery point of the present content. */
   #keep(pool: Pool, id: VolumeId, wallMs: number): void {
-    const name = branchName(id, wallMs);
-    if (pool.branches.has(name)) return;
+    const name = recoveryPointName(id, wallMs);
+    if (pool.recoveryPoints.has(name)) return;
     const volume = pool.get(id);
     const taken = new Set(volume.snapshots.map((snapshot) => snapshot.name));
     pool.clones.set(name, takeSnapshot(pool, volume, snapshotName(`${id.vmid}-0`, wallMs, taken), wallMs).id);
-    pool.branches.set(name, {
+    pool.recoveryPoints.set(name, {
       name,
       volume: volume.id,
       keptAt: wallMs - (wallMs % 1000),

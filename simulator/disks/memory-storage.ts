@@ -1,8 +1,8 @@
 import {
   type ActiveVolume,
   type FoundVolume,
-  type KeptBranches,
   marksOfTakeOver,
+  type RecoveryPointStorage,
   type ReplicationStorage,
   requireGuest,
   type StorageDriver,
@@ -13,7 +13,7 @@ import {
 import type { StorageState } from "../../crds/index.ts";
 import { QuorateError } from "../../lib/errors.ts";
 import { readImage } from "./images.ts";
-import { isWritten, keep, MemoryReplication, mark, versionsOf } from "./memory-replication.ts";
+import { isWritten, keep, MemoryReplication, mark, snapshotsOf } from "./memory-replication.ts";
 import { MemorySnapshots } from "./memory-snapshots.ts";
 import { contentsOf, pathOf, type Volume } from "./pool.ts";
 import type { PoolAccess } from "./pool-access.ts";
@@ -29,7 +29,7 @@ export class MemoryStorage implements StorageDriver {
   readonly type = "Memory";
   readonly shared = false;
   readonly replication: ReplicationStorage;
-  readonly branches: KeptBranches;
+  readonly recoveryPoints: RecoveryPointStorage;
   readonly snapshots: MemorySnapshots;
   readonly #access: PoolAccess;
 
@@ -38,7 +38,7 @@ export class MemoryStorage implements StorageDriver {
     this.#access = access;
     this.replication = new MemoryReplication(access, this);
     this.snapshots = new MemorySnapshots(access);
-    this.branches = keptBranches(access, this.snapshots, onRetire);
+    this.recoveryPoints = recoveryPointStorage(access, this.snapshots, onRetire);
   }
 
   async ensureVolume(id: VolumeId, { guest, image, sizeBytes }: NewVolume): Promise<{ path: string }> {
@@ -58,7 +58,7 @@ export class MemoryStorage implements StorageDriver {
     await this.requireGuest(id, guest);
     const volume = (await this.#access.change()).get(id);
     if (volume.replicaOf !== undefined) {
-      mark(volume, marksOfTakeOver(versionsOf(volume)));
+      mark(volume, marksOfTakeOver(snapshotsOf(volume)));
       volume.tookOverAt = volume.snapshots.at(-1)?.order;
       volume.replicaOf = undefined;
     }
@@ -98,7 +98,7 @@ export class MemoryStorage implements StorageDriver {
     return [...(await this.#access.read()).volumes.values()].map(found);
   }
 
-  async giveTo(id: VolumeId, from: readonly string[], to: string): Promise<boolean> {
+  async changeOwner(id: VolumeId, from: readonly string[], to: string): Promise<boolean> {
     const volume = (await this.#access.change()).find(id);
     if (volume?.guest === undefined || !from.includes(volume.guest)) return false;
     volume.guest = to;
@@ -115,7 +115,7 @@ export class MemoryStorage implements StorageDriver {
         ...found(volume),
         id,
         exists: true,
-        versions: versionsOf(volume),
+        versions: snapshotsOf(volume),
         incarnation,
         ...(replicaOf === undefined && { stamp }),
         writtenBytes: isWritten(volume) ? RECORD_BYTES : 0,
@@ -125,12 +125,16 @@ export class MemoryStorage implements StorageDriver {
   }
 }
 
-function keptBranches(access: PoolAccess, snapshots: MemorySnapshots, onRetire?: (id: VolumeId) => void): KeptBranches {
+function recoveryPointStorage(
+  access: PoolAccess,
+  snapshots: MemorySnapshots,
+  onRetire?: (id: VolumeId) => void,
+): RecoveryPointStorage {
   const unsupported = async () => {
     throw new QuorateError("NotSupported", "no simulated administrator promotes or inspects data");
   };
   return {
-    list: async () => [...(await access.read()).branches.values()].map(({ kept: _, ...branch }) => branch),
+    list: async () => [...(await access.read()).recoveryPoints.values()].map(({ kept: _, ...point }) => point),
     poolBytes: async () => POOL_BYTES,
     replace: (id, source, wallMs) => snapshots.replace(id, source, wallMs),
     retire: async (id, wallMs) => {
@@ -146,8 +150,8 @@ function keptBranches(access: PoolAccess, snapshots: MemorySnapshots, onRetire?:
     close: async () => undefined,
     destroy: async (name) => {
       const pool = await access.change();
-      const { kept } = pool.branches.get(name) ?? {};
-      pool.branches.delete(name);
+      const { kept } = pool.recoveryPoints.get(name) ?? {};
+      pool.recoveryPoints.delete(name);
       pool.clones.delete(name);
       if (kept !== undefined) pool.world.onRemoved(pool.node, kept.id, contentsOf(kept));
     },

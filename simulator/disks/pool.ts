@@ -1,8 +1,8 @@
 import {
   type JobId,
-  type KeptBranch,
+  type Snapshot,
   type Stamp,
-  type Version,
+  type StoredRecoveryPoint,
   type VolumeId,
   volumeName,
   volumeOf,
@@ -16,12 +16,12 @@ export const STORAGE = "tank";
 export type PoolState = "Available" | "Missing" | "Suspended" | "Full";
 
 /** What is the same of a snapshot on every host. */
-export interface Snapshot extends Pick<Version, "id" | "name" | "createdAt"> {
+export interface PoolSnapshot extends Pick<Snapshot, "id" | "name" | "createdAt"> {
   readonly content: Content;
   readonly sizeBytes: number;
 }
 
-export interface StoredSnapshot extends Snapshot {
+export interface StoredSnapshot extends PoolSnapshot {
   readonly order: number;
   readonly heldBy: Set<JobId>;
   newestOn: readonly string[];
@@ -41,23 +41,23 @@ export interface Volume {
   incoming?: { readonly content: Content } | undefined;
   /** What a mirror has written, and a snapshot gets only after a flush. */
   cached?: { readonly content: Content } | undefined;
-  /** When its last complete copy from another storage began, by `PoolSurroundings.next`. */
+  /** When its last complete copy from another storage began, by `PoolContext.next`. */
   syncBegan?: number;
   /** The oldest first. */
   snapshots: StoredSnapshot[];
 }
 
-export interface Branch extends KeptBranch {
+export interface PoolRecoveryPoint extends StoredRecoveryPoint {
   readonly kept: Volume;
 }
 
 /** What the pools of a world share. */
-export interface PoolSurroundings {
+export interface PoolContext {
   /** Each call gives a higher number. */
   readonly next: () => number;
   readonly pool: (node: string, storage: string) => Pool;
   /** By their ids. A stream names its snapshot, and carries nothing. */
-  readonly snapshots: Map<string, Snapshot>;
+  readonly snapshots: Map<string, PoolSnapshot>;
   /** What the image files of all hosts hold, see `images.ts`. */
   readonly images: Content[];
   /** A restore puts this content on the volume. @returns what the volume holds then */
@@ -72,15 +72,15 @@ export interface PoolSurroundings {
 export class Pool {
   readonly node: string;
   readonly storage: string;
-  readonly world: PoolSurroundings;
+  readonly world: PoolContext;
   state: PoolState = "Available";
   /** By `volumeName`. */
   readonly volumes = new Map<string, Volume>();
-  readonly branches = new Map<string, Branch>();
+  readonly recoveryPoints = new Map<string, PoolRecoveryPoint>();
   /** By the name of an open snapshot, a linked volume or a replaced disk: the id of the snapshot that it depends on. */
   readonly clones = new Map<string, string>();
 
-  constructor(node: string, storage: string, world: PoolSurroundings) {
+  constructor(node: string, storage: string, world: PoolContext) {
     this.storage = storage;
     this.node = node;
     this.world = world;
@@ -104,9 +104,9 @@ export class Pool {
     return made;
   }
 
-  /** All states of this volume that can be read here: from its disk, its snapshots and its branches. */
+  /** All states of this volume that can be read here: from its disk, its snapshots and its recovery points. */
   contents(id: VolumeId): Content[] {
-    const kept = [...this.branches.values()].map(({ kept }) => kept);
+    const kept = [...this.recoveryPoints.values()].map(({ kept }) => kept);
     const volumes = [this.find(id), ...kept.filter((volume) => volumeName(volume.id) === volumeName(id))];
     return volumes.flatMap((volume) => (volume === undefined ? [] : contentsOf(volume)));
   }

@@ -175,7 +175,8 @@ if (LONG)
     const steps = { 20: power(false, "node1"), 50: power(true, "node1"), 75: age, 85: age };
     const world = await worldOf({ guest: { jobs: { node2: { interval: 10 } } }, steps, until: 95 });
     const kept = [];
-    for (const at of [74_000, 84_000, 94_000]) world.time.at(at, () => kept.push(world.disks.branchesOf(service)));
+    for (const at of [74_000, 84_000, 94_000])
+      world.time.at(at, () => kept.push(world.disks.recoveryPointsOf(service)));
     await world.run();
     assert.deepEqual([kept, world.recorder.violation], [[1, 1, 0], undefined]);
   });

@@ -201,7 +201,7 @@ function targetOf(
     confirm: async (job, volume, snapshot, stamp) => void (await ask({ op: "confirm", job, volume, snapshot, stamp })),
     discard: (job, volume, versions) => ask({ op: "discard", job, volume, versions }),
     rollBack: async (job, volume, to) => void (await ask({ op: "roll-back", job, volume, to })),
-    branchOff: async (job, volume, to, unlessDuplicates = false) =>
+    rollBackWithRecoveryPoint: async (job, volume, to, unlessDuplicates = false) =>
       (await ask({ op: "branch-off", job, volume, to, unlessDuplicates })).kept,
     setAside: async (job, volume) => (await ask({ op: "set-aside", job, volume })).kept,
     remove: async (job, volume) => void (await ask({ op: "remove", job, volume })),

@@ -3,7 +3,7 @@ import {
   CONFIG_PATH,
   CorosyncView,
   Keeper,
-  type KeeperLine,
+  type KeeperTransport,
   type LinkTraffic,
   POLL_MS,
   type Proof,
@@ -164,7 +164,7 @@ export class KeeperUnit {
   }
 
   /** How a process of this host asks it. */
-  lineFor(caller: Process): KeeperLine {
+  lineFor(caller: Process): KeeperTransport {
     return (request, timeoutMs) => {
       if (caller.isDead) return new Promise(() => undefined);
       const reply = Promise.withResolvers<Reply>();

@@ -9,7 +9,7 @@ import {
   type WriteOptions,
 } from "../../agent/host/index.ts";
 import { parseCorosync } from "../../controllers/membership/index.ts";
-import type { KeeperLine } from "../../keeper/index.ts";
+import type { KeeperTransport } from "../../keeper/index.ts";
 import type { Corosync, Loaded } from "../corosync.ts";
 import { imageBytes } from "../disks/images.ts";
 import type { Process } from "../process.ts";
@@ -42,7 +42,7 @@ export interface SimulatedHostParts {
   readonly units: Readonly<Record<string, Unit>>;
   /** What `systemctl list-jobs` has, as `reboot.target`. */
   readonly goesDown: () => string | undefined;
-  readonly keeper: KeeperLine;
+  readonly keeper: KeeperTransport;
   /** The corosyncs of its ring read their files again. */
   readonly reloadRing: () => void;
   readonly hardware: Hardware;
@@ -56,7 +56,7 @@ export class SimulatedHost implements Host {
   readonly #parts: SimulatedHostParts;
   readonly #caller: Process;
   readonly folders: Folders;
-  readonly keeper: KeeperLine;
+  readonly keeper: KeeperTransport;
   readonly hardware: Hardware;
   readonly openPort: Host["openPort"];
   readonly pieces: Host["pieces"];

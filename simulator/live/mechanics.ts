@@ -111,7 +111,7 @@ export class MemoryMechanics implements Mechanics {
     if (sent === undefined) return;
     const left = async () => (this.#sent.get(move.guest) === sent ? this.leave(move) : undefined);
     const behind = { ...move, volumes: storages.localVolumes(sent.guest), versions: sent.versions, left };
-    if (!replication.beforeRunBack(sent.guest, behind)) this.#unwanted.add(move.guest);
+    if (!replication.prepareReverseRun(sent.guest, behind)) this.#unwanted.add(move.guest);
   }
 
   addressesOf(node: string): readonly string[] {
@@ -140,8 +140,8 @@ export class MemoryMechanics implements Mechanics {
     const cutover = await departures.begin(move.guest, move.target, signal, hasDisks ? run : undefined, tracking);
     this.#cutovers.set(move.guest, cutover.release);
     if (hasDisks && !isTracked) await run(signal);
-    const versions = this.#volumes(move).map(({ id, snapshots }) => [id.volume, snapshots.at(-1)?.id]);
-    this.#sent.set(move.guest, { guest, versions: Object.fromEntries(versions) });
+    const snapshots = this.#volumes(move).map(({ id, snapshots }) => [id.volume, snapshots.at(-1)?.id]);
+    this.#sent.set(move.guest, { guest, versions: Object.fromEntries(snapshots) });
     const endRuns = departures.shareDuringMemory(cutover, move.target);
     await prepare(null);
     await this.#step("memory", move);
@@ -160,7 +160,7 @@ export class MemoryMechanics implements Mechanics {
     return { snapshotAt, pausedAt };
   }
 
-  async takeBack(move: Move): Promise<void> {
+  async resumeOnSource(move: Move): Promise<void> {
     await this.#world.agent.sleep(REQUEST_MS);
     this.#resume(move);
     this.#release(move);

@@ -122,8 +122,8 @@ export class StandingStatus {
     const wallMs = clock.wallMs();
     const present = onRecord(objects, wallMs);
     const hosts = new Set(writers.flatMap(({ name }) => guests.nodesOf(name)).filter((node) => nodes.has(node)));
-    const fates = [...hosts].flatMap((node) => whatIf(objects, present, { lose: [node], drain: [] }, wallMs).guests);
-    return fates.flatMap(({ guest: subject, outcome, to: node = "", ageOfDataSeconds: says }) => {
+    const outcomes = [...hosts].flatMap((node) => whatIf(objects, present, { lose: [node], drain: [] }, wallMs).guests);
+    return outcomes.flatMap(({ guest: subject, outcome, to: node = "", ageOfDataSeconds: says }) => {
       const guest = writers.find(({ name }) => name === subject);
       if (guest === undefined || outcome !== "Recovered") return [];
       const lacksMs = this.#lacksMs(guest, node);

@@ -176,7 +176,7 @@ describe("after the loss of all objects", () => {
     await choose(sites, "a2");
     await sites.until("the binding", () => guestOf(sites).status.nodeName === "a2", 30);
     assert.deepEqual(ends(), [common, common]);
-    const kept = [...pool.branches.values()].map((branch) => branch.kept.snapshots.at(-1).name);
+    const kept = [...pool.recoveryPoints.values()].map((point) => point.kept.snapshots.at(-1).name);
     assert.deepEqual(kept, [newer]);
     await request(sites, "Started");
     await sites.until("the start", () => sites.runsAt === "a");

@@ -38,7 +38,7 @@ describe("a promoted guest", () => {
       const jobs = b.api.all(REPLICATION_JOBS).map(({ spec }) => [spec.targetNodeName, spec.intervalSeconds]);
       assert.deepEqual([jobs, freshAt(b)?.reason], [[["b2", 7]], "Copied"]);
       assert.ok(lag(sites, "b2") <= 10, `${lag(sites, "b2")} s`);
-      assert.equal(sites.disks.branchesOf(GUEST), 0);
+      assert.equal(sites.disks.recoveryPointsOf(GUEST), 0);
       if (!LONG) return;
       b.powerOff(b.nodes.slice(0, 1));
       await sites.until("the failover", () => sites.guests.nodesOf(GUEST).join() === "b2");
@@ -111,7 +111,7 @@ if (LONG)
     await sites.run(25);
     assert.equal(await outcomeOf(sites, sites.promote(b)), "Completed");
     await sites.until("a recent copy on the old host", () => lag(sites, "b1") <= 10, 60);
-    assert.deepEqual([sites.disks.branchesOf(GUEST), sites.violations], [1, []]);
+    assert.deepEqual([sites.disks.recoveryPointsOf(GUEST), sites.violations], [1, []]);
   });
 
 if (LONG)
@@ -126,7 +126,7 @@ if (LONG)
     for (const snapshot of snapshots) Object.assign(snapshot, { id: `9${snapshot.id}00` });
     b.powerOn(b.nodes.slice(1, 2));
     await sites.until("a recent copy on the old host", () => lag(sites, "b2") <= 10, 90);
-    assert.deepEqual([sites.disks.branchesOf(GUEST), sites.violations], [1, []]);
+    assert.deepEqual([sites.disks.recoveryPointsOf(GUEST), sites.violations], [1, []]);
   });
 
 describe("a planned promotion", () => {
@@ -172,7 +172,7 @@ describe("a planned promotion", () => {
     );
     assert.equal(await outcomeOf(sites, sites.promote(a)), "Completed");
     await sites.run(10);
-    assert.deepEqual([disks.branchesOf(GUEST), sites.starts.at(-1).hasAll, sites.violations], [0, true, []]);
+    assert.deepEqual([disks.recoveryPointsOf(GUEST), sites.starts.at(-1).hasAll, sites.violations], [0, true, []]);
   });
 
   it("is refused while the peer cannot stop the guest", async () => {

@@ -58,7 +58,7 @@ describe("two sites", () => {
         sites.starts.map(({ hasAll }) => hasAll),
         [true, true, true, true],
       );
-      assert.equal(sites.disks.branchesOf(GUEST), 0);
+      assert.equal(sites.disks.recoveryPointsOf(GUEST), 0);
       assert.deepEqual(sites.violations, []);
     });
 

@@ -152,7 +152,7 @@ export class TwoSites {
     return node.startsWith("a") ? this.a : this.b;
   }
 
-  /** Whether a disk, a snapshot or a branch on any host has this record. */
+  /** Whether a disk, a snapshot or a recovery point on any host has this record. */
   isKept(content: Content): boolean {
     return this.writer.volumes.every((id) =>
       this.disks.pools.some((pool) => pool.contents(id).some((held) => includes(held, content))),

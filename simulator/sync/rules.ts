@@ -62,7 +62,7 @@ export class SyncRules {
     if (!this.#hasSessions) return;
     if (plural === RECOVERY_POINTS.plural && before === undefined) {
       const { node, storage, branch } = (after as RecoveryPoint).spec.location;
-      const { content } = this.#world.disks.pool(node, storage).branches.get(branch)?.kept ?? {};
+      const { content } = this.#world.disks.pool(node, storage).recoveryPoints.get(branch)?.kept ?? {};
       this.#world.env("sync.kept", { node, record: numberOf(content) });
     }
     if (plural !== HA_RESOURCES.plural) return;

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import type { BackupStoreSpec, ClusterStorage } from "../../../crds/index.ts";
 import { resticBinary, serverBinary } from "../../../tools/index.ts";
 import type { Host } from "../../host/index.ts";
-import { changesBetween, openScratch, removeScratch, snapshotName, type Version } from "../../storage/index.ts";
+import { changesBetween, openScratch, removeScratch, type Snapshot, snapshotName } from "../../storage/index.ts";
 import { STORAGE_DRIVERS } from "../../storage/registry.ts";
 import { load, openBackup } from "../load.ts";
 import { type Access, withRepository } from "../repository.ts";
@@ -58,7 +58,7 @@ export async function testDisk(host: Host, config: ClusterStorage, sizeBytes: nu
       return version;
     },
     /** The command that sends the incremental stream between two snapshots. */
-    send: (from: Version, to: Version) => replication.send(VOLUME, { from, to }),
+    send: (from: Snapshot, to: Snapshot) => replication.send(VOLUME, { from, to }),
     async save(restic: Restic, { id: to, name }: { id: string; name: string }, more: Partial<SaveOrder> = {}) {
       const changesSince = (from: string) => changesBetween(host, storage, { volume: VOLUME, from, to }, restic.signal);
       const disks = [{ name: "root", path: await snapshots.open(VOLUME, name, "test"), version: to, changesSince }];

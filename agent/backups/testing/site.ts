@@ -24,7 +24,7 @@ import { classify } from "../../../lib/errors.ts";
 import { processLog } from "../../../lib/log.ts";
 import { MemoryApi } from "../../../simulator/api/memory-api.ts";
 import { resticBinary } from "../../../tools/index.ts";
-import { SourceTurns } from "../../replication/index.ts";
+import { SnapshotMutex } from "../../replication/index.ts";
 import { GuestLocks, patchStatus } from "../../runtime/index.ts";
 import { ConsistentSets } from "../../snapshots/index.ts";
 import { Storages } from "../../storage/index.ts";
@@ -202,7 +202,7 @@ async function partsOf(site: Site): Promise<BackupParts> {
   const { host } = site.machine;
   const cluster = () => site.get(CLUSTERS, "lab");
   const storages = new Storages({ host, node: "n1", cluster });
-  const turns = (vmid: number) => SourceTurns.of(host, vmid);
+  const snapshotMutex = (vmid: number) => SnapshotMutex.of(host, vmid);
   return {
     node: "n1",
     namespace,
@@ -212,7 +212,7 @@ async function partsOf(site: Site): Promise<BackupParts> {
     log,
     storages,
     restic: await resticBinary(),
-    sets: new ConsistentSets({ host, clock, storage: (name) => storages.of(name), turns }),
+    sets: new ConsistentSets({ host, clock, storage: (name) => storages.of(name), snapshotMutex }),
     caches: {
       cluster,
       continues: () => true,
@@ -225,6 +225,6 @@ async function partsOf(site: Site): Promise<BackupParts> {
     locks: new GuestLocks(clock),
     drivers: { quiesce: async () => async () => {} },
     stopped: { isAtRest: async () => false, whileStopped: () => assert.fail("the guest runs") },
-    sendLast: async () => {},
+    finalSync: async () => {},
   };
 }

@@ -6,7 +6,7 @@ import { text } from "node:stream/consumers";
 import { after, afterEach, before, describe, test } from "node:test";
 import { podHost } from "../../host/index.ts";
 import { btrfsMissing, until } from "../../storage/testing/index.ts";
-import { withPlayedSystemd } from "../testing/index.ts";
+import { withFakeSystemd } from "../testing/index.ts";
 import { ContainerDriver } from "./container.ts";
 import { containerProcess } from "./shape.ts";
 
@@ -75,7 +75,7 @@ describe("a container of LXC", { skip }, () => {
     const unshare = ["unshare", "--mount", "--net", "--propagation", "private", "sh", "-ec", HOST];
     holder = spawn("setpriv", ["--pdeathsig", "KILL", "--", ...unshare], { stdio: ["ignore", "ignore", "inherit"] });
     await until("the host", () => readFileSync(`/proc/${holder.pid}/comm`, "utf8").trim() === "sleep");
-    host = withPlayedSystemd(podHost(holder.pid));
+    host = withFakeSystemd(podHost(holder.pid));
     driver = new ContainerDriver({ host, allowedToContainers: () => allowed });
   });
   afterEach(() => driver.stop(ct, { timeoutSeconds: 0 }));

@@ -170,18 +170,18 @@ export class ContainerDriver implements GuestDriver<ContainerSpec> {
       if (active !== "failed" && active !== "inactive") return false;
       throw new QuorateError(
         "StartFailed",
-        `guest "${guest.name}": LXC ended at once (${result})${await this.#said(guest)}`,
+        `guest "${guest.name}": LXC ended at once (${result})${await this.#lastOutput(guest)}`,
       );
     };
     if (await pollUntil(this.#clock, runs, START_WITHIN_MS, signal)) return;
     await this.stop(guest, { timeoutSeconds: 0 });
     throw new QuorateError(
       "StartFailed",
-      `guest "${guest.name}" did not run ${START_WITHIN_MS / 1000} s after its start${await this.#said(guest)}`,
+      `guest "${guest.name}" did not run ${START_WITHIN_MS / 1000} s after its start${await this.#lastOutput(guest)}`,
     );
   }
 
-  async #said(guest: Container): Promise<string> {
+  async #lastOutput(guest: Container): Promise<string> {
     const log = await readEndNoFollow(this.#host.path(folderOf(guest)), LXC_LOG, 16_384).catch(() => undefined);
     const errors = firstErrors(String(log ?? ""));
     return errors && `: ${errors}`;

@@ -2,7 +2,7 @@ import type { Clock } from "../../../lib/clock.ts";
 import { classify, QuorateError } from "../../../lib/errors.ts";
 import type { Host } from "../../host/index.ts";
 import { KeyedMutex } from "../../runtime/index.ts";
-import type { GuestKey, GuestProcess, Held, Quiescer, ReleaseHold } from "../driver.ts";
+import type { GuestKey, GuestProcess, QuiesceResult, Quiescer, ReleaseHold } from "../driver.ts";
 import { guestId } from "../names.ts";
 import { lxc, lxcState } from "./lxc.ts";
 import { type ContainerSpec, folderOf } from "./shape.ts";
@@ -14,7 +14,7 @@ export class Freezer implements Quiescer<ContainerSpec> {
   readonly #host: Host;
   readonly #clock: Clock;
   readonly #hasEnded: (guest: GuestProcess) => Promise<boolean>;
-  readonly #turns = new KeyedMutex();
+  readonly #mutex = new KeyedMutex();
   /**
    * Each container's time limit for its next `Pause`, in ms. It adapts to the duration of snapshots, so that
    * replication also succeeds on a slow pool.
@@ -28,25 +28,25 @@ export class Freezer implements Quiescer<ContainerSpec> {
   }
 
   async hold(guest: GuestProcess, level: "Freeze" | "Pause"): Promise<ReleaseHold> {
-    const endTurn = await this.#turns.take(guestId(guest));
+    const unlock = await this.#mutex.take(guestId(guest));
     try {
       if (!(await this.#hasEnded(guest))) {
         // Write the marker file first: after an agent crash, a frozen container without one would never be thawed.
         await this.#host.writeFileAtomic(markOf(guest), "", { mode: 0o600, untilReset: true });
         await lxc(this.#host, "freeze", guest);
-        return this.#frozen(guest, level, endTurn);
+        return this.#frozen(guest, level, unlock);
       }
     } catch (error) {
       await this.#thaw(guest).catch(() => {});
-      endTurn();
+      unlock();
       if (level === "Pause") throw error;
-      return async (): Promise<Held> => ({
+      return async (): Promise<QuiesceResult> => ({
         consistency: "Crash",
         note: `the guest was not held: ${classify(error).message}`,
       });
     }
-    endTurn();
-    return async (): Promise<Held> => {
+    unlock();
+    return async (): Promise<QuiesceResult> => {
       if (await this.#hasEnded(guest).catch(() => false)) return { consistency: "Stopped" };
       if (level === "Freeze") return { consistency: "Crash" };
       throw new QuorateError(
@@ -57,15 +57,15 @@ export class Freezer implements Quiescer<ContainerSpec> {
   }
 
   async resumeForgotten(key: GuestKey): Promise<boolean> {
-    if (this.#turns.isTaken(guestId(key))) return false;
-    return this.#turns.run(guestId(key), async () => {
+    if (this.#mutex.isTaken(guestId(key))) return false;
+    return this.#mutex.run(guestId(key), async () => {
       if (!(await this.#host.folders.isThere(markOf(key)))) return false;
       await this.#thaw(key);
       return true;
     });
   }
 
-  #frozen(guest: GuestProcess, level: "Freeze" | "Pause", endTurn: () => void): ReleaseHold {
+  #frozen(guest: GuestProcess, level: "Freeze" | "Pause", unlock: () => void): ReleaseHold {
     const sinceMs = this.#clock.elapsedMs();
     const heldMs = () => Math.round(this.#clock.elapsedMs() - sinceMs);
     const limitMs = (level === "Pause" && this.#limits.get(guestId(guest))) || LIMIT_MS;
@@ -75,12 +75,12 @@ export class Freezer implements Quiescer<ContainerSpec> {
       .catch(() => {})
       .then(async () => {
         const isEarly = !done.signal.aborted;
-        await this.#thaw(guest).finally(endTurn);
+        await this.#thaw(guest).finally(unlock);
         return { isEarly, afterMs: heldMs() };
       });
     // A failed thaw is thrown when the caller releases the hold.
     ended.catch(() => {});
-    return async (): Promise<Held> => {
+    return async (): Promise<QuiesceResult> => {
       done.abort();
       const nextMs = Math.round(Math.max(LIMIT_MS, 0.9 * limitMs, Math.min(2 * heldMs(), 4 * limitMs)));
       if (level === "Pause") this.#limits.set(guestId(guest), nextMs);

@@ -9,7 +9,7 @@ import { until } from "../../storage/testing/index.ts";
 import { openStorage } from "../../storage/testing/open-storage.ts";
 import { activateVolumes, Guests, guestDefinition, IMAGES, MachineSupport } from "../index.ts";
 import { killedAsHung } from "../testing/hung.ts";
-import { withPlayedSystemd } from "../testing/index.ts";
+import { withFakeSystemd } from "../testing/index.ts";
 import { printingSector } from "../testing/machines.ts";
 import { Domain } from "./libvirtd.ts";
 import { SET_UP_LIBVIRT } from "./testing/index.ts";
@@ -50,7 +50,7 @@ async function startHost() {
     stdio: ["ignore", "ignore", "inherit"],
   });
   await until("the namespaces", () => readFileSync(`/proc/${holder.pid}/comm`, "utf8").trim() === "sleep", WITHIN_MS);
-  const host = withPlayedSystemd(podHost(holder.pid));
+  const host = withFakeSystemd(podHost(holder.pid));
   const sh = async (line: string, input?: string | Buffer) =>
     (await host.run("sh", ["-ec", line], { timeoutMs: WITHIN_MS, ...(input && { input }) })).stdout.trim();
   const daemon = (name: string) => host.spawn("setpriv", ["--pdeathsig", "KILL", "--", name], { stdio: "ignore" });

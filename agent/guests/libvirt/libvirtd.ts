@@ -28,7 +28,7 @@ const START_PAUSED = 1;
 const UNDEFINE = 1 | 2 | 8 | 16;
 const TIMEOUT_MS = 5_000;
 /** The timeout of slow calls. A libvirtd that has just started probes QEMU before it responds. */
-const PATIENT_MS = 180_000;
+const SLOW_TIMEOUT_MS = 180_000;
 const AGENT_SECONDS = 75;
 
 /** A libvirtd connection for one guest's domain. Errors: `NoAnswer`, `QmpRefused`. */
@@ -45,7 +45,7 @@ export class Domain implements Disposable {
   /** The domain need not exist. @param isPatient use the long timeout, for a daemon that is still starting */
   static async connect(host: Host, key: GuestKey, isPatient = false): Promise<Domain> {
     const wire = await Wire.connect(host);
-    const timeoutMs = isPatient ? PATIENT_MS : TIMEOUT_MS;
+    const timeoutMs = isPatient ? SLOW_TIMEOUT_MS : TIMEOUT_MS;
     try {
       // This call makes libvirtd skip polkit authentication for root.
       await wire.call(CALLS.listAuthentications, [], timeoutMs);
@@ -63,7 +63,7 @@ export class Domain implements Disposable {
 
   /** The user and the group that libvirt runs QEMU as. */
   async user(): Promise<{ uid: number; gid: number }> {
-    const capabilities = (await this.#wire.call(CALLS.capabilities, [], PATIENT_MS)).string();
+    const capabilities = (await this.#wire.call(CALLS.capabilities, [], SLOW_TIMEOUT_MS)).string();
     const [, uid = 0, gid = 0] = /<baselabel[^>]*>\+(\d+):\+(\d+)</.exec(capabilities)?.map(Number) ?? [];
     return { uid, gid };
   }
@@ -75,7 +75,9 @@ export class Domain implements Disposable {
 
   /** Starts a transient domain. */
   async create(xml: string, isPaused: boolean): Promise<void> {
-    this.#reference = (await this.#wire.call(CALLS.create, [xml, isPaused ? START_PAUSED : 0], PATIENT_MS)).domain();
+    this.#reference = (
+      await this.#wire.call(CALLS.create, [xml, isPaused ? START_PAUSED : 0], SLOW_TIMEOUT_MS)
+    ).domain();
   }
 
   async destroy(): Promise<void> {
@@ -103,7 +105,7 @@ export class Domain implements Disposable {
   /** Runs a guest agent command through libvirt, which owns the channel. The response is untrusted. */
   async agentCommand(execute: string, parameters?: object): Promise<unknown> {
     const args = [await this.#found(), JSON.stringify({ execute, arguments: parameters }), AGENT_SECONDS, 0];
-    return returned((await this.#wire.call(CALLS.agentCommand, args, PATIENT_MS)).optionalString() ?? "{}");
+    return returned((await this.#wire.call(CALLS.agentCommand, args, SLOW_TIMEOUT_MS)).optionalString() ?? "{}");
   }
 
   async watch(onEvent: (event: QmpEvent) => void): Promise<void> {

@@ -2,7 +2,13 @@ import { dirname } from "node:path";
 import { QuorateError } from "../../../lib/errors.ts";
 import { KeyedMutex } from "../../runtime/index.ts";
 import type { GuestKey } from "../driver.ts";
-import { type AgentLine, type Commands, type Line, MonitorAccess, type QmpEvent } from "../machine/index.ts";
+import {
+  type AgentConnection,
+  type Commands,
+  MonitorAccess,
+  type QmpConnection,
+  type QmpEvent,
+} from "../machine/index.ts";
 import { guestId } from "../names.ts";
 import { Domain } from "./libvirtd.ts";
 
@@ -17,7 +23,7 @@ export class DomainMonitors extends MonitorAccess<Domain> {
     }
   }
 
-  async open(key: GuestKey, onEvent: (event: QmpEvent) => void): Promise<Line> {
+  async open(key: GuestKey, onEvent: (event: QmpEvent) => void): Promise<QmpConnection> {
     using held = new DisposableStack();
     const qmp = held.use(await Domain.connect(this.host, key));
     await qmp.watch(onEvent);
@@ -27,11 +33,11 @@ export class DomainMonitors extends MonitorAccess<Domain> {
   }
 
   /** Connects to the guest agent. Commands are serialized, because libvirtd could reorder a freeze and its thaw. */
-  async agent(key: GuestKey): Promise<AgentLine> {
+  async agent(key: GuestKey): Promise<AgentConnection> {
     const domain = await Domain.connect(this.host, key);
-    const turns = new KeyedMutex();
+    const mutex = new KeyedMutex();
     return {
-      command: (execute, args) => turns.run("", () => domain.agentCommand(execute, args)),
+      command: (execute, args) => mutex.run("", () => domain.agentCommand(execute, args)),
       [Symbol.dispose]: () => domain[Symbol.dispose](),
     };
   }

@@ -15,8 +15,8 @@ const THAW_AGAIN_MS = 15_000;
 /** A folder with a marker file for each machine, from its freeze request until its confirmed thaw. */
 const FROZEN = PATHS.frozen;
 
-export type AgentLine = Pick<GuestAgent, "command"> & Disposable;
-export type ConnectAgent = (key: GuestKey) => Promise<AgentLine>;
+export type AgentConnection = Pick<GuestAgent, "command"> & Disposable;
+export type ConnectAgent = (key: GuestKey) => Promise<AgentConnection>;
 
 /** Freezes file systems through the guest agent. A marker file ensures a thaw even if Quorate's agent dies. */
 export class Freezes {
@@ -24,7 +24,7 @@ export class Freezes {
   readonly #clock: Clock;
   readonly #connect: ConnectAgent;
   /** Connections stay open from freeze to thaw. A guest agent that cannot deliver a late response stops reading. */
-  readonly #agents = new Map<string, AgentLine>();
+  readonly #agents = new Map<string, AgentConnection>();
   readonly #thaws = new Map<string, Promise<void>>();
 
   constructor(host: Host, clock: Clock, connect: ConnectAgent) {

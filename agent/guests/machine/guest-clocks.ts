@@ -3,7 +3,7 @@ import { classify } from "../../../lib/errors.ts";
 import type { GuestKey } from "../driver.ts";
 import { guestId } from "../names.ts";
 import { answerWithin } from "./answer-within.ts";
-import type { AgentLine } from "./freezes.ts";
+import type { AgentConnection } from "./freezes.ts";
 
 const ANSWER_WITHIN_MS = 3_000;
 /** A smaller lag is left to the guest's time service, which corrects it without a step. */
@@ -32,7 +32,7 @@ export class GuestClocks {
   }
 
   /** If a check is due, advances a guest clock that lags behind the host's. Never throws. */
-  async catchUp(key: GuestKey, agent: AgentLine): Promise<void> {
+  async catchUp(key: GuestKey, agent: AgentConnection): Promise<void> {
     if (!this.isDue(key)) return;
     const clock = this.#clock;
     const ask = (name: string, args?: object) =>

@@ -1,7 +1,7 @@
 import type { Clock } from "../../../lib/clock.ts";
 import { classify } from "../../../lib/errors.ts";
 import { answerWithin } from "./answer-within.ts";
-import type { AgentLine } from "./freezes.ts";
+import type { AgentConnection } from "./freezes.ts";
 
 const ANSWER_WITHIN_MS = 1_000;
 
@@ -9,7 +9,7 @@ const ANSWER_WITHIN_MS = 1_000;
  * Asks the guest agent to power the guest off. Guests can ignore the power button, as Windows does on a locked screen.
  * @returns false if there is no guest agent, or it refuses
  */
-export async function requestShutdown(clock: Clock, connect: () => Promise<AgentLine>): Promise<boolean> {
+export async function requestShutdown(clock: Clock, connect: () => Promise<AgentConnection>): Promise<boolean> {
   try {
     using agent = await connect();
     const ask = (name: string) => answerWithin(clock, ANSWER_WITHIN_MS, "the guest agent", agent.command(name));

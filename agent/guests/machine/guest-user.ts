@@ -1,7 +1,7 @@
 import { dirname } from "node:path";
 import { classify } from "../../../lib/errors.ts";
 import type { Host } from "../../host/index.ts";
-import { sideBySide } from "../../runtime/index.ts";
+import { mapSettled } from "../../runtime/index.ts";
 import type { GuestKey } from "../driver.ts";
 import { guestId, invalid } from "../names.ts";
 
@@ -86,17 +86,17 @@ export class GuestUsers {
   async of(vmid: number, opens: Opens): Promise<GuestUser> {
     try {
       const user = userOf(vmid);
-      await this.#give(user, opens);
+      await this.#chown(user, opens);
       const prefix = asUser(user, await this.#groups(opens.devices));
       const nodes = new Map<string, string>();
       for (const device of await this.#closedOf(prefix, "write", opens.devices)) {
         const node = await opens.ownNode?.(device);
         if (node === undefined) throw closed("write", device);
-        await this.#giveFiles(user, [node]);
+        await this.#chownFiles(user, [node]);
         nodes.set(device, node);
       }
       const paths = { write: [...opens.disks, ...nodes.values()], read: opens.reads };
-      await sideBySide(["write", "read"] as const, async (how) => {
+      await mapSettled(["write", "read"] as const, async (how) => {
         const [refused] = await this.#closedOf(prefix, how, paths[how]);
         if (refused !== undefined) throw closed(how, refused);
       });
@@ -134,13 +134,13 @@ export class GuestUsers {
   }
 
   /** Gives the user the guest's folder with its contents, exclusive access to the disks, and a path to them. */
-  async #give(user: number, { folder, disks: files }: Opens): Promise<void> {
+  async #chown(user: number, { folder, disks: files }: Opens): Promise<void> {
     await this.#run("chown", "-R", "-h", "-P", "--", `${user}:${user}`, folder);
-    if (files.length > 0) await this.#giveFiles(user, files);
+    if (files.length > 0) await this.#chownFiles(user, files);
   }
 
-  async #giveFiles(user: number, files: readonly string[]): Promise<void> {
-    await this.#requireNobodys(files);
+  async #chownFiles(user: number, files: readonly string[]): Promise<void> {
+    await this.#requireNoAccountOwns(files);
     await this.#run("chown", "-h", "--", `${user}:${user}`, ...files);
     await this.#run("chmod", "0600", "--", ...files);
     const folders = files.map((path) => dirname(path));
@@ -152,7 +152,7 @@ export class GuestUsers {
    * Throws if a file belongs to a real account. It may be the only one that can open the file from another host, such
    * as `nobody` on a share with root_squash.
    */
-  async #requireNobodys(files: readonly string[]): Promise<void> {
+  async #requireNoAccountOwns(files: readonly string[]): Promise<void> {
     const owners = (await this.#run("stat", "-c", "%u", "--", ...files)).trim().split("\n").map(Number);
     const at = owners.findIndex((owner) => owner !== 0 && !(owner > FIRST && owner <= FIRST + LAST_VMID));
     if (at >= 0) throw invalid(`${files[at]} is user ${owners[at]}'s and is left to it; give it to root, with chown`);
@@ -168,7 +168,7 @@ export class GuestUsers {
   /** The paths that the user cannot open. Tests them all in one process first, since usually all can be opened. */
   async #closedOf(prefix: readonly string[], how: "read" | "write", paths: readonly string[]): Promise<string[]> {
     if (paths.length > 1 && (await this.#canOpen(prefix, how, paths))) return [];
-    const areOpen = await sideBySide(paths, (path) => this.#canOpen(prefix, how, [path]));
+    const areOpen = await mapSettled(paths, (path) => this.#canOpen(prefix, how, [path]));
     return paths.filter((_, i) => !areOpen[i]);
   }
 

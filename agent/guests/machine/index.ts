@@ -8,14 +8,14 @@ export { diskNode, fileNode } from "./block-nodes.ts";
 export { HostConfinement } from "./confinement.ts";
 export { checkDefinition, paddedMemory, pendingChanges } from "./definition.ts";
 export type { Uefi } from "./firmware.ts";
-export type { AgentLine } from "./freezes.ts";
+export type { AgentConnection } from "./freezes.ts";
 export { AGENT_SOCKET, GuestAgent } from "./guest-agent.ts";
 export { asUser, type GuestUser, GuestUsers, userOf } from "./guest-user.ts";
 export { HostLimits, limitNotApplied } from "./host-limits.ts";
 export { mayUseIoThreads } from "./io-threads.ts";
 export { type Changes, MachineLifecycle, type MachineOptions } from "./lifecycle.ts";
 export { trackingObstacles } from "./migration/connection-tracking.ts";
-export { type Carried, LiveMachines } from "./migration/live-machines.ts";
+export { LiveMachines, type LocalVolumes } from "./migration/live-machines.ts";
 export {
   allAre,
   drainMirrors,
@@ -32,7 +32,7 @@ export { type DiskNode, presentNodes, processFacts, type RunningMachine, sizesOf
 export type { MigrationSource, Relay } from "./migration/source.ts";
 export type { MigrationTarget } from "./migration/target.ts";
 export { mitigationsIn } from "./mitigations.ts";
-export { type Line, MonitorAccess } from "./monitors.ts";
+export { MonitorAccess, type QmpConnection } from "./monitors.ts";
 export { type Commands, QmpClient, type QmpEvent } from "./qmp.ts";
 export type { Inspection } from "./reconcile.ts";
 export { logTail, makeRuntimeFolder } from "./runtime-folder.ts";

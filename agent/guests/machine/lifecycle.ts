@@ -28,7 +28,7 @@ import { markMigration } from "./migration-marks.ts";
 import type { MonitorAccess, OnEvent } from "./monitors.ts";
 import { type Inspection, Reconciler } from "./reconcile.ts";
 import { RunStates } from "./run-states.ts";
-import { cutConsoleLog } from "./runtime-folder.ts";
+import { rotateConsoleLog } from "./runtime-folder.ts";
 import { bootVolumes, type LaunchOptions, type MachineSpec } from "./shape.ts";
 import { SnapshotHolds } from "./snapshot-holds.ts";
 import { MachineSupport, type SupportOptions } from "./support.ts";
@@ -221,7 +221,7 @@ export abstract class MachineLifecycle<Spec extends MachineSpec, Monitors extend
       await this.#mutex.run(guestId(guest), async () => {
         await this.host.removeFile(this.permitOf(guest));
         if ((await this.state(guest)).state === "Stopped") await this.#cleanUp(guest);
-        else await cutConsoleLog(this.host, guest);
+        else await rotateConsoleLog(this.host, guest);
       });
     };
     const tended = await Promise.allSettled((await this.recorded()).map(tend));

@@ -2,11 +2,11 @@ import type { Host } from "../../host/index.ts";
 import { KeyedMutex } from "../../runtime/index.ts";
 import type { GuestKey } from "../driver.ts";
 import { guestId } from "../names.ts";
-import type { AgentLine } from "./freezes.ts";
+import type { AgentConnection } from "./freezes.ts";
 import type { Commands, QmpEvent } from "./qmp.ts";
 
 /** A QMP connection to a machine's QEMU. */
-export interface Line {
+export interface QmpConnection {
   readonly qmp: Commands & Disposable;
   /**
    * A folder of the host in which QEMU may use sockets. Default: its runtime folder, which is its working directory.
@@ -14,12 +14,12 @@ export interface Line {
   readonly folder?: string;
 }
 
-export type OpenLine = (key: GuestKey, onEvent: (event: QmpEvent) => void) => Promise<Line>;
+export type OpenLine = (key: GuestKey, onEvent: (event: QmpEvent) => void) => Promise<QmpConnection>;
 
 export type OnEvent = (key: GuestKey, event: QmpEvent) => void;
 
 /** How a driver reaches the QEMU of its machines, and their guest agents. */
-export abstract class MonitorAccess<Qmp extends Line["qmp"] = Line["qmp"]> {
+export abstract class MonitorAccess<Qmp extends QmpConnection["qmp"] = QmpConnection["qmp"]> {
   protected readonly host: Host;
   protected readonly onEvent: OnEvent | undefined;
   /** The connections that stay open, by guest. */
@@ -34,8 +34,8 @@ export abstract class MonitorAccess<Qmp extends Line["qmp"] = Line["qmp"]> {
 
   protected abstract connected<T>(key: GuestKey, work: (qmp: Qmp) => Promise<T>): Promise<T>;
   /** Opens a dedicated QMP connection, as for a migration. */
-  abstract open(key: GuestKey, onEvent: (event: QmpEvent) => void): Promise<Line>;
-  abstract agent(key: GuestKey): Promise<AgentLine>;
+  abstract open(key: GuestKey, onEvent: (event: QmpEvent) => void): Promise<QmpConnection>;
+  abstract agent(key: GuestKey): Promise<AgentConnection>;
   /** Whether the transport to QEMU works, so that a missing response is QEMU's own fault. */
   abstract isReachable(key: GuestKey): Promise<boolean>;
 

@@ -41,7 +41,7 @@ export async function logTail(host: Host, key: GuestKey, log: string): Promise<s
 }
 
 /** Moves the tail of a large console log to `console.log.1`. A full folder would lose further output. */
-export async function cutConsoleLog(host: Host, key: GuestKey): Promise<void> {
+export async function rotateConsoleLog(host: Host, key: GuestKey): Promise<void> {
   const log = `${runtimeFolder(key)}/console.log`;
   // virtlogd also rotates a domain's log, by its own count of bytes written, which ignores truncation.
   await host.removeFile(`${log}.0`);

@@ -1,7 +1,7 @@
 import type { Clock } from "../../../lib/clock.ts";
 import { classify, QuorateError } from "../../../lib/errors.ts";
 import { KeyedMutex } from "../../runtime/index.ts";
-import type { GuestKey, Held, Quiescer, ReleaseHold } from "../driver.ts";
+import type { GuestKey, QuiesceResult, Quiescer, ReleaseHold } from "../driver.ts";
 import { guestId } from "../names.ts";
 import { type ConnectAgent, Freezes } from "./freezes.ts";
 import { migrationEnd } from "./migration-marks.ts";
@@ -28,7 +28,7 @@ export class SnapshotHolds implements Quiescer<MachineSpec> {
   readonly #isMigrating: (key: GuestKey) => Promise<boolean>;
   readonly #pauses: Pauses;
   readonly #freezes: Freezes;
-  readonly #turns = new KeyedMutex();
+  readonly #mutex = new KeyedMutex();
   /**
    * Each machine's time limit for its next `Pause`, in ms. It adapts to the duration of snapshots, so that replication
    * also succeeds on a slow pool.
@@ -43,9 +43,9 @@ export class SnapshotHolds implements Quiescer<MachineSpec> {
   }
 
   async hold(guest: Machine, level: "Freeze" | "Pause"): Promise<ReleaseHold> {
-    const endTurn = await this.#turns.take(guestId(guest));
+    const unlock = await this.#mutex.take(guestId(guest));
     const hold: Hold = { frozen: false, paused: false, notes: [] };
-    const release = () => this.#release(guest, hold).finally(endTurn);
+    const release = () => this.#release(guest, hold).finally(unlock);
     try {
       await this.#begin(guest, level, hold);
     } catch (error) {
@@ -55,8 +55,8 @@ export class SnapshotHolds implements Quiescer<MachineSpec> {
         ({ consistency: "Crash", note: `the guest was not held: ${classify(error).message}` }) as const;
     }
     if (hold.atRest === undefined && !hold.frozen && !hold.paused) {
-      endTurn();
-      return async (): Promise<Held> => ({
+      unlock();
+      return async (): Promise<QuiesceResult> => ({
         consistency: "Crash",
         note: ["the guest kept running", ...hold.notes].join("; "),
       });
@@ -64,12 +64,12 @@ export class SnapshotHolds implements Quiescer<MachineSpec> {
     const { sinceMs } = hold;
     if (sinceMs === undefined) {
       // Keep the mutex of a machine that a failed write has paused, so that it is not resumed between snapshots.
-      if (hold.atRest === "Stopped") endTurn();
-      return async (): Promise<Held> => {
+      if (hold.atRest === "Stopped") unlock();
+      return async (): Promise<QuiesceResult> => {
         const after = await this.#pauses
           .atRest(guest)
           .catch(() => undefined)
-          .finally(endTurn);
+          .finally(unlock);
         if (level === "Pause" && after === undefined)
           throw new QuorateError(
             "Locked",
@@ -95,7 +95,7 @@ export class SnapshotHolds implements Quiescer<MachineSpec> {
       });
     // A failed resume is thrown when the caller releases the hold.
     ended.catch(() => {});
-    return async (): Promise<Held> => {
+    return async (): Promise<QuiesceResult> => {
       done.abort();
       const neededMs = heldMs();
       const nextMs = Math.round(Math.max(LIMIT_MS, 0.9 * limitMs, Math.min(2 * neededMs, 4 * limitMs)));
@@ -111,7 +111,7 @@ export class SnapshotHolds implements Quiescer<MachineSpec> {
 
   /** Blocks only the machine's disk writes for snapshots. It keeps running, and responds on the network. */
   async holdWrites(guest: GuestKey): Promise<ReleaseHold> {
-    const endTurn = await this.#turns.take(guestId(guest));
+    const unlock = await this.#mutex.take(guestId(guest));
     const sinceMs = this.#clock.elapsedMs();
     const done = new AbortController();
     let isStill: () => Promise<boolean>;
@@ -119,17 +119,17 @@ export class SnapshotHolds implements Quiescer<MachineSpec> {
       await this.#pauses.resumeForgotten(guest);
       isStill = await this.#pauses.holdWrites(guest);
     } catch (error) {
-      await this.#pauses.resumeForgotten(guest).finally(endTurn);
+      await this.#pauses.resumeForgotten(guest).finally(unlock);
       throw error;
     }
     const ended = this.#clock
       .sleep(WRITES_LIMIT_MS, done.signal)
       .catch(() => {})
       .then(() => this.#pauses.resume(guest))
-      .finally(endTurn);
+      .finally(unlock);
     // A failed resume is thrown when the caller releases the hold.
     ended.catch(() => {});
-    return async (): Promise<Held> => {
+    return async (): Promise<QuiesceResult> => {
       const wasStill = await isStill().catch(() => false);
       done.abort();
       await ended;
@@ -143,8 +143,8 @@ export class SnapshotHolds implements Quiescer<MachineSpec> {
 
   /** Undoes a pause or freeze left by an agent crash or a lost command. Returns whether there was one. */
   async resumeForgotten(key: GuestKey): Promise<boolean> {
-    if (this.#turns.isTaken(guestId(key))) return false;
-    return this.#turns.run(guestId(key), async () => {
+    if (this.#mutex.isTaken(guestId(key))) return false;
+    return this.#mutex.run(guestId(key), async () => {
       const resumed = await this.#pauses.resumeForgotten(key).catch(() => false);
       return (await this.#freezes.thaw(key)) || resumed;
     });
@@ -152,7 +152,7 @@ export class SnapshotHolds implements Quiescer<MachineSpec> {
 
   /** Runs `work` between snapshots, after undoing any leftover pause or freeze, which a migration must not inherit. */
   async afterHolds(key: GuestKey, work: () => Promise<void>): Promise<void> {
-    await this.#turns.run(guestId(key), async () => {
+    await this.#mutex.run(guestId(key), async () => {
       await this.#pauses.resumeForgotten(key);
       await this.#freezes.thaw(key);
       await work();
@@ -161,7 +161,7 @@ export class SnapshotHolds implements Quiescer<MachineSpec> {
 
   /** Like `afterHolds`, but does not thaw: a guest whose writes are blocked cannot respond. */
   betweenHolds<T>(key: GuestKey, work: () => Promise<T>): Promise<T> {
-    return this.#turns.run(guestId(key), async () => {
+    return this.#mutex.run(guestId(key), async () => {
       await this.#pauses.resumeForgotten(key);
       return work();
     });
@@ -169,8 +169,8 @@ export class SnapshotHolds implements Quiescer<MachineSpec> {
 
   /** Runs work that uses the guest agent or resumes the machine. Skips it during a snapshot or a migration. */
   async whenFree(key: GuestKey, work: () => Promise<void>): Promise<void> {
-    if (this.#turns.isTaken(guestId(key)) || this.#freezes.isThawing(key)) return;
-    await this.#turns.run(guestId(key), async () => {
+    if (this.#mutex.isTaken(guestId(key)) || this.#freezes.isThawing(key)) return;
+    await this.#mutex.run(guestId(key), async () => {
       if (!(await this.#isMigrating(key))) await work();
     });
   }

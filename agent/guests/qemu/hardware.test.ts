@@ -8,7 +8,7 @@ import { addressesIn } from "../machine/addresses.ts";
 import { pendingChanges } from "../machine/definition.ts";
 import { machineTypesOf } from "../machine/support.ts";
 import { testMachine } from "../testing/machines.ts";
-import { planHardware, releasedHardware } from "./hardware.ts";
+import { legacyHardware, planHardware } from "./hardware.ts";
 import { planVolumes } from "./hot-disks.ts";
 
 const node = (machineTypes, cpuModels) => ({ architecture: "x86_64", machineTypes, cpuModels });
@@ -75,16 +75,16 @@ const object = (status, uid = "u1") => ({
 });
 
 test("a machine that ran without a record keeps its addresses, its CPU and its lack of a UUID", () => {
-  assert.equal(releasedHardware(object({})), undefined);
+  assert.equal(legacyHardware(object({})), undefined);
   const guest = testMachine({
     volumes: [{ volume: "root" }, { volume: "added" }],
     spec: { networks: [{ name: "lan" }] },
   });
-  const hardware = plan(guest, releasedHardware(object({ volumes: [{ name: "root" }] })));
+  const hardware = plan(guest, legacyHardware(object({ volumes: [{ name: "root" }] })));
   const slotOf = (name) => hardware.devices.find((device) => device.name === name).slot;
   assert.deepEqual(["rng", "volume/root", "network/lan"].map(slotOf), [1, 2, 3]);
   assert.deepEqual([hardware.machineType, hardware.cpuModel, hardware.uuid], ["pc-q35-7.2", "host", undefined]);
-  const duringUpgrade = plan(guest, releasedHardware(object({ volumes: [{ name: "root" }] })), recent, [undefined]);
+  const duringUpgrade = plan(guest, legacyHardware(object({ volumes: [{ name: "root" }] })), recent, [undefined]);
   assert.equal(duringUpgrade.machineType, "q35", "no version while a node does not say which it has");
 });
 

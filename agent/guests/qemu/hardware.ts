@@ -74,7 +74,7 @@ export function planHardware(guest: Machine, facts: HardwareFacts): GuestHardwar
  * Reconstructs the hardware of a machine that ran under a release without hardware records. QEMU then filled the PCI
  * slots in this order, and there was no UUID. Undefined for a machine that never ran.
  */
-export function releasedHardware(guest: Guest): GuestHardware | undefined {
+export function legacyHardware(guest: Guest): GuestHardware | undefined {
   const { machine, source, volumes = [] } = guest.spec;
   // A clone has disks before its first start.
   const hasRun = guest.status?.startTime !== undefined || (hadDisks(guest) && source === undefined);

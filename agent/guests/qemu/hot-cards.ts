@@ -93,7 +93,7 @@ export async function addCard(machine: Running, network: GuestNetwork, order: re
 }
 
 /** Asks the guest to release a card. @returns false if the card is not hot-pluggable */
-export async function askForCard({ qmp, record }: Running, name: string): Promise<boolean> {
+export async function requestCardRemoval({ qmp, record }: Running, name: string): Promise<boolean> {
   const device = record.spec.hardware?.devices.find((each) => each.name === `network/${name}`);
   if (device?.bus !== "PCIBridge") return false;
   // QEMU may refuse while an earlier request is open.

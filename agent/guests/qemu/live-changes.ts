@@ -18,7 +18,15 @@ import {
 } from "../machine/index.ts";
 import { guestId, invalid } from "../names.ts";
 import { idOf, imageNode } from "./device-args.ts";
-import { addCard, askForCard, dropCard, moveCard, presentDevices, type Running, unlessRefused } from "./hot-cards.ts";
+import {
+  addCard,
+  dropCard,
+  moveCard,
+  presentDevices,
+  type Running,
+  requestCardRemoval,
+  unlessRefused,
+} from "./hot-cards.ts";
 import { attachDisk, detachDisk, planVolumes } from "./hot-disks.ts";
 import type { Monitors } from "./monitors.ts";
 import { readStarted, writeStarted } from "./started.ts";
@@ -165,7 +173,7 @@ export class LiveChanges implements HotPlug<MachineSpec> {
         if (networks.some((network) => network.name === name)) continue;
         if (!present.includes(name)) await attempt(`network "${name}"`, "is not removed", dropCard(machine, name));
         else if (keepsDevices) held ??= keptAfterRestore(`network "${name}"`);
-        else if (await askForCard(machine, name)) held ??= notReleased(`the card of network "${name}"`);
+        else if (await requestCardRemoval(machine, name)) held ??= notReleased(`the card of network "${name}"`);
       }
       for (const network of networks.filter(({ name }) => !present.includes(name)))
         await attempt(`network "${network.name}"`, "is not added", addCard(machine, network, networks));

@@ -12,11 +12,11 @@ import { openStorage } from "../../storage/testing/open-storage.ts";
 import { Guests } from "../guests.ts";
 import { QmpClient } from "../machine/qmp.ts";
 import { killedAsHung } from "../testing/hung.ts";
-import { withPlayedSystemd } from "../testing/index.ts";
+import { withFakeSystemd } from "../testing/index.ts";
 import { bootSector, MIB, printingSector, testMachine } from "../testing/machines.ts";
 import { activateVolumes } from "../volumes.ts";
 import { deviceArguments } from "./device-args.ts";
-import { releasedHardware } from "./hardware.ts";
+import { legacyHardware } from "./hardware.ts";
 
 const FOLDER = "/run/quorate/guests/lab.web1";
 const skip =
@@ -39,7 +39,7 @@ before(async () => {
   const unshare = ["unshare", "--mount", "--net", "--propagation", "private", "sh", "-ec", mounts.join("; ")];
   holder = spawn("setpriv", ["--pdeathsig", "KILL", "--", ...unshare], { stdio: "ignore" });
   await until("the namespaces", () => readFileSync(`/proc/${holder.pid}/comm`, "utf8").trim() === "sleep");
-  host = withPlayedSystemd(podHost(holder.pid));
+  host = withFakeSystemd(podHost(holder.pid));
   const pool = openStorage(host, { name: "pool", type: "Directory", path: "/run/pool" });
   storage = () => pool;
   guests = new Guests({ host, storage, accelerator: "TCG", translationBufferMiB: 32, onEvent: () => events++ });
@@ -139,7 +139,7 @@ describe("a machine's hardware", { skip }, () => {
     const released = idsBySlot(JSON.parse(said.split("\n")[2]).return);
     const machine = { agent: "Enabled", networks: [{ name: "lan", bridge: "br0" }] };
     const volumes = [{ name: "root" }, { name: "data" }];
-    const hardware = releasedHardware({ metadata: {}, spec: { machine, volumes }, status: { volumes } });
+    const hardware = legacyHardware({ metadata: {}, spec: { machine, volumes }, status: { volumes } });
     await start(
       testMachine({ volumes: ["new", "root", "data"].map((name) => volume(name)), spec: { ...machine, hardware } }),
     );

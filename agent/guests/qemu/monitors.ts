@@ -1,6 +1,6 @@
 import { classify } from "../../../lib/errors.ts";
 import type { GuestKey } from "../driver.ts";
-import { GuestAgent, type Line, MonitorAccess, QmpClient, type QmpEvent } from "../machine/index.ts";
+import { GuestAgent, MonitorAccess, QmpClient, type QmpConnection, type QmpEvent } from "../machine/index.ts";
 import { guestId, runtimeFolder } from "../names.ts";
 
 /** The socket to which the node's agent stays connected. */
@@ -30,7 +30,7 @@ export class Monitors extends MonitorAccess<QmpClient> {
     });
   }
 
-  async open(key: GuestKey, onEvent: (event: QmpEvent) => void): Promise<Line> {
+  async open(key: GuestKey, onEvent: (event: QmpEvent) => void): Promise<QmpConnection> {
     const name = (await this.#has(key, MIGRATION_MONITOR)) ? MIGRATION_MONITOR : SHARED_MONITOR;
     const options = { timeoutMs: MIGRATION_CONNECT_MS, onEvent };
     return { qmp: await QmpClient.connect(this.host.path(runtimeFolder(key)), name, options) };

@@ -15,7 +15,7 @@ import { Guests } from "../guests.ts";
 import { asUser, userOf } from "../machine/guest-user.ts";
 import { QmpClient } from "../machine/qmp.ts";
 import { machineProcess } from "../machine/shape.ts";
-import { withPlayedSystemd } from "../testing/index.ts";
+import { withFakeSystemd } from "../testing/index.ts";
 import { tinyImages } from "../testing/machine-host.ts";
 import { MIB, printingSector } from "../testing/machines.ts";
 import { activateVolumes } from "../volumes.ts";
@@ -25,7 +25,7 @@ const images = tinyImages();
 const skip = zfsFuseMissing() || missing();
 
 let zfs: StorageHost;
-let host: ReturnType<typeof withPlayedSystemd>;
+let host: ReturnType<typeof withFakeSystemd>;
 let storage: StorageDriver;
 let guests: Guests;
 
@@ -46,7 +46,7 @@ const web1: GuestDefinition = {
 before(async () => {
   if (skip) return;
   zfs = await startZfsFuseHost();
-  host = withPlayedSystemd(zfs.host);
+  host = withFakeSystemd(zfs.host);
   storage = openStorage(host, { name: "tank", type: "ZFS", dataset: "tank/guests" });
   guests = new Guests({
     host,

@@ -15,7 +15,7 @@ const FOLDER = "/run/quorate/guests/lab.web1";
 const web1 = testMachine();
 
 /** A fake QEMU that supports pausing, behind a real socket. */
-class PlayedQemu {
+class FakeQemu {
   status = "running";
   readonly heard: string[] = [];
   /** How many times it closes the connection instead of resuming. */
@@ -66,7 +66,7 @@ class PlayedQemu {
 }
 
 let host: FakeHost;
-let qemu: PlayedQemu;
+let qemu: FakeQemu;
 let guests: Guests;
 let clock: ManualClock;
 const isMarked = () => existsSync(host.path("/run/quorate/paused/lab.web1"));
@@ -76,7 +76,7 @@ beforeEach(() => {
     .on(["systemctl", "show"], `Id=${UNIT}\nLoadState=loaded\nActiveState=active\nMainPID=42\n`)
     .on(["systemctl", "list-units"], `${UNIT} loaded active running\n`);
   mkdirSync(join(host.path("/"), FOLDER), { recursive: true });
-  qemu = new PlayedQemu(host.path(FOLDER));
+  qemu = new FakeQemu(host.path(FOLDER));
   clock = new ManualClock();
   guests = new Guests({ host, storage: () => undefined, clock });
 });

@@ -1,5 +1,5 @@
 import { type Host, installDropIn } from "../../host/index.ts";
-import { PATHS, sideBySide } from "../../runtime/index.ts";
+import { mapSettled, PATHS } from "../../runtime/index.ts";
 import { UNIT } from "./shape.ts";
 
 /** Lists the units that must wait for the agent after a boot. Without this file, none is blocked. */
@@ -59,7 +59,7 @@ export class StartBar {
     };
     // Write concurrently, because the LRM's round waits for this and each file takes two syncs.
     const added = units.filter((unit) => !inPlace.includes(unit));
-    while (added.length > 0) await sideBySide(added.splice(0, WRITES_AT_ONCE), install);
+    while (added.length > 0) await mapSettled(added.splice(0, WRITES_AT_ONCE), install);
   }
 
   async #covered(): Promise<string[]> {

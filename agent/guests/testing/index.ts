@@ -10,7 +10,7 @@ interface Unit {
  * A host with a fake systemd: `systemd-run` spawns a plain process, and `systemctl` reports on it. Other commands go to
  * the wrapped host. The spawned processes exit with this one.
  */
-export function withPlayedSystemd(
+export function withFakeSystemd(
   host: Host,
 ): Host & { readonly calls: readonly string[][]; silence(silent: boolean): void } {
   const units = new Map<string, Unit>();

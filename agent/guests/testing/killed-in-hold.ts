@@ -3,12 +3,12 @@
  * definition as JSON.
  */
 import { ManualClock } from "../../../kube/testing/manual-clock.ts";
-import { hostBehind } from "../../host/local-host.ts";
+import { createHost } from "../../host/local-host.ts";
 import { SnapshotHolds } from "../machine/snapshot-holds.ts";
 import { Monitors } from "../qemu/monitors.ts";
 
 const [root = "", guest = ""] = process.argv.slice(2);
-const host = hostBehind([], root);
+const host = createHost([], root);
 const monitors = new Monitors(host);
 await new SnapshotHolds(
   {

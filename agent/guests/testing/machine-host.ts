@@ -9,7 +9,7 @@ import { Guests } from "../guests.ts";
 import { type Machine, QmpClient } from "../machine/index.ts";
 import { runtimeFolder } from "../names.ts";
 import { activateVolumes } from "../volumes.ts";
-import { withPlayedSystemd } from "./index.ts";
+import { withFakeSystemd } from "./index.ts";
 import { testMachine } from "./machines.ts";
 
 const SETUP = `mount -t tmpfs tmpfs /run; mount -m -t tmpfs -o mode=755 pool /run/pool
@@ -45,7 +45,7 @@ export async function machineHost(images?: string, network: "Private" | "Shared"
   const unshare = ["unshare", "--mount", ...options, "--propagation", "private", "sh", "-ec", script];
   const holder = spawn("setpriv", ["--pdeathsig", "KILL", "--", ...unshare], { stdio: "ignore" });
   await until("the namespaces", () => readFileSync(`/proc/${holder.pid}/comm`, "utf8").trim() === "sleep", WITHIN_MS);
-  const host = withPlayedSystemd(podHost(Number(holder.pid)));
+  const host = withFakeSystemd(podHost(Number(holder.pid)));
   const sh = async (line: string) => (await host.run("sh", ["-ec", line], { timeoutMs: WITHIN_MS })).stdout.trim();
   if (images !== undefined) await sh(`cp --sparse=always ${images}/* /var/lib/quorate/images`);
   const pool = openStorage(host, { name: "pool", type: "Directory", path: "/run/pool" });

@@ -80,7 +80,7 @@ for (const names of [
     await switcher.resume(guest, { root: target });
     await untilAbove(disk.path, last);
     assert.equal(await countOn(path), last);
-    await storage(from.storage).branches?.retire(from, systemClock.wallMs());
+    await storage(from.storage).recoveryPoints?.retire(from, systemClock.wallMs());
     assert.equal((await storage(from.storage).inspect([from]))[0]?.exists, false);
     process.stdout.write(`moved from ${from.storage} to ${target}\n`);
     path = disk.path;

@@ -13,7 +13,7 @@ import type { BootGuest, BootOrder, DecidedState, Milliseconds } from "./types.t
 import { mayAct, type World } from "./world.ts";
 
 /** When no guest of a turn has started for so long, the next turn comes. */
-const PATIENCE: Milliseconds = 120_000;
+const TURN_TIMEOUT: Milliseconds = 120_000;
 
 /** A guest is frozen while its host reboots, and a moment longer. A fence ends when the host is back in time. */
 const ABOUT_TO_START = new Set<DecidedState | undefined>(["RequestStart", "Started", "Freeze", "Fence"]);
@@ -63,14 +63,14 @@ function resume(boot: BootOrder, world: World): readonly Change[] {
   const [turn = [], ...later] = boot.turns;
   const left = turn.filter((id) => isToStart(id, world));
   const isStuck = left.length === turn.length;
-  if (isStuck && (later.length === 0 || now - boot.since < PATIENCE)) return [];
+  if (isStuck && (later.length === 0 || now - boot.since < TURN_TIMEOUT)) return [];
   const delays = turn.map((id) => (hasStarted(id, world) ? (boundGuest(id, world)?.delay ?? 0) : 0));
   const delayUntil = Math.max(boot.delayUntil, now + Math.max(0, ...delays));
   if (!isStuck && left.length > 0) return [{ state: { boot: { turns: [left, ...later], since: now, delayUntil } } }];
   // Nobody else would start these, so they join the last turn, which has no end.
   const again = left.filter((id) => boundGuest(id, world)?.onBoot === true);
   const turns = again.length === 0 ? later : [...later.slice(0, -1), [...(later.at(-1) ?? []), ...again]];
-  const events = left.map((id) => lrmEvent("boot.passed-over", id, { seconds: PATIENCE / 1000 }));
+  const events = left.map((id) => lrmEvent("boot.passed-over", id, { seconds: TURN_TIMEOUT / 1000 }));
   return [{ events, state: { boot: { turns, since: delayUntil, delayUntil } } }];
 }
 

@@ -11,14 +11,14 @@ import { answer, type Change } from "./change.ts";
 import { lrmEvent } from "./events.ts";
 import { endsGuests, hostGoesDown } from "./shutdown.ts";
 import type { DecidedState, LrmGuestView, Outcome } from "./types.ts";
-import { armedInVain, freeWorkers, mayAct, type World } from "./world.ts";
+import { freeWorkers, hasArmingTimedOut, mayAct, type World } from "./world.ts";
 
 /** Begins what the commands of guests under HA ask for, as far as it is allowed now. */
 export function beginWork(world: World): readonly Change[] {
   const { view } = world;
   const strays = view.sameRound ? [] : view.strays.filter((id) => view.undecided?.includes(id) !== true).sort();
   const changes: Change[] = [{ events: strays.map((id) => lrmEvent("guest.stray", id, {})) }];
-  return mayBegin(world) ? [...changes, ...obeyAll(true, world)] : changes;
+  return mayBegin(world) ? [...changes, ...executeCommands(true, world)] : changes;
 }
 
 /**
@@ -26,10 +26,10 @@ export function beginWork(world: World): readonly Change[] {
  * back.
  */
 export function beginWorkWithoutHa(world: World): readonly Change[] {
-  return mayAct(world) ? obeyAll(false, world) : [];
+  return mayAct(world) ? executeCommands(false, world) : [];
 }
 
-function obeyAll(underHa: boolean, world: World): readonly Change[] {
+function executeCommands(underHa: boolean, world: World): readonly Change[] {
   const { view, parameters } = world;
   const changes: Change[] = [];
   const running = Object.values(view.work).filter((work) => work.outcome === undefined);
@@ -42,7 +42,7 @@ function obeyAll(underHa: boolean, world: World): readonly Change[] {
     const isBusy = named(view.work, id) !== undefined || begun.includes(id);
     if (!guest || guest.node !== view.node || isBusy || (guest.withoutHa === undefined) !== underHa) continue;
     if (free === 0) break;
-    const change = obey({ id, guest, mayMove: moves < parameters.maxMoves }, world);
+    const change = executeCommand({ id, guest, mayMove: moves < parameters.maxMoves }, world);
     const type = change?.effects?.[0]?.type;
     const backsOff = type === "start" && world.now < (named(world.state.held ?? {}, id)?.until ?? -Infinity);
     if (change === undefined || backsOff) continue;
@@ -107,7 +107,7 @@ const COMMANDS: Readonly<Partial<Record<DecidedState, Command>>> = {
   Relocate: move,
 };
 
-function obey(asked: Case, world: World): Change | undefined {
+function executeCommand(asked: Case, world: World): Change | undefined {
   const { id, guest } = asked;
   const { state, command, owner, lock, running } = guest;
   const { withoutHa } = guest;
@@ -118,14 +118,14 @@ function obey(asked: Case, world: World): Change | undefined {
   if (guest.isSettled && !(isKeptRunning && state === "Started")) return undefined;
   const done = named(world.state.done, id);
   const ended = done?.uid === command.uid ? done.outcome : undefined;
-  if (state === "Error") return ended === "TryAgain" ? undefined : tellOfError(asked);
+  if (state === "Error") return ended === "TryAgain" ? undefined : reportError(asked);
   const carryOut = COMMANDS[state];
   const keepsTrue = isKeptRunning && state === "Started" && ended === "Ok";
   if (carryOut === undefined || (ended !== undefined && !keepsTrue)) return undefined;
   if (owner !== world.view.node) {
     // The binding may reach us after the status. A stop or another move can follow a live migration at once.
-    const mayArrive = state === "Started" || state === "RequestStop" || running !== false;
-    if (world.policy.waitsForBinding && mayArrive) return undefined;
+    const prepareArrival = state === "Started" || state === "RequestStop" || running !== false;
+    if (world.policy.waitsForBinding && prepareArrival) return undefined;
     const events = [lrmEvent("refused", id, { reason: "wrong-node" })];
     return { events, ...answer(id, command.uid, "WrongNode", world, `the guest belongs to node ${owner}`) };
   }
@@ -135,7 +135,7 @@ function obey(asked: Case, world: World): Change | undefined {
 }
 
 /** There is one event when a guest is in Error. The entry in `ended` prevents a second one. */
-function tellOfError({ id, guest }: Case): Change {
+function reportError({ id, guest }: Case): Change {
   const { uid } = guest.command;
   return { events: [lrmEvent("notify.error-state", id, {})], ended: { guest: id, uid, outcome: "TryAgain" } };
 }
@@ -169,7 +169,7 @@ function start({ id, guest: { command } }: Case): Change {
  */
 function refuseUnguarded(id: string, uid: string, world: World): Change | undefined {
   const { problem } = world.view.watchdog;
-  if (problem === undefined || !armedInVain(world)) return undefined;
+  if (problem === undefined || !hasArmingTimedOut(world)) return undefined;
   const message = `WatchdogUnavailable: ${problem}`;
   return { events: [lrmEvent("start.fail", id, { message })], ...answer(id, uid, "Failed", world, message) };
 }
@@ -178,7 +178,7 @@ function stopOnce(asked: Case, world: World): Change | undefined {
   const { id, guest } = asked;
   if (guest.running !== false) return stop(asked);
   // Only an answer under an armed watchdog guards the guest. So it is worth waiting for a moment.
-  const mayAnswer = world.view.watchdog.armed || guest.withoutHa !== undefined || armedInVain(world);
+  const mayAnswer = world.view.watchdog.armed || guest.withoutHa !== undefined || hasArmingTimedOut(world);
   return mayAnswer ? answer(id, guest.command.uid, "Ok", world) : undefined;
 }
 

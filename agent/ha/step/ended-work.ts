@@ -7,7 +7,7 @@ import { lrmEvent } from "./events.ts";
 import type { LrmState, LrmWork, Outcome } from "./types.ts";
 import type { World } from "./world.ts";
 
-interface Ended extends LrmWork {
+interface EndedWork extends LrmWork {
   readonly guest: string;
   readonly outcome: Outcome;
 }
@@ -39,26 +39,26 @@ function backoffs({ view, state, now }: World): LrmState["held"] {
   return held.length === 0 ? undefined : Object.fromEntries(held);
 }
 
-const ENDS: Readonly<Record<LrmWork["action"], (work: Ended, world: World) => Change>> = {
+const ENDS: Readonly<Record<LrmWork["action"], (work: EndedWork, world: World) => Change>> = {
   start: endStart,
   stop: endStop,
   move: endMove,
 };
 
-function endStart(work: Ended, world: World): Change {
+function endStart(work: EndedWork, world: World): Change {
   const { guest, outcome } = work;
   if (outcome === "Ok") {
-    const events = [lrmEvent("start.ok", guest, said(work))];
+    const events = [lrmEvent("start.ok", guest, messageField(work))];
     return { events, failedStarts: { guest, count: 0 }, ...answerOf(work, world) };
   }
   // The guest may not be started at present. This is neither an answer to the command nor a failed try. The next round
   // asks again.
   if (outcome === "TryAgain" && world.policy.refusalIsNoAnswer) {
-    const refused = lrmEvent("start.refused", guest, { ...said(work), repeats: true });
+    const refused = lrmEvent("start.refused", guest, { ...messageField(work), repeats: true });
     return { events: [work.isRoutine ? { ...refused, level: "info" } : refused] };
   }
   if (outcome !== "Failed") return answerOf(work, world);
-  const failed = lrmEvent("start.fail", guest, said(work));
+  const failed = lrmEvent("start.fail", guest, messageField(work));
   if (isOnDemand(named(world.view.guests, guest)?.withoutHa)) return { events: [failed], ...answerOf(work, world) };
   const count = (named(world.state.startRetries, guest) ?? 0) + 1;
   const allowed = named(world.view.guests, guest)?.maxRestarts ?? 0;
@@ -70,18 +70,18 @@ function endStart(work: Ended, world: World): Change {
   return { events: [failed, givenUp], failedStarts: { guest, count: 0 }, ...answerOf(work, world) };
 }
 
-function endStop(work: Ended, world: World): Change {
+function endStop(work: EndedWork, world: World): Change {
   const { guest: id, outcome, uid } = work;
   const event =
     outcome === "Ok"
-      ? lrmEvent("stop.ok", id, said(work))
-      : lrmEvent("stop.fail", id, { ...said(work), repeats: true });
+      ? lrmEvent("stop.ok", id, messageField(work))
+      : lrmEvent("stop.fail", id, { ...messageField(work), repeats: true });
   const guest = named(world.view.guests, id);
   const isCommanded = guest?.state === "RequestStop" && guest.command.uid === uid;
   return { events: [event], ...(isCommanded ? answerOf(work, world) : {}) };
 }
 
-function endMove(work: Ended, world: World): Change {
+function endMove(work: EndedWork, world: World): Change {
   const { guest: id, mode = "restart", outcome } = work;
   const guest = named(world.view.guests, id);
   if (guest?.command.uid !== work.uid) {
@@ -93,14 +93,14 @@ function endMove(work: Ended, world: World): Change {
     };
   }
   const target = guest.target ?? guest.command.target;
-  const event = lrmEvent(outcome === "Ok" ? "move.ok" : "move.fail", id, { mode, target, ...said(work) });
+  const event = lrmEvent(outcome === "Ok" ? "move.ok" : "move.fail", id, { mode, target, ...messageField(work) });
   return { events: [event], ...answerOf(work, world) };
 }
 
-function answerOf({ guest, uid, outcome, message }: Ended, world: World): Change {
+function answerOf({ guest, uid, outcome, message }: EndedWork, world: World): Change {
   return answer(guest, uid, outcome, world, message);
 }
 
-function said({ message }: Ended): { readonly message?: string } {
+function messageField({ message }: EndedWork): { readonly message?: string } {
   return message === undefined ? {} : { message };
 }

@@ -1,4 +1,4 @@
-export { judgeLease, type LeasePast, type LeaseSeen, type LeaseVerdict } from "./lease-past.ts";
+export { judgeLease, type LeaseHistory, type LeaseSeen, type LeaseVerdict } from "./lease-history.ts";
 export { DEFAULT_LRM_PARAMETERS, initialLrmState, lrmStep, requestShutdown } from "./lrm-step.ts";
 export {
   type GuestFact,

@@ -15,7 +15,7 @@ import { begunWork, guardedWorkRuns, holdsLease, mayRun, runningHere, type World
  */
 const ENDS_WITHIN: Milliseconds = 120_000;
 
-export function giveGuestsUp(world: World): readonly Change[] {
+export function relinquishGuests(world: World): readonly Change[] {
   const { view, state, now } = world;
   const { isolation } = state;
   if (view.quorate) return isolation === undefined ? [] : [{ state: { isolation: undefined } }];

@@ -19,7 +19,7 @@ import { beginWork, beginWorkWithoutHa, giveUpMoves } from "./commands.ts";
 import { countCrashes } from "./crashes.ts";
 import { Draft } from "./draft.ts";
 import { takeEndedWork } from "./ended-work.ts";
-import { giveGuestsUp } from "./isolation.ts";
+import { relinquishGuests } from "./isolation.ts";
 import { countIdleRounds, holdLease, inMaintenance, releaseWhenDue } from "./lease.ts";
 import { QUORATE_LRM_POLICY } from "./policy.ts";
 import { planShutdown, shutDown } from "./shutdown.ts";
@@ -61,7 +61,7 @@ const PARTS: readonly ((world: World) => readonly Change[])[] = [
   countCrashes,
   countIdleRounds,
   giveUpMoves,
-  giveGuestsUp,
+  relinquishGuests,
   followBootOrder,
   (world) => releaseWhenDue(world) ?? beginWork(world),
   beginWorkWithoutHa,

@@ -72,7 +72,7 @@ export function mayStart(facts: StartFacts): StartVerdict {
   return (
     ownLease(facts) ??
     runsElsewhere(facts) ??
-    notHeard(facts) ??
+    refuseUntilNodesReport(facts) ??
     (object === undefined ? no("GuestGone", `Guest "${guest}" is gone`) : undefined) ??
     (object?.nodeName !== node
       ? no("WrongNode", `Guest "${guest}" is bound to ${object?.nodeName || "no node"}, not to ${node}`)
@@ -80,11 +80,11 @@ export function mayStart(facts: StartFacts): StartVerdict {
     (before !== undefined && !isSame(before, object as GuestFact)
       ? no("GuestChanged", `Guest "${guest}" or its status was updated meanwhile; the start is retried`)
       : undefined) ??
-    notAsked(facts) ?? { allowed: true }
+    refuseUnrequested(facts) ?? { allowed: true }
   );
 }
 
-function notAsked({ guest, node, command, resource }: StartFacts): StartVerdict | undefined {
+function refuseUnrequested({ guest, node, command, resource }: StartFacts): StartVerdict | undefined {
   const mayRun = resource?.state === "Started" || (resource?.state === "Stopped" && resource.onBoot === true);
   const asks = mayRun && resource.node === node && resource.command === command;
   return asks ? undefined : no("CommandChanged", `the command for "${guest}" no longer asks for this start`);
@@ -123,7 +123,7 @@ function runsElsewhere({ guest, node, leases }: StartFacts): StartVerdict | unde
  * Another node's Lease may come from a backup that was restored while this agent could not see it. Its next renewal is
  * certainly new.
  */
-function notHeard({ node, unheard = [] }: StartFacts): StartVerdict | undefined {
+function refuseUntilNodesReport({ node, unheard = [] }: StartFacts): StartVerdict | undefined {
   if (unheard.length === 0) return undefined;
   return no("NotHeardYet", `${unheard.join(", ")} has not renewed its Lease since ${node} began to renew its own`);
 }

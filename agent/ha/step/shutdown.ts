@@ -10,7 +10,7 @@ import { activeGuests, begunWork, holdsLease, mayRun, runningHere, type World, w
  * How long a host that goes down waits for the CRM: to be heard at all, to freeze the guests, to have moved them away.
  */
 const WITHOUT_CRM: Milliseconds = 20_000;
-const PATIENCE: Readonly<Record<ShutdownPlan, Milliseconds>> = {
+const PLAN_TIMEOUTS: Readonly<Record<ShutdownPlan, Milliseconds>> = {
   stop: 0,
   freeze: 60_000,
   drain: 540_000,
@@ -100,7 +100,7 @@ function endHost(plan: ShutdownPlan, world: World): readonly Change[] {
   const heard: readonly Change[] = isHeard ? [{ state: { shutdownHeardAt: now } }] : [];
   const waitsFor = waitedFor(plan, world);
   const waited = now - (state.shutdownSince ?? now);
-  if (waitsFor > 0 && waited < PATIENCE[plan] && now - heardAt < WITHOUT_CRM) return heard;
+  if (waitsFor > 0 && waited < PLAN_TIMEOUTS[plan] && now - heardAt < WITHOUT_CRM) return heard;
 
   const given = { plan, guests: waitsFor, heard: isHeard };
   const givenUp: readonly Change[] =

@@ -32,12 +32,20 @@ export function freeWorkers(world: World): number {
 }
 
 /** The agent has tried to arm the watchdog for so long that starts and answers no longer wait for it. */
-export function armedInVain({ policy, parameters, state, now }: World): boolean {
+export function hasArmingTimedOut({ policy, parameters, state, now }: World): boolean {
   const { unarmedSince } = state;
   return !policy.waitsForWatchdog || (unarmedSince !== undefined && now - unarmedSince >= parameters.watchdogPatience);
 }
 
-const AT_REST = new Set<DecidedState>(["Stopped", "Freeze", "Error", "RequestStart", "Ignored", "Fence", "Recovery"]);
+const INACTIVE_STATES = new Set<DecidedState>([
+  "Stopped",
+  "Freeze",
+  "Error",
+  "RequestStart",
+  "Ignored",
+  "Fence",
+  "Recovery",
+]);
 
 function underHa({ guests }: LrmView): readonly string[] {
   return Object.keys(guests).filter((id) => named(guests, id)?.withoutHa === undefined);
@@ -48,7 +56,7 @@ export function activeGuests({ view }: World): readonly string[] {
   const { node, guests } = view;
   return underHa(view).filter((id) => {
     const guest = named(guests, id);
-    return guest !== undefined && (guest.target === node || (guest.node === node && !AT_REST.has(guest.state)));
+    return guest !== undefined && (guest.target === node || (guest.node === node && !INACTIVE_STATES.has(guest.state)));
   });
 }
 

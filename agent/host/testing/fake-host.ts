@@ -5,7 +5,7 @@ import { join } from "node:path";
 import {
   backupAt,
   CommandError,
-  foldersBehind,
+  createFolders,
   type Host,
   type RunOptions,
   type RunResult,
@@ -34,7 +34,7 @@ export class FakeHost implements Host, Disposable {
   readonly commands: string[] = [];
   /** The options of each command, by the same index: what was given on standard input, for instance. */
   readonly options: RunOptions[] = [];
-  readonly folders = foldersBehind((path) => this.path(path));
+  readonly folders = createFolders((path) => this.path(path));
   currentBootId = "00000000-0000-4000-8000-000000000001.1";
   readonly #root = mkdtempSync(join(tmpdir(), "quorate-fake-host-"));
   readonly #answers: { words: readonly string[]; answer: FakeAnswer }[] = [];

@@ -4,13 +4,13 @@
  */
 import type { Guest } from "../../../crds/index.ts";
 import { QuorateError } from "../../../lib/errors.ts";
-import { type Carried, type Disk, diskAt, guestId } from "../../guests/index.ts";
-import { list, PATHS, record, StateFile, sideBySide, text } from "../../runtime/index.ts";
+import { type Disk, diskAt, guestId, type LocalVolumes } from "../../guests/index.ts";
+import { list, mapSettled, PATHS, record, StateFile, text } from "../../runtime/index.ts";
 import type { ActiveVolume, Stamp, VolumeRef, VolumeState } from "../../storage/index.ts";
 import { beginsEmpty, incomingOf, type LiveParts, type Setup, storageOf } from "./parts.ts";
 
 const VOLUMES = list(record({ volume: text, storage: text }));
-export const ARRIVING = new StateFile<Carried>(record({ copied: VOLUMES, whole: VOLUMES }), {
+export const ARRIVING = new StateFile<LocalVolumes>(record({ copied: VOLUMES, whole: VOLUMES }), {
   remedy: "It lists the disks of an incoming migration. Remove it once the guest runs on another host",
 });
 
@@ -45,14 +45,14 @@ export class ArrivingDisks {
       }
       return storage.activate(ref, uid);
     };
-    const disks = await sideBySide(volumes, async (ref) => diskAt(parts.host, ref.volume, await open(ref)));
+    const disks = await mapSettled(volumes, async (ref) => diskAt(parts.host, ref.volume, await open(ref)));
     return { disks, local };
   }
 
   /** Makes the received disks this node's writable volumes. @param stampOf computes a copy's new stamp */
   keep(stampOf: (copy: VolumeState) => Stamp | undefined): Promise<void> {
     return this.#settle(async ({ copied }) => {
-      await sideBySide(copied, async (ref) => {
+      await mapSettled(copied, async (ref) => {
         const [copy] = await storageOf(this.#parts, ref).inspect([ref]);
         await incomingOf(this.#parts, ref).keep(ref, copy && stampOf(copy));
       });
@@ -72,7 +72,7 @@ export class ArrivingDisks {
     return this.#parts.host.removeFile(this.#file);
   }
 
-  async #settle(work: (volumes: Carried) => Promise<void>): Promise<void> {
+  async #settle(work: (volumes: LocalVolumes) => Promise<void>): Promise<void> {
     const volumes = await ARRIVING.read(this.#parts.host, this.#file);
     if (volumes === undefined) return;
     await work(volumes);

@@ -3,7 +3,7 @@ import { CROSS_VENDOR_ANNOTATION, type Guest, volumesOf } from "../../../crds/in
 import { QuorateError } from "../../../lib/errors.ts";
 import { type Host, memoryUse } from "../../host/index.ts";
 import type { Needs, Offer } from "../types.ts";
-import { carriedVolumes, type LiveParts, requireNamedNetworks, storageOf } from "./parts.ts";
+import { type LiveParts, localVolumesOf, requireNamedNetworks, storageOf } from "./parts.ts";
 
 /** A named CPU model is required by name, not by features: the target's QEMU knows whether it can run it. */
 export async function needsOf(parts: LiveParts, guest: Guest): Promise<Needs> {
@@ -16,7 +16,7 @@ export async function needsOf(parts: LiveParts, guest: Guest): Promise<Needs> {
     throw new QuorateError("LiveUnavailable", "its cloud-init disk is missing on this host; restart it once");
   const { hardware, networks = [] } = machine.definition.spec;
   const { machineType = "", cpuModel = "host", cpuFlags = [] } = hardware ?? {};
-  const { copied, whole } = carriedVolumes(parts, guest, machine);
+  const { copied, whole } = localVolumesOf(parts, guest, machine);
   const volumes = [...copied, ...whole].map(async (ref) => ({
     name: ref.volume,
     storageName: ref.storage,

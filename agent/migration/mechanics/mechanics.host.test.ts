@@ -12,7 +12,7 @@ import { processLog } from "../../../lib/log.ts";
 import { Seeds } from "../../cloud-init/index.ts";
 import { activateVolumes, Guests, guestDefinition, MachineSupport, macAddressOf } from "../../guests/index.ts";
 import { QmpClient } from "../../guests/machine/qmp.ts";
-import { withPlayedSystemd } from "../../guests/testing/index.ts";
+import { withFakeSystemd } from "../../guests/testing/index.ts";
 import { bootSector } from "../../guests/testing/machines.ts";
 import { podHost } from "../../host/index.ts";
 import { Departures } from "../../owner/index.ts";
@@ -110,7 +110,7 @@ async function twoHosts(kind: keyof typeof STORAGES, share: string, guest) {
 }
 
 async function agentOn(machine, { node, nodes, cluster, guest, identity }) {
-  const host = withPlayedSystemd(machine.host);
+  const host = withFakeSystemd(machine.host);
   const storages = new Storages({ host, node, cluster: () => cluster });
   const storage = (name) => storages.of(name);
   const machines = new MachineSupport({ host, accelerator: "TCG" });
@@ -166,7 +166,7 @@ async function agentOn(machine, { node, nodes, cluster, guest, identity }) {
     clientFor,
     abortReceives: server.abortReceives,
     arrivedLive() {},
-    beforeRunBack: () => false,
+    prepareReverseRun: () => false,
     sendRunning: async (_, to, signal, how) => {
       await departureClock.advance(self.runMs ?? 0);
       self.runs = [...(self.runs ?? []), await run(to, how, signal)];
@@ -242,7 +242,7 @@ for (const kind of KINDS)
       for (const node of [n1, n2]) {
         if (!t.passed) t.diagnostic(`${node.node}: ${await node.sh(`cat ${FOLDER}/qemu.log || true`)}`);
         await node.drivers.stop(definition(), { timeoutSeconds: 0 });
-        await node.mechanics.takeBack(moveOf(node, node));
+        await node.mechanics.resumeOnSource(moveOf(node, node));
         await node.sh(`rm -f ${FOLDER}/console.log`);
       }
     });
@@ -392,7 +392,7 @@ for (const kind of KINDS)
       await migrate(t, n2, n1, { compares: true, limits: { type: "Insecure" } });
       assert.deepEqual(n2.runs.map(kindsOf), [["incremental"]], "a quick run is the only one");
       await assertUnharmed(n1);
-      for (const node of [n1, n2]) assert.deepEqual(await node.storage("tank").branches.list(), []);
+      for (const node of [n1, n2]) assert.deepEqual(await node.storage("tank").recoveryPoints.list(), []);
     });
 
     // Each case takes ten minutes there.
@@ -407,7 +407,7 @@ for (const kind of KINDS)
         send(n1, first, { limits: { bytesPerSecond: 1 << 20 }, signal: cancel.signal, onProgress }),
         /cancelled/,
       );
-      await Promise.all([n1.mechanics.takeBack(first), n2.mechanics.discard(first)]);
+      await Promise.all([n1.mechanics.resumeOnSource(first), n2.mechanics.discard(first)]);
       await assertUnharmed(n1);
 
       const second = moveOf(n1, n2);
@@ -419,15 +419,15 @@ for (const kind of KINDS)
       }
       const said = await Promise.all([n1, n2].map(async (node) => (await qmp(node, "query-status")).status));
       assert.deepEqual([said, await stateOn(n1), await stateOn(n2)], [["postmigrate", "paused"], "Paused", "Starting"]);
-      await n1.laterMechanics().takeBack(second);
-      await n1.mechanics.takeBack(second);
+      await n1.laterMechanics().resumeOnSource(second);
+      await n1.mechanics.resumeOnSource(second);
       await n2.mechanics.discard(second);
       await assertUnharmed(n1);
       assert.deepEqual(await qmp(n1, "query-jobs"), []);
 
       await migrate(t, n1, n2);
       await assertUnharmed(n2);
-      assert.deepEqual(await n2.storage("tank").branches.list(), []);
+      assert.deepEqual(await n2.storage("tank").recoveryPoints.list(), []);
     });
 
     for (const salvages of [false, true])
@@ -490,7 +490,7 @@ for (const kind of KINDS)
       const [{ pid }] = await n2.drivers.states([definition()]);
       process.kill(pid, "SIGSTOP");
       await failed;
-      await n1.mechanics.takeBack(move);
+      await n1.mechanics.resumeOnSource(move);
       await assertUnharmed(n1);
       await n2.mechanics.discard(move);
       assert.equal(await stateOn(n2), "Stopped");

@@ -1,14 +1,14 @@
 import type { Guest } from "../../../crds/index.ts";
 import { classify, QuorateError } from "../../../lib/errors.ts";
 import type { Channel } from "../../peer/index.ts";
-import { KeyedMutex, sideBySide } from "../../runtime/index.ts";
+import { KeyedMutex, mapSettled } from "../../runtime/index.ts";
 import { stampOfRun, stampOfSalvaged, type VolumeRef } from "../../storage/index.ts";
 import type { Answer, Mechanics, Move, Needs, Offer, Request, Route, SendOptions, Sent } from "../types.ts";
 import { ArrivingDisks } from "./arriving-disks.ts";
 import { needsOf, offerFor } from "./facts.ts";
 import { incomingOf, knownGuest, type LiveParts, type Setup } from "./parts.ts";
 import { Receiver } from "./receiver.ts";
-import { Sender, wayOf } from "./sender.ts";
+import { Sender, transportOf } from "./sender.ts";
 
 interface Sending {
   readonly sender: Sender;
@@ -27,7 +27,7 @@ export class HostMechanics implements Mechanics {
   readonly #receivers = new Map<string, Receiver>();
   /** The source node of each arriving guest. Its handover or abort is accepted without the API server. */
   readonly #awaited = new Map<string, string>();
-  readonly #turns = new KeyedMutex();
+  readonly #mutex = new KeyedMutex();
 
   constructor(options: LiveParts) {
     this.#options = options;
@@ -75,7 +75,7 @@ export class HostMechanics implements Mechanics {
   #client({ guest, target }: Move, { addresses = [], ...way }: Route) {
     const { replication } = this.#options;
     if (addresses.length > 0) return replication.clientAt(target, addresses);
-    return replication.clientFor(knownGuest(this.#options, guest), target, wayOf(way));
+    return replication.clientFor(knownGuest(this.#options, guest), target, transportOf(way));
   }
 
   addressesOf(node: string): readonly string[] {
@@ -96,7 +96,7 @@ export class HostMechanics implements Mechanics {
     return sent;
   }
 
-  takeBack(move: Move): Promise<void> {
+  resumeOnSource(move: Move): Promise<void> {
     return this.#endSending(move, () => this.#options.drivers.live.abort(this.#key(move)));
   }
 
@@ -121,12 +121,12 @@ export class HostMechanics implements Mechanics {
     // After this migration has ended here, a local process belongs to a later start and must be left alone.
     const left = async () => (this.#sending.get(move.guest) === sending ? this.leave(move) : undefined);
     const behind = { target: move.target, run: move.run, volumes, versions, left };
-    sending.unwanted = this.#options.replication.beforeRunBack(guest, behind) ? [] : volumes;
+    sending.unwanted = this.#options.replication.prepareReverseRun(guest, behind) ? [] : volumes;
     sending.sender.logFigures();
   }
 
   async #becomeCopies({ guest }: Move, sending: Sending | undefined): Promise<void> {
-    await sideBySide(sending?.unwanted ?? [], async (ref) => {
+    await mapSettled(sending?.unwanted ?? [], async (ref) => {
       try {
         await incomingOf(this.#options, ref).leave(ref, sending?.sender.versions[ref.volume] ?? "");
       } catch (error) {
@@ -140,7 +140,7 @@ export class HostMechanics implements Mechanics {
     const receiver = new Receiver(this.#options, move, guest);
     this.#takeReceiver(move)?.close();
     this.#receivers.set(move.guest, receiver);
-    await this.#turns.run(move.guest, async () => {
+    await this.#mutex.run(move.guest, async () => {
       if (!(await this.#discard(move)))
         throw new QuorateError("Locked", `Guest "${move.guest}" has a process on ${this.#options.node} already`);
       await receiver.prepare(setup as Setup);
@@ -157,7 +157,7 @@ export class HostMechanics implements Mechanics {
   /** @param onRunning called when the downtime ends, before the disks are taken over */
   resume(move: Move, onRunning?: () => void): Promise<void> {
     const { drivers, clock, replication } = this.#options;
-    return this.#turns.run(move.guest, async () => {
+    return this.#mutex.run(move.guest, async () => {
       const receiver = this.#takeReceiver(move);
       await drivers.live.resume(this.#key(move), receiver?.takeTarget()).finally(() => receiver?.close());
       onRunning?.();
@@ -169,12 +169,12 @@ export class HostMechanics implements Mechanics {
 
   async discard(move: Move): Promise<void> {
     this.#takeReceiver(move)?.close();
-    await this.#turns.run(move.guest, () => this.#discard(move));
+    await this.#mutex.run(move.guest, () => this.#discard(move));
   }
 
   salvage(move: Move, dataTime: string, seconds?: number): Promise<void> {
     this.#takeReceiver(move)?.close();
-    return this.#turns.run(move.guest, async () => {
+    return this.#mutex.run(move.guest, async () => {
       if (!(await this.#options.drivers.live.discard(this.#key(move)))) return this.#disks(move).forget();
       await this.#disks(move).keep(({ versions }) => {
         const last = versions.findLast(({ stamp }) => stamp !== undefined)?.stamp;
@@ -203,7 +203,7 @@ export class HostMechanics implements Mechanics {
     const sending = this.#sending.get(guest);
     sending?.sender.disconnect();
     await sending?.settled;
-    await this.#turns.run(guest, work);
+    await this.#mutex.run(guest, work);
     if (sending === undefined || sending !== this.#sending.get(guest)) return;
     this.#sending.delete(guest);
     sending.idle?.close();

@@ -2,7 +2,7 @@ import { type Guest, placedVolumes } from "../../../crds/index.ts";
 import type { Clock } from "../../../lib/clock.ts";
 import { QuorateError } from "../../../lib/errors.ts";
 import type { Logger } from "../../../lib/log.ts";
-import type { Carried, Guests, MachineSupport, RunningMachine } from "../../guests/index.ts";
+import type { Guests, LocalVolumes, MachineSupport, RunningMachine } from "../../guests/index.ts";
 import { flushDisk, type Host } from "../../host/index.ts";
 import type { Inventory } from "../../inventory/index.ts";
 import type { Departures, GuestMedia } from "../../owner/index.ts";
@@ -32,7 +32,7 @@ export interface LiveParts {
     | "clientAt"
     | "serveAt"
     | "arrivedLive"
-    | "beforeRunBack"
+    | "prepareReverseRun"
     | "clientFor"
     | "sendRunning"
     | "serveChannels"
@@ -49,7 +49,7 @@ export interface Setup {
 }
 
 /** @throws QuorateError LiveUnavailable */
-export function carriedVolumes({ storages }: LiveParts, guest: Guest, { definition }: RunningMachine): Carried {
+export function localVolumesOf({ storages }: LiveParts, guest: Guest, { definition }: RunningMachine): LocalVolumes {
   const local = definition.volumes.filter(({ storage }) => storages.of(storage)?.shared !== true);
   const whole = local.filter((ref) => beginsEmpty(guest, ref));
   const copied = local.filter((ref) => !whole.includes(ref));

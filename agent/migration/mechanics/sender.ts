@@ -6,7 +6,7 @@ import { RateLimit } from "../../peer/index.ts";
 import type { GuestLock } from "../../runtime/index.ts";
 import { inspectVolumes, type VolumeRef } from "../../storage/index.ts";
 import type { Limits, Move, Progress, SendOptions, Sent } from "../types.ts";
-import { carriedVolumes, incomingOf, keepFlushed, type LiveParts, type Setup, storageOf } from "./parts.ts";
+import { incomingOf, keepFlushed, type LiveParts, localVolumesOf, type Setup, storageOf } from "./parts.ts";
 
 /** The migration fails if the guest stays paused for this long beyond its downtime limit. */
 const PAUSE_MARGIN_MS = 10_000;
@@ -103,19 +103,19 @@ export class Sender {
       this.#paused.abort();
       this.runsEnded = endRuns();
       reached("paused");
-      this.#tell("Switchover", 0);
+      this.#reportProgress("Switchover", 0);
       const why = `the switchover did not end within ${longestPauseMs} ms; check the migration network and the target's storage`;
       clock.sleep(longestPauseMs, done.signal).then(
         () => this.#ended.abort(new QuorateError("Stalled", why)),
         () => {},
       );
     };
-    const onProgress = (phase: Progress["phase"], left: number) => this.#pausedAt ?? this.#tell(phase, left);
+    const onProgress = (phase: Progress["phase"], left: number) => this.#pausedAt ?? this.#reportProgress(phase, left);
     await source
       .copy({ relay: this.#relay(), downtimeMs, longestPauseMs, onStop, onProgress, signal })
       .finally(() => done.abort());
     this.runsEnded ??= endRuns();
-    this.#tell("Switchover", 0);
+    this.#reportProgress("Switchover", 0);
     reached("sent");
   }
 
@@ -123,7 +123,7 @@ export class Sender {
   async #syncDisks(signal: AbortSignal, onLocked: () => void) {
     const { namespace, departures, drivers } = this.#parts;
     const key = { namespace, name: this.#move.guest };
-    const carried = (machine: RunningMachine) => carriedVolumes(this.#parts, this.guest, machine);
+    const carried = (machine: RunningMachine) => localVolumesOf(this.#parts, this.guest, machine);
     const start = async () => {
       onLocked();
       this.#source = await drivers.live.begin(key, carried, signal);
@@ -173,20 +173,20 @@ export class Sender {
     );
     const onBytes = (bytes: number) => {
       this.#bytes.run += bytes;
-      this.#tell("Disks", Math.max(0, expected - this.#bytes.run) + memoryBytes);
+      this.#reportProgress("Disks", Math.max(0, expected - this.#bytes.run) + memoryBytes);
     };
     onBytes(0);
     const limit = limits.bytesPerSecond === undefined ? {} : { bytesPerSecond: limits.bytesPerSecond };
-    const how = { way: wayOf(limits), onBytes, ...limit };
+    const how = { way: transportOf(limits), onBytes, ...limit };
     await this.#parts.replication.sendRunning(this.guest, this.#move.target, signal, how);
     const after = await newest();
-    const versions = this.copied.map(({ volume }, i) => {
+    const snapshots = this.copied.map(({ volume }, i) => {
       const id = after[i];
       // The snapshot must be new: QEMU mirrors only the writes since tracking began.
       if (id !== undefined && id !== before[i]) return [volume, id] as const;
       throw new QuorateError("SnapshotGone", `volume "${volume}" got no snapshot for the migration; try again`);
     });
-    this.versions = Object.fromEntries(versions);
+    this.versions = Object.fromEntries(snapshots);
   }
 
   /** Estimates the transfer by the volumes that the target lacks. Incremental sizes are not known in advance. */
@@ -194,7 +194,7 @@ export class Sender {
     const { replication, storages } = this.#parts;
     const volumes = storages.localVolumes(this.guest);
     if (volumes.length === 0) return 0;
-    const client = await replication.clientFor(this.guest, this.#move.target, wayOf(this.#options.limits));
+    const client = await replication.clientFor(this.guest, this.#move.target, transportOf(this.#options.limits));
     const copies = await client.session(() => client.describe(volumes), this.#ended.signal);
     const lacking = this.copied.filter((ref) => copies.some(({ id, exists }) => id.volume === ref.volume && !exists));
     const sizes = await Promise.all(lacking.map((ref) => incomingOf(this.#parts, ref).usedBytes(ref)));
@@ -217,7 +217,7 @@ export class Sender {
     return {
       sentBytes: () => this.#sent,
       open: async (stream) => {
-        const client = await replication.clientFor(this.guest, this.#move.target, wayOf(limits));
+        const client = await replication.clientFor(this.guest, this.#move.target, transportOf(limits));
         const channel = await client.channel({ migration: this.#move.uid, stream }, signal);
         if (signal.aborted) channel.close();
         signal.addEventListener("abort", () => channel.close());
@@ -237,12 +237,12 @@ export class Sender {
     return run + mirrors + memory;
   }
 
-  #tell(phase: Progress["phase"], left: number): void {
+  #reportProgress(phase: Progress["phase"], left: number): void {
     this.#options.onProgress({ phase, bytes: this.#sent, total: this.#sent + left });
   }
 }
 
 /** The transport type and network, without undefined keys, which would override the defaults. */
-export function wayOf({ type, network }: Pick<Limits, "type" | "network">): Pick<Limits, "type" | "network"> {
+export function transportOf({ type, network }: Pick<Limits, "type" | "network">): Pick<Limits, "type" | "network"> {
   return { ...(type && { type }), ...(network && { network }) };
 }

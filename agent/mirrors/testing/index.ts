@@ -53,7 +53,7 @@ export class FixedSite {
       mirrors: () => [this.#mirror],
       peer: () => ({ spec: { accept: this.accept } }) as ClusterPeer,
       storages: { of: () => this.storage },
-      replication: { surroundings: () => ({ nodes: [node], mayHave: [] }), saveClones: async () => {} },
+      replication: { retentionScope: () => ({ nodes: [node], mayHave: [] }), saveClones: async () => {} },
     };
     const receiver = new Receiver(
       parts as unknown as MirrorParts,

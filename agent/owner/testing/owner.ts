@@ -1,13 +1,13 @@
-import { HostMemory } from "../../guests/index.ts";
+import { GuestRecords } from "../../guests/index.ts";
 import { GuestLocks, TransferSlots } from "../../runtime/index.ts";
 import type { StorageDriver } from "../../storage/index.ts";
-import { PlayedStorages } from "../../storage/testing/played-storages.ts";
+import { FakeStorages } from "../../storage/testing/fake-storages.ts";
 import { Departures } from "../departures.ts";
 import { GuestOwner, type GuestOwnerOptions } from "../guest-owner.ts";
 import { type StoppedGuests, stoppedGuests } from "../stopped-guests.ts";
 
 /** A played storage activates and grows any volume, unless the test says otherwise. */
-class UsableStorages extends PlayedStorages {
+class UsableStorages extends FakeStorages {
   override of(name: string): StorageDriver | undefined {
     const played = super.of(name);
     const usable = { activate: async () => ({ path: "/tank/disk.raw", direct: false }), grow: async () => false };
@@ -16,8 +16,8 @@ class UsableStorages extends PlayedStorages {
 }
 
 /** The owner with storages that a test may play. */
-export class OwnerOfPlayedDisks extends GuestOwner {
-  readonly storages: PlayedStorages;
+export class OwnerWithFakeDisks extends GuestOwner {
+  readonly storages: FakeStorages;
   readonly locks: GuestLocks;
   readonly stopped: StoppedGuests;
 
@@ -35,7 +35,7 @@ export class OwnerOfPlayedDisks extends GuestOwner {
       ...options,
       locks,
       departures,
-      memory: new HostMemory(host, namespace),
+      memory: new GuestRecords(host, namespace),
       storages: new UsableStorages(),
     };
     super(all);

@@ -4,7 +4,7 @@ import type { ClusterStorage } from "../../../crds/index.ts";
 import { systemClock } from "../../../lib/clock.ts";
 import { processLog } from "../../../lib/log.ts";
 import type { TlsIdentity } from "../../peer/index.ts";
-import type { GuestVolume, KeptBranch, StorageDriver, VersionRef, VolumeId } from "../../storage/index.ts";
+import type { GuestVolume, SnapshotRef, StorageDriver, StoredRecoveryPoint, VolumeId } from "../../storage/index.ts";
 import type { StorageHost } from "../../storage/testing/index.ts";
 import { openStorage } from "../../storage/testing/open-storage.ts";
 import { underTest } from "../../storage/testing/under-test.ts";
@@ -183,12 +183,15 @@ async function sumOf(node: TestNode, path: string): Promise<string> {
 }
 
 /** A guest's recovery points, oldest first, with the checksums of their disks. */
-export async function keptOn(node: TestNode, vmid: number): Promise<(KeptBranch & { checksum: string })[]> {
-  const branches = node.storage.branches ?? assert.fail("it keeps none");
+export async function recoveryPointsOn(
+  node: TestNode,
+  vmid: number,
+): Promise<(StoredRecoveryPoint & { checksum: string })[]> {
+  const recoveryPoints = node.storage.recoveryPoints ?? assert.fail("it keeps none");
   const found = [];
-  for (const branch of (await branches.list()).filter(({ volume }) => volume.vmid === vmid)) {
-    found.push({ ...branch, checksum: await sumOf(node, (await branches.open(branch.name)).path) });
-    await branches.close(branch.name);
+  for (const point of (await recoveryPoints.list()).filter(({ volume }) => volume.vmid === vmid)) {
+    found.push({ ...point, checksum: await sumOf(node, (await recoveryPoints.open(point.name)).path) });
+    await recoveryPoints.close(point.name);
   }
   return found.sort((a, b) => a.keptAt - b.keptAt);
 }
@@ -200,7 +203,7 @@ export async function snapshots(node: TestNode, id: VolumeId): Promise<string[]>
 }
 
 /** Whether a run would find the disk unchanged since this snapshot. */
-export async function isUnchanged({ machine, storage }: TestNode, id: VolumeId, since: VersionRef): Promise<boolean> {
+export async function isUnchanged({ machine, storage }: TestNode, id: VolumeId, since: SnapshotRef): Promise<boolean> {
   const [observed] = (await storage.replication?.observe?.([id])) ?? [];
   const source = { host: machine.host, job: "", storage: storage.replication };
   return hasContentOf(source, observed ?? assert.fail("the storage observes nothing"), since);

@@ -1,6 +1,6 @@
 import type { QuorateError } from "../../../lib/errors.ts";
-import type { GuestVolume, StorageDriver, Version, VolumeState } from "../../storage/index.ts";
-import { toldVersion } from "../../storage/testing/told-version.ts";
+import type { GuestVolume, Snapshot, StorageDriver, VolumeState } from "../../storage/index.ts";
+import { snapshotFixture } from "../../storage/testing/snapshot-fixture.ts";
 import type { ReplicationTarget, VolumeStream } from "../target.ts";
 
 export const root: GuestVolume = { vmid: 100, volume: "root", storage: "tank", guest: "u1" };
@@ -9,8 +9,8 @@ export const root: GuestVolume = { vmid: 100, volume: "root", storage: "tank", g
 export class FakeCopies {
   readonly calls: string[] = [];
   #made = 0;
-  readonly here: Version[] = [];
-  readonly there = new Map<string, Version[]>();
+  readonly here: Snapshot[] = [];
+  readonly there = new Map<string, Snapshot[]>();
   /** If set, every request to remove a copy throws this error. */
   refuses: QuorateError | undefined;
   /** The Guest uid that the last stream carried. */
@@ -29,7 +29,7 @@ export class FakeCopies {
       atomicSnapshots: async () => true,
       snapshot: async (_: unknown, name: string) => {
         const n = ++this.#made;
-        this.here.push(toldVersion(root, { name, id: String(n), order: n, createdAt: this.madeAt }));
+        this.here.push(snapshotFixture(root, { name, id: String(n), order: n, createdAt: this.madeAt }));
       },
       hold: async () => undefined,
       release: async () => undefined,

@@ -8,7 +8,7 @@ export type Verdict =
   | { readonly allowed: false; readonly reason: string; readonly message: string };
 
 /** The content of a watch cache, and its age. */
-export interface Known<T> {
+export interface CacheView<T> {
   readonly synced: boolean;
   list(): readonly T[];
   /** The time since this cache's watch last received anything from the API server. */
@@ -18,8 +18,8 @@ export interface Known<T> {
 export interface AdmissionOptions {
   /** This node. */
   readonly node: string;
-  readonly nodes: Known<ClusterNode>;
-  readonly guests: Known<Guest>;
+  readonly nodes: CacheView<ClusterNode>;
+  readonly guests: CacheView<Guest>;
   /** Whether the guest runs on this host. */
   readonly running: (guest: string) => boolean | "unknown";
   readonly ledger: Pick<Ledger, "knowsLaterRun">;
@@ -107,7 +107,7 @@ export class Admission {
       .some(({ spec, status }) => status?.vmid === vmid && spec.container !== undefined);
   }
 
-  #requireTouch(known: Known<unknown>, what: string): void {
+  #requireTouch(known: CacheView<unknown>, what: string): void {
     const ageMs = known.lastSeenAgeMs();
     if (known.synced && ageMs <= OUT_OF_TOUCH_MS) return;
     const since = known.synced ? `for ${Math.round(ageMs / 1000)} s` : "yet";

@@ -57,7 +57,7 @@ export interface ServedVolumes {
   /** Called after a request that may have changed volumes of this vmid. */
   readonly onChanged?: (vmid: number) => void;
   /** Called after a recovery point was created. */
-  readonly onKept?: () => void;
+  readonly onRecoveryPoint?: () => void;
   readonly log: Logger;
   readonly clock?: Clock;
   /** Replaces the receive step, for a simulated transport without processes and sockets. */
@@ -167,12 +167,12 @@ async function keep(
   // `ranElsewhere` is true: `mayReceive` has checked that the guest neither runs nor last ran on this node.
   const kept = await (request.op === "set-aside"
     ? storage.setAside(volume, wallMs)
-    : storage.branchOff(volume, job, request.to, wallMs, true));
+    : storage.rollBackWithRecoveryPoint(volume, job, request.to, wallMs, true));
   options.log.warn(
     { volume: volumeName(volume), job, kept },
     "the disk here had data that the source lacks: they are kept beside it",
   );
-  options.onKept?.();
+  options.onRecoveryPoint?.();
   return kept;
 }
 

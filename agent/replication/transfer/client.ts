@@ -7,8 +7,8 @@ import {
   type Channel,
   type ChannelRequest,
   Connection,
-  commonDialect,
   commonName,
+  commonWireFormat,
   DEFAULT_PORT,
   followInvitation,
   helloOf,
@@ -17,18 +17,18 @@ import {
   MAX_ANSWER_BYTES,
   openChannel,
   resultIn,
-  stays,
+  supportsReuse,
   TLS_SETTINGS,
   type TlsIdentity,
 } from "../../peer/index.ts";
-import type { GuestVolume, JobId, Stamp, VersionRef, VolumeState } from "../../storage/index.ts";
+import type { GuestVolume, JobId, SnapshotRef, Stamp, VolumeState } from "../../storage/index.ts";
 import type { ReplicationTarget, VolumeStream } from "../target.ts";
-import type { Dialect } from "./dialect.ts";
-import { DIALECTS } from "./dialects.ts";
 import { type Operation, parseResult, type Request, type Result } from "./protocol.ts";
-import { sendBare, sendStream } from "./send.ts";
+import { sendStream, sendUnencrypted } from "./send.ts";
 import { VERSION_1 } from "./version-1.ts";
 import { VERSION_2 } from "./version-2.ts";
+import type { WireFormat } from "./wire-format.ts";
+import { WIRE_FORMATS } from "./wire-formats.ts";
 
 const CONNECT_WITHIN_MS = 10_000;
 const NEXT_ADDRESS_AFTER_MS = 1_000;
@@ -57,7 +57,7 @@ export interface RemotePeer extends Pick<TransferPeer, "node" | "compression"> {
 
 interface Line {
   readonly connection: Connection;
-  readonly dialect: Dialect;
+  readonly wireFormat: WireFormat;
 }
 
 /**
@@ -122,15 +122,15 @@ export class TransferClient implements ReplicationTarget {
       paced: true,
       ...(compression === "None" ? {} : { zstd: true }),
     };
-    return this.#with(signal, async (connection, dialect) => {
+    return this.#with(signal, async (connection, wireFormat) => {
       const limit = sharedLimit?.(connection.addresses.remote);
       const mayBeBare = isInsecure && compression !== "Zstd" && (limit ?? stream.bytesPerSecond) === undefined;
-      const answer = await this.#request(connection, dialect, mayBeBare ? { ...request, bare: true } : request);
+      const answer = await this.#request(connection, wireFormat, mayBeBare ? { ...request, bare: true } : request);
       if (!mayBeBare || answer === "ready") return sendStream(connection, stream, this.#clock, limit, compression);
       const socket = await followInvitation(connection, answer, signal);
       try {
         await this.#answer(connection);
-        return await sendBare(connection, stream, socket);
+        return await sendUnencrypted(connection, stream, socket);
       } finally {
         socket.destroy();
       }
@@ -140,20 +140,25 @@ export class TransferClient implements ReplicationTarget {
   async discard(
     job: JobId,
     volume: GuestVolume,
-    versions: readonly VersionRef[],
+    versions: readonly SnapshotRef[],
   ): Promise<{ kept: readonly string[] }> {
     return this.#ask({ op: "discard", job, volume, versions: versions.map(refOf) });
   }
 
-  async confirm(job: JobId, volume: GuestVolume, version: VersionRef, stamp: Stamp): Promise<void> {
+  async confirm(job: JobId, volume: GuestVolume, version: SnapshotRef, stamp: Stamp): Promise<void> {
     await this.#ask({ op: "confirm", job, volume, snapshot: refOf(version), stamp });
   }
 
-  async rollBack(job: JobId, volume: GuestVolume, to: VersionRef): Promise<void> {
+  async rollBack(job: JobId, volume: GuestVolume, to: SnapshotRef): Promise<void> {
     await this.#ask({ op: "roll-back", job, volume, to: refOf(to) });
   }
 
-  async branchOff(job: JobId, volume: GuestVolume, to: VersionRef, unlessDuplicates = false): Promise<string> {
+  async rollBackWithRecoveryPoint(
+    job: JobId,
+    volume: GuestVolume,
+    to: SnapshotRef,
+    unlessDuplicates = false,
+  ): Promise<string> {
     return (await this.#ask({ op: "branch-off", job, volume, to: refOf(to), unlessDuplicates })).kept;
   }
 
@@ -173,14 +178,14 @@ export class TransferClient implements ReplicationTarget {
   }
 
   async #ask<Op extends Operation>(request: Request & { readonly op: Op }): Promise<Result<Op>> {
-    return this.#with(this.#signal, async (connection, dialect) => {
-      const result = await this.#request(connection, dialect, request);
-      return parseResult(request.op, dialect.readResult(request, result));
+    return this.#with(this.#signal, async (connection, wireFormat) => {
+      const result = await this.#request(connection, wireFormat, request);
+      return parseResult(request.op, wireFormat.readResult(request, result));
     });
   }
 
-  async #request(connection: Connection, dialect: Dialect, request: Request): Promise<unknown> {
-    await connection.send({ version: dialect.version, ...dialect.writeRequest(request) });
+  async #request(connection: Connection, wireFormat: WireFormat, request: Request): Promise<unknown> {
+    await connection.send({ version: wireFormat.version, ...wireFormat.writeRequest(request) });
     return this.#answer(connection);
   }
 
@@ -192,7 +197,7 @@ export class TransferClient implements ReplicationTarget {
 
   async #with<T>(
     signal: AbortSignal | undefined,
-    work: (connection: Connection, dialect: Dialect) => Promise<T>,
+    work: (connection: Connection, wireFormat: WireFormat) => Promise<T>,
   ): Promise<T> {
     let connection: Connection | undefined;
     const onAbort = () => connection?.destroy();
@@ -201,22 +206,22 @@ export class TransferClient implements ReplicationTarget {
       signal?.throwIfAborted();
       const idle = this.#takeIdle();
       connection = idle?.connection ?? (await this.#connect(signal));
-      let dialect = idle?.dialect ?? ("open" in this.#peer ? VERSION_2 : VERSION_1);
+      let wireFormat = idle?.wireFormat ?? ("open" in this.#peer ? VERSION_2 : VERSION_1);
       let mayStay = idle !== undefined || "open" in this.#peer;
       if (!mayStay && !this.#isOld) {
-        await connection.send(helloOf(DIALECTS));
+        await connection.send(helloOf(WIRE_FORMATS));
         const answer = await this.#answer(connection);
-        dialect = commonDialect(this.#peer.node, answer, DIALECTS);
-        mayStay = stays(answer);
+        wireFormat = commonWireFormat(this.#peer.node, answer, WIRE_FORMATS);
+        mayStay = supportsReuse(answer);
         this.#isOld = isOldAnswer(answer);
         if (this.#isOld) {
           connection.destroy();
           connection = await this.#connect(signal);
         }
       }
-      const result = await work(connection, dialect);
+      const result = await work(connection, wireFormat);
       if (mayStay && this.#sessions > 0 && this.#idle === undefined) {
-        this.#idle = { connection, dialect, sinceMs: this.#clock.elapsedMs() };
+        this.#idle = { connection, wireFormat, sinceMs: this.#clock.elapsedMs() };
         connection = undefined;
       } else await connection.finish(FINISH_WITHIN_MS);
       return result;
@@ -289,7 +294,7 @@ export class TransferClient implements ReplicationTarget {
 }
 
 /** Strips a snapshot down to the fields that the protocol sends. */
-function refOf({ name, id }: VersionRef): VersionRef {
+function refOf({ name, id }: SnapshotRef): SnapshotRef {
   return { name, id };
 }
 

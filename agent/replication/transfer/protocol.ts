@@ -11,9 +11,9 @@ import {
   text,
   textThat,
 } from "../../runtime/index.ts";
-import { ANY_NODE, checkedLabel, checkedUid, isVersionId } from "../../storage/index.ts";
+import { ANY_NODE, checkedLabel, checkedUid, isSnapshotId } from "../../storage/index.ts";
 
-const versionId = textThat(isVersionId);
+const snapshotId = textThat(isSnapshotId);
 const uid = textThat((value) => checkedUid(value) === value);
 const label = (what: string) => textThat((value) => checkedLabel(what, value) === value);
 /** Node names are checked strictly, because they are stored in a comma-separated storage property. */
@@ -29,8 +29,8 @@ const volume = record({
   volume: label("volume name"),
   storage: label("storage name"),
 });
-const versionRef = record({ id: versionId, name: text });
-const mark = record({ node, id: optional(versionId), also: optional(only(true)) });
+const snapshotRef = record({ id: snapshotId, name: text });
+const mark = record({ node, id: optional(snapshotId), also: optional(only(true)) });
 
 const stamp = record({
   run: number,
@@ -53,8 +53,8 @@ const REQUESTS = {
     volume,
     /** The ids of the stream's snapshot and of its base. Without a base, the whole volume is sent. */
     stream: record({
-      to: versionId,
-      from: optional(versionId),
+      to: snapshotId,
+      from: optional(snapshotId),
       /** The snapshot's name. Sent only to a peer site, which stores it under its own vmid. */
       name: optional(text),
       resumes: optional(only(true)),
@@ -70,17 +70,17 @@ const REQUESTS = {
     paced: optional(only(true)),
   }),
   /** Declares the copy's newest snapshot still current. Sent only to agents whose `describe` returns stamps. */
-  confirm: record({ job: text, volume, snapshot: versionRef, stamp }),
-  discard: record({ job: text, volume, versions: list(versionRef) }),
-  "roll-back": record({ job: text, volume, to: versionRef }),
-  /** With `unlessDuplicates`, see `ReplicationTarget.branchOff`. Earlier releases ignore it. */
-  "branch-off": record({ job: text, volume, to: versionRef, unlessDuplicates: optional(boolean) }),
+  confirm: record({ job: text, volume, snapshot: snapshotRef, stamp }),
+  discard: record({ job: text, volume, versions: list(snapshotRef) }),
+  "roll-back": record({ job: text, volume, to: snapshotRef }),
+  /** With `unlessDuplicates`, see `ReplicationTarget.rollBackWithRecoveryPoint`. Earlier releases ignore it. */
+  "branch-off": record({ job: text, volume, to: snapshotRef, unlessDuplicates: optional(boolean) }),
   "set-aside": record({ job: text, volume }),
   remove: record({ job: text, volume }),
 };
 
-const version = record({
-  id: versionId,
+const snapshot = record({
+  id: snapshotId,
   order: number,
   name: text,
   job: optional(text),
@@ -91,7 +91,7 @@ const version = record({
 });
 const state = record({
   exists: boolean,
-  versions: list(version),
+  versions: list(snapshot),
   incarnation: optional(text),
   guest: optional(text),
   replicaOf: optional(text),
@@ -100,7 +100,7 @@ const state = record({
   encrypted: optional(only(true)),
   writtenBytes: optional(number),
   abilities: optional(list(text)),
-  partial: optional(record({ from: optional(versionId), to: versionId, token: text })),
+  partial: optional(record({ from: optional(snapshotId), to: snapshotId, token: text })),
 });
 
 const RESULTS = {

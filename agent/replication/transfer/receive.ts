@@ -3,7 +3,7 @@ import { QuorateError } from "../../../lib/errors.ts";
 import type { Host } from "../../host/index.ts";
 import type { Connection } from "../../peer/index.ts";
 import { written } from "../../peer/index.ts";
-import type { Arrival, Receiving, ReplicationStorage, StreamOf, VolumeId } from "../../storage/index.ts";
+import type { ExpectedStream, ReceiveMetadata, Receiving, ReplicationStorage, VolumeId } from "../../storage/index.ts";
 import { type ChildEnd, childFailure, watchChild, withinStall } from "./child.ts";
 import type { Incoming } from "./incoming.ts";
 
@@ -13,8 +13,8 @@ export interface ReceiveParts {
   readonly connection: Connection;
   readonly volume: VolumeId;
   /** The expected stream, and what the volume must record about it. */
-  readonly stream: StreamOf;
-  readonly arrival: Arrival;
+  readonly stream: ExpectedStream;
+  readonly arrival: ReceiveMetadata;
   /** Aborts the receive: the server closes, or the guest is about to be started here. */
   readonly signal: AbortSignal;
   /** Asked again before the received data take effect. Throws when they must not. */

@@ -56,7 +56,7 @@ export async function sendStream(
     );
     // The receiver's own error comes first: it explains why sending failed.
     const bytes = await Promise.race([sent, confirmed]).catch(async (error: unknown) => {
-      throw await receiverSaid(verdict, error);
+      throw await receiverError(verdict, error);
     });
     await verdict;
     return bytes;
@@ -88,9 +88,9 @@ export async function sendStream(
 }
 
 /** Like `sendStream`, but the command writes directly to the socket. The receiver counts bytes and detects stalls. */
-export async function sendBare(connection: Connection, stream: VolumeStream, socket: Socket): Promise<number> {
+export async function sendUnencrypted(connection: Connection, stream: VolumeStream, socket: Socket): Promise<number> {
   if (socket.destroyed)
-    throw await receiverSaid(
+    throw await receiverError(
       finalAnswer(connection, () => {}),
       connectionLost("the connection for the data was closed"),
     );
@@ -171,7 +171,7 @@ async function finalAnswer(connection: Connection, onReport: (report: Report) =>
 }
 
 /** After a lost connection, prefers the receiver's error to `own` if it arrives within two seconds. */
-async function receiverSaid(verdict: Promise<unknown>, own: unknown): Promise<unknown> {
+async function receiverError(verdict: Promise<unknown>, own: unknown): Promise<unknown> {
   if (!(own instanceof QuorateError && own.reason === "ConnectionLost")) return own;
   let timer: NodeJS.Timeout | undefined;
   const moment = new Promise<void>((resolve) => {

@@ -5,7 +5,6 @@ import {
   asksForChannel,
   type ChannelHandler,
   Connection,
-  dialectOf,
   IDLE_MS,
   Listeners,
   limitUnproven,
@@ -17,10 +16,11 @@ import {
   serveChannel,
   TLS_SETTINGS,
   type TlsIdentity,
+  wireFormatOf,
 } from "../../peer/index.ts";
 import { abortReceives, answer, type Receive, requireMember, type ServedVolumes, type Streams } from "./answer.ts";
-import { DIALECTS } from "./dialects.ts";
 import { parseRequest, type Request, type Result } from "./protocol.ts";
+import { WIRE_FORMATS } from "./wire-formats.ts";
 
 const HANDSHAKE_WITHIN_MS = 10_000;
 const REQUEST_WITHIN_MS = 10_000;
@@ -129,7 +129,7 @@ async function serve(
     countProven(socket, peer, proven);
     await requireMember(options, peer);
     let message = messageIn(await connection.reader.next(requestWithinMs));
-    const greeting = answerToHello(message, DIALECTS);
+    const greeting = answerToHello(message, WIRE_FORMATS);
     if (greeting !== undefined) {
       await connection.send({ ok: true, result: greeting });
       message = messageIn(await connection.reader.next(requestWithinMs));
@@ -156,9 +156,9 @@ export async function serveRequests(
 ): Promise<void> {
   let message = first;
   do {
-    const dialect = dialectOf(message, DIALECTS);
-    const request = parseRequest(dialect.readRequest(message));
-    await connection.send({ ok: true, result: dialect.writeResult(request, await handle(request)) });
+    const wireFormat = wireFormatOf(message, WIRE_FORMATS);
+    const request = parseRequest(wireFormat.readRequest(message));
+    await connection.send({ ok: true, result: wireFormat.writeResult(request, await handle(request)) });
     message = await connection.reader.next(IDLE_MS).then(messageIn, () => undefined);
   } while (message !== undefined);
 }

@@ -11,16 +11,16 @@ export async function releaseStaleHolds(
   volume: VolumeId,
   names?: readonly string[],
 ): Promise<boolean> {
-  const versions = (await driver.inspect([volume]))[0]?.versions ?? [];
-  const held = versions.filter(({ name, job, holds }) => job && holds > 0 && (names?.includes(name) ?? true));
+  const snapshots = (await driver.inspect([volume]))[0]?.versions ?? [];
+  const held = snapshots.filter(({ name, job, holds }) => job && holds > 0 && (names?.includes(name) ?? true));
   if (held.length === 0) return false;
   const heldNames = held.map(({ name }) => name);
   const listed = (await driver.replication?.holdsOn?.(volume, heldNames)) ?? [];
   // ZFS in user space does not list holds, so each job that has a snapshot here is tried.
-  const jobs = new Set((listed.length > 0 ? listed : versions).map(({ job }) => job));
+  const jobs = new Set((listed.length > 0 ? listed : snapshots).map(({ job }) => job));
   let isReleased = false;
   for (const job of jobs) {
-    const borrowed = held.filter((version) => version.job !== job).map(({ name }) => name);
+    const borrowed = held.filter((snapshot) => snapshot.job !== job).map(({ name }) => name);
     if (job === undefined || isOwnerId(job) || borrowed.length === 0) continue;
     await driver.replication?.release(volume, job, borrowed);
     isReleased = true;

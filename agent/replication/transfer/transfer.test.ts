@@ -25,7 +25,7 @@ import {
   stopwatch,
   UNPROVEN_LIMIT,
 } from "../../peer/index.ts";
-import type { Command, GuestVolume, Receiving, StorageDriver, StreamOf, VolumeRef } from "../../storage/index.ts";
+import type { Command, ExpectedStream, GuestVolume, Receiving, StorageDriver, VolumeRef } from "../../storage/index.ts";
 import { STREAM_HEAD_BYTES } from "../../storage/zfs/zfs-stream.ts";
 import type { Verdict } from "./admission.ts";
 import { TransferClient, type TransferPeer } from "./client.ts";
@@ -49,12 +49,12 @@ class FileStorage {
   readonly heads: Buffer[] = [];
   readonly later: Buffer[] = [];
   keepsLater = false;
-  readonly wanted: StreamOf[] = [];
+  readonly wanted: ExpectedStream[] = [];
 
   readonly guests: (string | undefined)[] = [];
 
   readonly replication = {
-    receive: async (_: unknown, stream: StreamOf): Promise<Receiving> => {
+    receive: async (_: unknown, stream: ExpectedStream): Promise<Receiving> => {
       const kind = stream.from === undefined ? "full" : "incremental";
       this.calls.push(`begin ${kind}`);
       return {

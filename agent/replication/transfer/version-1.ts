@@ -1,15 +1,15 @@
 import { QuorateError } from "../../../lib/errors.ts";
 import { boolean, list, number, type Of, optional, record, text } from "../../runtime/index.ts";
-import { makerOf, type VolumeState } from "../../storage/index.ts";
-import type { Dialect } from "./dialect.ts";
+import { jobOfSnapshot, type VolumeState } from "../../storage/index.ts";
 import type { Request, Result, WireVolume } from "./protocol.ts";
+import type { WireFormat } from "./wire-format.ts";
 
 /**
  * Protocol version 1 names volumes by vmid, and uses ZFS's field names. It keeps jobs and moves working during an
- * upgrade from releases that have no other version. Delete it, with its entry in `dialects.ts`, when such upgrades
+ * upgrade from releases that have no other version. Delete it, with its entry in `wire-formats.ts`, when such upgrades
  * become unsupported.
  */
-export const VERSION_1: Dialect = { version: 1, readRequest, writeRequest, readResult, writeResult };
+export const VERSION_1: WireFormat = { version: 1, readRequest, writeRequest, readResult, writeResult };
 
 const operation = record({ op: text });
 const volume = record({ vmid: number, volume: text, storage: text });
@@ -117,7 +117,7 @@ function readResult(request: Request, result: unknown): unknown {
       ...of,
       id,
       order: createTxg,
-      job: makerOf({ vmid, volume }, of.name),
+      job: jobOfSnapshot({ vmid, volume }, of.name),
     }));
     const isEncrypted = encrypted === true ? { encrypted } : {};
     return { ...rest, versions, incarnation: guid, tookOverAt: tookOverTxg, ...isEncrypted };

@@ -1,11 +1,11 @@
-import type { Dialect } from "./dialect.ts";
 import type { WireVolume } from "./protocol.ts";
+import type { WireFormat } from "./wire-format.ts";
 
 /**
  * Version 2 uses the messages of `protocol.ts` as they are. Volumes are named by their guest's uid. Each node looks up
  * the vmid itself.
  */
-export const VERSION_2: Dialect = {
+export const VERSION_2: WireFormat = {
   version: 2,
   readRequest: (message) => message,
   writeRequest: (request) =>

@@ -62,7 +62,7 @@ export class BtrfsCli {
   }
 
   /** Finds data that a snapshot would omit: a nested subvolume, or the path itself if it is not a subvolume. */
-  async strangerIn(path: string): Promise<string | undefined> {
+  async nestedSubvolumeIn(path: string): Promise<string | undefined> {
     if ((await this.#subvolumesIn(path, "Outermost"))[0] !== path) return path;
     if ((await this.#run("btrfs", "subvolume", "list", "-o", path)).trim() === "") return undefined;
     return (await this.#subvolumesIn(path, "All")).find((found) => found !== path);

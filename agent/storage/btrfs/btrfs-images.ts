@@ -10,7 +10,7 @@ import type { BtrfsCli } from "./btrfs-cli.ts";
 import { type BtrfsVolume, STAGING, volumesIn } from "./btrfs-volume.ts";
 
 /** A lock for each storage, so that an image is not removed between its creation and its first snapshot. */
-const turns = new KeyedMutex();
+const mutex = new KeyedMutex();
 
 /** Creates the writable subvolume (`live`) of a new container volume. */
 export async function makeFileSystem(
@@ -28,7 +28,7 @@ export async function makeFileSystem(
   if (!mayClone || image === undefined) return volume.replaceLive(fill);
   const name = `image-${(await imageKey(host, { image, sizeBytes, fileSystem })).key}`;
   const base = `${storage}/${STAGING}/${name}`;
-  await turns.run(storage, async () => {
+  await mutex.run(storage, async () => {
     await volume.change((record) => ({ ...record, image: name }));
     await volume.replaceLive(async (path) => {
       if (!(await host.folders.isThere(base))) {
@@ -44,7 +44,7 @@ export async function makeFileSystem(
 
 /** Removes cached images that no volume refers to. Call it after destroying a volume. */
 export function removeUnusedImages(btrfs: BtrfsCli, storage: string): Promise<void> {
-  return turns.run(storage, () => removeUnused(btrfs, storage));
+  return mutex.run(storage, () => removeUnused(btrfs, storage));
 }
 
 /** Removes unreferenced images. Btrfs snapshots do not depend on their origin, so an early removal is harmless. */

@@ -1,11 +1,11 @@
 import { QuorateError } from "../../../lib/errors.ts";
+import { marksOfTakeOver } from "../base-tracker.ts";
 import { DISK_FILE } from "../disk-file.ts";
-import { marksOfTakeOver } from "../guarantee.ts";
 import type { ActiveVolume, IncomingCopies } from "../incoming.ts";
 import type { VolumeId } from "../names.ts";
 import type { Stamp } from "../stamp.ts";
 import type { BtrfsCli } from "./btrfs-cli.ts";
-import { BtrfsVolume, versionsOf, withMarks } from "./btrfs-volume.ts";
+import { BtrfsVolume, snapshotsOf, withMarks } from "./btrfs-volume.ts";
 
 /** Receives a live migration's writes in a separate subvolume, `incoming`, which failovers ignore. */
 export class BtrfsIncoming implements IncomingCopies {
@@ -17,16 +17,16 @@ export class BtrfsIncoming implements IncomingCopies {
     this.#path = path;
   }
 
-  /** @param content a subvolume to take the initial content from, instead of the snapshot `version` */
-  async open(id: VolumeId, version: string, content?: string): Promise<ActiveVolume> {
+  /** @param content a subvolume to take the initial content from, instead of the snapshot `snapshot` */
+  async open(id: VolumeId, snapshot: string, content?: string): Promise<ActiveVolume> {
     const { volume, incoming } = this.#of(id);
     await volume.change(async (record) => {
       const newest = record.versions.at(-1);
-      if (record.replicaOf === undefined || newest?.id !== version)
-        throw new QuorateError("StaleData", `${volume.path} is no copy that ends with snapshot ${version}`);
+      if (record.replicaOf === undefined || newest?.id !== snapshot)
+        throw new QuorateError("StaleData", `${volume.path} is no copy that ends with snapshot ${snapshot}`);
       await this.#btrfs.destroy(incoming);
       await this.#btrfs.snapshot(content ?? volume.version(newest.name), incoming, "Writable");
-      return { ...record, incomingFrom: version };
+      return { ...record, incomingFrom: snapshot };
     });
     // The virtual machine's unprivileged user must be able to traverse this folder.
     await this.#btrfs.host.run("chmod", ["0711", "--", volume.path], { timeoutMs: 30_000 });
@@ -44,7 +44,7 @@ export class BtrfsIncoming implements IncomingCopies {
       const { replicaOf, incomingFrom, ...own } = record;
       const newest = record.versions.at(-1);
       if (replicaOf === undefined || newest === undefined || newest.id !== incomingFrom) return record;
-      return withMarks(id, { ...own, stamp, tookOverAt: newest.order }, marksOfTakeOver(versionsOf(id, record)));
+      return withMarks(id, { ...own, stamp, tookOverAt: newest.order }, marksOfTakeOver(snapshotsOf(id, record)));
     });
     if (!(await this.#isHalfKept(volume))) return;
     await this.#btrfs.host.folders.rename(incoming, volume.live);
@@ -60,9 +60,9 @@ export class BtrfsIncoming implements IncomingCopies {
     return (await volume.read())?.replicaOf === undefined && !(await this.#btrfs.host.folders.isThere(volume.live));
   }
 
-  async leave(id: VolumeId, version: string): Promise<void> {
+  async leave(id: VolumeId, snapshot: string): Promise<void> {
     await this.#of(id).volume.change((record) => {
-      const job = versionsOf(id, record).find((each) => each.id === version)?.job;
+      const job = snapshotsOf(id, record).find((each) => each.id === snapshot)?.job;
       return record.replicaOf !== undefined || job === undefined ? record : { ...record, replicaOf: job };
     });
   }

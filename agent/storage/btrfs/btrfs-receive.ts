@@ -1,16 +1,21 @@
 import { QuorateError } from "../../../lib/errors.ts";
 import { MOUNTS } from "../file-system.ts";
-import { checkedJob, checkedMaker, checkedUid, type VolumeId } from "../names.ts";
-import type { Arrival, Command, Receiving, StreamOf } from "../replication-storage.ts";
+import { checkedJob, checkedJobOfSnapshot, checkedUid, type VolumeId } from "../names.ts";
+import type { Command, ExpectedStream, ReceiveMetadata, Receiving } from "../replication-storage.ts";
 import type { BtrfsCli } from "./btrfs-cli.ts";
 import { StreamCheck } from "./btrfs-stream.ts";
-import { BtrfsVolume, requireKind, type VolumeRecord, volumesIn, withMarks, withVersion } from "./btrfs-volume.ts";
+import { BtrfsVolume, requireKind, type VolumeRecord, volumesIn, withMarks, withSnapshot } from "./btrfs-volume.ts";
 
 /**
  * Prepares to receive one stream. An interrupted receive leaves a partial, writable subvolume under the snapshot's
  * name. So the command is confined to a staging folder, and the snapshot joins its volume only once verified complete.
  */
-export async function receive(btrfs: BtrfsCli, storage: string, id: VolumeId, stream: StreamOf): Promise<Receiving> {
+export async function receive(
+  btrfs: BtrfsCli,
+  storage: string,
+  id: VolumeId,
+  stream: ExpectedStream,
+): Promise<Receiving> {
   const { folders } = btrfs.host;
   const volume = new BtrfsVolume(btrfs, storage, id);
   const { from, to } = stream;
@@ -30,7 +35,7 @@ export async function receive(btrfs: BtrfsCli, storage: string, id: VolumeId, st
   if (base !== undefined) await btrfs.makeCloneable(volume.version(base.name), staging);
   const checked = new StreamCheck(id, stream);
 
-  const commit = async ({ job, guest, marks = [], stamp }: Arrival) => {
+  const commit = async ({ job, guest, marks = [], stamp }: ReceiveMetadata) => {
     const says = { replicaOf: checkedJob(job, id.vmid), ...(guest === undefined ? {} : { guest: checkedUid(guest) }) };
     const { name = checked.name } = stream;
     await requireWhole(btrfs, inbox, checked.name, stream);
@@ -38,14 +43,14 @@ export async function receive(btrfs: BtrfsCli, storage: string, id: VolumeId, st
     if (into !== volume) await into.make(undefined, stream.isFileSystem);
     await into.change(async (record) => {
       if (from !== undefined) await requireEndsWith(btrfs, volume, record, from);
-      if (record.versions.some((version) => version.name === name))
+      if (record.versions.some((snapshot) => snapshot.name === name))
         throw new QuorateError("NameTaken", `${volume.version(name)} exists already`);
       // A read-only subvolume cannot be moved to another folder, so snapshot it. The snapshot keeps the received UUID,
       // and is durable once created.
       await btrfs.snapshot(`${inbox}/${checked.name}`, into.version(name));
       return withMarks(
         id,
-        withVersion({ ...record, ...says }, { id: to, name, heldBy: [checkedMaker(id, name)], stamp }),
+        withSnapshot({ ...record, ...says }, { id: to, name, heldBy: [checkedJobOfSnapshot(id, name)], stamp }),
         marks,
       );
     });
@@ -93,7 +98,7 @@ export async function requireEndsWith(
   const newest = record.versions.at(-1);
   if (newest?.id !== base)
     throw new QuorateError("Diverged", `the newest snapshot of ${volume.path} is not the base of this difference`);
-  if ((await volume.liveToGiveUp()) === undefined || record.replicaOf !== undefined) return;
+  if ((await volume.checkedLiveUuid()) === undefined || record.replicaOf !== undefined) return;
   if ((await btrfs.writtenBytes(volume.live, volume.version(newest.name), volume.staging("compare"), record)) > 0)
     throw new QuorateError(
       "TargetModified",
@@ -117,7 +122,7 @@ async function requireWhole(
   btrfs: BtrfsCli,
   inbox: string,
   name: string,
-  { to: uuid, isFileSystem }: StreamOf,
+  { to: uuid, isFileSystem }: ExpectedStream,
 ): Promise<void> {
   const isAlone = (await btrfs.host.folders.list(inbox)).join("/") === name;
   if (!isAlone || !(isFileSystem || (await btrfs.holdsPlainDisk(`${inbox}/${name}`))))

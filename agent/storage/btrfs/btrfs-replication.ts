@@ -1,32 +1,39 @@
 import { randomUUID } from "node:crypto";
 import { QuorateError } from "../../../lib/errors.ts";
 import type { VolumeState } from "../driver.ts";
-import { checkedJob, checkedMaker, type JobId, makerOf, type VolumeId } from "../names.ts";
-import type { Command, Observed, Receiving, ReplicationStorage, Step, StreamOf } from "../replication-storage.ts";
+import { checkedJob, checkedJobOfSnapshot, type JobId, jobOfSnapshot, type VolumeId } from "../names.ts";
+import type {
+  Command,
+  ExpectedStream,
+  Observed,
+  Receiving,
+  ReplicationStorage,
+  SendStep,
+} from "../replication-storage.ts";
+import type { CopyMark, SnapshotRef } from "../snapshot.ts";
 import type { Stamp } from "../stamp.ts";
-import type { CopyMark, VersionRef } from "../version.ts";
 import { type BtrfsCli, btrfsFailure } from "./btrfs-cli.ts";
-import type { BtrfsKept } from "./btrfs-kept.ts";
 import { receive, requireEndsWith } from "./btrfs-receive.ts";
+import type { BtrfsRecoveryPoints } from "./btrfs-recovery-points.ts";
 import {
   BtrfsVolume,
   holdsForeignData,
-  type StoredVersion,
+  type StoredSnapshot,
   type VolumeRecord,
   withMarks,
-  withVersion,
+  withSnapshot,
 } from "./btrfs-volume.ts";
 
 /** Replication on btrfs. A snapshot's id is its UUID on the node that took it, and its received UUID on copies. */
 export class BtrfsReplication implements ReplicationStorage {
   readonly #btrfs: BtrfsCli;
   readonly #path: string;
-  readonly #kept: BtrfsKept;
+  readonly #recoveryPoints: BtrfsRecoveryPoints;
 
-  constructor(btrfs: BtrfsCli, path: string, kept: BtrfsKept) {
+  constructor(btrfs: BtrfsCli, path: string, kept: BtrfsRecoveryPoints) {
     this.#btrfs = btrfs;
     this.#path = path;
-    this.#kept = kept;
+    this.#recoveryPoints = kept;
   }
 
   async atomicSnapshots(): Promise<boolean> {
@@ -34,21 +41,21 @@ export class BtrfsReplication implements ReplicationStorage {
   }
 
   async snapshot(ids: readonly VolumeId[], name: string, job: JobId, stamp?: Stamp): Promise<void> {
-    if (ids.some((id) => makerOf(id, name) !== job))
+    if (ids.some((id) => jobOfSnapshot(id, name) !== job))
       throw new QuorateError("NotOurs", `snapshot ${JSON.stringify(name)} is not named after job ${job}`);
     for (const volume of ids.map((id) => this.#volume(id)))
       await volume.change(async (record) => {
         await this.#btrfs.snapshot(volume.live, volume.version(name));
         const { uuid } = await this.#btrfs.show(volume.version(name));
-        return withVersion(record, { id: uuid, name, heldBy: [], stamp });
+        return withSnapshot(record, { id: uuid, name, heldBy: [], stamp });
       });
   }
 
-  stamp(id: VolumeId, stamp: Stamp | undefined, version?: VersionRef): Promise<void> {
+  stamp(id: VolumeId, stamp: Stamp | undefined, snapshot?: SnapshotRef): Promise<void> {
     const volume = this.#volume(id);
     return volume.change((record) => {
-      if (version === undefined) return { ...record, stamp };
-      const stamped = upTo(volume, record, version).at(-1);
+      if (snapshot === undefined) return { ...record, stamp };
+      const stamped = upTo(volume, record, snapshot).at(-1);
       return { ...record, versions: record.versions.map((each) => (each === stamped ? { ...each, stamp } : each)) };
     });
   }
@@ -67,14 +74,14 @@ export class BtrfsReplication implements ReplicationStorage {
     return Promise.all(states.map(observe));
   }
 
-  async isSame(id: VolumeId, earlier: VersionRef, later: VersionRef): Promise<boolean> {
+  async isSame(id: VolumeId, earlier: SnapshotRef, later: SnapshotRef): Promise<boolean> {
     const volume = this.#volume(id);
     const [from, to] = [volume.version(earlier.name), volume.version(later.name)];
     const how = { isReadOnly: true, isFileSystem: (await volume.read())?.isFileSystem };
     return (await this.#btrfs.writtenBytes(to, from, volume.staging("compare"), how)) === 0;
   }
 
-  becomeCopy(id: VolumeId, job: JobId, newest: VersionRef): Promise<void> {
+  becomeCopy(id: VolumeId, job: JobId, newest: SnapshotRef): Promise<void> {
     const volume = this.#volume(id);
     return volume.change(async (record) => {
       if (record.replicaOf !== undefined) return record;
@@ -88,13 +95,13 @@ export class BtrfsReplication implements ReplicationStorage {
     });
   }
 
-  send(id: VolumeId, { from, to }: Step): Command {
+  send(id: VolumeId, { from, to }: SendStep): Command {
     const volume = this.#volume(id);
     const base = from === undefined ? [] : ["-p", volume.version(from.name)];
     return { command: "btrfs", args: ["send", "-q", ...base, volume.version(to.name)] };
   }
 
-  receive(id: VolumeId, stream: StreamOf): Promise<Receiving> {
+  receive(id: VolumeId, stream: ExpectedStream): Promise<Receiving> {
     return receive(this.#btrfs, this.#path, id, stream);
   }
 
@@ -115,54 +122,63 @@ export class BtrfsReplication implements ReplicationStorage {
     return versions.flatMap(({ name, heldBy }) => (names.includes(name) ? heldBy.map((job) => ({ name, job })) : []));
   }
 
-  async discard(id: VolumeId, job: JobId, refs: readonly VersionRef[]): Promise<{ kept: string[] }> {
-    for (const { name } of refs) checkedMaker(id, name);
+  async discard(id: VolumeId, job: JobId, refs: readonly SnapshotRef[]): Promise<{ kept: string[] }> {
+    for (const { name } of refs) checkedJobOfSnapshot(id, name);
     const unwanted = new Map(refs.map((ref) => [ref.name, ref.id]));
     const kept: string[] = [];
-    const rest = (version: StoredVersion): StoredVersion[] => {
-      const { name } = version;
-      if (!unwanted.has(name)) return [version];
-      if (unwanted.get(name) !== version.id)
+    const rest = (snapshot: StoredSnapshot): StoredSnapshot[] => {
+      const { name } = snapshot;
+      if (!unwanted.has(name)) return [snapshot];
+      if (unwanted.get(name) !== snapshot.id)
         throw new QuorateError(
           "NotOurs",
-          `${name} has UUID ${version.id}, not ${unwanted.get(name)}; it is left alone`,
+          `${name} has UUID ${snapshot.id}, not ${unwanted.get(name)}; it is left alone`,
         );
-      const heldBy = version.heldBy.filter((holder) => holder !== job && holder !== makerOf(id, name));
+      const heldBy = snapshot.heldBy.filter((holder) => holder !== job && holder !== jobOfSnapshot(id, name));
       if (heldBy.length === 0) return [];
       kept.push(name);
-      return [{ ...version, heldBy }];
+      return [{ ...snapshot, heldBy }];
     };
     await this.#volume(id).change((record) => ({ ...record, versions: record.versions.flatMap(rest) }));
     if ((await this.#volume(id).read())?.isFileSystem) await this.#btrfs.removeStaleQuotas(this.#path);
     return { kept };
   }
 
-  rollBack(id: VolumeId, _job: JobId, to: VersionRef): Promise<void> {
+  rollBack(id: VolumeId, _job: JobId, to: SnapshotRef): Promise<void> {
     const volume = this.#volume(id);
     return volume.change((record) => ({ ...requireCopy(volume, record), versions: upTo(volume, record, to) }));
   }
 
-  async branchOff(id: VolumeId, job: JobId, to: VersionRef, wallMs: number, ranElsewhere = false): Promise<string> {
+  async rollBackWithRecoveryPoint(
+    id: VolumeId,
+    job: JobId,
+    to: SnapshotRef,
+    wallMs: number,
+    ranElsewhere = false,
+  ): Promise<string> {
     const volume = this.#volume(id);
     const replicaOf = checkedJob(job, id.vmid);
     let kept = "";
     await volume.change(async (record) => {
       const { tookOverAt: _, ...rest } = ranElsewhere ? record : requireCopy(volume, record);
       const versions = upTo(volume, record, to);
-      kept = await this.#kept.make(volume, record, versions.at(-1), wallMs);
+      kept = await this.#recoveryPoints.make(volume, record, versions.at(-1), wallMs);
       return { ...rest, incarnation: randomUUID(), replicaOf, versions };
     });
     return kept;
   }
 
-  /** Always false: on btrfs, an interrupted `branchOff` leaves the volume in place and is simply repeated. */
-  async finishBranch(): Promise<boolean> {
+  /**
+   * Always false: on btrfs, an interrupted `rollBackWithRecoveryPoint` leaves the volume in place and is simply
+   * repeated.
+   */
+  async finishRecoveryPoint(): Promise<boolean> {
     return false;
   }
 
   async setAside(id: VolumeId, wallMs: number): Promise<string> {
     const volume = this.#volume(id);
-    const kept = await this.#kept.make(volume, await volume.require(), undefined, wallMs);
+    const kept = await this.#recoveryPoints.make(volume, await volume.require(), undefined, wallMs);
     await volume.destroy();
     return kept;
   }
@@ -191,8 +207,8 @@ export class BtrfsReplication implements ReplicationStorage {
   }
 
   #changeHolds(id: VolumeId, names: readonly string[], next: (heldBy: readonly JobId[]) => JobId[]): Promise<void> {
-    const changed = (version: StoredVersion) =>
-      names.includes(version.name) ? { ...version, heldBy: next(version.heldBy) } : version;
+    const changed = (snapshot: StoredSnapshot) =>
+      names.includes(snapshot.name) ? { ...snapshot, heldBy: next(snapshot.heldBy) } : snapshot;
     return this.#volume(id).change((record) => ({ ...record, versions: record.versions.map(changed) }));
   }
 
@@ -206,7 +222,7 @@ function requireCopy({ path }: BtrfsVolume, record: VolumeRecord): VolumeRecord 
   throw new QuorateError("NotOurs", `${path} is no copy but a guest's own data; it is left as it is`);
 }
 
-function upTo({ path }: BtrfsVolume, { versions }: VolumeRecord, to: VersionRef): StoredVersion[] {
+function upTo({ path }: BtrfsVolume, { versions }: VolumeRecord, to: SnapshotRef): StoredSnapshot[] {
   const index = versions.findIndex(({ id }) => id === to.id);
   if (index >= 0) return versions.slice(0, index + 1);
   throw new QuorateError("DataMissing", `${path} has no snapshot ${to.name} (UUID ${to.id}) to go back to`);

@@ -1,6 +1,6 @@
 import type { PoolSpace } from "../../../relay/index.ts";
 import { DISK_FILE } from "../disk-file.ts";
-import type { KeptBranches } from "../kept-branches.ts";
+import type { RecoveryPointStorage } from "../recovery-points.ts";
 import { type DiskFile, folderSpace } from "../space.ts";
 import type { BtrfsCli } from "./btrfs-cli.ts";
 import { volumesIn } from "./btrfs-volume.ts";
@@ -9,7 +9,7 @@ import { volumesIn } from "./btrfs-volume.ts";
  * `StorageDriver.space`, without the size of snapshots. `btrfs filesystem du` could measure that, but it maps each
  * extent of each snapshot, which takes minutes and can stall a guest's writes.
  */
-export async function btrfsSpace(btrfs: BtrfsCli, path: string, branches: KeptBranches): Promise<PoolSpace> {
+export async function btrfsSpace(btrfs: BtrfsCli, path: string, points: RecoveryPointStorage): Promise<PoolSpace> {
   await btrfs.requireFileSystem(path);
   const [disks, fileSystems] = [[], []] as [DiskFile[], PoolSpace["volumes"][number][]];
   for (const volume of await volumesIn(btrfs, path)) {
@@ -24,6 +24,6 @@ export async function btrfsSpace(btrfs: BtrfsCli, path: string, branches: KeptBr
     if (bytes) fileSystems.push({ vmid, isCopy, bytes });
   }
   const space = await folderSpace(btrfs.host, path, disks);
-  const recoveryPoints = (await branches.list()).reduce((sum, { bytes }) => sum + bytes, 0);
+  const recoveryPoints = (await points.list()).reduce((sum, { bytes }) => sum + bytes, 0);
   return { ...space, volumes: [...space.volumes, ...fileSystems], recoveryPoints };
 }

@@ -4,8 +4,8 @@
  * (version 1) in the btrfs documentation.
  */
 import { QuorateError } from "../../../lib/errors.ts";
-import { makerOf, snapshotJob, timeInName, type VolumeId } from "../names.ts";
-import type { StreamOf } from "../replication-storage.ts";
+import { jobOfSnapshot, snapshotJob, timeInName, type VolumeId } from "../names.ts";
+import type { ExpectedStream } from "../replication-storage.ts";
 
 const MAGIC = Buffer.from("btrfs-stream\0\x01\0\0\0");
 /** Size of a stream command's header: attribute length, type and checksum. */
@@ -22,13 +22,13 @@ type Attributes = ReadonlyMap<number, Buffer>;
 
 export class StreamCheck {
   readonly #id: VolumeId;
-  readonly #stream: StreamOf;
+  readonly #stream: ExpectedStream;
   #name = "";
   /** The size and parser of the stream's next part. A part without `read` is skipped. */
   #next: { bytes: number; read?: (part: Buffer) => void } = { bytes: MAGIC.length, read: (part) => this.#magic(part) };
   #gathered: Buffer[] = [];
 
-  constructor(id: VolumeId, stream: StreamOf) {
+  constructor(id: VolumeId, stream: ExpectedStream) {
     this.#id = id;
     this.#stream = stream;
   }
@@ -76,7 +76,11 @@ export class StreamCheck {
       throw refused(`another snapshot or base than that of ${to}`);
     const name = attributes.get(PATH)?.toString() ?? "";
     const { name: stored = name } = this.#stream;
-    if (snapshotJob(name) === undefined || makerOf(this.#id, stored) === undefined || Number.isNaN(timeInName(name)))
+    if (
+      snapshotJob(name) === undefined ||
+      jobOfSnapshot(this.#id, stored) === undefined ||
+      Number.isNaN(timeInName(name))
+    )
       throw refused(`a snapshot named ${JSON.stringify(name)}`);
     this.#name = name;
   }

@@ -16,17 +16,25 @@ import { randomUUID } from "node:crypto";
 import { QuorateError } from "../../../lib/errors.ts";
 import type { Host } from "../../host/index.ts";
 import { count, KeyedMutex, list, record, StateFile, text } from "../../runtime/index.ts";
+import { markUpdates } from "../base-tracker.ts";
 import { DISK_FILE } from "../disk-file.ts";
 import type { VolumeState } from "../driver.ts";
-import { marked } from "../guarantee.ts";
-import { checkedMaker, type JobId, makerOf, timeInName, type VolumeId, volumeName, volumeOf } from "../names.ts";
-import type { CopyMark, Version } from "../version.ts";
+import {
+  checkedJobOfSnapshot,
+  type JobId,
+  jobOfSnapshot,
+  timeInName,
+  type VolumeId,
+  volumeName,
+  volumeOf,
+} from "../names.ts";
+import type { CopyMark, Snapshot } from "../snapshot.ts";
 import type { BtrfsCli } from "./btrfs-cli.ts";
 
 /** The storage's subfolder for data that is being created or deleted. */
 export const STAGING = ".quorate-staging";
 
-export interface StoredVersion extends Pick<Version, "id" | "name" | "order" | "createdAt" | "newestOn" | "stamp"> {
+export interface StoredSnapshot extends Pick<Snapshot, "id" | "name" | "order" | "createdAt" | "newestOn" | "stamp"> {
   readonly heldBy: readonly JobId[];
 }
 
@@ -42,7 +50,7 @@ export interface VolumeRecord
   readonly image?: string;
   /** The `order` to assign to the next snapshot. */
   readonly next: number;
-  readonly versions: readonly StoredVersion[];
+  readonly versions: readonly StoredSnapshot[];
 }
 
 const REMEDY = "The volume is neither used nor changed. Put the file back, or rename the folder";
@@ -53,7 +61,7 @@ export const VOLUME = new StateFile<VolumeRecord>(
 
 export class BtrfsVolume {
   /** Serializes changes, by host and volume path. */
-  static readonly #turns = new WeakMap<Host, KeyedMutex>();
+  static readonly #mutex = new WeakMap<Host, KeyedMutex>();
   readonly id: VolumeId;
   readonly path: string;
   readonly live: string;
@@ -73,7 +81,7 @@ export class BtrfsVolume {
 
   /** The path of the named snapshot. @throws QuorateError NotOurs if Quorate did not name it for this guest */
   version(name: string): string {
-    checkedMaker(this.id, name);
+    checkedJobOfSnapshot(this.id, name);
     return `${this.path}/versions/${name}`;
   }
 
@@ -101,7 +109,7 @@ export class BtrfsVolume {
     if (record === undefined) return { id, exists: false, versions: [] };
     const { next: _next, endedLive: _ended, incomingFrom: _from, image: _image, stamp, ...said } = record;
     const own = stamp !== undefined && said.replicaOf === undefined && { stamp };
-    return { ...said, ...own, id, exists: true, versions: versionsOf(id, record) };
+    return { ...said, ...own, id, exists: true, versions: snapshotsOf(id, record) };
   }
 
   /** @throws QuorateError DataMissing */
@@ -143,15 +151,15 @@ export class BtrfsVolume {
 
   /** Updates `volume.json` under the volume's lock, and removes unlisted snapshots. @throws QuorateError DataMissing */
   change(next: (record: VolumeRecord) => VolumeRecord | Promise<VolumeRecord>): Promise<void> {
-    const turns = BtrfsVolume.#turns.get(this.#btrfs.host) ?? new KeyedMutex();
-    BtrfsVolume.#turns.set(this.#btrfs.host, turns);
-    return turns.run(this.path, async () => {
+    const mutex = BtrfsVolume.#mutex.get(this.#btrfs.host) ?? new KeyedMutex();
+    BtrfsVolume.#mutex.set(this.#btrfs.host, mutex);
+    return mutex.run(this.path, async () => {
       const before = await this.require();
       await this.#sweep(before);
       const wanted = await next(before);
       if (JSON.stringify(wanted) === JSON.stringify(before)) return;
       const becomesCopy = before.replicaOf === undefined && wanted.replicaOf !== undefined;
-      const after = becomesCopy ? { ...wanted, endedLive: await this.liveToGiveUp() } : wanted;
+      const after = becomesCopy ? { ...wanted, endedLive: await this.checkedLiveUuid() } : wanted;
       await this.#write(after);
       await this.#sweep(after);
     });
@@ -161,9 +169,9 @@ export class BtrfsVolume {
    * The UUID of the `live` subvolume, if it exists, after checking that a snapshot would preserve all its data.
    * @throws QuorateError UnexpectedChildren
    */
-  async liveToGiveUp(): Promise<string | undefined> {
+  async checkedLiveUuid(): Promise<string | undefined> {
     if (!(await this.#btrfs.host.folders.isThere(this.live))) return undefined;
-    const first = await this.#btrfs.strangerIn(this.live);
+    const first = await this.#btrfs.nestedSubvolumeIn(this.live);
     if (first === undefined) return (await this.#btrfs.show(this.live)).uuid;
     throw new QuorateError(
       "UnexpectedChildren",
@@ -186,7 +194,7 @@ export class BtrfsVolume {
     if (replicaOf !== undefined) await this.#removeLive(record);
     const named = new Set(versions.map(({ name }) => name));
     for (const name of await this.#btrfs.host.folders.list(`${this.path}/versions`))
-      if (!named.has(name) && makerOf(this.id, name) !== undefined) await this.#btrfs.destroy(this.version(name));
+      if (!named.has(name) && jobOfSnapshot(this.id, name) !== undefined) await this.#btrfs.destroy(this.version(name));
   }
 
   /**
@@ -194,7 +202,7 @@ export class BtrfsVolume {
    * interrupted `activate`). `replicaOf` alone does not justify that: `volume.json` may have come from a backup.
    */
   async #removeLive({ versions, endedLive, isFileSystem }: VolumeRecord): Promise<void> {
-    const uuid = await this.liveToGiveUp();
+    const uuid = await this.checkedLiveUuid();
     if (uuid === undefined) return;
     const written = () =>
       this.#btrfs.writtenBytes(this.live, this.version(versions.at(-1)?.name ?? ""), this.staging("compare"), {
@@ -234,32 +242,34 @@ export async function destroyAside(btrfs: BtrfsCli, folder: string, aside: strin
 /** Whether the folder of a volume or recovery point contains anything that Quorate did not create. */
 export async function holdsForeignData({ folders }: Host, id: VolumeId, folder: string): Promise<boolean> {
   const isOurs = (name: string) => /^(live|next|incoming|last|base|versions)$|^\.?(volume|branch)\.json/.test(name);
-  const versions = await folders.list(`${folder}/versions`);
-  return !(await folders.list(folder)).every(isOurs) || versions.some((name) => makerOf(id, name) === undefined);
+  const snapshots = await folders.list(`${folder}/versions`);
+  return !(await folders.list(folder)).every(isOurs) || snapshots.some((name) => jobOfSnapshot(id, name) === undefined);
 }
 
-export function versionsOf(id: VolumeId, { versions }: VolumeRecord): Version[] {
-  return versions.map(({ heldBy, ...version }) => ({
-    ...version,
-    job: checkedMaker(id, version.name),
+export function snapshotsOf(id: VolumeId, { versions }: VolumeRecord): Snapshot[] {
+  return versions.map(({ heldBy, ...snapshot }) => ({
+    ...snapshot,
+    job: checkedJobOfSnapshot(id, snapshot.name),
     holds: heldBy.length,
   }));
 }
 
 /** Appends a snapshot to the record. Its time is parsed from the name, because btrfs streams do not carry it. */
-export function withVersion(
+export function withSnapshot(
   record: VolumeRecord,
-  version: Pick<StoredVersion, "id" | "name" | "heldBy" | "stamp">,
+  snapshot: Pick<StoredSnapshot, "id" | "name" | "heldBy" | "stamp">,
 ): VolumeRecord {
-  const stored = { ...version, order: record.next, createdAt: timeInName(version.name) / 1000 };
+  const stored = { ...snapshot, order: record.next, createdAt: timeInName(snapshot.name) / 1000 };
   return { ...record, next: record.next + 1, versions: [...record.versions, stored] };
 }
 
 export function withMarks(id: VolumeId, record: VolumeRecord, marks: readonly CopyMark[]): VolumeRecord {
-  const changed = new Map(marked(versionsOf(id, record), marks).map(({ version, newestOn }) => [version.id, newestOn]));
-  const versions = record.versions.map(({ newestOn: before = [], ...version }) => {
-    const newestOn = changed.get(version.id) ?? before;
-    return newestOn.length === 0 ? version : { ...version, newestOn };
+  const changed = new Map(
+    markUpdates(snapshotsOf(id, record), marks).map(({ version, newestOn }) => [version.id, newestOn]),
+  );
+  const versions = record.versions.map(({ newestOn: before = [], ...snapshot }) => {
+    const newestOn = changed.get(snapshot.id) ?? before;
+    return newestOn.length === 0 ? snapshot : { ...snapshot, newestOn };
   });
   return { ...record, versions };
 }

@@ -3,9 +3,9 @@ import { after, before, describe, it } from "node:test";
 import { LONG } from "../../../lib/testing/long.ts";
 import type { Host } from "../../host/index.ts";
 import {
-  branchConformance,
   carry,
   made,
+  recoveryPointConformance,
   replicationConformance,
   type StoragesUnderTest,
   snapshot,
@@ -45,7 +45,7 @@ function endedAt(steps: number, host: Host): Host {
   };
 }
 
-for (const conformance of [storageConformance, replicationConformance, branchConformance, retirementConformance])
+for (const conformance of [storageConformance, replicationConformance, recoveryPointConformance, retirementConformance])
   conformance("Btrfs", open, skip);
 trialConformance({ name: "tank", type: "Btrfs", path: "/run/here" }, "find /run/here")("Btrfs", open, skip);
 
@@ -156,7 +156,8 @@ describe("btrfs", { skip }, () => {
           await sh(`printf other | dd of=${(await there.activate(root, root.guest)).path} conv=notrunc`);
           const to = (await there.inspect([root]))[0]?.versions[1] ?? (await snapshot(there, root, 2));
           const [old] = await here.inspect([root]);
-          if (old?.replicaOf === undefined) await here.replication?.branchOff(root, `${root.vmid}-0`, from, 0, true);
+          if (old?.replicaOf === undefined)
+            await here.replication?.rollBackWithRecoveryPoint(root, `${root.vmid}-0`, from, 0, true);
           if (old?.versions.length === 1) await carry({ ...on, here: there, there: here }, root, { from, to });
         };
         isEnded = false;
@@ -179,7 +180,7 @@ describe("btrfs", { skip }, () => {
     const { here, there } = storagesOn({ ...machine.host, run: refuse, spawn: refuse });
     const found = await here.inspect((await here.list()).map(({ id }) => id));
     assert.deepEqual(
-      [found[0]?.guest, await here.branches?.list(), await here.health?.()],
+      [found[0]?.guest, await here.recoveryPoints?.list(), await here.health?.()],
       [root.guest, [], "Available"],
     );
     const change = (line: string) => machine.host.run("sh", ["-c", line], { timeoutMs: 60_000 });

@@ -2,10 +2,10 @@ import type { StorageState } from "../../../crds/index.ts";
 import { QuorateError } from "../../../lib/errors.ts";
 import type { PoolSpace } from "../../../relay/index.ts";
 import { FILE_SYSTEM_TYPES, type Host } from "../../host/index.ts";
+import { marksOfTakeOver } from "../base-tracker.ts";
 import { DISK_FILE, ensureDiskFile, growDiskFile, isWritable, requireSize } from "../disk-file.ts";
 import type { ActiveVolume, FoundVolume, NewVolume, StorageDriver, TrialArea, VolumeState } from "../driver.ts";
 import type { FileSystem } from "../file-system.ts";
-import { marksOfTakeOver } from "../guarantee.ts";
 import { requireGuest } from "../guest-mark.ts";
 import { localHealth } from "../health.ts";
 import { checkedPath, checkedUid, TRIAL_AREA, type VolumeId } from "../names.ts";
@@ -13,7 +13,7 @@ import { BtrfsCli } from "./btrfs-cli.ts";
 import { BtrfsClones } from "./btrfs-clones.ts";
 import { makeFileSystem, removeUnusedImages } from "./btrfs-images.ts";
 import { BtrfsIncoming } from "./btrfs-incoming.ts";
-import { BtrfsKept } from "./btrfs-kept.ts";
+import { BtrfsRecoveryPoints } from "./btrfs-recovery-points.ts";
 import { BtrfsReplication } from "./btrfs-replication.ts";
 import { BtrfsSnapshots } from "./btrfs-snapshots.ts";
 import { btrfsSpace } from "./btrfs-space.ts";
@@ -21,8 +21,8 @@ import {
   BtrfsVolume,
   contentOf,
   requireKind,
+  snapshotsOf,
   type VolumeRecord,
-  versionsOf,
   volumesIn,
   withMarks,
 } from "./btrfs-volume.ts";
@@ -33,7 +33,7 @@ export class BtrfsStorage implements StorageDriver {
   readonly shared = false;
   readonly name: string;
   readonly replication: BtrfsReplication;
-  readonly branches: BtrfsKept;
+  readonly recoveryPoints: BtrfsRecoveryPoints;
   readonly incoming: BtrfsIncoming;
   readonly clones: BtrfsClones;
   readonly snapshots: BtrfsSnapshots;
@@ -46,9 +46,9 @@ export class BtrfsStorage implements StorageDriver {
     this.#btrfs = new BtrfsCli(host);
     this.incoming = new BtrfsIncoming(this.#btrfs, this.#path);
     this.clones = new BtrfsClones(this.#btrfs, this.#path, this.incoming);
-    this.branches = new BtrfsKept(this.#btrfs, this.#path);
-    this.snapshots = new BtrfsSnapshots(this.#btrfs, this.#path, this.branches);
-    this.replication = new BtrfsReplication(this.#btrfs, this.#path, this.branches);
+    this.recoveryPoints = new BtrfsRecoveryPoints(this.#btrfs, this.#path);
+    this.snapshots = new BtrfsSnapshots(this.#btrfs, this.#path, this.recoveryPoints);
+    this.replication = new BtrfsReplication(this.#btrfs, this.#path, this.recoveryPoints);
   }
 
   /** The self-test uses separate source and target storages, because a storage rejects a snapshot it already has. */
@@ -104,7 +104,7 @@ export class BtrfsStorage implements StorageDriver {
       const newest = record.versions.at(-1);
       if (newest === undefined) throw new QuorateError("DataMissing", `the copy ${volume.path} has no snapshot left`);
       await this.#btrfs.snapshot(volume.version(newest.name), volume.live, "Writable");
-      return withMarks(id, { ...own, tookOverAt: newest.order }, marksOfTakeOver(versionsOf(id, record)));
+      return withMarks(id, { ...own, tookOverAt: newest.order }, marksOfTakeOver(snapshotsOf(id, record)));
     });
     const { isFileSystem } = await volume.require();
     const path = contentOf(volume.live, { isFileSystem });
@@ -157,7 +157,7 @@ export class BtrfsStorage implements StorageDriver {
   }
 
   space(): Promise<PoolSpace> {
-    return btrfsSpace(this.#btrfs, this.#path, this.branches);
+    return btrfsSpace(this.#btrfs, this.#path, this.recoveryPoints);
   }
 
   inspect(ids: readonly VolumeId[]): Promise<VolumeState[]> {
@@ -173,7 +173,7 @@ export class BtrfsStorage implements StorageDriver {
       .filter(({ exists }) => exists);
   }
 
-  async giveTo(id: VolumeId, from: readonly string[], to: string): Promise<boolean> {
+  async changeOwner(id: VolumeId, from: readonly string[], to: string): Promise<boolean> {
     const volume = this.#volume(id);
     if (!from.includes((await volume.read())?.guest ?? "")) return false;
     await volume.change((record) => ({ ...record, guest: checkedUid(to) }));

@@ -1,7 +1,7 @@
 /** Accesses the folders of volumes and recovery points through subprocesses, which can time out on a hung share. */
 import { QuorateError } from "../../../lib/errors.ts";
 import type { Host } from "../../host/index.ts";
-import { askAboutFile, COPY_TIMEOUT_MS, DISK_FILE } from "../disk-file.ts";
+import { COPY_TIMEOUT_MS, DISK_FILE, runOnFile } from "../disk-file.ts";
 
 /** The file in a volume's directory that holds the uid of the owning Guest. */
 export const GUEST_FILE = "guest.uid";
@@ -16,7 +16,7 @@ export async function foldersIn(host: Host, path: string, pattern: string): Prom
 }
 
 export async function guestIn(host: Host, folder: string): Promise<string | undefined> {
-  return (await askAboutFile(host, "head", ["-c", "4096"], `${folder}/${GUEST_FILE}`))?.trim() || undefined;
+  return (await runOnFile(host, "head", ["-c", "4096"], `${folder}/${GUEST_FILE}`))?.trim() || undefined;
 }
 
 /** Removes a volume's folder, disk first, so that an interrupted removal never leaves a disk without its owner. */

@@ -42,8 +42,8 @@ test("a shared volume that several nodes retire at once becomes a recovery point
   const nodes = ["n1", "n2", "n3"].map((node) => openStorage(localHost(), shared, node));
   const id = { vmid: 160, volume: "root" };
   await storage.ensureVolume(id, { sizeBytes: MIB, guest: "u1" });
-  await Promise.all(nodes.map(({ branches }, i) => branches?.retire(id, i * 1000)));
-  const listed = await Promise.all(nodes.map(({ branches }) => branches?.list()));
+  await Promise.all(nodes.map(({ recoveryPoints }, i) => recoveryPoints?.retire(id, i * 1000)));
+  const listed = await Promise.all(nodes.map(({ recoveryPoints }) => recoveryPoints?.list()));
   assert.equal(listed.flat().length, 1);
   assert.ok((await storage.list()).every((found) => found.id.vmid !== id.vmid));
 });
@@ -96,11 +96,11 @@ test("a found volume names its owner, and is reassigned only from that owner", a
   for (const other of ["vm-x-root", "vm-202", "backup"]) mkdirSync(join(path, other));
   const listed = async () => (await found.list()).toSorted((a, b) => a.id.vmid - b.id.vmid);
   assert.deepEqual(await listed(), [{ id: own, guest: "u1" }, { id: silent }]);
-  assert.equal(await found.giveTo(own, ["u0"], "u2"), false);
-  assert.equal(await found.giveTo(silent, ["u1"], "u2"), false, "what says nothing is nobody's to give");
-  assert.equal(await found.giveTo({ vmid: 203, volume: "root" }, ["u1"], "u2"), false);
-  assert.equal(await found.giveTo(own, ["u0", "u1"], "u2"), true);
-  assert.equal(await found.giveTo(own, ["u0", "u1"], "u3"), false, "it is another's by now");
+  assert.equal(await found.changeOwner(own, ["u0"], "u2"), false);
+  assert.equal(await found.changeOwner(silent, ["u1"], "u2"), false, "what says nothing is nobody's to give");
+  assert.equal(await found.changeOwner({ vmid: 203, volume: "root" }, ["u1"], "u2"), false);
+  assert.equal(await found.changeOwner(own, ["u0", "u1"], "u2"), true);
+  assert.equal(await found.changeOwner(own, ["u0", "u1"], "u3"), false, "it is another's by now");
   assert.deepEqual(await listed(), [{ id: own, guest: "u2" }, { id: silent }]);
 });
 

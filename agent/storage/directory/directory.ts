@@ -9,7 +9,7 @@ import { folderHealth } from "../health.ts";
 import { checkedPath, checkedUid, type VolumeId, volumeName, volumeOf } from "../names.ts";
 import { folderSpace } from "../space.ts";
 import { foldersIn, GUEST_FILE, guestIn, removeFolder } from "./directory-folders.ts";
-import { DirectoryKept } from "./directory-kept.ts";
+import { DirectoryRecoveryPoints } from "./directory-recovery-points.ts";
 
 const TIMEOUT_MS = 30_000;
 
@@ -24,7 +24,7 @@ export class DirectoryStorage implements StorageDriver {
   readonly type = "Directory";
   readonly name: string;
   readonly shared: boolean;
-  readonly branches: DirectoryKept;
+  readonly recoveryPoints: DirectoryRecoveryPoints;
   readonly #host: Host;
   readonly #path: string;
 
@@ -37,7 +37,7 @@ export class DirectoryStorage implements StorageDriver {
     this.name = config.name;
     this.shared = config.shared ?? false;
     this.#path = checkedPath(config.name, config.path);
-    this.branches = new DirectoryKept(host, this.#path, node, this.shared);
+    this.recoveryPoints = new DirectoryRecoveryPoints(host, this.#path, node, this.shared);
   }
 
   async ensureVolume(id: VolumeId, options: NewVolume): Promise<{ path: string }> {
@@ -53,7 +53,7 @@ export class DirectoryStorage implements StorageDriver {
     if (unsaid && (await this.#exists(id)))
       throw otherGuest(directory, "holds a disk without the uid of a Guest object", this.#adopt(id, options.guest));
     await this.#host.folders.make(directory, 0o700);
-    if (unsaid) await this.#say(id, options.guest);
+    if (unsaid) await this.#writeOwner(id, options.guest);
     return { path: await ensureDiskFile(this.#host, directory, options) };
   }
 
@@ -73,7 +73,7 @@ export class DirectoryStorage implements StorageDriver {
     if (!(await isWritable(this.#host, path))) {
       throw new QuorateError("NotWritable", `${path} cannot be written; is its file system mounted read-only?`);
     }
-    if ((await this.#requireGuest(id, guest)) === undefined) await this.#say(id, guest);
+    if ((await this.#requireGuest(id, guest)) === undefined) await this.#writeOwner(id, guest);
     return { path, direct: await suitsDirectIo(this.#host, path) };
   }
 
@@ -99,7 +99,7 @@ export class DirectoryStorage implements StorageDriver {
       isCopy: false,
       file: `${this.#directory(id)}/${DISK_FILE}`,
     }));
-    const recoveryPoints = (await this.branches.list()).reduce((sum, { bytes }) => sum + bytes, 0);
+    const recoveryPoints = (await this.recoveryPoints.list()).reduce((sum, { bytes }) => sum + bytes, 0);
     return { ...(await folderSpace(this.#host, this.#path, disks)), snapshots: 0, recoveryPoints };
   }
 
@@ -113,16 +113,16 @@ export class DirectoryStorage implements StorageDriver {
     const ids = (await foldersIn(this.#host, this.#path, "vm-*")).flatMap((name) => volumeOf(name) ?? []);
     return Promise.all(
       ids.map(async (id) => {
-        const guest = await this.#said(id);
+        const guest = await this.#readOwner(id);
         return { id, ...(guest === undefined ? {} : { guest }) };
       }),
     );
   }
 
-  async giveTo(id: VolumeId, from: readonly string[], to: string): Promise<boolean> {
-    const said = await this.#said(id);
+  async changeOwner(id: VolumeId, from: readonly string[], to: string): Promise<boolean> {
+    const said = await this.#readOwner(id);
     if (said === undefined || !from.includes(said)) return false;
-    await this.#say(id, to);
+    await this.#writeOwner(id, to);
     return true;
   }
 
@@ -133,16 +133,16 @@ export class DirectoryStorage implements StorageDriver {
 
   /** Checks the volume's owner. @returns the stored Guest uid, or undefined if none is stored */
   async #requireGuest(id: VolumeId, guest: string | undefined): Promise<string | undefined> {
-    const said = await this.#said(id);
+    const said = await this.#readOwner(id);
     requireGuest(this.#directory(id), said, guest, this.#adopt(id, guest));
     return said;
   }
 
-  #said(id: VolumeId): Promise<string | undefined> {
+  #readOwner(id: VolumeId): Promise<string | undefined> {
     return guestIn(this.#host, this.#directory(id));
   }
 
-  async #say(id: VolumeId, guest: string | undefined): Promise<void> {
+  async #writeOwner(id: VolumeId, guest: string | undefined): Promise<void> {
     if (guest === undefined) return;
     await this.#host.writeFileAtomic(`${this.#directory(id)}/${GUEST_FILE}`, `${checkedUid(guest)}\n`, { mode: 0o600 });
   }

@@ -6,12 +6,12 @@ import type { Host } from "../../host/index.ts";
 import {
   ANY_NODE,
   type GuestVolume,
-  isVersionId,
+  isSnapshotId,
   type ReplicationStorage,
+  type SendStep,
+  type Snapshot,
   type Stamp,
-  type Step,
   type StorageDriver,
-  type Version,
 } from "../index.ts";
 
 export const MIB = 1024 * 1024;
@@ -33,7 +33,7 @@ export const storageConformance = suite("a storage", volumes);
 /** Additional contract tests for drivers that support replication. */
 export const replicationConformance = suite("replication of a storage", copies, keeping, lineage);
 /** Additional contract tests for drivers that support recovery points. */
-export const branchConformance = suite("recovery points of a storage", branches);
+export const recoveryPointConformance = suite("recovery points of a storage", recoveryPoints);
 
 export function suite(what: string, ...parts: readonly ((on: () => StoragesUnderTest) => void)[]) {
   return (kind: string, open: () => Promise<StoragesUnderTest>, skip: string | false = false): void => {
@@ -121,9 +121,9 @@ function volumes(on: () => StoragesUnderTest): void {
     const [state, missing] = await here.inspect([root, none]);
     assert.deepEqual([state?.exists, state?.versions, missing?.exists], [true, [], false]);
     const found = async () => (await here.list()).find(({ id }) => id.vmid === root.vmid)?.guest;
-    assert.equal(await here.giveTo(root, ["u7"], "u8"), false);
+    assert.equal(await here.changeOwner(root, ["u7"], "u8"), false);
     assert.equal(await found(), root.guest);
-    assert.equal(await here.giveTo(root, ["u7", root.guest], "u8"), true);
+    assert.equal(await here.changeOwner(root, ["u7", root.guest], "u8"), true);
     assert.equal(await found(), "u8");
     await assert.rejects(here.activate(none, none.guest), { reason: "DataMissing" });
     await here.deactivate(none);
@@ -145,23 +145,23 @@ const replicationOf = ({ replication }: StorageDriver): ReplicationStorage => re
 export const job = (vmid: number) => `${vmid}-0`;
 
 /** Takes a snapshot whose name contains this single-digit number. */
-export async function snapshot(driver: StorageDriver, volume: GuestVolume, number: number): Promise<Version> {
+export async function snapshot(driver: StorageDriver, volume: GuestVolume, number: number): Promise<Snapshot> {
   const name = `quorate-${job(volume.vmid)}-2026112${number}T000000Z`;
   await replicationOf(driver).snapshot([volume], name, job(volume.vmid));
-  return versionsOf(driver, volume).then((versions) => versions.at(-1) ?? assert.fail("no version was made"));
+  return snapshotsOf(driver, volume).then((snapshots) => snapshots.at(-1) ?? assert.fail("no version was made"));
 }
 
-async function versionsOf(driver: StorageDriver, volume: GuestVolume): Promise<readonly Version[]> {
+async function snapshotsOf(driver: StorageDriver, volume: GuestVolume): Promise<readonly Snapshot[]> {
   return (await driver.inspect([volume]))[0]?.versions ?? [];
 }
 
-const ids = (versions: readonly Version[]) => versions.map(({ id }) => id);
+const ids = (snapshots: readonly Snapshot[]) => snapshots.map(({ id }) => id);
 
 /** Replicates one step from `here` to `there`, without agents. @param cutAt truncates the stream to this length */
 export async function carry(
   on: StoragesUnderTest,
   volume: GuestVolume,
-  step: Step & { to: { stamp?: Stamp | undefined } },
+  step: SendStep & { to: { stamp?: Stamp | undefined } },
   cutAt = Number.POSITIVE_INFINITY,
 ) {
   const { command, args } = replicationOf(on.here).send(volume, step);
@@ -200,14 +200,14 @@ function copies(on: () => StoragesUnderTest): void {
     await scribble(host, path, "other");
     const second = await snapshot(here, root, 2);
     await carry(on(), root, { from: first, to: second });
-    const [source, target] = [await versionsOf(here, root), await versionsOf(there, root)];
+    const [source, target] = [await snapshotsOf(here, root), await snapshotsOf(there, root)];
     assert.deepEqual(ids(target), ids(source));
     assert.equal(new Set(ids(source)).size, 2);
     for (const side of [source, target])
-      for (const [i, version] of side.entries()) {
-        assert.ok(isVersionId(version.id), version.id);
-        assert.equal(version.job, job(111));
-        assert.ok(version.order > (side[i - 1]?.order ?? Number.NEGATIVE_INFINITY), "in the order of their creation");
+      for (const [i, snapshot] of side.entries()) {
+        assert.ok(isSnapshotId(snapshot.id), snapshot.id);
+        assert.equal(snapshot.job, job(111));
+        assert.ok(snapshot.order > (side[i - 1]?.order ?? Number.NEGATIVE_INFINITY), "in the order of their creation");
       }
     assert.deepEqual(
       target.map(({ holds, newestOn = [] }) => [holds, ...newestOn]),
@@ -249,7 +249,7 @@ function copies(on: () => StoragesUnderTest): void {
     await assert.rejects(carry(on(), root, { to: { ...second, id: "12345" } }).then(), { reason: "StreamRefused" });
     await carry(on(), root, { to: first });
     await assert.rejects(carry(on(), root, { to: second }), { reason: "NameTaken" });
-    assert.deepEqual(ids(await versionsOf(there, root)), [first.id]);
+    assert.deepEqual(ids(await snapshotsOf(there, root)), [first.id]);
   });
 
   it("shows nothing of an incomplete full stream", async () => {
@@ -270,19 +270,19 @@ function keeping(on: () => StoragesUnderTest): void {
     const storage = replicationOf(here);
     const { root } = await made(on(), 121);
     const [first, second] = [await snapshot(here, root, 1), await snapshot(here, root, 2)];
-    const holds = async () => (await versionsOf(here, root))[0]?.holds;
+    const holds = async () => (await snapshotsOf(here, root))[0]?.holds;
     for (const by of [job(121), job(121), "121-1"]) await storage.hold(root, by, [first.name]);
     assert.equal(await holds(), 2);
     await assert.rejects(storage.discard(root, job(121), [second, { ...first, id: second.id }]), { reason: "NotOurs" });
-    assert.equal((await versionsOf(here, root)).length, 2);
+    assert.equal((await snapshotsOf(here, root)).length, 2);
     assert.deepEqual(await storage.discard(root, job(121), [first]), { kept: [first.name] });
     await storage.release(root, "121-1", [first.name, "none"]);
     assert.deepEqual(await storage.discard(root, job(121), [first]), { kept: [] });
     assert.deepEqual(await storage.discard(root, job(121), [first]), { kept: [] });
     await userSnapshot?.(root, "mine");
-    const mine = { name: "mine", id: (await versionsOf(here, root)).at(-1)?.id ?? "" };
+    const mine = { name: "mine", id: (await snapshotsOf(here, root)).at(-1)?.id ?? "" };
     await assert.rejects(storage.discard(root, job(121), [second, mine]), { reason: "NotOurs" });
-    assert.ok(ids(await versionsOf(here, root)).includes(second.id), "nothing goes before the refusal");
+    assert.ok(ids(await snapshotsOf(here, root)).includes(second.id), "nothing goes before the refusal");
     await assert.rejects(storage.snapshot([root], "mine-too", job(121)), { reason: "NotOurs" });
   });
 
@@ -290,7 +290,7 @@ function keeping(on: () => StoragesUnderTest): void {
     const { here } = on();
     const { root } = await made(on(), 122);
     const [first, second] = [await snapshot(here, root, 1), await snapshot(here, root, 2)];
-    const marks = async () => (await versionsOf(here, root)).map(({ newestOn = [] }) => newestOn.join());
+    const marks = async () => (await snapshotsOf(here, root)).map(({ newestOn = [] }) => newestOn.join());
     const mark = (...args: Parameters<ReplicationStorage["mark"]>[1]) => replicationOf(here).mark(root, args);
     await mark({ node: "n2", id: first.id }, { node: "n3", id: first.id });
     assert.deepEqual(await marks(), ["n2,n3", ""]);
@@ -307,25 +307,25 @@ function keeping(on: () => StoragesUnderTest): void {
     const storage = replicationOf(there);
     const { root } = await made(on(), 123);
     const made3 = [await snapshot(here, root, 1), await snapshot(here, root, 2), await snapshot(here, root, 3)];
-    const [first, second, third] = made3 as [Version, Version, Version];
+    const [first, second, third] = made3 as [Snapshot, Snapshot, Snapshot];
     for (const refused of [
       () => replicationOf(here).rollBack(root, job(123), first),
-      () => replicationOf(here).branchOff(root, job(123), first, 0),
+      () => replicationOf(here).rollBackWithRecoveryPoint(root, job(123), first, 0),
       () => replicationOf(here).remove(root, job(123)),
     ])
       await assert.rejects(refused, { reason: "NotOurs" });
     await carry(on(), root, { to: first });
     await carry(on(), root, { from: first, to: second });
     await storage.rollBack(root, job(123), first);
-    assert.deepEqual(ids(await versionsOf(there, root)), [first.id]);
+    assert.deepEqual(ids(await snapshotsOf(there, root)), [first.id]);
     await carry(on(), root, { from: first, to: third });
     const before = (await there.inspect([root]))[0]?.incarnation;
-    const kept = await storage.branchOff(root, job(123), first, Date.UTC(2026, 10, 21));
+    const kept = await storage.rollBackWithRecoveryPoint(root, job(123), first, Date.UTC(2026, 10, 21));
     assert.match(kept, /kept/);
     const [copy] = await there.inspect([root]);
     assert.deepEqual([copy?.replicaOf, copy?.guest, ids(copy?.versions ?? [])], [job(123), root.guest, [first.id]]);
     assert.notEqual(copy?.incarnation, before);
-    assert.equal(await storage.finishBranch(root), false, "nothing was broken off");
+    assert.equal(await storage.finishRecoveryPoint(root), false, "nothing was broken off");
     await carry(on(), root, { from: first, to: third });
     await assert.rejects(storage.remove(root, "123-1"), { reason: "NotOurs" });
     await storage.remove(root, job(123));
@@ -352,7 +352,7 @@ function lineage(on: () => StoragesUnderTest): void {
     await snapshot(here, root, 1);
     await replicationOf(here).snapshot([root], "quorate-141-0-20261122T000000Z", job(141), last);
     assert.deepEqual(await stamps(here, root), [ran, undefined, last]);
-    const to = (await versionsOf(here, root)).at(-1) ?? assert.fail();
+    const to = (await snapshotsOf(here, root)).at(-1) ?? assert.fail();
     await carry(on(), root, { to });
     const later = { ...last, dataTime: "2026-11-21T02:00:00Z" };
     assert.deepEqual(await stamps(there, root), [undefined, last]);
@@ -381,10 +381,10 @@ function lineage(on: () => StoragesUnderTest): void {
   });
 }
 
-function branches(on: () => StoragesUnderTest): void {
+function recoveryPoints(on: () => StoragesUnderTest): void {
   const KEPT_AT = Date.UTC(2026, 10, 21);
-  const kept = () => on().here.branches ?? assert.fail("it has none");
-  const keptOf = async (vmid: number) => (await kept().list()).filter(({ volume }) => volume.vmid === vmid);
+  const kept = () => on().here.recoveryPoints ?? assert.fail("it has none");
+  const recoveryPointsOf = async (vmid: number) => (await kept().list()).filter(({ volume }) => volume.vmid === vmid);
 
   it("keeps what a guest wrote last, shows it read-only beside its base, and continues without it", async () => {
     const { here, there, host } = on();
@@ -396,10 +396,10 @@ function branches(on: () => StoragesUnderTest): void {
     await scribble(host, (await there.activate(root, root.guest)).path, "other");
     const second = await snapshot(there, root, 2);
     await assert.rejects(carry(back, root, { from: first, to: second }));
-    await replicationOf(here).branchOff(root, job(131), first, KEPT_AT, true);
+    await replicationOf(here).rollBackWithRecoveryPoint(root, job(131), first, KEPT_AT, true);
     await carry(back, root, { from: first, to: second });
 
-    const [{ name, guest, cause, keptAt, bytes, hasForeignData } = assert.fail("none")] = await keptOf(131);
+    const [{ name, guest, cause, keptAt, bytes, hasForeignData } = assert.fail("none")] = await recoveryPointsOf(131);
     assert.deepEqual([guest, cause, keptAt, hasForeignData], [root.guest, "NodeLost", KEPT_AT, false]);
     assert.ok(bytes > 0 && bytes < MIB && (await kept().poolBytes()) > 100 * MIB, `${bytes} bytes`);
     const { volumes, recoveryPoints } = (await here.space?.()) ?? assert.fail("it reports no space");
@@ -410,7 +410,7 @@ function branches(on: () => StoragesUnderTest): void {
     await assert.rejects(scribble(host, open.path, "wrong"));
 
     await kept().destroy(name);
-    assert.deepEqual(await keptOf(131), []);
+    assert.deepEqual(await recoveryPointsOf(131), []);
     assert.deepEqual(await replicationOf(here).discard(root, job(131), [first]), { kept: [] });
     assert.equal(await read(host, (await here.activate(root, root.guest)).path, 5), "other");
   });
@@ -422,7 +422,7 @@ function branches(on: () => StoragesUnderTest): void {
     const from = await snapshot(there, root, 1);
     await carry(back, root, { to: from });
     await kept().show(root, from.name, KEPT_AT);
-    const [{ name, cause } = assert.fail("none")] = await keptOf(134);
+    const [{ name, cause } = assert.fail("none")] = await recoveryPointsOf(134);
     const open = await kept().open(name);
     await scribble(host, path, "other");
     await carry(back, root, { from, to: await snapshot(there, root, 2) });
@@ -449,7 +449,7 @@ function branches(on: () => StoragesUnderTest): void {
     const { path } = await made(on(), 133);
     await scribble(host, path, "other");
     await kept().replace(root, path, KEPT_AT);
-    const [{ name, cause, guest } = assert.fail("none")] = await keptOf(132);
+    const [{ name, cause, guest } = assert.fail("none")] = await recoveryPointsOf(132);
     assert.deepEqual(
       [cause, guest, await read(host, (await kept().open(name)).path, 5)],
       ["Replaced", root.guest, "first"],

@@ -10,16 +10,16 @@ export const retirementConformance = suite("retired volumes of a storage", retir
 function retirement(on: () => StoragesUnderTest): void {
   /** Retires the volume twice, then checks and destroys the single resulting recovery point. */
   const retire = async (driver: StorageDriver, root: GuestVolume) => {
-    const kept = driver.branches ?? assert.fail("it has none");
-    const keptOf = async () => (await kept.list()).filter(({ volume }) => volume.vmid === root.vmid);
+    const kept = driver.recoveryPoints ?? assert.fail("it has none");
+    const recoveryPointsOf = async () => (await kept.list()).filter(({ volume }) => volume.vmid === root.vmid);
     for (const wallMs of [0, 5000]) await kept.retire(root, wallMs);
     assert.equal((await driver.inspect([root]))[0]?.exists, false);
-    const [{ name, cause, guest, bytes, hasForeignData } = assert.fail("none"), ...more] = await keptOf();
+    const [{ name, cause, guest, bytes, hasForeignData } = assert.fail("none"), ...more] = await recoveryPointsOf();
     assert.deepEqual([cause, guest, hasForeignData, more], ["Moved", root.guest, false, []]);
     assert.ok(bytes > 0 && bytes < MIB, `${bytes} bytes`);
     assert.equal(await read(on().host, (await kept.open(name)).path, 5), "first");
     await kept.destroy(name);
-    assert.deepEqual(await keptOf(), []);
+    assert.deepEqual(await recoveryPointsOf(), []);
   };
 
   it("turns a disk and its copy into one recovery point each, despite holds on their snapshots", async () => {
@@ -36,8 +36,8 @@ function retirement(on: () => StoragesUnderTest): void {
 
   it("keeps two disks that are retired in one second", async () => {
     const { here } = on();
-    for (const _ of [1, 2]) await here.branches?.retire((await made(on(), 152)).root, 0);
-    const kept = (await here.branches?.list())?.filter(({ volume }) => volume.vmid === 152);
+    for (const _ of [1, 2]) await here.recoveryPoints?.retire((await made(on(), 152)).root, 0);
+    const kept = (await here.recoveryPoints?.list())?.filter(({ volume }) => volume.vmid === 152);
     assert.deepEqual(kept?.map(({ keptAt }) => keptAt).sort(), [0, 1000]);
   });
 

@@ -38,7 +38,7 @@ export function trialConformance(storage: Parameters<typeof openStorage>[1], lis
         (await here.list()).map(({ id }) => id.vmid),
         [root.vmid],
       );
-      assert.deepEqual(await here.branches?.list(), []);
+      assert.deepEqual(await here.recoveryPoints?.list(), []);
       assert.deepEqual(await trial(host), { result: "Passed" });
       assert.deepEqual([await contents(host), await read(host, path, 16)], [before, data]);
     });

@@ -1,4 +1,4 @@
-import { branchConformance, replicationConformance, storageConformance } from "../testing/conformance.ts";
+import { recoveryPointConformance, replicationConformance, storageConformance } from "../testing/conformance.ts";
 import { openStorage } from "../testing/open-storage.ts";
 import { retirementConformance } from "../testing/retirement-conformance.ts";
 import { trialConformance } from "../testing/trial-conformance.ts";
@@ -24,6 +24,6 @@ const open = async () => {
 
 storageConformance("ZFS", open, anyZfs.skip);
 replicationConformance("ZFS", open, anyZfs.skip);
-branchConformance("ZFS", open, anyZfs.skip);
+recoveryPointConformance("ZFS", open, anyZfs.skip);
 retirementConformance("ZFS", open, anyZfs.skip);
 trialConformance(underTest.storage, "zfs list -H -r -t all -o name tank")("ZFS", open, anyZfs.skip);

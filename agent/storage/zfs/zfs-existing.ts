@@ -1,7 +1,7 @@
 /** Disks and file systems that other software made. */
 import { QuorateError } from "../../../lib/errors.ts";
 import type { Host } from "../../host/index.ts";
-import { askAboutFile, DISK_FILE, fileSize } from "../disk-file.ts";
+import { DISK_FILE, fileSize, runOnFile } from "../disk-file.ts";
 import type { ExistingDisk } from "../driver.ts";
 import { type FileSystem, requireOwners } from "../file-system.ts";
 import type { Properties } from "./zfs-cli.ts";
@@ -79,7 +79,7 @@ async function containersOn(host: Host, dataset: string, folder: string): Promis
 
 /** Finds the processes that have the file open. Matches /proc links as text: following one could hang on a share. */
 async function usersOf(host: Host, path: string): Promise<number[]> {
-  if ((await askAboutFile(host, "stat", ["-L"], path)) === undefined) return [];
+  if ((await runOnFile(host, "stat", ["-L"], path)) === undefined) return [];
   const options = { timeoutMs: 60_000 };
   const target = (await host.run("readlink", ["-e", "--", path], options)).stdout.trim();
   const pattern = target.replaceAll(/[\\*?[]/g, "\\$&");

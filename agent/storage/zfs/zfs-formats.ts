@@ -3,7 +3,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import { QuorateError } from "../../../lib/errors.ts";
 import type { Host } from "../../host/index.ts";
 import { KeyedMutex } from "../../runtime/index.ts";
-import { askAboutFile, COPY_TIMEOUT_MS, DISK_FILE, diskSize, growDiskFile, requireSize } from "../disk-file.ts";
+import { COPY_TIMEOUT_MS, DISK_FILE, diskSize, growDiskFile, requireSize, runOnFile } from "../disk-file.ts";
 import type { Properties, Settings, ZfsCli } from "./zfs-cli.ts";
 import { mount, mountParents } from "./zfs-mounts.ts";
 
@@ -48,7 +48,7 @@ export function fileFormat(zfs: ZfsCli, host: Host): ZfsFormat {
       if (!isMounted) await (access === "ReadOnly" ? zfs.change("mount", "-o", toRead, dataset) : mount(zfs, dataset));
       const disk = `${mountpoint}/${DISK_FILE}`;
       // The dataset may come from another site. A symlink or device would expose host data to the guest or a backup.
-      if ((await askAboutFile(host, "stat", ["-c", "%F"], disk))?.includes("regular") === false)
+      if ((await runOnFile(host, "stat", ["-c", "%F"], disk))?.includes("regular") === false)
         throw new QuorateError(
           "StreamRefused",
           `${disk} is no plain file, so it is not used; find out where ${dataset} is from`,

@@ -1,7 +1,15 @@
 import assert from "node:assert/strict";
 import { after, before, describe, it } from "node:test";
 import { replicate } from "../../replication/index.ts";
-import { checksum, keptOn, scribble, shell, succeeded, TwoNodes, volumeRef } from "../../replication/testing/index.ts";
+import {
+  checksum,
+  recoveryPointsOn,
+  scribble,
+  shell,
+  succeeded,
+  TwoNodes,
+  volumeRef,
+} from "../../replication/testing/index.ts";
 import { anyZfs } from "../testing/under-test.ts";
 
 const MIB = 1024 * 1024;
@@ -43,9 +51,9 @@ describe("volumes as clones of an image", anyZfs, () => {
     await scribble(lab.n2, a, { mib: 1, at: 4 });
     assert.equal(succeeded(await run(lab.n2, lab.n1)).volumes[0].kind, "incremental");
     assert.equal(await checksum(lab.n1, a), await checksum(lab.n2, a));
-    const [branch] = await keptOn(lab.n1, a.vmid);
-    assert.equal(branch.checksum, lost);
-    await lab.n1.storage.branches.destroy(branch.name);
+    const [point] = await recoveryPointsOn(lab.n1, a.vmid);
+    assert.equal(point.checksum, lost);
+    await lab.n1.storage.recoveryPoints.destroy(point.name);
   });
 
   it("a replaced file is another image, and an image goes with its last clone", async () => {

@@ -15,7 +15,7 @@ const SNAPSHOT = "whole";
 const NO_AUTO_SNAPSHOTS = asOptions({ [AUTO_SNAPSHOT_PROPERTY]: "false" });
 
 /** A lock for each storage, so that an image is not removed between its creation and its first clone. */
-const turns = new KeyedMutex();
+const mutex = new KeyedMutex();
 
 /** Creates the dataset as a clone of an image file, importing that if needed. A disk starts at the image's size. */
 export async function cloneImage(
@@ -29,7 +29,7 @@ export async function cloneImage(
   if (fileSystem === undefined) await requireFit(host, dataset, sizeBytes, image);
   const { key, bytes } = await imageKey(host, { image, sizeBytes, fileSystem });
   const base = `${parts.dataset}/image-${key}`;
-  await turns.run(parts.dataset, async () => {
+  await mutex.run(parts.dataset, async () => {
     if ((await zfs.own(`${base}@${SNAPSHOT}`)) === undefined) {
       await removeUnused(parts);
       if (fileSystem === undefined) await makeImage(parts, base, image, bytes);
@@ -47,7 +47,7 @@ export async function cloneImage(
 
 /** Removes cached images that have no clones. Call it after destroying a volume. */
 export function removeUnusedImages(parts: ZfsParts): Promise<void> {
-  return turns.run(parts.dataset, () => removeUnused(parts));
+  return mutex.run(parts.dataset, () => removeUnused(parts));
 }
 
 async function makeImage({ host, zfs, format }: ZfsParts, base: string, image: string, bytes: number): Promise<void> {

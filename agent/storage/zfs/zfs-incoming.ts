@@ -3,13 +3,13 @@ import { clusterClock } from "../../../lib/remote-clock.ts";
 import type { ActiveVolume, IncomingCopies } from "../incoming.ts";
 import type { VolumeId } from "../names.ts";
 import type { Stamp } from "../stamp.ts";
-import type { ZfsBranches } from "./zfs-branches.ts";
 import { AUTO_SNAPSHOT_PROPERTY, REPLICA_PROPERTY, STAMP_PROPERTY } from "./zfs-cli.ts";
 import { stampSetting } from "./zfs-marks.ts";
 import { datasetOf } from "./zfs-names.ts";
 import type { ZfsParts } from "./zfs-parts.ts";
+import type { ZfsRollbacks } from "./zfs-rollbacks.ts";
 import { localOf, stateOf } from "./zfs-state.ts";
-import { requireNothingOfItsOwn } from "./zfs-stream.ts";
+import { requirePlainCopy } from "./zfs-stream.ts";
 
 /** Set on a copy during live migration: the GUID of its last valid snapshot. Later writes are provisional. */
 const INCOMING_PROPERTY = "dev.quorate:incoming";
@@ -23,22 +23,22 @@ type TakeOver = (id: VolumeId, guest: string | undefined) => Promise<unknown>;
  */
 export class ZfsIncoming implements IncomingCopies {
   readonly #parts: ZfsParts;
-  readonly #branches: ZfsBranches;
+  readonly #rollbacks: ZfsRollbacks;
   readonly #takeOver: TakeOver;
 
-  constructor(parts: ZfsParts, branches: ZfsBranches, takeOver: TakeOver) {
+  constructor(parts: ZfsParts, rollbacks: ZfsRollbacks, takeOver: TakeOver) {
     this.#takeOver = takeOver;
     this.#parts = parts;
-    this.#branches = branches;
+    this.#rollbacks = rollbacks;
   }
 
-  async open(id: VolumeId, version: string): Promise<ActiveVolume> {
+  async open(id: VolumeId, snapshot: string): Promise<ActiveVolume> {
     const { zfs, format, keys } = this.#parts;
     const { dataset, known, own, state, base } = await this.#read(id);
-    if (own === undefined || state.replicaOf === undefined || state.versions.at(-1)?.id !== version || base)
-      throw new QuorateError("StaleData", `${dataset} is no copy that ends with snapshot ${version}`);
-    requireNothingOfItsOwn(dataset, known);
-    await zfs.change("set", `${INCOMING_PROPERTY}=${version}`, dataset);
+    if (own === undefined || state.replicaOf === undefined || state.versions.at(-1)?.id !== snapshot || base)
+      throw new QuorateError("StaleData", `${dataset} is no copy that ends with snapshot ${snapshot}`);
+    requirePlainCopy(dataset, known);
+    await zfs.change("set", `${INCOMING_PROPERTY}=${snapshot}`, dataset);
     await keys.load(own);
     return { path: await format.open(dataset, own, "Writable"), direct: format.type === "volume" };
   }
@@ -65,13 +65,13 @@ export class ZfsIncoming implements IncomingCopies {
     await zfs.change("inherit", INCOMING_PROPERTY, dataset);
   }
 
-  async leave(id: VolumeId, version: string): Promise<void> {
+  async leave(id: VolumeId, snapshot: string): Promise<void> {
     const { zfs, format } = this.#parts;
     const { dataset, own, state } = await this.#read(id);
     const newest = state.versions.at(-1);
     if (own === undefined) return;
     if (state.replicaOf === undefined) {
-      const job = state.versions.find((each) => each.id === version)?.job;
+      const job = state.versions.find((each) => each.id === snapshot)?.job;
       if (newest?.job === undefined || job === undefined) return format.close(dataset, own);
       await zfs.change("set", `${INCOMING_PROPERTY}=${newest.id}`, dataset);
       await zfs.set(dataset, own, { [AUTO_SNAPSHOT_PROPERTY]: "false", [REPLICA_PROPERTY]: job });
@@ -94,7 +94,7 @@ export class ZfsIncoming implements IncomingCopies {
   async setAsideUnsettled(id: VolumeId): Promise<boolean> {
     const { state, base } = await this.#read(id);
     if (base === undefined || state.replicaOf === undefined) return false;
-    await this.#branches.branchOff(id, state.replicaOf, state, base, clusterClock.wallMs());
+    await this.#rollbacks.rollBackWithRecoveryPoint(id, state.replicaOf, state, base, clusterClock.wallMs());
     return true;
   }
 
@@ -105,6 +105,6 @@ export class ZfsIncoming implements IncomingCopies {
     const [own, state] = [known.get(dataset), stateOf(id, dataset, known)];
     const mark = own && state.replicaOf !== undefined ? localOf(own, INCOMING_PROPERTY) : undefined;
     const sinceLastRun = state.versions.slice(state.versions.findLastIndex(({ job }) => job !== undefined));
-    return { dataset, known, own, state, base: sinceLastRun.find((version) => version.id === mark) };
+    return { dataset, known, own, state, base: sinceLastRun.find((snapshot) => snapshot.id === mark) };
   }
 }

@@ -1,6 +1,6 @@
-import { marked } from "../guarantee.ts";
+import { markUpdates } from "../base-tracker.ts";
+import type { CopyMark, Snapshot } from "../snapshot.ts";
 import type { Stamp } from "../stamp.ts";
-import type { CopyMark, Version } from "../version.ts";
 import { NEWEST_ON_PROPERTY, type Properties, type Settings, STAMP_PROPERTY } from "./zfs-cli.ts";
 import type { Label } from "./zfs-labels.ts";
 
@@ -23,8 +23,8 @@ export function stampLabel(snapshot: string, stamp: Stamp | undefined): Label {
 }
 
 /** The ordered property updates that store these marks on a dataset's snapshots. */
-export function markLabels(dataset: string, versions: readonly Version[], marks: readonly CopyMark[]): Label[] {
-  return marked(versions, marks).map(({ version: { name }, newestOn }) => ({
+export function markLabels(dataset: string, snapshots: readonly Snapshot[], marks: readonly CopyMark[]): Label[] {
+  return markUpdates(snapshots, marks).map(({ version: { name }, newestOn }) => ({
     snapshot: `${dataset}@${name}`,
     property: NEWEST_ON_PROPERTY,
     value: markSetting(newestOn)[NEWEST_ON_PROPERTY],

@@ -1,6 +1,6 @@
 import { QuorateError } from "../../../lib/errors.ts";
-import { branchName } from "../kept-branches.ts";
 import { type VolumeId, volumeName } from "../names.ts";
+import { recoveryPointName } from "../recovery-points.ts";
 
 /** The child of a storage's dataset in which full streams are received. It is never mounted or used by a guest. */
 export const STAGING = ".quorate-recv";
@@ -27,12 +27,12 @@ export function stagedOf(parent: string, id: VolumeId): string {
 }
 
 /** The dataset name of the volume's recovery point created at `wallMs`. */
-export function keptOf(parent: string, id: VolumeId, wallMs: number): string {
-  return `${parent}/${branchName(id, wallMs)}`;
+export function recoveryPointDataset(parent: string, id: VolumeId, wallMs: number): string {
+  return `${parent}/${recoveryPointName(id, wallMs)}`;
 }
 
 /** Whether the dataset is a recovery point of this volume. */
-export function isKept(parent: string, id: VolumeId, dataset: string): boolean {
+export function isRecoveryPointOf(parent: string, id: VolumeId, dataset: string): boolean {
   const prefix = `${parent}/kept-${volumeName(id)}-`;
   return dataset.startsWith(prefix) && /^[0-9]{8}T[0-9]{6}Z$/.test(dataset.slice(prefix.length));
 }

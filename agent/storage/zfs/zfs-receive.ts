@@ -1,7 +1,6 @@
 import { classify, QuorateError } from "../../../lib/errors.ts";
-import { checkedJob, checkedMaker, checkedUid, type VolumeId } from "../names.ts";
-import type { Arrival, Receiving, StreamOf } from "../replication-storage.ts";
-import type { ZfsBranches } from "./zfs-branches.ts";
+import { checkedJob, checkedJobOfSnapshot, checkedUid, type VolumeId } from "../names.ts";
+import type { ExpectedStream, ReceiveMetadata, Receiving } from "../replication-storage.ts";
 import { AUTO_SNAPSHOT_PROPERTY, asOptions, GUEST_PROPERTY, type Properties, REPLICA_PROPERTY } from "./zfs-cli.ts";
 import { isFileSystem } from "./zfs-file-system.ts";
 import type { ZfsFormat } from "./zfs-formats.ts";
@@ -10,8 +9,9 @@ import { markLabels, stampLabel } from "./zfs-marks.ts";
 import { datasetOf, stagedOf } from "./zfs-names.ts";
 import type { ZfsParts } from "./zfs-parts.ts";
 import { dropPartial, partialOf } from "./zfs-resume.ts";
-import { localOf, versionsOf } from "./zfs-state.ts";
-import { requireNothingOfItsOwn, requireStreamOf, requireType, STREAM_HEAD_BYTES } from "./zfs-stream.ts";
+import type { ZfsRollbacks } from "./zfs-rollbacks.ts";
+import { localOf, snapshotsOf } from "./zfs-state.ts";
+import { requirePlainCopy, requireStreamOf, requireType, STREAM_HEAD_BYTES } from "./zfs-stream.ts";
 
 /**
  * Properties that a stream must not set, excluded with `zfs receive -x`. Userland ZFS lacks that option, so there only
@@ -20,7 +20,7 @@ import { requireNothingOfItsOwn, requireStreamOf, requireType, STREAM_HEAD_BYTES
 const LOCAL_ONLY = ["mountpoint", "sharenfs", "sharesmb", "exec", "setuid", "devices"];
 
 interface ZfsReceiverParts extends ZfsParts {
-  readonly branches: ZfsBranches;
+  readonly rollbacks: ZfsRollbacks;
 }
 
 /** Receives full streams into the staging dataset, and incremental streams into the volume itself. */
@@ -31,12 +31,12 @@ export class ZfsReceiver {
     this.#parts = parts;
   }
 
-  async receive(id: VolumeId, stream: StreamOf): Promise<Receiving> {
+  async receive(id: VolumeId, stream: ExpectedStream): Promise<Receiving> {
     const { zfs, keys } = this.#parts;
     const isWhole = stream.from === undefined;
-    if (stream.name !== undefined) checkedMaker(id, stream.name);
+    if (stream.name !== undefined) checkedJobOfSnapshot(id, stream.name);
     const format = this.#parts.formatOf(undefined, stream.isFileSystem);
-    const into = isWhole ? await this.#prepareWhole(id, stream) : await this.#prepareDifference(id, stream, format);
+    const into = isWhole ? await this.#prepareFull(id, stream) : await this.#prepareIncremental(id, stream, format);
     const target = stream.name === undefined ? into : `${into}@${stream.name}`;
     zfs.listings.forget(into);
     return {
@@ -73,7 +73,7 @@ export class ZfsReceiver {
     return this.#parts.staging.discard(id);
   }
 
-  async #prepareDifference(id: VolumeId, stream: StreamOf, format: ZfsFormat): Promise<string> {
+  async #prepareIncremental(id: VolumeId, stream: ExpectedStream, format: ZfsFormat): Promise<string> {
     const { zfs, keys } = this.#parts;
     const dataset = this.#of(id);
     // A cached listing suffices for a copy: if anyone but this agent changed it, `zfs receive` refuses the stream.
@@ -96,9 +96,9 @@ export class ZfsReceiver {
    * Destroys the empty snapshots that other tools took of a copy after the base. Stops at the first non-empty one,
    * because later empty snapshots still reference its data.
    */
-  async #removeEmpty(id: VolumeId, { from }: StreamOf): Promise<void> {
+  async #removeEmpty(id: VolumeId, { from }: ExpectedStream): Promise<void> {
     const [state] = await this.#parts.volumes.inspect([id]);
-    const base = state?.versions.find((version) => version.id === from);
+    const base = state?.versions.find((snapshot) => snapshot.id === from);
     if (state?.replicaOf === undefined || base === undefined) return;
     for (const { name, job, writtenBytes } of state.versions.filter(({ order }) => order > base.order)) {
       if (job !== undefined || writtenBytes !== 0) return;
@@ -108,10 +108,10 @@ export class ZfsReceiver {
     }
   }
 
-  async #prepareWhole(id: VolumeId, stream: StreamOf): Promise<string> {
+  async #prepareFull(id: VolumeId, stream: ExpectedStream): Promise<string> {
     const { zfs, dataset, staging } = this.#parts;
     const exists = (await zfs.own(this.#of(id))) !== undefined;
-    if (await this.#parts.branches.finishRename(id)) {
+    if (await this.#parts.rollbacks.finishRename(id)) {
       const message = `${this.#of(id)} was recovered after an interrupted change; the next run continues from it`;
       throw new QuorateError("Locked", message);
     }
@@ -119,29 +119,29 @@ export class ZfsReceiver {
     const staged = stagedOf(dataset, id);
     if (stream.resumes) requirePartial(staged, await zfs.own(staged), stream);
     else await staging.prepare(id);
-    await this.#parts.branches.releaseHolds(id);
+    await this.#parts.rollbacks.releaseHolds(id);
     return staged;
   }
 
   /** Turns the received dataset into the job's copy. */
-  async #finish(id: VolumeId, dataset: string, to: string, arrival: Arrival, format: ZfsFormat): Promise<void> {
+  async #finish(id: VolumeId, dataset: string, to: string, arrival: ReceiveMetadata, format: ZfsFormat): Promise<void> {
     const { job, guest, stamp, marks = [] } = arrival;
     const { zfs, holds } = this.#parts;
     checkedJob(job, id.vmid);
     const properties = await zfs.list([dataset]);
-    const versions = versionsOf(id, dataset, properties);
-    const received = versions.find((version) => version.id === to);
+    const snapshots = snapshotsOf(id, dataset, properties);
+    const received = snapshots.find((snapshot) => snapshot.id === to);
     if (received === undefined) {
       const message = `${dataset} has no snapshot with GUID ${to} after the transfer; the next run sends again`;
       throw new QuorateError("StreamBroken", message);
     }
-    requireNothingOfItsOwn(dataset, properties);
+    requirePlainCopy(dataset, properties);
     const own = properties.get(dataset);
     requireType(dataset, own, format.type);
     const snapshot = `${dataset}@${received.name}`;
     // Run both concurrently, so that they can share a transaction group.
     const outcomes = await Promise.allSettled([
-      storeLabels(zfs, [...(stamp ? [stampLabel(snapshot, stamp)] : []), ...markLabels(dataset, versions, marks)]),
+      storeLabels(zfs, [...(stamp ? [stampLabel(snapshot, stamp)] : []), ...markLabels(dataset, snapshots, marks)]),
       // Uses the hold of the job that made the snapshot. Any job that later removes the snapshot also releases that
       // hold.
       received.job !== undefined && holds.hold(received.job, snapshot),
@@ -162,7 +162,7 @@ export class ZfsReceiver {
   }
 }
 
-function requirePartial(dataset: string, own: Properties | undefined, { from, to }: StreamOf): void {
+function requirePartial(dataset: string, own: Properties | undefined, { from, to }: ExpectedStream): void {
   const partial = partialOf(own);
   if (partial?.to !== to || partial.from !== from)
     throw new QuorateError(

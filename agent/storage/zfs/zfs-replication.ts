@@ -1,11 +1,17 @@
 import { isStateVolume } from "../../../crds/index.ts";
 import { classify, QuorateError } from "../../../lib/errors.ts";
 import type { StorageDriver, VolumeState } from "../driver.ts";
-import { checkedJob, checkedMaker, type JobId, snapshotJob, type VolumeId } from "../names.ts";
-import type { Command, Observed, Receiving, ReplicationStorage, Step, StreamOf } from "../replication-storage.ts";
+import { checkedJob, checkedJobOfSnapshot, type JobId, snapshotJob, type VolumeId } from "../names.ts";
+import type {
+  Command,
+  ExpectedStream,
+  Observed,
+  Receiving,
+  ReplicationStorage,
+  SendStep,
+} from "../replication-storage.ts";
+import type { CopyMark, Snapshot, SnapshotRef } from "../snapshot.ts";
 import type { Stamp } from "../stamp.ts";
-import type { CopyMark, Version, VersionRef } from "../version.ts";
-import { requireVersion, type ZfsBranches } from "./zfs-branches.ts";
 import {
   AUTO_SNAPSHOT_PROPERTY,
   asOptions,
@@ -23,7 +29,8 @@ import { datasetOf, stagedOf } from "./zfs-names.ts";
 import type { ZfsParts } from "./zfs-parts.ts";
 import { ZfsReceiver } from "./zfs-receive.ts";
 import { checkedToken, dropPartial, positionOf } from "./zfs-resume.ts";
-import { localOf, stateOf, versionsOf } from "./zfs-state.ts";
+import { requireSnapshot, type ZfsRollbacks } from "./zfs-rollbacks.ts";
+import { localOf, snapshotsOf, stateOf } from "./zfs-state.ts";
 import { isEmptyStream, readChanges } from "./zfs-unchanged.ts";
 
 /** Flags by stream format. Without `-L`, large blocks are split, and the source would refuse reverse replication. */
@@ -40,20 +47,20 @@ export class ZfsReplication implements ReplicationStorage {
   readonly #volumes: Pick<StorageDriver, "inspect">;
   readonly #holds: ZfsHolds;
   readonly #formatOf: ZfsParts["formatOf"];
-  readonly #branches: ZfsBranches;
+  readonly #rollbacks: ZfsRollbacks;
   readonly #receiver: ZfsReceiver;
   readonly #keys: ZfsParts["keys"];
 
-  constructor(parts: ZfsParts, branches: ZfsBranches) {
+  constructor(parts: ZfsParts, rollbacks: ZfsRollbacks) {
     this.#host = parts.host;
     this.#zfs = parts.zfs;
     this.#dataset = parts.dataset;
     this.#volumes = parts.volumes;
     this.#holds = parts.holds;
     this.#formatOf = parts.formatOf;
-    this.#branches = branches;
+    this.#rollbacks = rollbacks;
     this.#keys = parts.keys;
-    this.#receiver = new ZfsReceiver({ ...parts, branches });
+    this.#receiver = new ZfsReceiver({ ...parts, rollbacks });
   }
 
   async atomicSnapshots(): Promise<boolean> {
@@ -70,11 +77,11 @@ export class ZfsReplication implements ReplicationStorage {
     else for (const snapshot of snapshots) await this.#zfs.change("snapshot", ...options, snapshot);
   }
 
-  async stamp(id: VolumeId, stamp: Stamp | undefined, version?: VersionRef): Promise<void> {
-    const name = version === undefined ? this.#of(id) : `${this.#of(id)}@${checkedSnapshot(version.name)}`;
-    if (version !== undefined && (await this.#named(id, [version.name]))[0]?.id !== version.id)
-      throw new QuorateError("DataMissing", `there is no ${name} with GUID ${version.id}`);
-    if (version !== undefined) await storeLabelBatched(this.#zfs, stampLabel(name, stamp));
+  async stamp(id: VolumeId, stamp: Stamp | undefined, snapshot?: SnapshotRef): Promise<void> {
+    const name = snapshot === undefined ? this.#of(id) : `${this.#of(id)}@${checkedSnapshot(snapshot.name)}`;
+    if (snapshot !== undefined && (await this.#named(id, [snapshot.name]))[0]?.id !== snapshot.id)
+      throw new QuorateError("DataMissing", `there is no ${name} with GUID ${snapshot.id}`);
+    if (snapshot !== undefined) await storeLabelBatched(this.#zfs, stampLabel(name, stamp));
     else if (stamp === undefined) await this.#zfs.change("inherit", STAMP_PROPERTY, name);
     else await this.#zfs.set(name, undefined, stampSetting(stamp));
   }
@@ -90,12 +97,12 @@ export class ZfsReplication implements ReplicationStorage {
   }
 
   /** Tests for an empty incremental stream. `written` can be nonzero for a snapshot received from an empty stream. */
-  isSame(id: VolumeId, from: VersionRef, to: VersionRef): Promise<boolean> {
-    const snapshot = ({ name }: VersionRef) => `${this.#of(id)}@${checkedSnapshot(name)}`;
+  isSame(id: VolumeId, from: SnapshotRef, to: SnapshotRef): Promise<boolean> {
+    const snapshot = ({ name }: SnapshotRef) => `${this.#of(id)}@${checkedSnapshot(name)}`;
     return isEmptyStream(this.#host, ["send", "-i", snapshot(from), snapshot(to)]);
   }
 
-  async becomeCopy(id: VolumeId, job: JobId, newest: VersionRef): Promise<void> {
+  async becomeCopy(id: VolumeId, job: JobId, newest: SnapshotRef): Promise<void> {
     const dataset = this.#of(id);
     const own = await this.#zfs.own(dataset);
     if (own !== undefined) await this.#formatOf(own).close(dataset, own);
@@ -109,9 +116,9 @@ export class ZfsReplication implements ReplicationStorage {
     });
   }
 
-  send(id: VolumeId, step: Step): Command {
+  send(id: VolumeId, step: SendStep): Command {
     const { from, to, form, resumeToken, isForeign } = step;
-    if (!isForeign) checkedMaker(id, to.name);
+    if (!isForeign) checkedJobOfSnapshot(id, to.name);
     const snapshot = `${this.#of(id)}@${checkedSnapshot(to.name)}`;
     if (resumeToken !== undefined)
       return { command: "zfs", args: ["send", "-t", checkedToken(resumeToken, snapshot, step)] };
@@ -129,18 +136,18 @@ export class ZfsReplication implements ReplicationStorage {
     return positionOf(token);
   }
 
-  receive(id: VolumeId, stream: StreamOf): Promise<Receiving> {
+  receive(id: VolumeId, stream: ExpectedStream): Promise<Receiving> {
     return this.#receiver.receive(id, stream);
   }
 
-  async mark(id: VolumeId, marks: readonly CopyMark[], known?: readonly Version[]): Promise<void> {
-    const versions = known ?? (await this.#inspect(id)).versions;
-    await storeLabels(this.#zfs, markLabels(this.#of(id), versions, marks));
+  async mark(id: VolumeId, marks: readonly CopyMark[], known?: readonly Snapshot[]): Promise<void> {
+    const snapshots = known ?? (await this.#inspect(id)).versions;
+    await storeLabels(this.#zfs, markLabels(this.#of(id), snapshots, marks));
   }
 
-  async moveCursor(id: VolumeId, to: VersionRef | undefined, old: readonly VersionRef[]): Promise<void> {
-    const bookmark = ({ name }: VersionRef) => {
-      checkedMaker(id, name);
+  async moveCursor(id: VolumeId, to: SnapshotRef | undefined, old: readonly SnapshotRef[]): Promise<void> {
+    const bookmark = ({ name }: SnapshotRef) => {
+      checkedJobOfSnapshot(id, name);
       return `${this.#of(id)}#${name}`;
     };
     if (to !== undefined) await this.#zfs.change("bookmark", `${this.#of(id)}@${to.name}`, bookmark(to));
@@ -167,13 +174,13 @@ export class ZfsReplication implements ReplicationStorage {
   async discard(
     id: VolumeId,
     job: JobId,
-    refs: readonly VersionRef[],
-    known?: readonly Version[],
+    refs: readonly SnapshotRef[],
+    known?: readonly Snapshot[],
   ): Promise<{ kept: string[] }> {
     checkedJob(job, id.vmid);
     // Validate all names and GUIDs before the first change, so that a wrong one destroys nothing.
-    const makers = refs.map((ref) => ({ ...ref, maker: checkedMaker(id, ref.name) }));
-    const versions =
+    const makers = refs.map((ref) => ({ ...ref, maker: checkedJobOfSnapshot(id, ref.name) }));
+    const snapshots =
       known ??
       (await this.#named(
         id,
@@ -181,7 +188,7 @@ export class ZfsReplication implements ReplicationStorage {
       ));
     const doomed = makers.flatMap(({ name, id: guid, maker }) => {
       const snapshot = `${this.#of(id)}@${name}`;
-      const present = versions.find((candidate) => candidate.name === name);
+      const present = snapshots.find((candidate) => candidate.name === name);
       if (present === undefined) return [];
       if (present.id !== guid) throw notOurs(`${snapshot} has GUID ${present.id}, not ${guid}; it is left alone`);
       return { name, snapshot, holders: new Set(present.holds > 0 ? [maker, job] : []) };
@@ -199,9 +206,9 @@ export class ZfsReplication implements ReplicationStorage {
     return { kept };
   }
 
-  async rollBack(id: VolumeId, job: JobId, to: VersionRef): Promise<void> {
+  async rollBack(id: VolumeId, job: JobId, to: SnapshotRef): Promise<void> {
     const state = await this.#copy(id, "it is not rolled back");
-    const base = requireVersion(this.#of(id), state, to);
+    const base = requireSnapshot(this.#of(id), state, to);
     await this.#dropPartial(id);
     const newer = state.versions.filter(({ order }) => order > base.order);
     const { kept } = await this.discard(id, job, newer);
@@ -215,22 +222,28 @@ export class ZfsReplication implements ReplicationStorage {
     await this.#zfs.rollBack(`${this.#of(id)}@${base.name}`);
   }
 
-  async branchOff(id: VolumeId, job: JobId, to: VersionRef, wallMs: number, ranElsewhere = false): Promise<string> {
+  async rollBackWithRecoveryPoint(
+    id: VolumeId,
+    job: JobId,
+    to: SnapshotRef,
+    wallMs: number,
+    ranElsewhere = false,
+  ): Promise<string> {
     checkedJob(job, id.vmid);
     const state = ranElsewhere ? await this.#inspect(id) : await this.#copy(id, "it is left as it is");
-    return this.#branches.branchOff(id, job, state, to, wallMs);
+    return this.#rollbacks.rollBackWithRecoveryPoint(id, job, state, to, wallMs);
   }
 
-  finishBranch(id: VolumeId): Promise<boolean> {
-    return this.#branches.finish(id);
+  finishRecoveryPoint(id: VolumeId): Promise<boolean> {
+    return this.#rollbacks.finish(id);
   }
 
   setAside(id: VolumeId, wallMs: number): Promise<string> {
-    return this.#branches.setAside(id, wallMs);
+    return this.#rollbacks.setAside(id, wallMs);
   }
 
   async remove(id: VolumeId, job: JobId): Promise<void> {
-    await this.#branches.finishRename(id);
+    await this.#rollbacks.finishRename(id);
     const state = await this.#inspect(id);
     await this.#receiver.discard(id);
     if (!state.exists) return;
@@ -240,7 +253,7 @@ export class ZfsReplication implements ReplicationStorage {
       );
     }
     await this.#dropPartial(id);
-    await this.#branches.outlive(id);
+    await this.#rollbacks.promoteRecoveryPoints(id);
     const { versions } = await this.#inspect(id);
     const { kept } = await this.discard(id, job, versions);
     if (kept.length > 0) {
@@ -287,14 +300,14 @@ export class ZfsReplication implements ReplicationStorage {
   }
 
   /** Looks up the named snapshots, omitting any that do not exist. */
-  async #named(id: VolumeId, names: readonly string[]): Promise<Version[]> {
+  async #named(id: VolumeId, names: readonly string[]): Promise<Snapshot[]> {
     const dataset = this.#of(id);
     // A held snapshot cannot be destroyed, so its name still has the GUID that was just listed.
-    const held = versionsOf(id, dataset, this.#zfs.listings.recent(dataset) ?? new Map()).filter(
+    const held = snapshotsOf(id, dataset, this.#zfs.listings.recent(dataset) ?? new Map()).filter(
       ({ name, holds }) => holds > 0 && names.includes(name),
     );
     if (held.length === names.length) return held;
-    return versionsOf(id, dataset, await this.#zfs.propertiesOnlyOf(names.map((name) => `${dataset}@${name}`)));
+    return snapshotsOf(id, dataset, await this.#zfs.propertiesOnlyOf(names.map((name) => `${dataset}@${name}`)));
   }
 
   async #inspect(id: VolumeId): Promise<VolumeState> {

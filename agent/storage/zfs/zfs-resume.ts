@@ -6,7 +6,7 @@
 import { inflateSync } from "node:zlib";
 import { QuorateError } from "../../../lib/errors.ts";
 import type { VolumeState } from "../driver.ts";
-import type { Step } from "../replication-storage.ts";
+import type { SendStep } from "../replication-storage.ts";
 import type { Properties, ZfsCli } from "./zfs-cli.ts";
 
 const [FIRST_PAIR, NAME_IN_PAIR] = [12, 16];
@@ -35,7 +35,7 @@ export async function dropPartial(zfs: ZfsCli, dataset: string, properties: Prop
  * @param snapshot the full name of the snapshot to send
  * @throws QuorateError StreamRefused
  */
-export function checkedToken(token: string, snapshot: string, { from, to, form }: Step): string {
+export function checkedToken(token: string, snapshot: string, { from, to, form }: SendStep): string {
   const fields = fieldsOf(token);
   const isOfStep =
     fields?.get("toname") === snapshot && fields.get("toguid") === to.id && fields.get("fromguid") === from?.id;

@@ -1,11 +1,19 @@
 import { QuorateError } from "../../../lib/errors.ts";
 import { writeDifferences } from "../../host/index.ts";
 import { copyDifferences } from "../file-system.ts";
-import { checkedLabel, checkedMaker, checkedUid, snapshotName, type VolumeId, volumeName, volumeOf } from "../names.ts";
+import {
+  checkedJobOfSnapshot,
+  checkedLabel,
+  checkedUid,
+  snapshotName,
+  type VolumeId,
+  volumeName,
+  volumeOf,
+} from "../names.ts";
 import type { RestoreOrder, SnapshotAccess } from "../snapshot-access.ts";
 import { asOptions, GUEST_PROPERTY, REPLACED_PROPERTY, type Settings } from "./zfs-cli.ts";
 import { liftQuota } from "./zfs-file-system.ts";
-import { datasetOf, keptOf } from "./zfs-names.ts";
+import { datasetOf, recoveryPointDataset } from "./zfs-names.ts";
 import type { ZfsParts } from "./zfs-parts.ts";
 import { localOf } from "./zfs-state.ts";
 
@@ -19,10 +27,10 @@ export class ZfsSnapshots implements SnapshotAccess {
     this.#parts = parts;
   }
 
-  async open(id: VolumeId, version: string, user: string): Promise<string> {
+  async open(id: VolumeId, snapshotName: string, user: string): Promise<string> {
     const { zfs, formatOf, keys } = this.#parts;
     const view = this.#viewOf(id, user);
-    await this.#clone(id, version, view, {});
+    await this.#clone(id, snapshotName, view, {});
     const own = (await zfs.own(view)) ?? new Map();
     await keys.load(own);
     return formatOf(own).open(view, own, "ReadOnly");
@@ -48,7 +56,7 @@ export class ZfsSnapshots implements SnapshotAccess {
    */
   async restore(id: VolumeId, { version, disk, keptAt, signal }: RestoreOrder): Promise<void> {
     const { host, zfs, formatOf, dataset: parent } = this.#parts;
-    const [dataset, kept] = [datasetOf(parent, id), keptOf(parent, id, keptAt)];
+    const [dataset, kept] = [datasetOf(parent, id), recoveryPointDataset(parent, id, keptAt)];
     // No job has the id <vmid>-0, so replication prunes this snapshot once the recovery point is deleted.
     const present = snapshotName(`${id.vmid}-0`, keptAt, new Set());
     if ((await zfs.own(`${dataset}@${present}`)) === undefined) await zfs.change("snapshot", `${dataset}@${present}`);
@@ -71,15 +79,15 @@ export class ZfsSnapshots implements SnapshotAccess {
     }
   }
 
-  async link(to: VolumeId, guest: string, id: VolumeId, version: string): Promise<void> {
-    await this.#clone(id, version, datasetOf(this.#parts.dataset, to), { [GUEST_PROPERTY]: checkedUid(guest) });
+  async link(to: VolumeId, guest: string, id: VolumeId, snapshotName: string): Promise<void> {
+    await this.#clone(id, snapshotName, datasetOf(this.#parts.dataset, to), { [GUEST_PROPERTY]: checkedUid(guest) });
   }
 
-  async #clone(id: VolumeId, version: string, name: string, marks: Settings): Promise<void> {
+  async #clone(id: VolumeId, snapshotName: string, name: string, marks: Settings): Promise<void> {
     const { zfs, formatOf, keys } = this.#parts;
-    checkedMaker(id, version);
+    checkedJobOfSnapshot(id, snapshotName);
     const dataset = datasetOf(this.#parts.dataset, id);
-    const snapshot = `${dataset}@${version}`;
+    const snapshot = `${dataset}@${snapshotName}`;
     const known = await zfs.propertiesOnlyOf([dataset, snapshot, name]);
     if (known.has(name)) return;
     if (!known.has(snapshot)) throw new QuorateError("DataMissing", `${snapshot} is not on this host`);

@@ -1,9 +1,9 @@
 import { QuorateError } from "../../../lib/errors.ts";
 import type { PoolSpace } from "../../../relay/index.ts";
 import { FILE_SYSTEM_TYPES, fileSystemUse, type Host } from "../../host/index.ts";
-import { parseBranchName } from "../kept-branches.ts";
 import { isWithin, mountsOf } from "../mounts.ts";
 import { volumeOf } from "../names.ts";
+import { parseRecoveryPointName } from "../recovery-points.ts";
 import { REPLICA_PROPERTY, type ZfsCli } from "./zfs-cli.ts";
 import { localOf } from "./zfs-state.ts";
 
@@ -19,7 +19,7 @@ export async function zfsSpace(zfs: ZfsCli, dataset: string): Promise<PoolSpace>
   let [snapshots, recoveryPoints] = [0, 0];
   for (const [name, properties] of known) {
     const child = name.startsWith(`${dataset}/`) ? name.slice(dataset.length + 1) : "";
-    if (parseBranchName(child) !== undefined) recoveryPoints += bytes(name, "used");
+    if (parseRecoveryPointName(child) !== undefined) recoveryPoints += bytes(name, "used");
     const vmid = volumeOf(child)?.vmid;
     if (vmid === undefined) continue;
     const isCopy = localOf(properties, REPLICA_PROPERTY) !== undefined;

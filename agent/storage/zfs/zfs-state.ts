@@ -1,8 +1,8 @@
 import { QuorateError } from "../../../lib/errors.ts";
 import type { VolumeState } from "../driver.ts";
-import { makerOf, timeInName, type VolumeId } from "../names.ts";
+import { jobOfSnapshot, timeInName, type VolumeId } from "../names.ts";
+import type { Snapshot } from "../snapshot.ts";
 import { asStamp, type Stamp } from "../stamp.ts";
-import type { Version } from "../version.ts";
 import { GUEST_PROPERTY, type Properties, REPLICA_PROPERTY, STAMP_PROPERTY, TOOK_OVER_PROPERTY } from "./zfs-cli.ts";
 import { isFileSystem } from "./zfs-file-system.ts";
 import { markedNodes } from "./zfs-marks.ts";
@@ -18,14 +18,14 @@ export function stateOf(id: VolumeId, dataset: string, known: ReadonlyMap<string
   const guid = own.get("guid")?.value ?? "";
   const guest = localOf(own, GUEST_PROPERTY);
   const encryption = own.get("encryption")?.value ?? "off";
-  const cursors = versionsOf(id, dataset, known, "#").flatMap((cursor) =>
+  const cursors = snapshotsOf(id, dataset, known, "#").flatMap((cursor) =>
     cursor.job === undefined ? [] : [{ ...cursor, holds: 0, isCursor: true as const }],
   );
   const partial = partialOf(own);
   return {
     id,
     exists: true,
-    versions: versionsOf(id, dataset, known),
+    versions: snapshotsOf(id, dataset, known),
     referencedBytes: Number(own.get("referenced")?.value ?? 0),
     ...(/^[0-9]+$/.test(guid) ? { incarnation: guid } : {}),
     ...(guest === undefined ? {} : { guest }),
@@ -40,25 +40,25 @@ export function stateOf(id: VolumeId, dataset: string, known: ReadonlyMap<string
 }
 
 /** The snapshots (@) or bookmarks (#) of a dataset, in creation order. */
-export function versionsOf(
+export function snapshotsOf(
   id: VolumeId,
   dataset: string,
   known: ReadonlyMap<string, Properties>,
   sign: "@" | "#" = "@",
-): Version[] {
+): Snapshot[] {
   return [...known]
     .filter(([name]) => name.startsWith(`${dataset}${sign}`))
-    .map(([name, properties]) => versionOf(id, name.slice(dataset.length + 1), properties))
+    .map(([name, properties]) => toSnapshot(id, name.slice(dataset.length + 1), properties))
     .toSorted((a, b) => a.order - b.order);
 }
 
-function versionOf(id: VolumeId, name: string, properties: Properties): Version {
+function toSnapshot(id: VolumeId, name: string, properties: Properties): Snapshot {
   const value = (property: string) => properties.get(property)?.value ?? "";
   const guid = value("guid");
   if (!/^[0-9]+$/.test(guid))
     throw new QuorateError("UnreadableGuid", `snapshot ${name} has GUID ${JSON.stringify(guid)}`);
   const newestOn = markedNodes(properties);
-  const job = makerOf(id, name);
+  const job = jobOfSnapshot(id, name);
   return {
     name,
     id: guid,

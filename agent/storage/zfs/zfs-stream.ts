@@ -1,5 +1,5 @@
 import { QuorateError } from "../../../lib/errors.ts";
-import type { StreamOf } from "../replication-storage.ts";
+import type { ExpectedStream } from "../replication-storage.ts";
 import type { Properties } from "./zfs-cli.ts";
 import { isFileSystem, mountpointOf } from "./zfs-file-system.ts";
 
@@ -21,7 +21,7 @@ const CLONE = 1;
  * streams.
  * @throws QuorateError `StreamRefused`
  */
-export function requireStreamOf(wanted: StreamOf, head: Buffer): void {
+export function requireStreamOf(wanted: ExpectedStream, head: Buffer): void {
   const refused = (what: string) =>
     new QuorateError(
       "StreamRefused",
@@ -50,7 +50,7 @@ export function requireStreamOf(wanted: StreamOf, head: Buffer): void {
  * @param known the properties of the dataset and of what is right below it
  * @throws QuorateError `MountpointNotInherited`, `UnexpectedChildren`
  */
-export function requireNothingOfItsOwn(dataset: string, known: ReadonlyMap<string, Properties>): void {
+export function requirePlainCopy(dataset: string, known: ReadonlyMap<string, Properties>): void {
   const mountpoint = known.get(dataset)?.get("mountpoint");
   const isOurs = isFileSystem(known.get(dataset)) && ["none", mountpointOf(dataset)].includes(mountpoint?.value ?? "");
   if ((mountpoint?.local === true && !isOurs) || mountpoint?.received === true) throw notInherited(dataset, mountpoint);

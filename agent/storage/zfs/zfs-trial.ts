@@ -1,9 +1,9 @@
 import { PATHS } from "../../runtime/index.ts";
 import type { ReplicatingDriver, TrialArea } from "../driver.ts";
 import { TRIAL_AREA } from "../names.ts";
-import { snapshotsIn } from "./zfs-branches.ts";
 import { AUTO_SNAPSHOT_PROPERTY, asOptions } from "./zfs-cli.ts";
 import type { ZfsParts } from "./zfs-parts.ts";
+import { snapshotsIn } from "./zfs-rollbacks.ts";
 
 /** Maximum depth of datasets below the self-test area, reached by staged volumes. */
 const DEPTH = 2;

@@ -3,7 +3,7 @@ import { once } from "node:events";
 import { after, before, test } from "node:test";
 import type { StorageDriver } from "../driver.ts";
 import type { VolumeId } from "../names.ts";
-import type { StreamOf } from "../replication-storage.ts";
+import type { ExpectedStream } from "../replication-storage.ts";
 import { Storages } from "../storages.ts";
 import { type StorageHost, startZfsFuseHost, zfsFuseMissing } from "../testing/index.ts";
 import { openStorage } from "../testing/open-storage.ts";
@@ -65,12 +65,12 @@ test("the parents of a disk are mounted first, unless they would hide another mo
 });
 
 test("a disk that is a link to a file of the host is neither started nor read", { skip }, async () => {
-  const [id, version] = [{ vmid: 160, volume: "root" }, "quorate-160-0-20261121T000000Z"];
+  const [id, snapshot] = [{ vmid: 160, volume: "root" }, "quorate-160-0-20261121T000000Z"];
   const { path } = await storage.ensureVolume(id, { sizeBytes: MIB });
   await sh(`touch /run/of-host; ln -sf /run/of-host ${path}`);
-  await replication().snapshot([id], version, "160-0");
+  await replication().snapshot([id], snapshot, "160-0");
   await assert.rejects(storage.activate(id), /is no plain file/);
-  await assert.rejects(storage.snapshots?.open(id, version, "test") ?? assert.fail(), /is no plain file/);
+  await assert.rejects(storage.snapshots?.open(id, snapshot, "test") ?? assert.fail(), /is no plain file/);
   await storage.snapshots?.close(id, "test");
   await storage.destroy?.(id);
 });
@@ -203,7 +203,7 @@ test("accepts only a full or incremental stream of a single snapshot", { skip },
   const refOf = (name: string) => ({ name, id: guidOf(name) });
   const whole = { to: guidOf(second) };
   const difference = { ...whole, from: guidOf(first) };
-  const refused = (wanted: StreamOf, bytes: Buffer, why: string) =>
+  const refused = (wanted: ExpectedStream, bytes: Buffer, why: string) =>
     assert.throws(() => requireStreamOf(wanted, bytes), { reason: "StreamRefused" }, why);
   for (const [wanted, other, base] of [
     [whole, difference, undefined],
@@ -339,10 +339,10 @@ test("a volume is rolled back while its snapshot is read, once the reader is int
   };
   const cluster = () => ({ spec: { storages: [{ name: "tank", type: "ZFS", dataset: "tank/guests" }] } });
   const driver = new Storages({ host: zfs.host, node: "n1", cluster, interruptReaders }).of("tank");
-  const branchOff = () => driver.replication.branchOff(id, job, base, Date.now(), true);
-  await assert.rejects(branchOff(), { reason: "Locked" });
+  const rollBackWithRecoveryPoint = () => driver.replication.rollBackWithRecoveryPoint(id, job, base, Date.now(), true);
+  await assert.rejects(rollBackWithRecoveryPoint(), { reason: "Locked" });
   isReader = true;
-  assert.match(await branchOff(), /kept-vm-177-root/);
+  assert.match(await rollBackWithRecoveryPoint(), /kept-vm-177-root/);
   assert.deepEqual(
     (await storage.inspect([id]))[0].versions.map(({ name }) => name),
     [base.name],

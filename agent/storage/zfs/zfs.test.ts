@@ -72,13 +72,13 @@ test("a found disk or copy names its owner by local properties, and is reassigne
     { id: copy, replicaOf: "101-0" },
   ]);
   assert.equal(host.commands.filter((line) => line.startsWith("zfs list")).length, 1);
-  assert.equal(await storage.giveTo(root, ["u0"], "u2"), false);
-  assert.equal(await storage.giveTo(copy, ["u9"], "u2"), false, "what came with a stream is no word of this host");
+  assert.equal(await storage.changeOwner(root, ["u0"], "u2"), false);
+  assert.equal(await storage.changeOwner(copy, ["u9"], "u2"), false, "what came with a stream is no word of this host");
   assert.deepEqual(
     host.commands.filter((line) => line.startsWith("zfs set")),
     [],
   );
-  assert.equal(await storage.giveTo(root, ["u0", "u1"], "u2"), true);
+  assert.equal(await storage.changeOwner(root, ["u0", "u1"], "u2"), true);
   assert.deepEqual(
     host.commands.filter((line) => line.startsWith("zfs set")),
     ["zfs set dev.quorate:guest=u2 tank/guests/vm-100-root"],

@@ -3,6 +3,7 @@ import type { ClusterStorage, StorageState } from "../../../crds/index.ts";
 import { classify, QuorateError } from "../../../lib/errors.ts";
 import type { PoolSpace } from "../../../relay/index.ts";
 import type { Host } from "../../host/index.ts";
+import { marksOfTakeOver } from "../base-tracker.ts";
 import { DISK_FILE, ensureDiskFile, fileSize, isWritable, requireFit } from "../disk-file.ts";
 import type {
   ActiveVolume,
@@ -15,13 +16,11 @@ import type {
   VolumeState,
 } from "../driver.ts";
 import type { FileSystem } from "../file-system.ts";
-import { marksOfTakeOver } from "../guarantee.ts";
 import { otherGuest, requireGuest } from "../guest-mark.ts";
 import { FULL_BELOW_BYTES } from "../health.ts";
-import type { KeptBranches } from "../kept-branches.ts";
 import { checkedPath, checkedUid, TRIAL_AREA, type VolumeId, volumeName, volumeOf } from "../names.ts";
+import type { RecoveryPointStorage } from "../recovery-points.ts";
 import type { ReplicationStorage } from "../replication-storage.ts";
-import { ZfsBranches } from "./zfs-branches.ts";
 import {
   AUTO_SNAPSHOT_PROPERTY,
   asOptions,
@@ -41,20 +40,21 @@ import { blockFormat, fileFormat, fillZvol, type ZfsFormat, ZVOL_BLOCK_BYTES } f
 import { ZfsHolds } from "./zfs-holds.ts";
 import { cloneImage, removeUnusedImages } from "./zfs-images.ts";
 import { ZfsIncoming } from "./zfs-incoming.ts";
-import { ZfsKept } from "./zfs-kept.ts";
 import { ZfsKeys } from "./zfs-keys.ts";
 import { storeLabels } from "./zfs-labels.ts";
 import { markLabels } from "./zfs-marks.ts";
 import { mountParents } from "./zfs-mounts.ts";
 import { datasetOf, stagedOf } from "./zfs-names.ts";
 import type { ZfsParts } from "./zfs-parts.ts";
+import { ZfsRecoveryPoints } from "./zfs-recovery-points.ts";
 import { ZfsReplication } from "./zfs-replication.ts";
 import { dropPartial, partialOf } from "./zfs-resume.ts";
+import { ZfsRollbacks } from "./zfs-rollbacks.ts";
 import { ZfsSnapshots } from "./zfs-snapshots.ts";
 import { availableBytes, zfsSpace } from "./zfs-space.ts";
 import { ZfsStaging } from "./zfs-staging.ts";
-import { localOf, stateOf, versionsOf } from "./zfs-state.ts";
-import { requireMountpointOfThisHost, requireNothingOfItsOwn, requireType } from "./zfs-stream.ts";
+import { localOf, snapshotsOf, stateOf } from "./zfs-state.ts";
+import { requireMountpointOfThisHost, requirePlainCopy, requireType } from "./zfs-stream.ts";
 import { zfsTrialArea } from "./zfs-trial.ts";
 
 /** The driver for kernel and userland ZFS. A copy stays read-only and closed until `activate` gives it to its guest. */
@@ -63,7 +63,7 @@ export class ZfsStorage implements StorageDriver {
   readonly shared = false;
   readonly name: string;
   readonly replication: ReplicationStorage;
-  readonly branches: KeptBranches;
+  readonly recoveryPoints: RecoveryPointStorage;
   readonly incoming: ZfsIncoming;
   readonly clones: ZfsClones;
   readonly snapshots: ZfsSnapshots;
@@ -72,7 +72,7 @@ export class ZfsStorage implements StorageDriver {
   readonly #zfs: ZfsCli;
   readonly #dataset: string;
   readonly #parts: ZfsParts;
-  readonly #branches: ZfsBranches;
+  readonly #rollbacks: ZfsRollbacks;
 
   /** @param child the volumes are in this child of the storage's dataset */
   constructor(
@@ -104,13 +104,13 @@ export class ZfsStorage implements StorageDriver {
       keys: new ZfsKeys(zfs, keyFile === undefined ? undefined : checkedPath(config.name, keyFile)),
       staging: new ZfsStaging(zfs, holds, dataset),
     };
-    const branches = new ZfsBranches(this.#parts);
-    this.#branches = branches;
-    this.incoming = new ZfsIncoming(this.#parts, branches, (id, guest) => this.#activate(id, guest, true));
+    const rollbacks = new ZfsRollbacks(this.#parts);
+    this.#rollbacks = rollbacks;
+    this.incoming = new ZfsIncoming(this.#parts, rollbacks, (id, guest) => this.#activate(id, guest, true));
     this.clones = new ZfsClones(this.#parts, this.incoming);
-    this.branches = new ZfsKept(this.#parts, branches);
+    this.recoveryPoints = new ZfsRecoveryPoints(this.#parts, rollbacks);
     this.snapshots = new ZfsSnapshots(this.#parts);
-    this.replication = new ZfsReplication(this.#parts, branches);
+    this.replication = new ZfsReplication(this.#parts, rollbacks);
     this.trialArea = zfsTrialArea(this.#parts, () => new ZfsStorage(host, config, TRIAL_AREA));
   }
 
@@ -137,7 +137,7 @@ export class ZfsStorage implements StorageDriver {
       // had a disk.
       if (!isFile || (await fileSize(this.#host, path)) !== undefined)
         throw otherGuest(dataset, "holds a disk without the uid of a Guest object", adopt(dataset, options.guest));
-      await this.#say(dataset, options.guest);
+      await this.#writeOwner(dataset, options.guest);
     }
     if (isFile) await ensureDiskFile(this.#host, dirname(path), options);
     if (options.mayClone || format.isFileSystem) await this.grow(id, options.sizeBytes);
@@ -218,25 +218,25 @@ export class ZfsStorage implements StorageDriver {
     // A copy from another node must not choose its own mountpoint. On the guest's own disk, an administrator may set
     // it.
     if (replicaOf(properties) === undefined) requireMountpointOfThisHost(dataset, properties);
-    else requireNothingOfItsOwn(dataset, known);
+    else requirePlainCopy(dataset, known);
     if (fileSystem !== undefined) {
       requireType(dataset, properties, "filesystem");
       requireNoDisk(dataset, properties);
       // Set this label before the Guest uid, because a dataset with a uid and no label counts as a disk.
       await this.#zfs.set(dataset, properties, { [FILE_SYSTEM_PROPERTY]: "yes" });
     }
-    if (whose === undefined) await this.#say(dataset, guest);
-    // An interrupted `branches.replace` may have left a partial disk in the staging dataset.
+    if (whose === undefined) await this.#writeOwner(dataset, guest);
+    // An interrupted `recoveryPoints.replace` may have left a partial disk in the staging dataset.
     const format = this.#parts.formatOf(properties, fileSystem !== undefined);
     if (!holdsDiskFile(format)) await this.#parts.staging.discard(id);
     await dropPartial(this.#zfs, dataset, properties);
     const path = await this.#open(dataset, properties, format);
     // The replica mark is removed last. A half-activated volume still belongs to its job.
     if (replicaOf(properties) !== undefined) {
-      const versions = versionsOf(id, dataset, known);
-      const newest = versions.at(-1);
+      const snapshots = snapshotsOf(id, dataset, known);
+      const newest = snapshots.at(-1);
       if (newest !== undefined) {
-        await storeLabels(this.#zfs, markLabels(dataset, versions, marksOfTakeOver(versions)));
+        await storeLabels(this.#zfs, markLabels(dataset, snapshots, marksOfTakeOver(snapshots)));
         await this.#zfs.change("set", `${TOOK_OVER_PROPERTY}=${newest.order}`, dataset);
       }
       await this.#zfs.change("inherit", AUTO_SNAPSHOT_PROPERTY, dataset);
@@ -279,7 +279,7 @@ export class ZfsStorage implements StorageDriver {
   }
 
   async destroy(id: VolumeId): Promise<void> {
-    await this.#branches.destroyVolume(id);
+    await this.#rollbacks.destroyVolume(id);
     await removeUnusedImages(this.#parts);
   }
 
@@ -349,16 +349,16 @@ export class ZfsStorage implements StorageDriver {
     return examineVolume(this.#parts, this.#of(id), fileSystem);
   }
 
-  async giveTo(id: VolumeId, from: readonly string[], to: string): Promise<boolean> {
+  async changeOwner(id: VolumeId, from: readonly string[], to: string): Promise<boolean> {
     const dataset = this.#of(id);
     const properties = await this.#zfs.own(dataset);
     const said = properties === undefined ? undefined : localOf(properties, GUEST_PROPERTY);
     if (said === undefined || !from.includes(said)) return false;
-    await this.#say(dataset, to);
+    await this.#writeOwner(dataset, to);
     return true;
   }
 
-  async #say(dataset: string, guest: string | undefined): Promise<void> {
+  async #writeOwner(dataset: string, guest: string | undefined): Promise<void> {
     if (guest !== undefined) await this.#zfs.change("set", `${GUEST_PROPERTY}=${checkedUid(guest)}`, dataset);
   }
 

@@ -4,7 +4,7 @@ import { readFileSync } from "node:fs";
 import { after, afterEach, before, describe, mock, test } from "node:test";
 import { activateVolumes, guestDefinition } from "../../guests/index.ts";
 import { QmpClient } from "../../guests/machine/qmp.ts";
-import { withPlayedSystemd } from "../../guests/testing/index.ts";
+import { withFakeSystemd } from "../../guests/testing/index.ts";
 import { bootSector } from "../../guests/testing/machines.ts";
 import { HostUnits } from "../../guests/units.ts";
 import { NbdProbe } from "../../peer/index.ts";
@@ -74,7 +74,7 @@ for (const [kind, { config, startHost, skip }] of Object.entries(STORAGES))
     before(async () => {
       const startNode = async (name) => {
         machines[name] = await startHost();
-        const host = withPlayedSystemd(machines[name].host);
+        const host = withFakeSystemd(machines[name].host);
         const node = await syncNode(name, host, openStorage(host, { name: "tank", ...config }), () => guest);
         await node.sh("mount -m -t tmpfs tmpfs /var/lib/quorate");
         return node;
@@ -111,7 +111,7 @@ for (const [kind, { config, startHost, skip }] of Object.entries(STORAGES))
       await n1.drivers.stop(guest, { timeoutSeconds: 0 });
       await n1.source.leave(session);
       assert.deepEqual([await n1.source.observe(), await n2.target.observe(), await n1.source.held()], [[], [], []]);
-      for (const { name } of await n2.pool.branches.list()) await n2.pool.branches.destroy(name);
+      for (const { name } of await n2.pool.recoveryPoints.list()) await n2.pool.recoveryPoints.destroy(name);
       for (const { pool } of [n1, n2]) for (const ref of guest.volumes) await pool.destroy(ref);
     }
 
@@ -194,13 +194,13 @@ for (const [kind, { config, startHost, skip }] of Object.entries(STORAGES))
       await machines.n2.crash();
       await machines.n2.recover();
 
-      const versions = async () => (await n2.pool.inspect(guest.volumes)).map((of) => of.versions.map(({ id }) => id));
-      const had = await versions();
+      const snapshots = async () => (await n2.pool.inspect(guest.volumes)).map((of) => of.versions.map(({ id }) => id));
+      const had = await snapshots();
       await promote();
       for (const { stamp } of await n2.pool.inspect(guest.volumes)) assert.deepEqual(stamp, STAMP);
       await n2.target.discard(session);
       await assertHasAll(n2);
-      assert.deepEqual([await versions(), await n2.pool.branches.list()], [had, []]);
+      assert.deepEqual([await snapshots(), await n2.pool.recoveryPoints.list()], [had, []]);
       for (const [i, ref] of guest.volumes.entries()) await n1.pool.incoming.leave(ref, had[i].at(-1));
       assert.deepEqual([...new Set(await run(n2, n1))], ["incremental"]);
       await assertEqualDisks();
@@ -213,8 +213,8 @@ for (const [kind, { config, startHost, skip }] of Object.entries(STORAGES))
       await n2.target.promote(session, () => ({ ...STAMP, sequence: 1 }));
       await n2.target.discard(session);
       for (const { id, versions } of await n2.pool.inspect(guest.volumes))
-        await n2.pool.replication.branchOff(id, `${vmid}-1`, versions.at(-1), Date.now(), true);
-      assert.equal((await n2.pool.branches.list()).length, 3);
+        await n2.pool.replication.rollBackWithRecoveryPoint(id, `${vmid}-1`, versions.at(-1), Date.now(), true);
+      assert.equal((await n2.pool.recoveryPoints.list()).length, 3);
       await leaves();
       assert.deepEqual([...new Set(await run(n1, n2))], ["incremental"]);
     });

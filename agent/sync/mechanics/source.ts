@@ -1,6 +1,6 @@
 import { QuorateError } from "../../../lib/errors.ts";
 import { nbdEndpoint } from "../../peer/index.ts";
-import { sideBySide } from "../../runtime/index.ts";
+import { mapSettled } from "../../runtime/index.ts";
 import { type SyncParts, statesOf, storageOf } from "./parts.ts";
 import type { JoinOptions, Session, SourceStatus, SyncSource } from "./types.ts";
 
@@ -29,7 +29,7 @@ export class HostSyncSource implements SyncSource {
       const endpoint = nbdEndpoint(exported, "export");
       // QEMU's mirror jobs track only writes since their start, so the cloned snapshot must be newer.
       for (const [i, { id: disk, versions }] of (await statesOf(this.#parts, disks)).entries()) {
-        const isCloned = (version: { id: string }) => version.id === exported.versions?.[disk.volume];
+        const isCloned = (snapshot: { id: string }) => snapshot.id === exported.versions?.[disk.volume];
         if (!versions.some(isCloned) || before[i]?.versions.some(isCloned))
           throw new QuorateError(
             "SnapshotGone",
@@ -76,7 +76,7 @@ export class HostSyncSource implements SyncSource {
     if (volumes.length === 0) return "";
     let known = this.#statePaths.get(name);
     if (known?.id !== id) {
-      const active = await sideBySide(volumes, (ref) => storageOf(this.#parts, ref).driver.activate(ref, uid));
+      const active = await mapSettled(volumes, (ref) => storageOf(this.#parts, ref).driver.activate(ref, uid));
       known = { id, paths: active.map(({ path }) => path) };
       this.#statePaths.set(name, known);
     }

@@ -1,6 +1,6 @@
 import { classify, QuorateError } from "../../../lib/errors.ts";
 import { diskAt, guestId } from "../../guests/index.ts";
-import { KeyedMutex, list, PATHS, record, StateFile, sideBySide, text } from "../../runtime/index.ts";
+import { KeyedMutex, list, mapSettled, PATHS, record, StateFile, text } from "../../runtime/index.ts";
 import { newestOfCopy, type Stamp, type VolumeRef, type VolumeState } from "../../storage/index.ts";
 import { type SyncParts, statesOf, storageOf } from "./parts.ts";
 import type { PrepareOptions, Session, SyncExport, SyncTarget, TargetStatus } from "./types.ts";
@@ -21,7 +21,7 @@ export const JOURNAL = new StateFile<Journal>(
 /** See `SyncTarget` for each method. */
 export class HostSyncTarget implements SyncTarget {
   readonly #parts: SyncParts;
-  readonly #turns = new KeyedMutex();
+  readonly #mutex = new KeyedMutex();
 
   constructor(parts: SyncParts) {
     this.#parts = parts;
@@ -48,7 +48,7 @@ export class HostSyncTarget implements SyncTarget {
 
   async observe(): Promise<TargetStatus[]> {
     const { host, namespace, drivers } = this.#parts;
-    return sideBySide(await JOURNAL.readAll(host, PATHS.syncTargets, namespace), async ({ guest, id, state }) => {
+    return mapSettled(await JOURNAL.readAll(host, PATHS.syncTargets, namespace), async ({ guest, id, state }) => {
       const hasEnded = state === "Exported" && !(await drivers.sync.exports.isOpen(this.#key(guest)));
       return { guest, id, state: hasEnded ? "Closed" : state };
     });
@@ -94,7 +94,7 @@ export class HostSyncTarget implements SyncTarget {
   /** Stages all volumes before committing any, so that a lack of space leaves all of them copies. */
   async #takeOver(journal: Journal): Promise<void> {
     const [parts, volumes] = [this.#parts, volumesOf(journal)];
-    await sideBySide(volumes, async (ref) => {
+    await mapSettled(volumes, async (ref) => {
       const { driver, clones, incoming } = storageOf(parts, ref);
       const [state] = await driver.inspect([ref]);
       if (state?.replicaOf === undefined) return;
@@ -103,7 +103,7 @@ export class HostSyncTarget implements SyncTarget {
       await incoming.open(ref, newestOfCopy(state).id);
     });
     await this.#save({ ...journal, state: "Promoting" });
-    await sideBySide(volumes, (ref) => storageOf(parts, ref).incoming.keep(ref, journal.stamps?.[ref.volume]));
+    await mapSettled(volumes, (ref) => storageOf(parts, ref).incoming.keep(ref, journal.stamps?.[ref.volume]));
     const left = (await statesOf(parts, volumes)).find(({ replicaOf }) => replicaOf !== undefined);
     if (left !== undefined)
       throw new QuorateError("Locked", `volume "${left.id.volume}" changed while it was taken over; try again`);
@@ -111,7 +111,7 @@ export class HostSyncTarget implements SyncTarget {
   }
 
   #with<T>(guest: string, work: (journal: Journal | undefined) => Promise<T>): Promise<T> {
-    return this.#turns.run(guest, async () => work(await JOURNAL.read(this.#parts.host, this.#file(guest))));
+    return this.#mutex.run(guest, async () => work(await JOURNAL.read(this.#parts.host, this.#file(guest))));
   }
 
   async #save(journal: Journal): Promise<Journal> {

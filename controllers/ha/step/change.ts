@@ -17,14 +17,14 @@ import type {
 import type { ClusterRecords } from "./world.ts";
 
 /** Events and effects that go with the change, in this order. */
-interface Said {
+interface ChangeOutput {
   readonly events?: readonly HaEvent[];
   readonly effects?: readonly CrmEffect[];
   readonly refused?: readonly RefusedRequest[];
 }
 
 /** What a rule changes at its guest. */
-export interface Change extends Said {
+export interface Change extends ChangeOutput {
   /**
    * The state that the guest enters, or enters anew. Its agent gets a new command. Queued requests and earlier answers
    * no longer count.
@@ -64,7 +64,7 @@ export interface GuestChange extends Change {
 }
 
 /** A guest is under HA from now on. */
-export interface Adoption extends Said {
+export interface Adoption extends ChangeOutput {
   readonly adopted: string;
   readonly record: Pick<GuestRecord, "state" | "node" | "uid" | "guestUid" | "desiredState" | "withoutHa">;
   /** See `Change`. */
@@ -72,24 +72,24 @@ export interface Adoption extends Said {
 }
 
 /** A guest is under HA no longer. */
-export interface Drop extends Said {
+export interface Drop extends ChangeOutput {
   readonly dropped: string;
   /** Where its guest may still run. */
   readonly left?: LeftBehind | undefined;
 }
 
-export interface NodeChange extends Said {
+export interface NodeChange extends ChangeOutput {
   readonly node: string;
   /** Absent: the node is forgotten. */
   readonly record: Partial<NodeRecord> | undefined;
 }
 
-export interface ClusterChange extends Said {
+export interface ClusterChange extends ChangeOutput {
   readonly cluster: Partial<ClusterRecords>;
 }
 
 /** Every kind of change that a part of the step can decide. */
-export type AnyChange = GuestChange | Adoption | Drop | NodeChange | ClusterChange | Said;
+export type AnyChange = GuestChange | Adoption | Drop | NodeChange | ClusterChange | ChangeOutput;
 
 /** The guest stays as it is for now. The rules after this one are not asked. */
 export const WAIT: Change = {};

@@ -24,7 +24,7 @@ import { rebalance } from "./rebalance.ts";
 import { takeRequest } from "./requests.ts";
 import { compileRules, type RuleSet } from "./rules.ts";
 import { takeRunRequests } from "./run-requests.ts";
-import { heedStoreWentBack } from "./store-went-back.ts";
+import { handleStoreWentBack } from "./store-went-back.ts";
 import type {
   CrmParameters,
   CrmState,
@@ -78,7 +78,7 @@ export function crmStep(state: CrmState, view: CrmView, now: Milliseconds, param
   draft.take(followObjects(draft));
   draft.applyDesiredStates();
   draft.recount();
-  const wentBack = heedStoreWentBack(draft);
+  const wentBack = handleStoreWentBack(draft);
   if (wentBack) draft.take(wentBack);
   else decide(draft);
 

@@ -74,7 +74,7 @@ function releaseGuest(id: string, { mode, agreed }: DisarmRecord, world: World):
   // The watchdog will be closed while the guest runs. The agent closes it only after a new command that it has not
   // answered.
   const counts = record.guarded !== false || isAnswered(id, record, world);
-  if (world.policy.disarmHeedsAgents && counts && isHeard(record.node, world))
+  if (world.policy.disarmHeedsAgents && counts && isReporting(record.node, world))
     return [{ guest: id, events: suspended, record: { guarded: false }, reissuesCommand: true }];
   return suspended.length === 0 ? [] : [{ guest: id, events: suspended }];
 }
@@ -85,10 +85,10 @@ function releaseGuest(id: string, { mode, agreed }: DisarmRecord, world: World):
  */
 function mayFreeze({ state, node }: GuestRecord, world: World): boolean {
   if (state === "Freeze" || state === "Error" || UNDER_WAY.has(state)) return false;
-  return !world.policy.disarmHeedsAgents || isHeard(node, world);
+  return !world.policy.disarmHeedsAgents || isReporting(node, world);
 }
 
-function isHeard(node: string, { view }: World): boolean {
+function isReporting(node: string, { view }: World): boolean {
   return named(view.nodes, node)?.member === true;
 }
 

@@ -224,15 +224,15 @@ test("a report from just before the node came back proves nothing for the time a
     for (const lateMs of [0, 1000, 3000, 5000]) {
       let observations: FenceObservations = {};
       for (let now = -10_000; now < 60_000; now += 250) {
-        const toldAt = now < backAt ? now - (now % 2000) : backAt - 250 - (now < backAt + lateMs ? 2000 : 0);
-        const [members, ringId] = toldAt >= lostAt ? [["n2", "n3"], "1.2"] : [nodes, "1.1"];
+        const reportedAt = now < backAt ? now - (now % 2000) : backAt - 250 - (now < backAt + lateMs ? 2000 : 0);
+        const [members, ringId] = reportedAt >= lostAt ? [["n2", "n3"], "1.2"] : [nodes, "1.1"];
         const told = (node: string): LeaseSample => ({
           node,
-          token: String(toldAt),
+          token: String(reportedAt),
           holder: "agent",
           report: { ringId, quorate: true, members },
         });
-        const silent: LeaseSample = { ...told("n1"), token: String(Math.min(toldAt, 0)) };
+        const silent: LeaseSample = { ...told("n1"), token: String(Math.min(reportedAt, 0)) };
         observations = observeLeases(observations, [silent, told("n2"), told("n3")], nodes, now, parameters);
         const asked = { observations, node: "n1", votes, qdeviceVotes: 0, quorumOverride: false } as const;
         const { proven } = fenceGate({ ...asked, fencing: "Watchdog" }, now, parameters);

@@ -25,12 +25,12 @@ function opened(course: Course): { question: GateQuestion; now: number } | undef
   const votes = Object.fromEntries(nodes.map((node, index) => [node, course.votes[index] ?? 0]));
   let observations: FenceObservations = {};
   for (let now = -20_000; now < 60_000; now += 500) {
-    const toldAt = now - (now % course.renewsEvery);
-    const isLost = toldAt >= course.lostAt;
+    const reportedAt = now - (now % course.renewsEvery);
+    const isLost = reportedAt >= course.lostAt;
     const members = isLost ? nodes.slice(1) : nodes;
     const samples = nodes.map((node, index): LeaseSample => {
       const from = course.deafFrom[index];
-      const silence = from === undefined ? 0 : toldAt - from;
+      const silence = from === undefined ? 0 : reportedAt - from;
       const report = {
         ringId: isLost ? "2.5" : "1.1",
         quorate: true,
@@ -40,7 +40,7 @@ function opened(course: Course): { question: GateQuestion; now: number } | undef
         ...(silence < 3000 ? {} : { silences: { n1: silence } }),
         ...(course.contactMilliseconds === undefined ? {} : { contactMilliseconds: course.contactMilliseconds }),
       };
-      return { node, token: `${index === 0 ? Math.min(0, toldAt) : toldAt}`, holder: "agent", report };
+      return { node, token: `${index === 0 ? Math.min(0, reportedAt) : reportedAt}`, holder: "agent", report };
     });
     observations = observeLeases(observations, samples, nodes, now, parameters);
     const input = { observations, node: "n1", votes, qdeviceVotes: course.qdeviceVotes } as const;

@@ -48,22 +48,22 @@ function opensAt(change: Partial<Course> = {}): number | undefined {
   };
   let observations: FenceObservations = {};
   for (let now = course.begins; now < 60_000; now += 250) {
-    const toldAt = now - (now % 2000);
-    const isLost = toldAt >= course.lostAt;
+    const reportedAt = now - (now % 2000);
+    const isLost = reportedAt >= course.lostAt;
     const ring: MembershipReport = {
       quorate: true,
       members: isLost ? ["n1", "n2"] : nodes,
       ringId: isLost ? "1.2" : "1.1",
     };
     const told = (node: string): LeaseSample => {
-      const silent = course.reporters.includes(node) ? course.silence(toldAt) : undefined;
+      const silent = course.reporters.includes(node) ? course.silence(reportedAt) : undefined;
       const silences = silent === undefined || silent < 3000 ? {} : { silences: { n3: silent } };
-      return { node, token: String(toldAt), holder: "agent", report: { ...ring, ...silences } };
+      return { node, token: String(reportedAt), holder: "agent", report: { ...ring, ...silences } };
     };
     const { contactMilliseconds } = course;
     const lost: LeaseSample = {
       node: "n3",
-      token: String(Math.min(toldAt, course.renewsUntil)),
+      token: String(Math.min(reportedAt, course.renewsUntil)),
       holder: "agent",
       report: { quorate: true, members: nodes, ...(contactMilliseconds === undefined ? {} : { contactMilliseconds }) },
     };

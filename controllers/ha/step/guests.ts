@@ -14,7 +14,7 @@ import { markHome, moveEnded, moveWhereItBelongs, startElsewhere, unblockMove, w
 import { fenceWhenKnownOff, fenceWithNode, freezeForRestart, thaw, waitForNode, whileOnline } from "./node-loss.ts";
 import { place, placesOf } from "./placement.ts";
 import { leaveMaintainedNode, recover } from "./recovery.ts";
-import { obeyRequest } from "./requests.ts";
+import { applyRequest } from "./requests.ts";
 import type { DecidedState, Outcome } from "./types.ts";
 import { giveUpBoundElsewhere, waitWhileElsewhere, waitWhileOnlyElsewhere } from "./whereabouts.ts";
 import {
@@ -28,7 +28,7 @@ import {
   startEndedWithoutHa,
   takeByForce,
   unlessItRuns,
-  waitWhileUnheard,
+  waitWhileSilent,
   whileStarting,
 } from "./without-ha.ts";
 import { isDraining, isOnline, type World } from "./world.ts";
@@ -46,7 +46,7 @@ const RULES: Readonly<Record<DecidedState, readonly Rule[]>> = {
     fenceWithNode,
     waitForNode,
     freezeForRestart,
-    obeyRequest,
+    applyRequest,
     stopUnwanted,
     giveUpBoundElsewhere,
     waitWhileOnlyElsewhere,
@@ -62,7 +62,7 @@ const RULES: Readonly<Record<DecidedState, readonly Rule[]>> = {
   Stopped: [
     fenceWhatShallStop,
     whileOnline(freezeForRestart),
-    whileOnline(obeyRequest),
+    whileOnline(applyRequest),
     startAgain,
     stayWhileDisarmed,
     whileOnline(returnToData),
@@ -89,7 +89,7 @@ const RULES_WITHOUT_HA: Readonly<Record<DecidedState, readonly Rule[]>> = {
     waitForNode,
     onAnswer(startEndedWithoutHa),
     noticeEnd,
-    obeyRequest,
+    applyRequest,
     stopUnwanted,
     whileStarting(waitWhileOnlyElsewhere),
     stayWhileDisarmed,
@@ -102,13 +102,13 @@ const RULES_WITHOUT_HA: Readonly<Record<DecidedState, readonly Rule[]>> = {
     takeByForce,
     followBinding,
     whileOnline(noticeStart),
-    whileOnline(obeyRequest),
+    whileOnline(applyRequest),
     afterBackoff(startAgain),
     stayWhileDisarmed,
     unlessItRuns(whileOnline(returnToData)),
     ifMovable(whileOnline(leaveWithoutRunning)),
   ],
-  Recovery: [waitWhileUnheard, recover],
+  Recovery: [waitWhileSilent, recover],
   Migrate: [takeByForce, ...RULES.Migrate],
   Relocate: [takeByForce, ...RULES.Relocate],
   Error: [restAfterFailure],

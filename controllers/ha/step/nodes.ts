@@ -38,8 +38,8 @@ function stateAfter(state: NodeState, view: NodeView, { policy }: World): NodeSt
   if (state === "Unknown" || state === "Gone") return isHeld || view.memberInDoubt ? state : "Online";
   if (state === "Online") return view.agentMode === "Maintenance" ? "Maintenance" : state;
   // The last report of a lost agent stays in force. Silence does not end maintenance.
-  const isTold = view.agentMode !== "Maintenance" && (view.agentAlive || !policy.lastReportStays);
-  return state === "Maintenance" && isTold ? "Online" : state;
+  const isReported = view.agentMode !== "Maintenance" && (view.agentAlive || !policy.lastReportStays);
+  return state === "Maintenance" && isReported ? "Online" : state;
 }
 
 /** @param before what the last step knew. @returns since when each node that leaves the cluster does */

@@ -105,11 +105,11 @@ function refusal(request: GuestRequest, reason: Refusal, because?: string): read
 }
 
 /** Carries out the guest's queued request, or drops it when it no longer makes sense. */
-export function obeyRequest(guest: Case, world: World): Change | undefined {
+export function applyRequest(guest: Case, world: World): Change | undefined {
   const { id, record } = guest;
   const request = record.queued;
   if (request === undefined || world.cluster.disarm !== undefined) return undefined;
-  if (request.op === "move") return obeyMove(guest, request, world);
+  if (request.op === "move") return applyMove(guest, request, world);
   const { timeout } = request;
   if (record.state === "Stopped") {
     const ignored = haEvent("command.ignored", id, { op: "stop", reason: "already-stopped" });
@@ -119,7 +119,7 @@ export function obeyRequest(guest: Case, world: World): Change | undefined {
   return { events: [requested], to: "RequestStop", stopTimeoutSeconds: timeout, shown: { timeout } };
 }
 
-function obeyMove(guest: Case, request: MoveRequest, world: World): Change {
+function applyMove(guest: Case, request: MoveRequest, world: World): Change {
   const { id, record } = guest;
   const { id: asked, target } = request;
   // Only a request that names the guest overrides its policy. Partners and rebalancing have no id.

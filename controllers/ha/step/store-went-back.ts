@@ -14,16 +14,16 @@ import type { World } from "./world.ts";
 /**
  * Agents normally go on a few seconds after this is settled. An agent that still waits after this time is told again.
  */
-const TOLD_AGAIN = 60_000;
+const EVENT_REPEAT_INTERVAL = 60_000;
 /** Agents report their disks anew when they hear of the return. */
 const REPORT_GRACE = 10_000;
 
 /** @returns undefined: the store did not go back. Otherwise nothing else may be decided in this step. */
-export function heedStoreWentBack(world: World): readonly AnyChange[] | undefined {
+export function handleStoreWentBack(world: World): readonly AnyChange[] | undefined {
   const { view, now } = world;
   const { storeWentBack: known, settledAt, settledReturns } = world.cluster;
   // An agent that still reports the return has not heard that it is settled, and waits. So it is told once more.
-  const isUnheard = now - settledAt >= TOLD_AGAIN;
+  const isUnheard = now - settledAt >= EVENT_REPEAT_INTERVAL;
   const signs = (view.storeWentBack ?? []).filter((each) => isUnheard || !settledReturns.includes(each));
   if (known === undefined) {
     if (signs.length === 0) return undefined;
@@ -116,7 +116,7 @@ function settle(world: World): readonly AnyChange[] {
   const { view, now } = world;
   const settled = { storeWentBack: undefined, settledReturns: view.storeWentBack ?? [], settledAt: now };
   return [
-    ...world.guests.ids.map((id) => believe(id, world)),
+    ...world.guests.ids.map((id) => adoptReportedState(id, world)),
     { cluster: settled, events: [haEvent("store.settled", undefined, {})] },
   ];
 }
@@ -136,7 +136,7 @@ const UNDER_WAY = new Set<DecidedState>(["Fence", "Recovery", "Migrate", "Reloca
  * The record of a guest follows where it really runs. All agents get new commands: their recorded answers, the
  * armed watchdogs in them, and any choice of a copy are from the time of the backup.
  */
-function believe(guest: string, world: World): GuestChange {
+function adoptReportedState(guest: string, world: World): GuestChange {
   const asked = { guest, record: { guarded: false }, reissuesCommand: true, data: { newest: true } } as const;
   const record = world.guests.get(guest);
   const view = named(world.view.guests, guest);

@@ -5,7 +5,7 @@ import type { Case } from "./guest-case.ts";
 import { isOnline, type World } from "./world.ts";
 
 /** Within this time, agents correct what they say of a guest that has just started or ended. */
-const SAID_GRACE = 10_000;
+const REPORT_CORRECTION_GRACE = 10_000;
 /** A binding that was just written may reach the view after the status. */
 const BINDING_GRACE = 10_000;
 
@@ -18,14 +18,15 @@ export function waitWhileElsewhere({ id, record, view }: Case, world: World): Ch
   const { node } = record;
   const elsewhere = view.runsOn.filter((each) => each !== node);
   if (elsewhere.length === 0) return undefined;
-  if (world.now - record.since <= SAID_GRACE || elsewhere.every((each) => isReturning(each, world))) return WAIT;
+  if (world.now - record.since <= REPORT_CORRECTION_GRACE || elsewhere.every((each) => isReturning(each, world)))
+    return WAIT;
   return { events: [haEvent("guest.runs-elsewhere", id, { node, elsewhere: elsewhere.join(", ") })], to: "Error" };
 }
 
 /** After a fence, a host names the guest of an interrupted live migration until it has settled that migration. */
 function isReturning(node: string, world: World): boolean {
   const { fencedAt, returnedAt = -Infinity } = world.nodes.get(node) ?? {};
-  return fencedAt !== undefined && (!isOnline(world, node) || world.now - returnedAt <= SAID_GRACE);
+  return fencedAt !== undefined && (!isOnline(world, node) || world.now - returnedAt <= REPORT_CORRECTION_GRACE);
 }
 
 /**

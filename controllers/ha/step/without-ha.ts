@@ -32,7 +32,7 @@ export function takeByForce(guest: Case, world: World): Change | undefined {
 }
 
 /** Its agent has refused the start. While that agent is not heard, somebody may have started the guest by hand. */
-export function waitWhileUnheard({ record, view }: Case, world: World): Change | undefined {
+export function waitWhileSilent({ record, view }: Case, world: World): Change | undefined {
   const { member, agentAlive } = named(world.view.nodes, record.node) ?? {};
   return (member && agentAlive) || view.forcedTo !== undefined ? undefined : WAIT;
 }

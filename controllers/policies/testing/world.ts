@@ -15,7 +15,7 @@ import {
 import { withDefaults } from "../../../crds/testing/validate.ts";
 import type { KubeObject, Write } from "../../../kube/index.ts";
 import { patched } from "../../../simulator/api/requests.ts";
-import type { Snapshot, Work } from "../../runtime/index.ts";
+import type { CacheSnapshot, Work } from "../../runtime/index.ts";
 import { planPolicies } from "../controller.ts";
 
 type Plain = Record<string, unknown>;
@@ -109,7 +109,7 @@ export class World {
     assert.fail(`it does not come to rest: ${this.written.slice(-10).join(", ")}`);
   }
 
-  snapshot(): Snapshot {
+  snapshot(): CacheSnapshot {
     return {
       namespace: "lab",
       clusters: this.#all<Cluster>("Cluster"),
@@ -121,7 +121,7 @@ export class World {
       groups: this.#all<HAGroup>("HAGroup"),
       replicationPolicies: this.#all<ReplicationPolicy>("ReplicationPolicy"),
       haPolicies: this.#all<HAPolicy>("HAPolicy"),
-    } as Partial<Snapshot> as Snapshot;
+    } as Partial<CacheSnapshot> as CacheSnapshot;
   }
 
   jobs(): ReplicationJob[] {

@@ -7,7 +7,7 @@ import { once } from "node:events";
 import { type AddressInfo, connect, createServer, type Socket } from "node:net";
 import { NodeCaches } from "../../../agent/caches.ts";
 import type { GuestProcess, Suspects } from "../../../agent/guests/driver.ts";
-import { PlayedDriver } from "../../../agent/guests/testing/played-driver.ts";
+import { FakeDriver } from "../../../agent/guests/testing/fake-driver.ts";
 import { Ledger } from "../../../agent/ledger/index.ts";
 import { NodeAgent } from "../../../agent/node-agent.ts";
 import { guestParts, type HostParts, type NodeParts, type PartsOptions } from "../../../agent/node-parts.ts";
@@ -53,7 +53,7 @@ export function until<T>(what: string, holds: () => Promise<T>): Promise<T> {
   return waitFor(holds, 120_000, what, { intervalMs: 250 });
 }
 
-class PlayedGuests extends PlayedDriver {
+class PlayedGuests extends FakeDriver {
   override readonly name: string;
   readonly #namespace: string;
 
@@ -169,7 +169,7 @@ export class PlayedHost {
       membership: idle,
       fencing: idle,
       prechecks: idle,
-      report: { write: nothing, lrmIs: () => {} },
+      report: { write: nothing, setLrmState: () => {} },
     };
     const { consoles: _, ...guests } = guestParts(
       { ...options, guestDrivers: [this.guests, this.containers] },

@@ -2,7 +2,7 @@
 import { isDeepStrictEqual } from "node:util";
 import { GUEST_TEMPLATES, type GuestTemplate } from "../../../crds/index.ts";
 import { QuorateError } from "../../../lib/errors.ts";
-import type { Place } from "../../console/index.ts";
+import type { SessionContext } from "../../console/index.ts";
 import { hashesOf, sendImage, type Upload } from "../../images/upload.ts";
 import { findCluster } from "../../shared/cluster-view.ts";
 import { usageError } from "../../shared/failures.ts";
@@ -86,7 +86,7 @@ function checksumsOf(manifest: string): { name: string; algorithm: string; expec
 
 /** Uploads the images, then creates the template, so that it never lacks them. Idempotent. @returns the notices */
 export async function createOva(
-  place: Place,
+  place: SessionContext,
   file: string,
   options: OvaOptions,
   printer: Printer,

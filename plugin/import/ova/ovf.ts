@@ -58,7 +58,7 @@ export function applianceOf(file: string, text: string, options: OvfOptions, not
     (item) => value(item, "HostResource").includes("/file/") && isConnected(item, notices),
   );
   const cards = byAddress(ofType(TYPE.network), items).filter((item) => isConnected(item, notices));
-  tellOfLeftOut(items, [...cds.splice(MAX_CD_DRIVES), ...cards.splice(MAX_NETWORKS)], notices);
+  reportOmitted(items, [...cds.splice(MAX_CD_DRIVES), ...cards.splice(MAX_NETWORKS)], notices);
   const order = bootOrderOf(system, disks, cds, notices);
   const volumes = disks.map((item, index) => {
     const { bytes, fileRef } = diskOf(envelope, item);
@@ -74,7 +74,7 @@ export function applianceOf(file: string, text: string, options: OvfOptions, not
   });
   if (volumes.length === 0 || volumes.length > MAX_VOLUMES)
     throw refusal(hardware, `it has ${volumes.length} disks, and needs 1 to ${MAX_VOLUMES}`);
-  tellOfTerms([...collections, system], notices);
+  reportTerms([...collections, system], notices);
   const machine = {
     ...systemOf(system, hardware, items.find(isTpm), notices),
     networks: cards.map((card, index) => ({
@@ -166,7 +166,7 @@ function isTpm(item: Element): boolean {
 }
 
 /** Adds a notice for each unsupported device. @param surplus supported devices that exceed a Guest's limits */
-function tellOfLeftOut(items: readonly Element[], surplus: readonly Element[], notices: Notices): void {
+function reportOmitted(items: readonly Element[], surplus: readonly Element[], notices: Notices): void {
   const known = [...Object.values(TYPE), ...CD_TYPES, ...WITHOUT_COUNTERPART];
   for (const item of [
     ...items.filter((each) => !known.includes(value(each, "ResourceType")) && !isTpm(each)),
@@ -264,7 +264,7 @@ function systemOf(system: Element, hardware: Element, tpm: Element | undefined, 
 }
 
 /** Adds notices for OVF properties and licence agreements. @param parents the machine and its collections */
-function tellOfTerms(parents: readonly Element[], notices: Notices): void {
+function reportTerms(parents: readonly Element[], notices: Notices): void {
   const sections = (name: string) => parents.flatMap((parent) => parent.all(name));
   const [property] = sections("ProductSection").flatMap((section) => section.all("Property"));
   if (property !== undefined)

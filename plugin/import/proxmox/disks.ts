@@ -77,8 +77,8 @@ export function drivesOf(owner: Owner, storages: Storages): Drives {
       disk.options.say(
         `the disk is ${sharers ? `attached to machine ${sharers} too` : "marked as shared"}, and a volume belongs to one guest on one node; leave it to one of them, and remove it from the others`,
       );
-    if (image !== undefined) tellOfFile(disk, image, size, storages, storage.name);
-    else if (sharers === "") tellOfDataset(disk, `vm-${vmid}-${name}`, storage, "zvol");
+    if (image !== undefined) reportFile(disk, image, size, storages, storage.name);
+    else if (sharers === "") reportDataset(disk, `vm-${vmid}-${name}`, storage, "zvol");
     disk.options.ignore("format");
     const replicate = disk.options.flag("replicate") === false ? false : undefined;
     return {
@@ -103,11 +103,11 @@ export function drivesOf(owner: Owner, storages: Storages): Drives {
     );
     return { name: cd.key, image, bootOrder: placeOf(cd) };
   });
-  tellOfUnused(settings);
+  reportUnused(settings);
   return { volumes, cdDrives, hasCloudInit: seeds.length > 0 };
 }
 
-export function tellOfUnused(settings: Settings): void {
+export function reportUnused(settings: Settings): void {
   for (const key of settings.keys(/^unused[0-9]+$/))
     settings.note(
       key,
@@ -178,7 +178,7 @@ export function storageFor(
   return { name };
 }
 
-function tellOfFile(
+function reportFile(
   { file, key, options }: Drive,
   image: string,
   size: string,
@@ -199,7 +199,7 @@ function tellOfFile(
     );
 }
 
-export function tellOfDataset(
+export function reportDataset(
   { file, options }: Pick<Drive, "file" | "options">,
   wanted: string,
   { dataset }: Pick<StorageSpec, "dataset">,

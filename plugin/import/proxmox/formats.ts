@@ -1,6 +1,6 @@
 /** Lenient parsers for the file formats in /etc/pve, as the Proxmox VE manual describes them. Pure. */
 import { utf8OrLatin } from "../files.ts";
-import type { Notices, Place } from "../manifests.ts";
+import type { Notices, SourceLocation } from "../manifests.ts";
 import { type Entry, Settings } from "./settings.ts";
 
 /** A parsed file of `key: value` lines, such as a guest's configuration or datacenter.cfg. */
@@ -11,7 +11,7 @@ export interface KeyFile {
   /** The lines `lxc.*` of a container, whose keys may repeat. */
   readonly raw: readonly Entry[];
   /** Snapshots, pending changes and the like. */
-  readonly sections: readonly { readonly name: string; readonly place: Place; readonly entries: Entry[] }[];
+  readonly sections: readonly { readonly name: string; readonly place: SourceLocation; readonly entries: Entry[] }[];
 }
 
 export function parseKeyFile(file: string, text: string, notices: Notices): KeyFile {

@@ -69,7 +69,7 @@ export function guestsOf(context: Context, storages: Storages): Guests {
     if ("container" in fields) containers.push(fields);
     const old = wanted === "" || config.isContainer ? what : quoted(wanted);
     if (name !== wanted) settings.note(key, `${old} becomes ${name}`);
-    tellOfSections(config, context);
+    reportSections(config, context);
     const startup = settings.options("startup", "order");
     const labels = { ...tagsOf(settings), ...pools.get(vmid) };
     const notes = context.notices.notes(
@@ -156,7 +156,7 @@ function usersOfDisks(configs: readonly Config[]): Map<string, number[]> {
   return new Map([...Map.groupBy(uses, ({ file }) => file)].map(([file, all]) => [file, all.map(({ vmid }) => vmid)]));
 }
 
-function tellOfSections({ sections, raw, settings, isContainer }: Config, { notices }: Context): void {
+function reportSections({ sections, raw, settings, isContainer }: Config, { notices }: Context): void {
   for (const { line } of isContainer ? [] : raw)
     notices.add({ ...settings.place, line }, "a setting of LXC has no effect on a machine, and is left out");
   for (const { name, place, entries } of sections) {

@@ -1,7 +1,7 @@
 /** The root and the mount points of a container, as volumes and folders of the host. Pure. */
 import { MAX_BYTES, shellWord, uploadCommand } from "../machines.ts";
 import { quantityOf, quoted } from "../manifests.ts";
-import { idOf, type Owner, storageFor, tellOfDataset, tellOfUnused, type Volume } from "./disks.ts";
+import { idOf, type Owner, reportDataset, reportUnused, storageFor, type Volume } from "./disks.ts";
 import { bytesOfSize } from "./formats.ts";
 import type { Settings } from "./settings.ts";
 import type { Storages } from "./storages.ts";
@@ -49,7 +49,7 @@ export function mountsOf(owner: Owner, storages: Storages): { volumes: Volume[];
     }
     taken.add(mountPath);
   }
-  tellOfUnused(settings);
+  reportUnused(settings);
   return { volumes, hostFolders };
 }
 
@@ -69,7 +69,7 @@ function volumeOf(
   const storage = storageFor({ file, options }, owner, storages, ["ZFS", "Btrfs"]);
   const isAdopted = !isTemplate && storages.get(idOf(file))?.spec?.type === "ZFS";
   const image = isAdopted ? undefined : `ct-${vmid}-${name}`;
-  if (image === undefined) tellOfDataset({ file, options }, `vm-${vmid}-${name}`, storage, "dataset");
+  if (image === undefined) reportDataset({ file, options }, `vm-${vmid}-${name}`, storage, "dataset");
   else if (mountPath === undefined)
     options.say(
       `${quoted(file)} is imported from an archive. With the container off: vzdump ${vmid} --stdout >${image}.tar, then ${uploadCommand(`${image}.tar`, image)}`,

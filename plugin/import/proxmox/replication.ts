@@ -9,7 +9,7 @@ import { isOn, type StorageSpec } from "./storages.ts";
 
 const FILE = "replication.cfg";
 
-export interface Around {
+export interface JobContext {
   readonly guests: Guests;
   readonly underHa: ReadonlySet<Guest>;
   readonly storages: readonly StorageSpec[];
@@ -17,7 +17,7 @@ export interface Around {
   readonly transfer: object | undefined;
 }
 
-export function replicationOf(context: Context, around: Around): Manifest[] {
+export function replicationOf(context: Context, around: JobContext): Manifest[] {
   const jobs = new Map<string, Manifest>();
   const copied = new Set<Guest>();
   for (const section of parseSections(FILE, context.files.get(FILE), context.notices)) {
@@ -62,7 +62,7 @@ export function replicationOf(context: Context, around: Around): Manifest[] {
 function endsOf(
   { id, settings }: Section,
   { nodes }: Context,
-  around: Around,
+  around: JobContext,
 ): { guest: Guest; target: string } | string {
   if (settings.text("remove_job") !== undefined) return "it is being removed";
   const guest = around.guests.find(id.replace(/-[0-9]+$/, ""));

@@ -1,5 +1,5 @@
 /** A settings map that tracks which keys were read, so that none is dropped without a notice. Pure. */
-import { type Notices, type Place, quoted } from "../manifests.ts";
+import { type Notices, quoted, type SourceLocation } from "../manifests.ts";
 
 export interface Entry {
   readonly key: string;
@@ -21,7 +21,7 @@ export interface Leftovers {
 const [YES, NO] = [/^(1|on|yes|true)$/i, /^(0|off|no|false)$/i];
 
 export class Settings {
-  readonly place: Place;
+  readonly place: SourceLocation;
   readonly #notices: Notices;
   readonly #entries = new Map<string, Entry>();
   readonly #read = new Set<string>();
@@ -29,7 +29,7 @@ export class Settings {
   /** If these settings are the options within one value, the key of that value. */
   readonly #parent: string | undefined;
 
-  constructor(place: Place, entries: readonly Entry[], notices: Notices, parent?: string) {
+  constructor(place: SourceLocation, entries: readonly Entry[], notices: Notices, parent?: string) {
     this.place = place;
     this.#notices = notices;
     this.#parent = parent;
@@ -148,7 +148,7 @@ export class Settings {
     for (const child of this.#children.values()) child.finish(leftovers);
   }
 
-  #placeOf(key: string): Place {
+  #placeOf(key: string): SourceLocation {
     const line = this.#entries.get(key)?.line;
     return line === undefined ? this.place : { file: this.place.file, line };
   }

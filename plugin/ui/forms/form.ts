@@ -1,7 +1,7 @@
 /** A form consists of fields, and a function from their values to object changes. `socket.ts` runs all forms. */
 import { GUEST_MIRRORS, GUESTS, type Guest, isStandby } from "../../../crds/index.ts";
 import type { KubeObject, ResourceType } from "../../../kube/index.ts";
-import type { Place } from "../../console/index.ts";
+import type { SessionContext } from "../../console/index.ts";
 import { notFound, usageError } from "../../shared/failures.ts";
 import type { Printer } from "../../shared/printer.ts";
 import type { Scene } from "../views/scene.ts";
@@ -9,7 +9,7 @@ import type { Change } from "./changes.ts";
 import type { Input } from "./input.ts";
 import type { Choice, Field, Sheet } from "./model.ts";
 
-export interface Context extends Place {
+export interface Context extends SessionContext {
   /** The name of the object that the form edits. */
   readonly subject: string;
   readonly printer: Printer;

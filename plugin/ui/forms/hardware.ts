@@ -1,6 +1,6 @@
 /** The forms for a guest's CPUs, memory, disks, CD drives and cards. Fields that they omit keep their values. */
 import { GUESTS, type Guest, networksOf } from "../../../crds/index.ts";
-import { checkBridge, type Surroundings, surroundingsOf } from "../../create/index.ts";
+import { type CreateContext, checkBridge, readCreateContext } from "../../create/index.ts";
 import { usageError } from "../../shared/failures.ts";
 import { volumesText } from "../../shared/volume-move-text.ts";
 import { joined } from "../views/scene.ts";
@@ -146,14 +146,14 @@ export const cards: GuestForm = {
 };
 
 /** @param inUse the guest's current storages, which are offered even if the Cluster lacks them */
-export function storageField({ cluster }: Surroundings, inUse: readonly string[] = []): Field {
+export function storageField({ cluster }: CreateContext, inUse: readonly string[] = []): Field {
   const names = (cluster.spec.storages ?? []).map(({ name }) => name);
   if (names.length === 0) throw usageError("the Cluster has no storage for disks; add one to spec.storages");
   return choice("storageName", "Storage", [...new Set([...inUse, ...names])]);
 }
 
 /** A choice of bridges, or free text if hosts report none. @param none the label of an optional "no bridge" choice */
-export function bridgeField({ nodes }: Surroundings, inUse: readonly string[], none?: string): Field {
+export function bridgeField({ nodes }: CreateContext, inUse: readonly string[], none?: string): Field {
   const reported = nodes.flatMap(({ status }) => status?.machines?.bridges ?? []);
   if (reported.length === 0)
     return field("text", "bridge", "Bridge", { required: none === undefined, placeholder: none });
@@ -174,8 +174,8 @@ export function cardsIntro({ machine }: Guest["spec"]): string {
   return `Another bridge or VLAN takes effect at once. Cards are added and removed ${when}. Addresses are set by cloud-init, at the first start only.`;
 }
 
-function read(context: Context): Promise<[Guest, Surroundings]> {
-  return Promise.all([guestOf(context), surroundingsOf(context.client, context.namespace)]);
+function read(context: Context): Promise<[Guest, CreateContext]> {
+  return Promise.all([guestOf(context), readCreateContext(context.client, context.namespace)]);
 }
 
 function nameColumn(series: string): Field {

@@ -1,13 +1,13 @@
 /** The forms for a new machine or container. They share the checks and objects of `kubectl quorate create`. */
 import { GUEST_TEMPLATES, GUESTS, type GuestTemplate, overriddenFields } from "../../../crds/index.ts";
 import {
+  type CreateContext,
   check,
   objectsOf,
   passwordOf,
   type Request,
-  type Surroundings,
+  readCreateContext,
   sshKeysOf,
-  surroundingsOf,
   userDataOf,
 } from "../../create/index.ts";
 import { usageError } from "../../shared/failures.ts";
@@ -25,7 +25,7 @@ export const machine: Form = {
   label: "New machine",
   needs: [GUESTS],
   async open(context) {
-    const around = await surroundingsOf(context.client, context.namespace);
+    const around = await readCreateContext(context.client, context.namespace);
     const [disks, isos] = [imagesFor("Disk", around.images), imagesFor("ISO", around.images)];
     const sources = [
       ...(disks.length > 0 ? [["image", "A cloud or disk image"] as const] : []),
@@ -80,7 +80,7 @@ export const container: Form = {
   label: "New container",
   needs: [GUESTS],
   async open(context) {
-    const around = await surroundingsOf(context.client, context.namespace);
+    const around = await readCreateContext(context.client, context.namespace);
     const images = imagesFor("Container", around.images);
     if (images.length === 0) throw usageError(`the cluster has no tar image of a root file system; ${ADD_IMAGE}`);
     const fields = [
@@ -109,7 +109,7 @@ export const fromTemplate: Form = {
   label: "From template",
   needs: [GUESTS],
   async open(context) {
-    const around = await surroundingsOf(context.client, context.namespace);
+    const around = await readCreateContext(context.client, context.namespace);
     const templates = await list(context, GUEST_TEMPLATES);
     const asTemplate = { placeholder: "As the template" };
     const fields = [
@@ -149,11 +149,11 @@ const SSH_KEYS = field("lines", "sshKeys", "SSH keys", {
   hint: "Public keys, one on each line",
 });
 
-function hostField({ nodes }: Surroundings): Field {
+function hostField({ nodes }: CreateContext): Field {
   return choice("node", "Host", [["", "The least loaded one"], ...namesOf(nodes)], { flag: "node" });
 }
 
-function sizeFields(around: Surroundings): Field[] {
+function sizeFields(around: CreateContext): Field[] {
   return [
     heading("Hardware"),
     field("number", "cpu", "CPUs", { required: true, value: "1" }),
@@ -164,7 +164,7 @@ function sizeFields(around: Surroundings): Field[] {
 }
 
 /** @param configurable the field values under which the static address field is shown */
-function networkFields(around: Surroundings, configurable: Readonly<Record<string, string>>): Field[] {
+function networkFields(around: CreateContext, configurable: Readonly<Record<string, string>>): Field[] {
   return [
     heading("Network"),
     bridgeField(around, [], "No network"),
@@ -179,7 +179,7 @@ function networkFields(around: Surroundings, configurable: Readonly<Record<strin
   ];
 }
 
-function protectionFields({ nodes }: Surroundings): Field[] {
+function protectionFields({ nodes }: CreateContext): Field[] {
   const counts = nodes.slice(1, 9).map((_, index) => String(index + 1));
   return [
     heading("Availability"),
@@ -232,7 +232,7 @@ async function planOf({ client, namespace }: Context, input: Input, own: Partial
   if (!/^[a-z0-9]([a-z0-9-]{0,38}[a-z0-9])?$/.test(name))
     throw usageError('"Name" takes at most 40 lower-case letters, digits and inner hyphens');
   if (schedule !== undefined) requireJobSchedule(schedule, "UTC");
-  const { storageName, starts, warnings } = check(request, await surroundingsOf(client, namespace));
+  const { storageName, starts, warnings } = check(request, await readCreateContext(client, namespace));
   const isStartedAnyway = starts && input.text("start") === undefined;
   return {
     changes: objectsOf(request, storageName),

@@ -8,7 +8,7 @@ import {
   type ReplicationJob,
   type ReplicationPolicy,
 } from "../../../crds/index.ts";
-import { checkCopies, type Surroundings, surroundingsOf } from "../../create/index.ts";
+import { type CreateContext, checkCopies, readCreateContext } from "../../create/index.ts";
 import { usageError } from "../../shared/failures.ts";
 import { counted } from "../views/scene.ts";
 import { type Change, edited } from "./changes.ts";
@@ -47,7 +47,7 @@ export const replication: GuestForm = {
     const { client, namespace, subject: name } = context;
     const [guest, around, allJobs] = await Promise.all([
       guestOf(context),
-      surroundingsOf(client, namespace),
+      readCreateContext(client, namespace),
       list(context, REPLICATION_JOBS),
     ]);
     const selecting = policyOf(guest, around.replicationPolicies);
@@ -137,7 +137,7 @@ function timingOf(input: Input, job: string, before: ReplicationJob | Replicatio
   return timing;
 }
 
-function checkStorage(guest: Guest, copies: number, { cluster, nodes }: Surroundings): void {
+function checkStorage(guest: Guest, copies: number, { cluster, nodes }: CreateContext): void {
   const used = (cluster.spec.storages ?? []).filter(({ name }) =>
     placedVolumes(guest).some(({ storageName }) => storageName === name),
   );

@@ -16,7 +16,7 @@ const SECTIONS = {
   failover: "Last failover",
 };
 
-interface Doubt {
+interface Staleness {
   readonly title: string;
   readonly text: string;
 }
@@ -62,7 +62,7 @@ function App(): Content {
 }
 
 /** Why the displayed state may be stale; undefined while it is live. */
-function doubtOf(outOfDate: string | undefined): Doubt | undefined {
+function doubtOf(outOfDate: string | undefined): Staleness | undefined {
   const lost = heard.heartbeat?.lost;
   if (heard.isCutOff)
     return {
@@ -77,7 +77,7 @@ function doubtOf(outOfDate: string | undefined): Doubt | undefined {
   return outOfDate === undefined ? undefined : { title: "The cluster does not report", text: outOfDate };
 }
 
-function topBar(section: string, doubt: Doubt | undefined): VNode {
+function topBar(section: string, doubt: Staleness | undefined): VNode {
   const { namespace, user } = heard.heartbeat ?? {};
   const state: Badge = doubt
     ? { text: "Not live", tone: "bad" }

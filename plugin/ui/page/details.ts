@@ -45,11 +45,11 @@ export function host({
 }
 
 function forecast({ summary, warnings, fates, command: text }: Loss): Content {
-  const cells = (fate: Loss["fates"][number]) => [
-    guestLink(fate.guest),
-    badge(fate.outcome),
-    hostLink(fate.to),
-    fate.note,
+  const cells = (guestOutcome: Loss["fates"][number]) => [
+    guestLink(guestOutcome.guest),
+    badge(guestOutcome.outcome),
+    hostLink(guestOutcome.to),
+    guestOutcome.note,
   ];
   return [
     el(`p.banner.${summary.tone}`, summary.text),

@@ -1,6 +1,6 @@
 import { h } from "preact";
 import { useState } from "preact/hooks";
-import type { GuestList, GuestRow, GuestView, Kept, Standby } from "../model.ts";
+import type { GuestList, GuestRow, GuestView, ProtectionRow, Standby } from "../model.ts";
 import { Console } from "./console.ts";
 import { actionButton, actionButtons } from "./dialog.ts";
 import { formButton } from "./form.ts";
@@ -141,8 +141,8 @@ function tabOf(view: GuestView, tab: string): Content {
   ];
 }
 
-function keptCard(title: string, place: string, items: readonly Kept[], none: string): Content {
-  const cells = (item: Kept) => [
+function keptCard(title: string, place: string, items: readonly ProtectionRow[], none: string): Content {
+  const cells = (item: ProtectionRow) => [
     item.name,
     item.place,
     age(item.time),

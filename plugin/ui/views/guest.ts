@@ -15,7 +15,7 @@ import { moveObstacle, volumesText } from "../../shared/volume-move-text.ts";
 import { type WhyReport, whyReport } from "../../why/report.ts";
 import { offer } from "../actions.ts";
 import { settingsOf } from "../forms/registry.ts";
-import type { Action, Badge, Facts, GuestRow, GuestView, Kept } from "../model.ts";
+import type { Action, Badge, Facts, GuestRow, GuestView, ProtectionRow } from "../model.ts";
 import { eventsOf, transfersOf } from "./activity.ts";
 import { guestRows, isElsewhere, isRestorable } from "./guest-rows.ts";
 import { mirrorsOf } from "./mirrors.ts";
@@ -42,7 +42,7 @@ export async function guestView(scene: Scene, name: string): Promise<GuestView> 
     { verb: "create", resource: "guests", subresource: "console", name },
   ] as const;
   const [kept, copies, transfers, events, actions, hasConsole] = await Promise.all([
-    keptOf(scene, name),
+    protectionRows(scene, name),
     Promise.all(jobs.map((job) => copyOf(scene, job))),
     transfersOf(scene),
     eventsOf(scene, ({ regarding }) => isIts(regarding.kind, regarding.name)),
@@ -105,7 +105,7 @@ function guestFacts({ cluster }: Scene, guest: Guest, { size }: GuestRow, { ha }
   });
 }
 
-async function copyOf(scene: Scene, job: JobReport): Promise<Kept> {
+async function copyOf(scene: Scene, job: JobReport): Promise<ProtectionRow> {
   const { name, targetNodeName, lastSyncTime, intervalSeconds, schedule, message } = job;
   const next = until(job.nextSyncTime, scene.cluster.nowMs);
   const action = isElsewhere(job) ? await offer(scene, "run", name) : undefined;
@@ -128,7 +128,7 @@ function copyState(job: JobReport): Badge {
     : { text: "On schedule", tone: "good" };
 }
 
-async function keptOf(
+async function protectionRows(
   scene: Scene,
   guest: string,
 ): Promise<Pick<GuestView, "backups" | "snapshots" | "recoveryPoints">> {

@@ -100,8 +100,8 @@ export async function hostView(scene: Scene, name: string): Promise<HostView> {
 function lossOf({ cluster, kubectl }: Scene, name: string): Loss {
   const { quorate, guests, overcommitted, lostTargets = [] } = forecastOf(cluster, { lose: [name], drain: [] });
   const down = guests.filter(({ to }) => to === undefined).length;
-  const fates = guests.map((fate) => {
-    const { guest, to, outcome, ageOfDataSeconds: age } = fate;
+  const fates = guests.map((guestOutcome) => {
+    const { guest, to, outcome, ageOfDataSeconds: age } = guestOutcome;
     const data =
       age === undefined
         ? "its data are of unknown age"
@@ -109,7 +109,12 @@ function lossOf({ cluster, kubectl }: Scene, name: string): Loss {
           ? "no data are lost"
           : `the last ${duration(age * 1000)} are lost`;
     const tone: Tone = to === undefined ? "bad" : "good";
-    return { guest, to, outcome: { text: outcome, tone }, note: outcome === "Recovered" ? data : whyNowhere(fate) };
+    return {
+      guest,
+      to,
+      outcome: { text: outcome, tone },
+      note: outcome === "Recovered" ? data : whyNowhere(guestOutcome),
+    };
   });
   const rest =
     guests.length + lostTargets.length === 0

@@ -1,6 +1,6 @@
 /** The other sites, and the guests that are mirrored to and from them. */
 import { type GuestMirrorReport, scheduleText } from "../../reports/mirrors.ts";
-import type { Badge, Kept, Overview, Peer, Standby } from "../model.ts";
+import type { Badge, Overview, Peer, ProtectionRow, Standby } from "../model.ts";
 import { counted, joined, type Scene } from "./scene.ts";
 
 function stateOf({ ready, fresh, phase, reason, dataTime }: GuestMirrorReport): Badge {
@@ -11,7 +11,7 @@ function stateOf({ ready, fresh, phase, reason, dataTime }: GuestMirrorReport): 
   return ready ? { text: "On schedule", tone: "good" } : { text: reason ?? "Unknown", tone: "warn" };
 }
 
-export function mirrorsOf({ status }: Scene, guest: string): Kept[] {
+export function mirrorsOf({ status }: Scene, guest: string): ProtectionRow[] {
   return status.mirrors
     .filter(({ name }) => name === guest)
     .map((mirror) => ({

@@ -27,7 +27,7 @@ export interface LiveMachinesParts {
 }
 
 /** The machine's volumes that a migration must transfer, because they are not on shared storage. */
-export interface Carried {
+export interface LocalVolumes {
   /** Volumes that a replication run sends first. QEMU then mirrors only the later writes. */
   readonly copied: readonly VolumeRef[];
   /** Unreplicated volumes, which QEMU mirrors in full to an empty disk. */
@@ -64,7 +64,7 @@ export class LiveMachines {
    */
   async begin(
     key: GuestKey,
-    carried: (machine: RunningMachine) => Carried,
+    carried: (machine: RunningMachine) => LocalVolumes,
     signal: AbortSignal,
   ): Promise<MigrationSource> {
     const { host, clock, holds } = this.#parts;

@@ -2,7 +2,7 @@ import type { Clock } from "../../../../lib/clock.ts";
 import type { GuestKey } from "../../driver.ts";
 import { runtimeFolder } from "../../names.ts";
 import { pollPauseMs } from "../answer-within.ts";
-import type { Line, OpenLine } from "../monitors.ts";
+import type { OpenLine, QmpConnection } from "../monitors.ts";
 import type { QmpEvent } from "../qmp.ts";
 
 /** The timeout is long, because QEMU does not respond while it flushes its disks. */
@@ -20,7 +20,7 @@ export class MigrationMonitor implements Disposable {
   onEvent: (event: QmpEvent) => void = () => {};
   readonly #clock: Clock;
   readonly #key: GuestKey;
-  #line: Line | undefined;
+  #line: QmpConnection | undefined;
   #woken = new AbortController();
 
   private constructor(clock: Clock, key: GuestKey) {

@@ -2,12 +2,19 @@ import type { Socket } from "node:net";
 import type { Clock } from "../../../../lib/clock.ts";
 import { classify, QuorateError } from "../../../../lib/errors.ts";
 import { acceptNoFollow, type Host } from "../../../host/index.ts";
-import { sideBySide } from "../../../runtime/index.ts";
+import { mapSettled } from "../../../runtime/index.ts";
 import { areWritesLimited, limitWrites } from "../write-limits.ts";
 import { allAre, bytesLeft, connectMirror, dropMirrors, finishMirrors } from "./mirrors.ts";
 import type { MigrationInfo, MigrationMonitor } from "./monitor.ts";
 import type { DiskNode, RunningMachine } from "./running.ts";
-import { type Course, DIVERGES_MS, firstCourse, memoryDowntimeMs, STALL_MS, steer } from "./steering.ts";
+import {
+  type Convergence,
+  DIVERGES_MS,
+  firstCourse,
+  memoryDowntimeMs,
+  STALL_MS,
+  updateConvergence,
+} from "./steering.ts";
 
 /** The relay enforces the bandwidth limit instead of QEMU, which ignores limits for a ready mirror. */
 const UNLIMITED = 2 ** 40;
@@ -40,7 +47,7 @@ export class MigrationSource implements Disposable {
   readonly #clock: Clock;
   readonly #qmp: MigrationMonitor;
   readonly #disks: Disks;
-  #course: Course | undefined;
+  #course: Convergence | undefined;
 
   constructor(host: Host, clock: Clock, qmp: MigrationMonitor, machine: RunningMachine, disks: Disks) {
     this.#host = host;
@@ -70,7 +77,7 @@ export class MigrationSource implements Disposable {
     const { held, whole } = this.#disks;
     const disks = [...held, ...whole];
     // Open the target's ends first, because QEMU blocks during the NBD handshake.
-    for (const [disk, carry] of await sideBySide(disks, async (each) => [each, await relay.open(each.node)] as const))
+    for (const [disk, carry] of await mapSettled(disks, async (each) => [each, await relay.open(each.node)] as const))
       await this.#through(carry, (socket) => connectMirror(qmp, disk.node, socket, held.includes(disk)));
     const { memoryBytes } = this.machine;
     await qmp.until(async () => (await this.#steer("Disks", memoryBytes, options)) && allAre(qmp, "ready"), signal);
@@ -121,7 +128,7 @@ export class MigrationSource implements Disposable {
     const diskBytesLeft = await bytesLeft(this.#qmp);
     const now = { atMs: this.#clock.elapsedMs(), sentBytes: options.relay.sentBytes(), diskBytesLeft, memoryBytesLeft };
     const before = this.#course ?? firstCourse(now);
-    const course = steer(before, now, options.downtimeMs / 4);
+    const course = updateConvergence(before, now, options.downtimeMs / 4);
     this.#course = course;
     if (course.failure === "Stalled")
       throw new QuorateError(

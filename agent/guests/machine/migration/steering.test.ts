@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { DIVERGES_MS, firstCourse, STALL_MS, steer } from "./steering.ts";
+import { DIVERGES_MS, firstCourse, STALL_MS, updateConvergence } from "./steering.ts";
 
 const MIB = 1024 * 1024;
 
@@ -20,7 +20,7 @@ function play({ link, writes, backlog, memory = 0, heedsLimit = true }) {
       sentBytes: now.sentBytes + sent,
       diskBytesLeft: now.diskBytesLeft + written - sent,
     };
-    course = steer(course, now, 25);
+    course = updateConvergence(course, now, 25);
   }
   return { ...course, ms: now.atMs };
 }

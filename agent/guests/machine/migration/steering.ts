@@ -19,7 +19,7 @@ export interface Sample {
   readonly memoryBytesLeft: number;
 }
 
-export interface Course {
+export interface Convergence {
   readonly bytesPerSecond: number;
   /** Whether the disk backlog can be sent within its share of the downtime. */
   readonly disksAreClose: boolean;
@@ -34,13 +34,13 @@ export interface Course {
   readonly behindFrom: Sample;
 }
 
-export function firstCourse(sample: Sample): Course {
+export function firstCourse(sample: Sample): Convergence {
   const since = { rateFrom: sample, lastMoved: sample, best: sample, behindFrom: sample };
   return { bytesPerSecond: 0, disksAreClose: false, writeLimit: 0, ...since };
 }
 
 /** @param diskDowntimeMs the share of the downtime for sending the disk backlog */
-export function steer(before: Course, now: Sample, diskDowntimeMs: number): Course {
+export function updateConvergence(before: Convergence, now: Sample, diskDowntimeMs: number): Convergence {
   const left = (sample: Sample) => sample.diskBytesLeft + sample.memoryBytesLeft;
   const rateSince = ({ atMs, sentBytes }: Sample) =>
     ((now.sentBytes - sentBytes) * 1000) / Math.max(1, now.atMs - atMs);

@@ -3,7 +3,7 @@ import { QuorateError } from "../../../../lib/errors.ts";
 import { allAre, mirrorToLink, progressOf } from "../migration/mirrors.ts";
 import type { MigrationMonitor } from "../migration/monitor.ts";
 import type { DiskNode } from "../migration/running.ts";
-import { type Course, firstCourse, steer } from "../migration/steering.ts";
+import { type Convergence, firstCourse, updateConvergence } from "../migration/steering.ts";
 import { areWritesLimited, limitWrites } from "../write-limits.ts";
 import { syncLinkOf } from "./graph.ts";
 
@@ -17,7 +17,7 @@ export async function catchUp(
   signal: AbortSignal,
 ): Promise<void> {
   for (const { node } of disks) await mirrorToLink(qmp, node, true, syncLinkOf(node));
-  let course: Course | undefined;
+  let course: Convergence | undefined;
   await qmp.until(async () => {
     const now = { atMs: clock.elapsedMs(), sentBytes: 0, diskBytesLeft: 0, memoryBytesLeft: 0 };
     for (const { leftBytes, sentBytes } of await progressOf(qmp, disks)) {
@@ -25,7 +25,7 @@ export async function catchUp(
       now.diskBytesLeft += leftBytes;
     }
     const before = course ?? firstCourse(now);
-    course = steer(before, now, REST_MS);
+    course = updateConvergence(before, now, REST_MS);
     if (course.failure !== undefined)
       throw new QuorateError(course.failure, "the copy does not catch up; check the link and the target's storage");
     const isLifted = course.writeLimit > 0 && !(await areWritesLimited(qmp.run));

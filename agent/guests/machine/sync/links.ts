@@ -5,7 +5,7 @@
 import { isIPv6 } from "node:net";
 import { classify, QuorateError } from "../../../../lib/errors.ts";
 import { type NbdEndpoint, NbdProbe, PSK_USER } from "../../../peer/index.ts";
-import { sideBySide } from "../../../runtime/index.ts";
+import { mapSettled } from "../../../runtime/index.ts";
 import { guestId, runtimeFolder, unitOf } from "../../names.ts";
 import { HostUnits } from "../../units.ts";
 import type { MigrationMonitor } from "../migration/monitor.ts";
@@ -49,7 +49,7 @@ export class Links {
   /** Starts the relays. Probes the NBD exports first, because the machine blocks during its own handshake. */
   async start(qmp: MigrationMonitor): Promise<void> {
     const [{ host }, mark, { address, port, key }] = [this.#parts, this.#mark, this.#endpoint];
-    await sideBySide([...this.#probes], async ([{ volume, size }, probe]) => {
+    await mapSettled([...this.#probes], async ([{ volume, size }, probe]) => {
       if ((await probe.check()) !== size)
         throw new QuorateError("StaleData", `volume "${volume}" has another size on the target; try again`);
     });
@@ -58,7 +58,7 @@ export class Links {
     await qmp.run("object-add", { ...(await writeKey(host, mark, user, key)), endpoint: "client", username: PSK_USER });
     const target = `${isIPv6(address) ? `TCP6:[${address}]` : `TCP4:${address}`}:${port},${TCP_OPTIONS}`;
     const network = ["RestrictAddressFamilies=AF_INET AF_INET6", "IPAddressDeny=any", `IPAddressAllow=${address}`];
-    await sideBySide(mark.disks, (disk) =>
+    await mapSettled(mark.disks, (disk) =>
       startHelper(this.#parts, mark, {
         name: relayOf(mark, disk),
         user,

@@ -56,7 +56,7 @@ export class SyncMachines {
   readonly exports: SyncExports;
   readonly #parts: Parts;
   readonly #trims: Trims;
-  readonly #turns = new KeyedMutex();
+  readonly #mutex = new KeyedMutex();
   /** This map and the following ones are keyed by guest id. */
   readonly #joins = new Map<string, { readonly id: string; readonly ended: AbortController }>();
   readonly #links = new Map<string, { readonly id: string; readonly links: Links }>();
@@ -83,11 +83,11 @@ export class SyncMachines {
 
   /** Starts a session in which every write also goes to the target. Call `leave` after any failure. */
   async join(key: GuestKey, { id, volumes, prepare, signal: outer }: Join): Promise<void> {
-    if (this.#turns.isTaken(guestId(key))) throw new QuorateError("Locked", `guest "${key.name}" joins or leaves`);
+    if (this.#mutex.isTaken(guestId(key))) throw new QuorateError("Locked", `guest "${key.name}" joins or leaves`);
     const ended = new AbortController();
     const signal = AbortSignal.any([outer, ended.signal]);
     this.#joins.set(guestId(key), { id, ended });
-    await this.#turns.run(guestId(key), async () => {
+    await this.#mutex.run(guestId(key), async () => {
       try {
         using qmp = await this.#connect(key);
         const mark = await this.#begin(qmp, key, id, volumes);
@@ -114,7 +114,7 @@ export class SyncMachines {
     const join = this.#joins.get(guestId(key));
     if (join?.id === id) join.ended.abort(new QuorateError("Aborted", "the join was cancelled"));
     else if ((await this.#read(key))?.id !== id) return;
-    await this.#turns.run(guestId(key), async () => {
+    await this.#mutex.run(guestId(key), async () => {
       const found = await this.#read(key);
       if (found?.id !== id) return;
       const isSame = (await this.#pidOf(key)) === found.pid;

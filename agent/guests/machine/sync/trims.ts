@@ -2,7 +2,7 @@ import type { Clock } from "../../../../lib/clock.ts";
 import type { GuestKey } from "../../driver.ts";
 import { guestId } from "../../names.ts";
 import { answerWithin } from "../answer-within.ts";
-import type { AgentLine } from "../freezes.ts";
+import type { AgentConnection } from "../freezes.ts";
 
 const EVERY_MS = 86_400_000;
 const ANSWER_WITHIN_MS = 3_000;
@@ -33,7 +33,7 @@ export class Trims {
     return isDue;
   }
 
-  async trim(agent: AgentLine): Promise<void> {
+  async trim(agent: AgentConnection): Promise<void> {
     const passes = async () => {
       for (const minimum of MINIMUM_BYTES) await agent.command("guest-fstrim", { minimum });
     };

@@ -151,7 +151,12 @@ async function answer(message: unknown, driver: StorageDriver, connection: Conne
       return storage.rollBack(volume, job, { name: request.snapshot.name, id: request.snapshot.guid });
     case "branch-off":
       return {
-        kept: await storage.branchOff(volume, job, { name: request.snapshot.name, id: request.snapshot.guid }, 0),
+        kept: await storage.rollBackWithRecoveryPoint(
+          volume,
+          job,
+          { name: request.snapshot.name, id: request.snapshot.guid },
+          0,
+        ),
       };
     case "destroy-replica":
       return storage.remove(volume, job);

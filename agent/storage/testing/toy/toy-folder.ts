@@ -1,13 +1,13 @@
 import { randomUUID } from "node:crypto";
 import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { marked } from "../../guarantee.ts";
+import { markUpdates } from "../../base-tracker.ts";
 import {
   type CopyMark,
   type JobId,
-  makerOf,
+  jobOfSnapshot,
+  type Snapshot,
   type Stamp,
-  type Version,
   type VolumeId,
   volumeName,
 } from "../../index.ts";
@@ -21,13 +21,13 @@ export interface About {
   stamp?: Stamp | undefined;
   /** The `order` to assign to the next snapshot. */
   next: number;
-  versions: (Omit<Version, "holds" | "job"> & { readonly heldBy: JobId[] })[];
+  versions: (Omit<Snapshot, "holds" | "job"> & { readonly heldBy: JobId[] })[];
 }
 
 export const HEAD_BYTES = 256;
 
 /** The header of a snapshot file, which is also the header of its stream. */
-export interface Head extends Pick<Version, "id" | "name" | "createdAt"> {
+export interface Head extends Pick<Snapshot, "id" | "name" | "createdAt"> {
   readonly bytes: number;
 }
 
@@ -63,32 +63,32 @@ export class ToyFolder {
     return about;
   }
 
-  fileOf(version: Pick<Version, "id">): string {
-    return join(this.path, `${version.id}.version`);
+  fileOf(snapshot: Pick<Snapshot, "id">): string {
+    return join(this.path, `${snapshot.id}.version`);
   }
 
   /** The disk's content in this snapshot. */
-  contentOf(version: Pick<Version, "id">): Buffer {
-    return readFileSync(this.fileOf(version)).subarray(HEAD_BYTES);
+  contentOf(snapshot: Pick<Snapshot, "id">): Buffer {
+    return readFileSync(this.fileOf(snapshot)).subarray(HEAD_BYTES);
   }
 
   /** Removes the snapshot files that the metadata does not list. */
   sweep({ versions }: About): void {
-    const named = new Set(versions.map((version) => this.fileOf(version)));
+    const named = new Set(versions.map((snapshot) => this.fileOf(snapshot)));
     for (const file of readdirSync(this.path).map((name) => join(this.path, name)))
       if (file.endsWith(".version") && !named.has(file)) rmSync(file);
   }
 }
 
-export function versionsOf(id: VolumeId, { versions }: About): Version[] {
-  return versions.map(({ heldBy, ...version }) => {
-    const job = makerOf(id, version.name);
-    return { ...version, holds: heldBy.length, ...(job === undefined ? {} : { job }) };
+export function snapshotsOf(id: VolumeId, { versions }: About): Snapshot[] {
+  return versions.map(({ heldBy, ...snapshot }) => {
+    const job = jobOfSnapshot(id, snapshot.name);
+    return { ...snapshot, holds: heldBy.length, ...(job === undefined ? {} : { job }) };
   });
 }
 
 export function mark(id: VolumeId, about: About, marks: readonly CopyMark[]): void {
-  for (const { version, newestOn } of marked(versionsOf(id, about), marks))
+  for (const { version, newestOn } of markUpdates(snapshotsOf(id, about), marks))
     about.versions = about.versions.map((each) => (each.id === version.id ? { ...each, newestOn } : each));
 }
 

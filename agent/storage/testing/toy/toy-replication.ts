@@ -3,18 +3,18 @@ import { cpSync, existsSync, mkdirSync, readFileSync, renameSync, rmSync, writeF
 import { join } from "node:path";
 import { QuorateError } from "../../../../lib/errors.ts";
 import {
-  type Arrival,
   type Command,
   type CopyMark,
   checkedJob,
+  type ExpectedStream,
   type JobId,
-  makerOf,
+  jobOfSnapshot,
+  type ReceiveMetadata,
   type Receiving,
   type ReplicationStorage,
+  type SendStep,
+  type SnapshotRef,
   type Stamp,
-  type Step,
-  type StreamOf,
-  type VersionRef,
   type VolumeId,
   volumeName,
 } from "../../index.ts";
@@ -35,7 +35,7 @@ export class ToyReplication implements ReplicationStorage {
   async snapshot(ids: readonly VolumeId[], name: string, job: JobId, stamp?: Stamp): Promise<void> {
     for (const id of ids) {
       checkedJob(job, id.vmid);
-      if (makerOf(id, name) !== job) throw new QuorateError("NotOurs", `${name} is not named after job ${job}`);
+      if (jobOfSnapshot(id, name) !== job) throw new QuorateError("NotOurs", `${name} is not named after job ${job}`);
       const [folder, about] = this.#volume(id);
       const disk = readFileSync(folder.disk);
       const made = { id: randomUUID(), name, createdAt: Math.floor(Date.now() / 1000) };
@@ -48,18 +48,18 @@ export class ToyReplication implements ReplicationStorage {
     }
   }
 
-  async stamp(id: VolumeId, stamp: Stamp | undefined, version?: VersionRef): Promise<void> {
+  async stamp(id: VolumeId, stamp: Stamp | undefined, snapshot?: SnapshotRef): Promise<void> {
     const [folder, about] = this.#volume(id);
-    if (version === undefined) return folder.say({ ...about, stamp });
-    if (!about.versions.some((each) => each.id === version.id))
-      throw new QuorateError("DataMissing", `${folder.path} has no version ${version.name}`);
+    if (snapshot === undefined) return folder.say({ ...about, stamp });
+    if (!about.versions.some((each) => each.id === snapshot.id))
+      throw new QuorateError("DataMissing", `${folder.path} has no version ${snapshot.name}`);
     folder.say({
       ...about,
-      versions: about.versions.map((each) => (each.id === version.id ? { ...each, stamp } : each)),
+      versions: about.versions.map((each) => (each.id === snapshot.id ? { ...each, stamp } : each)),
     });
   }
 
-  async becomeCopy(id: VolumeId, job: JobId, newest: VersionRef): Promise<void> {
+  async becomeCopy(id: VolumeId, job: JobId, newest: SnapshotRef): Promise<void> {
     const [folder, about] = this.#volume(id);
     if (about.replicaOf !== undefined) return;
     if (about.versions.at(-1)?.id !== newest.id || !readFileSync(folder.disk).equals(folder.contentOf(newest)))
@@ -68,12 +68,12 @@ export class ToyReplication implements ReplicationStorage {
     rmSync(folder.disk);
   }
 
-  send(id: VolumeId, { to }: Step): Command {
+  send(id: VolumeId, { to }: SendStep): Command {
     requireMaker(id, to);
     return { command: "cat", args: [new ToyFolder(this.#path, id).fileOf(to)] };
   }
 
-  async receive(id: VolumeId, stream: StreamOf): Promise<Receiving> {
+  async receive(id: VolumeId, stream: ExpectedStream): Promise<Receiving> {
     const final = new ToyFolder(this.#path, id);
     const isWhole = stream.from === undefined;
     if (isWhole && existsSync(final.path)) throw new QuorateError("NameTaken", `${final.path} is there already`);
@@ -110,7 +110,7 @@ export class ToyReplication implements ReplicationStorage {
     this.#eachHeld(id, names, (heldBy) => heldBy.filter((holder) => holder !== job));
   }
 
-  async discard(id: VolumeId, job: JobId, refs: readonly VersionRef[]): Promise<{ kept: string[] }> {
+  async discard(id: VolumeId, job: JobId, refs: readonly SnapshotRef[]): Promise<{ kept: string[] }> {
     for (const ref of refs) requireMaker(id, ref);
     const [folder, about] = this.#volume(id);
     const kept: string[] = [];
@@ -118,39 +118,46 @@ export class ToyReplication implements ReplicationStorage {
       const present = about.versions.find(({ name }) => name === ref.name);
       if (present === undefined) continue;
       if (present.id !== ref.id) throw new QuorateError("NotOurs", `${ref.name} is ${present.id}, not ${ref.id}`);
-      if (present.heldBy.some((holder) => holder !== job && holder !== makerOf(id, ref.name))) kept.push(ref.name);
-      else about.versions = about.versions.filter((version) => version !== present);
+      if (present.heldBy.some((holder) => holder !== job && holder !== jobOfSnapshot(id, ref.name)))
+        kept.push(ref.name);
+      else about.versions = about.versions.filter((snapshot) => snapshot !== present);
     }
     folder.say(about);
     folder.sweep(about);
     return { kept };
   }
 
-  async rollBack(id: VolumeId, job: JobId, to: VersionRef): Promise<void> {
+  async rollBack(id: VolumeId, job: JobId, to: SnapshotRef): Promise<void> {
     const [, about] = this.#copy(id, to);
-    const at = about.versions.findIndex((version) => version.id === to.id);
+    const at = about.versions.findIndex((snapshot) => snapshot.id === to.id);
     const { kept } = await this.discard(id, job, about.versions.slice(at + 1));
     if (kept.length > 0) throw new QuorateError("Locked", `${kept.join(", ")} is held by somebody else`);
   }
 
-  async branchOff(id: VolumeId, job: JobId, to: VersionRef, wallMs: number, ranElsewhere = false): Promise<string> {
+  async rollBackWithRecoveryPoint(
+    id: VolumeId,
+    job: JobId,
+    to: SnapshotRef,
+    wallMs: number,
+    ranElsewhere = false,
+  ): Promise<string> {
     const [folder, about] = ranElsewhere ? this.#volume(id) : this.#copy(id, to);
-    const kept = this.#keptOf(id, wallMs);
+    const kept = this.#recoveryPointOf(id, wallMs);
     cpSync(folder.path, kept, { recursive: true });
-    const at = about.versions.findIndex((version) => version.id === to.id);
+    const at = about.versions.findIndex((snapshot) => snapshot.id === to.id);
     const left = { ...about, incarnation: randomUUID(), replicaOf: job, versions: about.versions.slice(0, at + 1) };
     folder.say(left);
     folder.sweep(left);
     return kept;
   }
 
-  /** Always false: this driver's `branchOff` never renames the copy. */
-  async finishBranch(): Promise<boolean> {
+  /** Always false: this driver's `rollBackWithRecoveryPoint` never renames the copy. */
+  async finishRecoveryPoint(): Promise<boolean> {
     return false;
   }
 
   async setAside(id: VolumeId, wallMs: number): Promise<string> {
-    const kept = this.#keptOf(id, wallMs);
+    const kept = this.#recoveryPointOf(id, wallMs);
     renameSync(this.#volume(id)[0].path, kept);
     return kept;
   }
@@ -167,15 +174,15 @@ export class ToyReplication implements ReplicationStorage {
     return error;
   }
 
-  #arrive(id: VolumeId, folder: ToyFolder, arriving: string, { job, guest, marks = [], stamp }: Arrival): void {
+  #arrive(id: VolumeId, folder: ToyFolder, arriving: string, { job, guest, marks = [], stamp }: ReceiveMetadata): void {
     checkedJob(job, id.vmid);
     const head = existsSync(arriving) ? readHead(readFileSync(arriving)) : undefined;
     if (head === undefined || sizeOf(arriving) !== HEAD_BYTES + head.bytes)
       throw new QuorateError("StreamBroken", `what arrived for ${folder.path} is not whole; the next run sends again`);
-    const { bytes: _, ...version } = head;
-    renameSync(arriving, folder.fileOf(version));
+    const { bytes: _, ...snapshot } = head;
+    renameSync(arriving, folder.fileOf(snapshot));
     const about = folder.about() ?? folder.make();
-    about.versions.push({ ...version, order: about.next, heldBy: [makerOf(id, version.name) ?? job], stamp });
+    about.versions.push({ ...snapshot, order: about.next, heldBy: [jobOfSnapshot(id, snapshot.name) ?? job], stamp });
     mark(id, about, marks);
     rmSync(folder.disk, { force: true });
     folder.say({ ...about, next: about.next + 1, replicaOf: job, guest: guest ?? about.guest });
@@ -183,8 +190,8 @@ export class ToyReplication implements ReplicationStorage {
 
   #eachHeld(id: VolumeId, names: readonly string[], change: (heldBy: JobId[]) => JobId[]): void {
     const [folder, about] = this.#volume(id);
-    about.versions = about.versions.map((version) =>
-      names.includes(version.name) ? { ...version, heldBy: change(version.heldBy) } : version,
+    about.versions = about.versions.map((snapshot) =>
+      names.includes(snapshot.name) ? { ...snapshot, heldBy: change(snapshot.heldBy) } : snapshot,
     );
     folder.say(about);
   }
@@ -197,20 +204,20 @@ export class ToyReplication implements ReplicationStorage {
   }
 
   /** Returns the volume, or throws unless it is a copy that has the snapshot `to`. */
-  #copy(id: VolumeId, to: VersionRef): [ToyFolder, About] {
+  #copy(id: VolumeId, to: SnapshotRef): [ToyFolder, About] {
     const [folder, about] = this.#volume(id);
     if (about.replicaOf === undefined) throw new QuorateError("NotOurs", `${folder.path} is a guest's own data`);
-    if (!about.versions.some((version) => version.id === to.id))
+    if (!about.versions.some((snapshot) => snapshot.id === to.id))
       throw new QuorateError("DataMissing", `${folder.path} has no version ${to.name} (${to.id})`);
     return [folder, about];
   }
 
-  #keptOf(id: VolumeId, wallMs: number): string {
+  #recoveryPointOf(id: VolumeId, wallMs: number): string {
     return join(this.#path, `kept-${volumeName(id)}-${wallMs}`);
   }
 }
 
-function requireMaker(id: VolumeId, { name }: VersionRef): void {
-  if (makerOf(id, name) === undefined)
+function requireMaker(id: VolumeId, { name }: SnapshotRef): void {
+  if (jobOfSnapshot(id, name) === undefined)
     throw new QuorateError("NotOurs", `${name} was not made by a job of guest ${id.vmid}`);
 }

@@ -1,8 +1,8 @@
 import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { QuorateError } from "../../../../lib/errors.ts";
 import type { Host } from "../../../host/index.ts";
+import { marksOfTakeOver } from "../../base-tracker.ts";
 import { ensureDiskFile, growDiskFile } from "../../disk-file.ts";
-import { marksOfTakeOver } from "../../guarantee.ts";
 import { otherGuest, requireGuest } from "../../guest-mark.ts";
 import type {
   ActiveVolume,
@@ -14,7 +14,7 @@ import type {
 } from "../../index.ts";
 import { volumeOf } from "../../names.ts";
 import { folderSpace } from "../../space.ts";
-import { type About, mark, ToyFolder, versionsOf } from "./toy-folder.ts";
+import { type About, mark, snapshotsOf, ToyFolder } from "./toy-folder.ts";
 import { ToyReplication } from "./toy-replication.ts";
 
 export class ToyStorage implements StorageDriver {
@@ -58,7 +58,7 @@ export class ToyStorage implements StorageDriver {
     const newest = about?.versions.at(-1);
     if (about?.replicaOf !== undefined && newest !== undefined) {
       writeFileSync(folder.disk, folder.contentOf(newest));
-      mark(id, about, marksOfTakeOver(versionsOf(id, about)));
+      mark(id, about, marksOfTakeOver(snapshotsOf(id, about)));
       about.tookOverAt = newest.order;
     }
     if (about === undefined || !existsSync(folder.disk))
@@ -97,7 +97,7 @@ export class ToyStorage implements StorageDriver {
     return folderSpace(this.#host, this.#path, disks);
   }
 
-  async giveTo(id: VolumeId, from: readonly string[], to: string): Promise<boolean> {
+  async changeOwner(id: VolumeId, from: readonly string[], to: string): Promise<boolean> {
     const folder = new ToyFolder(this.#path, id);
     const about = folder.about();
     if (about?.guest === undefined || !from.includes(about.guest)) return false;
@@ -115,7 +115,7 @@ export class ToyStorage implements StorageDriver {
       return {
         id,
         exists: true,
-        versions: versionsOf(id, about),
+        versions: snapshotsOf(id, about),
         incarnation,
         writtenBytes: written(folder, about),
         ...(guest === undefined ? {} : { guest }),

@@ -1,6 +1,0 @@
-/** Like `Promise.all`, but rejects only after all work has settled, so that cleanup never races with it. */
-export async function sideBySide<T, R>(items: readonly T[], work: (item: T) => Promise<R>): Promise<R[]> {
-  const begun = items.map(work);
-  await Promise.allSettled(begun);
-  return Promise.all(begun);
-}

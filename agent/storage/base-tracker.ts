@@ -1,0 +1,227 @@
+import type { VolumeState } from "./driver.ts";
+import { type JobId, jobOfSnapshot, type VolumeId } from "./names.ts";
+import type { ReplicationStorage, SendStep } from "./replication-storage.ts";
+import { ANY_NODE, type CopyMark, type Snapshot } from "./snapshot.ts";
+
+/**
+ * Decides which snapshots of a volume each node must keep. Replication runs report their progress here, and the drivers
+ * store the result.
+ *
+ * The guarantee: any two copies of a volume have a common snapshot. So whichever copy the guest fails over to, the
+ * others can be updated incrementally. Three mechanisms provide this:
+ *
+ * - A **mark** on a snapshot lists the nodes whose copy ends with it. Every node stores marks, and the source sends
+ *   them with each run. A marked snapshot is never pruned, and is sent to the nodes that lack it.
+ * - A **hold** protects a snapshot from deletion while a job needs it.
+ * - A **cursor** (ZFS bookmark) on the source serves as a job's base if the snapshot was destroyed anyway.
+ */
+
+/** Other nodes that may become targets later. */
+export interface OtherNodes {
+  /** Whether snapshots must still be kept for this node. False for a node that has left the cluster. */
+  readonly counts: (node: string) => boolean;
+  /** The nodes that may have a copy of the volume. If absent, any node may. */
+  readonly mayHave?: readonly string[];
+}
+
+/**
+ * The snapshots that other nodes need as incremental bases, oldest first. Every copy receives and keeps them, so that
+ * any node can become the source. Normally there is one for each node. After the guest changes nodes, each job's last
+ * snapshot is also kept until all other nodes have been updated.
+ */
+export function neededBy(volume: VolumeState, others: OtherNodes): Snapshot[] {
+  return volume.versions
+    .toSorted((a, b) => a.order - b.order)
+    .filter((snapshot) => snapshot.job !== undefined && isNeeded(snapshot, volume, others));
+}
+
+/** Whether another node needs, or may need, this snapshot as its incremental base. */
+export function isNeeded(
+  { newestOn = [], order }: Snapshot,
+  { versions }: VolumeState,
+  { counts, mayHave }: OtherNodes,
+): boolean {
+  if (newestOn.some((node) => node !== ANY_NODE && counts(node))) return true;
+  if (!newestOn.includes(ANY_NODE)) return false;
+  // A node known to have a newer snapshot uses that as its base. Marks from before the takeover are unreliable.
+  const isSettled = (node: string) =>
+    versions.some(
+      (other) => other.order > order && other.newestOn?.includes(node) === true && !other.newestOn.includes(ANY_NODE),
+    );
+  const heardOf = versions.flatMap((other) => other.newestOn ?? []).filter((node) => node !== ANY_NODE);
+  return mayHave === undefined || [...mayHave, ...heardOf].some((node) => counts(node) && !isSettled(node));
+}
+
+/**
+ * Marks every snapshot as a possible base of any node. Used when a guest starts from this copy, because this node's
+ * knowledge of the other copies may be outdated.
+ */
+export function marksOfTakeOver(snapshots: readonly Snapshot[]): CopyMark[] {
+  return snapshots.map(({ id }) => ({ node: ANY_NODE, id }));
+}
+
+/** A snapshot, and the new list of nodes whose copy ends with it. An empty list removes the mark. */
+export interface Marking {
+  readonly version: Snapshot;
+  readonly newestOn: readonly string[];
+}
+
+/**
+ * Computes the updates to the snapshots' `newestOn` lists. Store them in the returned order: additions come before
+ * removals, so a node's base is always marked. Marks for snapshots that do not exist here are ignored.
+ */
+export function markUpdates(snapshots: readonly Snapshot[], marks: readonly CopyMark[]): Marking[] {
+  const here = new Set(snapshots.map(({ id }) => id));
+  const isMore = ({ node, also }: CopyMark) => also === true || node === ANY_NODE;
+  const moved = new Map(
+    marks
+      .filter((mark) => !isMore(mark) && (mark.id === undefined || here.has(mark.id)))
+      .map(({ node, id }) => [node, id] as const),
+  );
+  const belongs = (node: string, to: string) =>
+    moved.get(node) === to || marks.some((mark) => isMore(mark) && mark.node === node && mark.id === to);
+  const nodes = [...new Set(marks.map(({ node }) => node))];
+  const added: Marking[] = [];
+  const removed: Marking[] = [];
+  for (const version of snapshots) {
+    const before = version.newestOn ?? [];
+    const stay = before.filter((node) => !moved.has(node) || belongs(node, version.id));
+    const come = nodes.filter((node) => !before.includes(node) && belongs(node, version.id));
+    if (stay.length === before.length && come.length === 0) continue;
+    (come.length > 0 ? added : removed).push({ version, newestOn: [...stay, ...come].toSorted() });
+  }
+  return [...added, ...removed];
+}
+
+export interface RunOfVolume {
+  readonly storage: ReplicationStorage;
+  readonly volume: VolumeId;
+  readonly job: JobId;
+  /** The name of this node, which sends the volume. */
+  readonly source: string;
+  readonly target: string;
+  readonly others: OtherNodes;
+}
+
+/**
+ * Maintains the holds, marks and cursor of one volume during a replication run, so that the next run finds an
+ * incremental base wherever this one is interrupted.
+ */
+export class BaseTracker {
+  readonly #run: RunOfVolume;
+
+  constructor(run: RunOfVolume) {
+    this.#run = run;
+  }
+
+  /** Places the job's hold on a snapshot that the run uses as its base or sends. */
+  async holdBase(name: string): Promise<void> {
+    const { storage, volume, job } = this.#run;
+    await storage.hold(volume, job, [name]);
+  }
+
+  /**
+   * Marks the snapshots that the target may have after this run. Call it before sending: an acknowledgement may be
+   * lost, and concurrent runs of other jobs must carry these snapshots too. Clears the marks that failed runs left
+   * after `base`, because those snapshots never arrived.
+   * @param whole the name of the newest snapshot that the target has for all volumes. This volume may be ahead of it,
+   * if a run failed at a later volume
+   */
+  async begins(
+    { versions }: VolumeState,
+    base: Snapshot | undefined,
+    steps: readonly SendStep[],
+    whole: string | undefined,
+  ): Promise<void> {
+    const { storage, volume, job, target: node } = this.#run;
+    const had = versions.filter(
+      ({ order, newestOn }) => base !== undefined && order <= base.order && newestOn?.includes(node),
+    );
+    const own = steps.filter(({ isForeign }) => !isForeign).map(({ to }) => to);
+    // Keep the first stream's snapshot, so that the stream can be resumed.
+    const mayHave = [
+      ...had.filter(({ name }, i) => i === 0 || name === whole),
+      ...(base?.job === undefined ? [] : [base]),
+      // A copy that ends with a snapshot of its own job appears to have completed a run, and is never rolled back.
+      ...own.filter(({ name }, i) => i === 0 || i === own.length - 1 || jobOfSnapshot(volume, name) === job),
+    ];
+    await storage.mark(volume, [{ node }, ...mayHave.map(({ id }) => ({ node, id, also: true as const }))], versions);
+  }
+
+  /** The marks to send to the target: the base of each other node, and `newest` as this node's base. */
+  marksFor({ versions }: VolumeState, newest: Snapshot): CopyMark[] {
+    const { source, others } = this.#run;
+    const told = new Set<string>();
+    const marks: CopyMark[] = [];
+    for (const { id, newestOn = [] } of versions) {
+      for (const node of newestOn) {
+        if (node !== ANY_NODE && !others.counts(node)) continue;
+        marks.push({ node, id, ...(told.has(node) ? { also: true } : {}) });
+        told.add(node);
+      }
+    }
+    return [...marks, { node: source, id: newest.id }];
+  }
+
+  /** Predicts the source volume's marks after `arrived`, without storing them. */
+  afterArrival(source: VolumeState, { id }: Snapshot): VolumeState {
+    const changes = markUpdates(source.versions, [{ node: this.#run.target, id }]);
+    const next = new Map(changes.map(({ version, newestOn }) => [version, { ...version, newestOn }]));
+    return { ...source, versions: source.versions.map((snapshot) => next.get(snapshot) ?? snapshot) };
+  }
+
+  /**
+   * Records that the target has confirmed this snapshot, and clears its other marks. Call it after pruning, which
+   * removes most of those marks with their snapshots.
+   * @param snapshots the snapshots that remain after pruning
+   */
+  async arrived(snapshots: readonly Snapshot[], { id }: Snapshot): Promise<void> {
+    const { storage, volume, target } = this.#run;
+    await storage.mark(volume, [{ node: target, id }], snapshots);
+  }
+
+  /**
+   * Releases this job's holds on other jobs' snapshots, which were bases of this run or a failed one. Call it once the
+   * run is complete and recorded.
+   */
+  async release({ versions }: VolumeState, base: Snapshot | undefined): Promise<void> {
+    const { storage, volume, job } = this.#run;
+    const borrowed = versions.filter(
+      (snapshot) =>
+        snapshot.job !== job && (snapshot.id === base?.id || (snapshot.job !== undefined && snapshot.holds > 1)),
+    );
+    if (borrowed.length > 0)
+      await storage.release(
+        volume,
+        job,
+        borrowed.map(({ name }) => name),
+      );
+  }
+
+  /**
+   * On the named snapshots, releases the holds of deleted jobs, and this job's holds on snapshots that it did not take.
+   * @param jobs the guest's existing jobs, if known
+   */
+  async releaseStale(names: readonly string[], jobs: readonly JobId[] | undefined): Promise<void> {
+    const { storage, volume, job: own } = this.#run;
+    if (names.length === 0) return;
+    for (const { name, job } of (await storage.holdsOn?.(volume, names)) ?? [])
+      if (job === own ? jobOfSnapshot(volume, name) !== own : jobs?.includes(job) === false)
+        await storage.release(volume, job, [name]);
+  }
+
+  /** Moves the job's cursor (bookmark) to the snapshot just delivered, and removes the cursors of deleted jobs. */
+  async moveCursor(
+    { abilities, cursors = [] }: VolumeState,
+    to: Snapshot,
+    jobs: readonly JobId[] | undefined,
+  ): Promise<void> {
+    const { storage, volume, job: own } = this.#run;
+    if (!abilities?.includes("Cursors")) return;
+    await storage.moveCursor?.(
+      volume,
+      to,
+      cursors.filter(({ job = "" }) => job === own || jobs?.includes(job) === false),
+    );
+  }
+}
