@@ -13,7 +13,7 @@ WORKDIR /src
 COPY package.json package-lock.json .npmrc ./
 RUN npm ci
 COPY . .
-RUN apt-get update && node_modules/.bin/node image/command.ts --root /rootfs
+RUN apt-get update && node_modules/.bin/node hack/image/command.ts --root /rootfs
 
 FROM scratch
 COPY --from=build /rootfs /

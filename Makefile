@@ -72,12 +72,12 @@ generate: deps
 	sed -i -E 's/^(version: |appVersion: |.*image\.version=")[^"]+/\1$(VERSION)/; s|(quorate/quorate:)[^ ]+|\1$(VERSION)|' \
 		charts/quorate/Chart.yaml Containerfile
 	$(NODE) crds/codegen/generate.ts
-	$(NODE) charts/quorate/generate.ts
+	$(NODE) hack/charts/generate.ts
 	$(NODE) e2e/compatibility/surface.ts
-	$(NODE) docs/generate.ts
+	$(NODE) hack/docs/generate.ts
 
 bench: deps
-	$(NODE) bench/run.ts
+	$(NODE) e2e/bench/run.ts
 
 MINUTES ?= 20
 SEED ?= $(shell date +%s)
@@ -85,10 +85,10 @@ search: deps
 	$(NODE) bin/main.ts search --all --minutes $(MINUTES) --seed $(SEED) --out build/search
 
 image: deps
-	$(NODE) image/command.ts
+	$(NODE) hack/image/command.ts
 
 dist: deps
-	$(NODE) packaging/command.ts $(URL)
+	$(NODE) hack/packaging/command.ts $(URL)
 
 clean:
 	rm -rf build

@@ -24,7 +24,7 @@ import {
   parseKey,
   type ResourceType,
   type WatchCache,
-} from "../kube/index.ts";
+} from "../lib/kube/index.ts";
 import type { NodeAgentOptions } from "./options.ts";
 import { watchOf } from "./runtime/index.ts";
 

@@ -1,5 +1,5 @@
 import type { Logger } from "../lib/log.ts";
-import type { Guests } from "./guests/index.ts";
+import type { Guests } from "./guests/drivers/index.ts";
 
 export const RESUME_MS = 5_000;
 

@@ -1,20 +1,20 @@
 import { isIP } from "node:net";
 import { parseArgs } from "node:util";
 import { CLUSTER_NODES, type ClusterNode } from "../crds/index.ts";
-import { releaseStartedPages } from "../keeper/index.ts";
-import { type HealthServer, KubeClient, serveHealth, WatchCache } from "../kube/index.ts";
 import { classify, QuorateError } from "../lib/errors.ts";
+import { type HealthServer, KubeClient, serveHealth, WatchCache } from "../lib/kube/index.ts";
 import { type Logger, processLog } from "../lib/log.ts";
 import { clusterClock } from "../lib/remote-clock.ts";
-import { HostAssignment } from "./assignment/index.ts";
-import { Guests, lowerGuestPriority } from "./guests/index.ts";
+import { HostAssignment } from "./cluster/assignment/index.ts";
+import { SignInWatch } from "./cluster/identity/index.ts";
+import { Guests, lowerGuestPriority } from "./guests/drivers/index.ts";
+import { namespaceWithMoves } from "./guests/migration/index.ts";
+import { isPreparingForShutdown } from "./ha/shutdown/index.ts";
 import { RESUME_MS, resumeHeldGuests } from "./held-guests.ts";
 import { type Host, type HostLock, localHost, ownRelease, podHost, takeHostLock } from "./host/index.ts";
-import { SignInWatch } from "./identity/index.ts";
-import { namespaceWithMoves } from "./migration/index.ts";
+import { releaseStartedPages } from "./keeper/index.ts";
 import { NodeAgent, type NodeAgentOptions } from "./node-agent.ts";
 import { list, loop, PATHS, StateFile, text } from "./runtime/index.ts";
-import { isPreparingForShutdown } from "./shutdown/index.ts";
 
 const USAGE = `usage: quorate agent --node-name NAME [--mode DaemonSet|SystemdUnit] [--kubeconfig FILE] [--metrics-port PORT]
        [--metrics-address ADDRESS]

@@ -1,13 +1,13 @@
 import { CLUSTERS } from "../crds/index.ts";
 import { classify, QuorateError } from "../lib/errors.ts";
 import type { Logger } from "../lib/log.ts";
-import { StartRefused } from "./guests/index.ts";
-import { NodeLrm, otherMembers, readInputs } from "./ha/index.ts";
+import { StartRefused } from "./guests/drivers/index.ts";
+import { NodeLrm, otherMembers, readInputs } from "./ha/lrm/index.ts";
+import { Reboots } from "./ha/shutdown/index.ts";
 import { RESUME_MS, resumeHeldGuests } from "./held-guests.ts";
 import { type NodeParts, nodeParts, type PartsOptions } from "./node-parts.ts";
 import type { NodeAgentOptions } from "./options.ts";
 import { LockStatus, loop } from "./runtime/index.ts";
-import { Reboots } from "./shutdown/index.ts";
 
 export type { NodeAgentOptions } from "./options.ts";
 

@@ -1,13 +1,14 @@
 import { EventEmitter } from "node:events";
 import type { Guest } from "../crds/index.ts";
-import { EventRecorder } from "../kube/index.ts";
-import { NodeBackups } from "./backups/index.ts";
+import { EventRecorder } from "../lib/kube/index.ts";
 import { NodeCaches } from "./caches.ts";
-import { Seeds } from "./cloud-init/index.ts";
-import { type ConsoleSessions, nodeConsoles } from "./console/index.ts";
-import { CorosyncObserver } from "./corosync/index.ts";
-import { watchDrills } from "./drills/index.ts";
-import { Fencing } from "./fencing/index.ts";
+import { CorosyncObserver } from "./cluster/corosync/index.ts";
+import { CorosyncKey, KeyReport, Membership } from "./cluster/membership/index.ts";
+import { Prechecks } from "./cluster/prechecks/index.ts";
+import { QDevice } from "./cluster/qdevice/index.ts";
+import { AdoptionScanner, hostAddresses, NodeEvents, NodeReport, ResetWatch } from "./cluster/status/index.ts";
+import { Seeds } from "./guests/cloud-init/index.ts";
+import { type ConsoleSessions, nodeConsoles } from "./guests/console/index.ts";
 import {
   type GuestDriver,
   GuestHealth,
@@ -21,29 +22,35 @@ import {
   SleepWatch,
   UnitFreezer,
   whyHangIsSpared,
-} from "./guests/index.ts";
-import { otherMembers } from "./ha/index.ts";
-import { Images } from "./images/index.ts";
-import { Inventory } from "./inventory/index.ts";
-import { Ledger } from "./ledger/index.ts";
-import { CorosyncKey, KeyReport, Membership } from "./membership/index.ts";
-import { clusterRecords, HostMechanics, LiveMoves, type Mechanics, MigrationMarks } from "./migration/index.ts";
-import { NodeMirrors, type PeerNetwork } from "./mirrors/index.ts";
+} from "./guests/drivers/index.ts";
+import { Images } from "./guests/images/index.ts";
+import { clusterRecords, HostMechanics, LiveMoves, type Mechanics, MigrationMarks } from "./guests/migration/index.ts";
+import {
+  Departures,
+  GuestMedia,
+  GuestOwner,
+  HotVolumes,
+  type StartPermit,
+  stoppedGuests,
+} from "./guests/owner/index.ts";
+import { NodeHistory } from "./guests/usage/index.ts";
+import { Fencing } from "./ha/fencing/index.ts";
+import { Ledger } from "./ha/ledger/index.ts";
+import { otherMembers } from "./ha/lrm/index.ts";
+import { ShutdownWatch } from "./ha/shutdown/index.ts";
+import { KeeperSupervisor, programOnHost } from "./ha/watchdog/index.ts";
 import type { NodeAgentOptions } from "./options.ts";
-import { Departures, GuestMedia, GuestOwner, HotVolumes, type StartPermit, stoppedGuests } from "./owner/index.ts";
-import { Prechecks } from "./prechecks/index.ts";
-import { QDevice } from "./qdevice/index.ts";
-import { RecoveryPoints } from "./recovery-points/index.ts";
-import { NodeReplication, type NodeReplicationOptions, SnapshotMutex } from "./replication/index.ts";
+import { NodeBackups } from "./protection/backups/index.ts";
+import { watchDrills } from "./protection/drills/index.ts";
+import { ConsistentSets, nodeSnapshots } from "./protection/snapshots/index.ts";
+import { NodeReplication, type NodeReplicationOptions, SnapshotMutex } from "./replication/jobs/index.ts";
+import { NodeMirrors, type PeerNetwork } from "./replication/mirrors/index.ts";
+import { RecoveryPoints } from "./replication/recovery-points/index.ts";
+import { NodeSync, SyncCopies, type SyncMechanics, type SyncParts } from "./replication/sync/index.ts";
 import { GuestLocks, TransferSlots } from "./runtime/index.ts";
-import { ShutdownWatch } from "./shutdown/index.ts";
-import { ConsistentSets, nodeSnapshots } from "./snapshots/index.ts";
-import { AdoptionScanner, hostAddresses, NodeEvents, NodeReport, ResetWatch } from "./status/index.ts";
-import { type OpenStorage, Storages, StorageTrials } from "./storage/index.ts";
-import { NodeSync, SyncCopies, type SyncMechanics, type SyncParts } from "./sync/index.ts";
-import { NodeHistory } from "./usage/index.ts";
-import { type DiskCopier, HostCopier, MoveReports, VolumeMoves } from "./volume-moves/index.ts";
-import { KeeperSupervisor, programOnHost } from "./watchdog/index.ts";
+import { type OpenStorage, Storages, StorageTrials } from "./storage/drivers/index.ts";
+import { Inventory } from "./storage/inventory/index.ts";
+import { type DiskCopier, HostCopier, MoveReports, VolumeMoves } from "./storage/volume-moves/index.ts";
 
 /** Functions of the LRM that the parts need. The LRM begins after them. */
 export interface PartsOptions extends NodeAgentOptions {

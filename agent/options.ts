@@ -1,5 +1,5 @@
-import type { KubeClient } from "../kube/index.ts";
 import type { Clock } from "../lib/clock.ts";
+import type { KubeClient } from "../lib/kube/index.ts";
 import type { Logger } from "../lib/log.ts";
 import type { Host, Release } from "./host/index.ts";
 

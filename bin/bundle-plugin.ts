@@ -4,7 +4,7 @@ import { accessSync, constants, mkdirSync, readdirSync, readFileSync, rmSync, st
 import { dirname, join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { build, type Plugin } from "esbuild";
-import { CONFIG_MODULE, standInFor } from "../kube/index.ts";
+import { CONFIG_MODULE, standInFor } from "../lib/kube/index.ts";
 
 const root = dirname(import.meta.dirname);
 /** The libraries that most commands load. Others would only make the bundle slower to read. */
@@ -51,7 +51,7 @@ export async function bundlePlugin({ folder, store, stampOf }: Cache): Promise<v
     if (/\.(js|bin)$/.test(name) && !name.startsWith(id)) rmSync(join(folder, name), { force: true });
 }
 
-/** A replacement for kube/kubeconfig.ts without its module resolution hook, whose work `inPlace` does at build time. */
+/** A replacement for lib/kube/kubeconfig.ts without its module resolution hook, whose work `inPlace` does at build time. */
 const KUBECONFIG = `import { createRequire } from "node:module";
 import { loadWith } from "./kubeconfig-stand-ins.ts";
 loadWith(createRequire(${JSON.stringify(import.meta.resolve(CONFIG_MODULE.slice(1)))}));
@@ -63,11 +63,11 @@ const inPlace: Plugin = {
   setup({ onResolve, onLoad }) {
     onResolve({ filter: /^[^.]|\.js$/ }, ({ path, importer }) => {
       const standIn = standInFor(path, importer);
-      if (standIn !== undefined) return { path: join(root, "kube", standIn) };
+      if (standIn !== undefined) return { path: join(root, "lib/kube", standIn) };
       return importer.endsWith(".ts") && !BUNDLED.test(path) ? { external: true } : undefined;
     });
     onLoad({ filter: /\.ts$/ }, ({ path }) => {
-      if (path === join(root, "kube/kubeconfig.ts")) return { contents: KUBECONFIG };
+      if (path === join(root, "lib/kube/kubeconfig.ts")) return { contents: KUBECONFIG };
       const meta = JSON.stringify({ url: pathToFileURL(path), dirname: dirname(path), filename: path });
       return { contents: readFileSync(path, "utf8").replaceAll("import.meta.", () => `(${meta}).`), loader: "ts" };
     });

@@ -15,23 +15,23 @@ const parts: Record<string, Part> = {
   },
   keeper: {
     summary: "the watchdog keeper of this host (systemd unit)",
-    run: async (a) => (await import("../keeper/main.ts")).main(a),
+    run: async (a) => (await import("../agent/keeper/main.ts")).main(a),
   },
   relay: {
     summary: "connects users to agents for consoles and uploads (Deployment)",
-    run: async (a) => (await import("../relay/main.ts")).main(a),
+    run: async (a) => (await import("../controllers/relay/main.ts")).main(a),
   },
   check: {
     summary: "check the prerequisites of this host",
-    run: async (a) => (await import("../agent/check/main.ts")).main(a),
+    run: async (a) => (await import("../agent/cluster/host-check/main.ts")).main(a),
   },
   "read-export": {
     summary: "read an export from a BackupStore (run by kubectl quorate export --from-store)",
-    run: async (a) => (await import("../agent/backups/read-export.ts")).main(a),
+    run: async (a) => (await import("../agent/protection/backups/read-export.ts")).main(a),
   },
   "host-shutdown": {
     summary: "delay this host's shutdown until its guests are stopped or moved (systemd unit)",
-    run: async () => (await import("../agent/shutdown/main.ts")).main(),
+    run: async () => (await import("../agent/ha/shutdown/main.ts")).main(),
   },
   simulate: {
     summary: "run a scenario file in virtual time",
@@ -51,11 +51,11 @@ const parts: Record<string, Part> = {
   },
   controlplane: {
     summary: "a real Kubernetes API server on this machine",
-    run: async (a) => (await import("../kube/testing/control-plane/command.ts")).main(a),
+    run: async (a) => (await import("../lib/kube/testing/control-plane/command.ts")).main(a),
   },
   lab: {
     summary: "real hosts on this machine, and faults for them",
-    run: async (a) => (await import("../lab/command.ts")).main(a),
+    run: async (a) => (await import("../e2e/lab/command.ts")).main(a),
   },
   plugin: { summary: "kubectl quorate", run: async (a) => (await import("../plugin/main.ts")).main(a) },
 };

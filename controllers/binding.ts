@@ -1,5 +1,5 @@
 import { GUESTS, type Guest, type GuestStatus } from "../crds/index.ts";
-import { patch, type Write } from "../kube/index.ts";
+import { patch, type Write } from "../lib/kube/index.ts";
 
 /** The values that controllers give to a guest. */
 export type AssignedStatus = Pick<

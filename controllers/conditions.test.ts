@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { GUEST_SNAPSHOTS, MANAGERS } from "../crds/index.ts";
-import type { KubeApi } from "../kube/index.ts";
+import type { KubeApi } from "../lib/kube/index.ts";
 import { conditionWrite } from "./conditions.ts";
 import { rebind, withdrawal } from "./ha/guest-status.ts";
 import { execute } from "./runtime/index.ts";

@@ -1,7 +1,7 @@
 /** Conditions and status as one of several writers: its own part, and only when it changed. Pure. */
 import { isDeepStrictEqual } from "node:util";
 import { type Condition, conditionOf, type Finding, findCondition } from "../crds/index.ts";
-import { type KubeObject, patch, type ResourceType, type Write } from "../kube/index.ts";
+import { type KubeObject, patch, type ResourceType, type Write } from "../lib/kube/index.ts";
 
 export type { Finding };
 

@@ -3,7 +3,7 @@ import { describe, it } from "node:test";
 import { pino } from "pino";
 import { CLUSTER_NODES, CLUSTERS, type Cluster, type ClusterNode } from "../crds/index.ts";
 import { withDefaults } from "../crds/testing/validate.ts";
-import { ManualClock } from "../kube/testing/index.ts";
+import { ManualClock } from "../lib/kube/testing/index.ts";
 import { MemoryApi } from "../simulator/api/memory-api.ts";
 import { Controllers } from "./controllers.ts";
 

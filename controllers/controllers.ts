@@ -1,6 +1,6 @@
 import { isStandby, type ReplicationJob } from "../crds/index.ts";
-import { EventRecorder, type KubeApi } from "../kube/index.ts";
 import type { Clock } from "../lib/clock.ts";
+import { EventRecorder, type KubeApi } from "../lib/kube/index.ts";
 import type { Logger } from "../lib/log.ts";
 import { backupsController, showBackups } from "./backups/index.ts";
 import { authorityController, certificateController } from "./certificates/index.ts";

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { it } from "node:test";
 import { pino } from "pino";
-import { LEASES, leaseHolder } from "../kube/index.ts";
-import { ManualClock } from "../kube/testing/index.ts";
+import { LEASES, leaseHolder } from "../lib/kube/index.ts";
+import { ManualClock } from "../lib/kube/testing/index.ts";
 import { MemoryApi } from "../simulator/api/memory-api.ts";
 import { controllersElection, ELECTION_NAMESPACE } from "./election.ts";
 

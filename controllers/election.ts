@@ -1,5 +1,5 @@
-import { type KubeApi, LeaderElection } from "../kube/index.ts";
 import type { Clock } from "../lib/clock.ts";
+import { type KubeApi, LeaderElection } from "../lib/kube/index.ts";
 import type { Logger } from "../lib/log.ts";
 
 /**

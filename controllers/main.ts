@@ -2,7 +2,7 @@ import { readFile, writeFile } from "node:fs/promises";
 import { hostname, tmpdir } from "node:os";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
-import { KubeClient, type ServerMemory, serveHealth } from "../kube/index.ts";
+import { KubeClient, type ServerMemory, serveHealth } from "../lib/kube/index.ts";
 import { processLog } from "../lib/log.ts";
 import { clusterClock } from "../lib/remote-clock.ts";
 import { Controllers } from "./controllers.ts";

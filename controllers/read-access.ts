@@ -1,6 +1,6 @@
 /** Keeps a Role and its RoleBinding that grant "get" of named Secrets and ConfigMaps in a cluster's namespace. */
 import { isDeepStrictEqual } from "node:util";
-import { apply, type KubeApi, type KubeObject, type ResourceType, remove } from "../kube/index.ts";
+import { apply, type KubeApi, type KubeObject, type ResourceType, remove } from "../lib/kube/index.ts";
 import { type CacheSnapshot, type Controller, inOrder, type Plan } from "./runtime/index.ts";
 
 export const RBAC = "rbac.authorization.k8s.io";

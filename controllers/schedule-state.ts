@@ -1,5 +1,5 @@
 import type { ObjectMeta } from "../crds/index.ts";
-import { rfc3339 } from "../kube/index.ts";
+import { rfc3339 } from "../lib/kube/index.ts";
 import { dueAfter } from "../lib/schedule/index.ts";
 
 interface ScheduledPolicy {

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
-import { type ControlPlane, whyNoControlPlane } from "../kube/testing/control-plane/index.ts";
-import { until } from "../kube/testing/until.ts";
+import { type ControlPlane, whyNoControlPlane } from "../lib/kube/testing/control-plane/index.ts";
+import { until } from "../lib/kube/testing/until.ts";
 import { asPodOn, complaint, createNamespaces, startApi } from "./testing/index.ts";
 
 const skip = whyNoControlPlane() ?? false;

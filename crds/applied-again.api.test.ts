@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
 import { load } from "js-yaml";
 import { startApiWithAccess } from "../charts/quorate/testing.ts";
-import { type ControlPlane, whyNoControlPlane } from "../kube/testing/control-plane/index.ts";
+import { type ControlPlane, whyNoControlPlane } from "../lib/kube/testing/control-plane/index.ts";
 import { complaint } from "./testing/index.ts";
 
 const skip = whyNoControlPlane() ?? false;

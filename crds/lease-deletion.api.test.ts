@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
-import { type ControlPlane, startControlPlane, whyNoControlPlane } from "../kube/testing/control-plane/index.ts";
-import { until } from "../kube/testing/until.ts";
+import { type ControlPlane, startControlPlane, whyNoControlPlane } from "../lib/kube/testing/control-plane/index.ts";
+import { until } from "../lib/kube/testing/until.ts";
 import { complaint, createNamespaces } from "./testing/index.ts";
 
 // With the controllers of Kubernetes itself: a namespace is to end for real.

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { after, before, describe, it } from "node:test";
-import { KubeClient } from "../kube/index.ts";
-import { type ControlPlane, whyNoControlPlane } from "../kube/testing/control-plane/index.ts";
+import { KubeClient } from "../lib/kube/index.ts";
+import { type ControlPlane, whyNoControlPlane } from "../lib/kube/testing/control-plane/index.ts";
 import { LONG } from "../lib/testing/long.ts";
 import { API_VERSION } from "./index.ts";
 import { table } from "./testdata/table.ts";

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { globSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
-import { type ControlPlane, whyNoControlPlane } from "../kube/testing/control-plane/index.ts";
+import { type ControlPlane, whyNoControlPlane } from "../lib/kube/testing/control-plane/index.ts";
 import { LONG } from "../lib/testing/long.ts";
 import { crdManifests, type Schema, schemaOf } from "./manifests.ts";
 import { startApi } from "./testing/index.ts";

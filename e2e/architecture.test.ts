@@ -34,21 +34,23 @@ const sources = execFileSync("git", ["ls-files", "--cached", "--others", "--excl
 
 const isTest = (file: string) => /\.test\.ts$/.test(file) || /(^|\/)testing(\/|\.ts$)/.test(file);
 const isIn = (file: string, folder: string) => file.startsWith(`${folder}/`);
-/** Folders that only a checkout has. */
-const DEVELOPMENT = /^(e2e|bench|lab|image|packaging|tools)\//;
+/** Separate programs with their own rules. The rules of the folder around them do not apply. */
+const NESTED_PROGRAMS = ["agent/keeper", "controllers/relay"];
+const belongsTo = (file: string, folder: string) =>
+  isIn(file, folder) && !NESTED_PROGRAMS.some((nested) => isIn(nested, folder) && isIn(file, nested));
+/** Folders that are exempt from the rules for shipped code. The generators in hack/ are not. */
+const DEVELOPMENT = /^(e2e|hack\/(image|packaging))\//;
+/** The scenarios, the benchmarks and the test runner. */
+const END_TO_END = /^e2e\/(?!(docs|lab|tools)\/)/;
 const shipped = sources.filter(({ file }) => !isTest(file) && !DEVELOPMENT.test(file));
-const PROGRAM_FOLDERS = [
-  "agent",
-  "controllers",
-  "corosync",
-  "crds",
-  "keeper",
-  "kube",
-  "plugin",
-  "relay",
-  "simulator",
-  "timeline",
-];
+const PROGRAM_FOLDERS = ["agent", "controllers", "crds", "lib", "plugin", "simulator"];
+
+/** Fails if the folder has no shipped code, so that moving a folder cannot disable its rules. */
+function shippedIn(folder: string): Source[] {
+  const found = shipped.filter(({ file }) => belongsTo(file, folder));
+  assert.notEqual(found.length, 0, `${folder}/ has no shipped code`);
+  return found;
+}
 
 describe("the architecture rules", () => {
   it("a folder with an index.ts is imported only through it", () => {
@@ -72,17 +74,17 @@ describe("the architecture rules", () => {
         folder: "crds",
         only: [
           /^crds\//,
-          /^kube\/index\.ts$/,
+          /^lib\/kube\/index\.ts$/,
           /^lib\/(errors|named)\.ts$/,
           /^node:(fs|path)$/,
           /^(js-yaml|json-schema-to-typescript)$/,
         ],
-        because: "the API is what all others read; of kube/ it has the shape of an object",
+        because: "the API is what all others read; of lib/kube/ it has the shape of an object",
       },
       {
-        folder: "kube",
+        folder: "lib/kube",
         only: [
-          /^kube\//,
+          /^lib\/kube\//,
           /^crds\/index\.ts$/,
           /^lib\/(backoff|errors|clock|live-set|log|named|remote-clock)\.ts$/,
           /^node:/,
@@ -96,31 +98,31 @@ describe("the architecture rules", () => {
         because: "a decision is a function of plain data",
       },
       {
-        folder: "corosync/conf",
-        only: [/^corosync\/conf\//, /^lib\/errors\.ts$/],
+        folder: "lib/corosync/conf",
+        only: [/^lib\/corosync\/conf\//, /^lib\/errors\.ts$/],
         because: "a text is read and written the same everywhere",
       },
       {
-        folder: "relay",
-        only: [/^relay\//, /^kube\/index\.ts$/, /^lib\/(errors|log)\.ts$/, /^node:/, /^ws$/],
+        folder: "controllers/relay",
+        only: [/^controllers\/relay\//, /^lib\/kube\/index\.ts$/, /^lib\/(errors|log)\.ts$/, /^node:/, /^ws$/],
         because: "it carries bytes, and knows no object",
       },
-      { folder: "timeline", only: [/^timeline\//], because: "it draws what it is given" },
+      { folder: "lib/timeline", only: [/^lib\/timeline\//], because: "it draws what it is given" },
       {
-        folder: "agent/ha/step",
-        only: [/^agent\/ha\/step\//, /^crds\/index\.ts$/, /^lib\/(errors|named)\.ts$/],
+        folder: "agent/ha/lrm/step",
+        only: [/^agent\/ha\/lrm\/step\//, /^crds\/index\.ts$/, /^lib\/(errors|named)\.ts$/],
         because: "a decision is a function of plain data",
       },
       {
-        folder: "keeper",
-        only: [/^keeper\//, /^lib\/(clock|log|errors)\.ts$/, /^node:/, /^koffi$/, /^pino$/],
+        folder: "agent/keeper",
+        only: [/^agent\/keeper\//, /^lib\/(clock|log|errors)\.ts$/, /^node:/, /^koffi$/, /^pino$/],
         because: "what ends a host must not depend on what breaks more often than it",
       },
       {
         folder: "controllers",
         only: [
-          /^controllers\//,
-          /^(crds|kube|corosync\/(conf|key))\/index\.ts$/,
+          /^controllers\/(?!relay\/)/,
+          /^(crds|lib\/kube|lib\/corosync\/(conf|key))\/index\.ts$/,
           /^lib\/(backoff|errors|clock|live-set|log|named|remote-clock|schedule\/index|trust-roots)\.ts$/,
           /^node:/,
           /^(@peculiar\/x509|asn1js|ipaddr\.js|pkijs|reflect-metadata)$/,
@@ -130,8 +132,8 @@ describe("the architecture rules", () => {
       {
         folder: "agent",
         only: [
-          /^agent\//,
-          /^(crds|kube|keeper|relay|corosync\/(conf|key))\/index\.ts$/,
+          /^agent\/(?!keeper\/)/,
+          /^(crds|lib\/kube|agent\/keeper|controllers\/relay|lib\/corosync\/(conf|key))\/index\.ts$/,
           /^lib\/(errors|clock|log|named|networks|remote-clock|trust-roots)\.ts$/,
           /^node:/,
           /^(@peculiar\/x509|ajv|fast-xml-parser|koffi|reflect-metadata)$/,
@@ -141,19 +143,17 @@ describe("the architecture rules", () => {
     ];
   for (const { folder, only, because } of mayImport) {
     it(`${folder}/ imports only what it may: ${because}`, () => {
-      const others = shipped
-        .filter(({ file }) => isIn(file, folder))
-        .flatMap(({ file, imports }) =>
-          imports.filter(({ of }) => !only.some((may) => may.test(of))).map(({ of, line }) => `${file}:${line} ${of}`),
-        );
+      const others = shippedIn(folder).flatMap(({ file, imports }) =>
+        imports.filter(({ of }) => !only.some((may) => may.test(of))).map(({ of, line }) => `${file}:${line} ${of}`),
+      );
       assert.deepEqual(others, []);
     });
   }
 
   it("the pure folders use no clock, randomness or process state", () => {
     const impure = /\b(Date\.now|new Date\(\)|Math\.random|setTimeout|setInterval|process\.|performance\.|systemClock)/;
-    const found = shipped
-      .filter(({ file }) => isIn(file, "controllers/ha/step") || isIn(file, "agent/ha/step"))
+    const found = ["controllers/ha/step", "agent/ha/lrm/step"]
+      .flatMap(shippedIn)
       .flatMap(({ file, text }) =>
         text.split("\n").flatMap((line, index) => (impure.test(line) ? [`${file}:${index + 1} ${line.trim()}`] : [])),
       );
@@ -162,17 +162,15 @@ describe("the architecture rules", () => {
 
   it("controllers know time and chance as what they are given", () => {
     const own = /\b(Date\.now|new Date\(\)|Math\.random|setTimeout|setInterval|setImmediate|randomUUID|performance\.)/;
-    const found = shipped
-      .filter(({ file }) => isIn(file, "controllers"))
-      .flatMap(({ file, text }) =>
-        text.split("\n").flatMap((line, index) => (own.test(line) ? [`${file}:${index + 1} ${line.trim()}`] : [])),
-      );
+    const found = shippedIn("controllers").flatMap(({ file, text }) =>
+      text.split("\n").flatMap((line, index) => (own.test(line) ? [`${file}:${index + 1} ${line.trim()}`] : [])),
+    );
     assert.deepEqual(found, []);
   });
 
   it("in the agent, only agent/host touches files and starts processes", () => {
-    const found = shipped
-      .filter(({ file }) => isIn(file, "agent") && !isIn(file, "agent/host"))
+    const found = shippedIn("agent")
+      .filter(({ file }) => !isIn(file, "agent/host"))
       .flatMap(({ file, imports }) =>
         imports
           .filter(({ of, isType }) => !isType && /^(node:(fs|fs\/promises|child_process)|execa)$/.test(of))
@@ -183,8 +181,8 @@ describe("the architecture rules", () => {
 
   it("the agent declares host paths and writes status through agent/runtime", () => {
     const own = /["`]\/(run|var\/lib|var\/cache)\/quorate|\b(applyStatus|mergePatch)\(/;
-    const found = shipped
-      .filter(({ file }) => isIn(file, "agent") && !isIn(file, "agent/runtime"))
+    const found = shippedIn("agent")
+      .filter(({ file }) => !isIn(file, "agent/runtime"))
       .flatMap(({ file, text }) => own.exec(text.replaceAll(/\/\*\*.*?\*\//gs, ""))?.[0].concat(` in ${file}`) ?? []);
     assert.deepEqual(found, []);
   });
@@ -198,10 +196,10 @@ describe("the architecture rules", () => {
     assert.deepEqual(found, []);
   });
 
-  it("the product's folders, with their tests, import nothing from e2e/", () => {
+  it("the product, its tests and the test equipment import no scenario, benchmark or test runner", () => {
     const found = sources
-      .filter(({ file }) => !/^(e2e|bench)\//.test(file))
-      .flatMap(({ file, imports }) => imports.filter(({ of }) => isIn(of, "e2e")).map(({ of }) => `${file} ${of}`));
+      .filter(({ file }) => !END_TO_END.test(file))
+      .flatMap(({ file, imports }) => imports.filter(({ of }) => END_TO_END.test(of)).map(({ of }) => `${file} ${of}`));
     assert.deepEqual(found, []);
   });
 
@@ -218,17 +216,19 @@ describe("the architecture rules", () => {
     const found = shipped
       .filter(
         ({ file, text }) =>
-          /^(agent|controllers|kube|plugin)\//.test(file) && /fieldManager[^;]*force: true/s.test(text),
+          /^(agent|controllers|lib\/kube|plugin)\//.test(file) && /fieldManager[^;]*force: true/s.test(text),
       )
       .map(({ file }) => file);
-    assert.deepEqual(found, ["kube/write.ts"]);
+    assert.deepEqual(found, ["lib/kube/write.ts"]);
   });
 
   it("a reason of an error is listed once, so that it has one class, and is used", () => {
     const [table = ""] = /const REASONS = .*? as const/s.exec(readFileSync(join(root, "lib/errors.ts"), "utf8")) ?? [];
     const listed = [...table.matchAll(/"(\w+)"/g)].map(([, reason = ""]) => reason);
     const twice = listed.filter((reason, index) => listed.indexOf(reason) !== index);
-    const others = shipped.concat(sources.filter(({ file }) => DEVELOPMENT.test(file) || isIn(file, "kube/testing")));
+    const others = shipped.concat(
+      sources.filter(({ file }) => DEVELOPMENT.test(file) || isIn(file, "lib/kube/testing")),
+    );
     const text = others.flatMap((source) => (source.file === "lib/errors.ts" ? [] : [source.text])).join("\n");
     const unused = [...new Set(listed)].filter((reason) => !text.includes(`"${reason}"`));
     assert.deepEqual({ twice, unused }, { twice: [], unused: [] });
@@ -236,9 +236,9 @@ describe("the architecture rules", () => {
 
   it("controllers write by one executor, which knows the table of writers", () => {
     const direct = /\b(client|api)\.(apply|applyStatus|mergePatch|create|replace|delete)\(|\bexecuteApply\b/;
-    const found = shipped
-      .filter(({ file }) => isIn(file, "controllers") && file !== "controllers/runtime/execute.ts")
-      .filter(({ text }) => direct.test(text) || /\bexecute\b[^;]*\} from "[./]*kube\/index\.ts"/.test(text))
+    const found = shippedIn("controllers")
+      .filter(({ file }) => file !== "controllers/runtime/execute.ts")
+      .filter(({ text }) => direct.test(text) || /\bexecute\b[^;]*\} from "[./]*lib\/kube\/index\.ts"/.test(text))
       .map(({ file }) => file);
     assert.deepEqual(found, []);
   });

@@ -12,6 +12,8 @@ import { createHash } from "node:crypto";
 import { existsSync, renameSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { parseArgs } from "node:util";
+import { systemClock } from "../lib/clock.ts";
+import { classify, QuorateError } from "../lib/errors.ts";
 import {
   ensureDebianGuest,
   ensureHostPackages,
@@ -26,12 +28,10 @@ import {
   sitesUp,
   tearDown,
   waitFor,
-} from "../lab/index.ts";
-import { Installed } from "../lab/installed/index.ts";
-import { systemClock } from "../lib/clock.ts";
-import { classify, QuorateError } from "../lib/errors.ts";
-import { cacheFolder } from "../tools/index.ts";
+} from "./lab/index.ts";
+import { Installed } from "./lab/installed/index.ts";
 import { ACCEPT, createGuest, GUEST, installSites, promote } from "./scenarios/two-sites.ts";
+import { cacheFolder } from "./tools/index.ts";
 
 /** Static, because a published image has no guest agent that would report it. */
 const ADDRESS = "10.6.2.200";

@@ -5,8 +5,8 @@
  */
 import { join } from "node:path";
 import { parseArgs } from "node:util";
-import { ensureHostPackages, findLab } from "../lab/index.ts";
 import { launchBrowser, newPage, startUi } from "../plugin/ui/testing/browser.ts";
+import { ensureHostPackages, findLab } from "./lab/index.ts";
 
 const { values } = parseArgs({
   options: {

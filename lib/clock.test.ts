@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { closeSync, openSync, readdirSync, readFileSync, readlinkSync } from "node:fs";
 import { test } from "node:test";
-import { timePasses } from "../kube/testing/until.ts";
 import { systemClock } from "./clock.ts";
+import { timePasses } from "./kube/testing/until.ts";
 
 const uptimeMs = () => Number.parseFloat(readFileSync("/proc/uptime", "utf8")) * 1000;
 

@@ -8,8 +8,8 @@ import { after, before, describe, it } from "node:test";
 import { execa } from "execa";
 import type { ClusterNode } from "../crds/index.ts";
 import { startApi } from "../crds/testing/index.ts";
-import { type ControlPlane, whyNoControlPlane } from "../kube/testing/control-plane/index.ts";
-import { until } from "../kube/testing/until.ts";
+import { type ControlPlane, whyNoControlPlane } from "../lib/kube/testing/control-plane/index.ts";
+import { until } from "../lib/kube/testing/until.ts";
 import { savedObjects } from "./shared/saved-objects.ts";
 import { agoOf, labDrafts, lease, NAMESPACE } from "./testing/lab.ts";
 

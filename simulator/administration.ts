@@ -1,7 +1,7 @@
 /** Operations of administrators in a scenario. Each is a write to the API server, which may refuse it. */
 import { CLUSTER_NODES, CLUSTERS, GUESTS, HA_RESOURCES, MIGRATIONS, REQUEST_ANNOTATION } from "../crds/index.ts";
-import type { KubeObject, ResourceType, Written } from "../kube/index.ts";
 import { classify } from "../lib/errors.ts";
+import type { KubeObject, ResourceType, Written } from "../lib/kube/index.ts";
 import { CLUSTER, declaredService, NAMESPACE, STATES } from "./cluster-objects.ts";
 import { FENCE_AGENT } from "./host/fence-device.ts";
 import { DEFAULT_DEFINED, type Op, parseService, type Want } from "./scenario.ts";

@@ -8,7 +8,7 @@ import {
   leaseEpoch,
   NAMESPACES,
   NamespaceTerminatingError,
-} from "../kube/index.ts";
+} from "../lib/kube/index.ts";
 import type { MemoryApi, StoreWrite } from "./api/memory-api.ts";
 
 /** @throws ForbiddenError */

@@ -4,7 +4,7 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { NodeLoad } from "../agent/guests/node-load.ts";
+import { NodeLoad } from "../agent/guests/drivers/node-load.ts";
 import { crmStep, DEFAULT_CRM_PARAMETERS, initialCrmState } from "../controllers/ha/step/crm-step.ts";
 import type { CrmState, GuestRecord, GuestView } from "../controllers/ha/step/index.ts";
 import { guest, node, view } from "../controllers/ha/step/testing/views.ts";

@@ -34,7 +34,7 @@ import {
   type ResourceType,
   SECRETS,
   type Written,
-} from "../kube/index.ts";
+} from "../lib/kube/index.ts";
 import type { MemoryApi } from "./api/memory-api.ts";
 import {
   hasDisks,

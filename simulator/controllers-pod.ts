@@ -1,7 +1,7 @@
 import { Controllers } from "../controllers/controllers.ts";
 import { controllersElection, ELECTION_NAMESPACE } from "../controllers/election.ts";
-import type { LeaderElection } from "../kube/index.ts";
 import { classify } from "../lib/errors.ts";
+import type { LeaderElection } from "../lib/kube/index.ts";
 import type { Logger } from "../lib/log.ts";
 import { RemoteClock } from "../lib/remote-clock.ts";
 import { ApiLink } from "./api/api-link.ts";

@@ -1,6 +1,6 @@
 /** Recognises the effect of the CRM behind a write, from the change that it makes. */
 import { CLUSTER_NODES, CRM_HOLDER, GUESTS, type Guest, HA_RESOURCES } from "../crds/index.ts";
-import { LEASES, type Lease, leaseHolder } from "../kube/index.ts";
+import { LEASES, type Lease, leaseHolder } from "../lib/kube/index.ts";
 import type { StoreWrite } from "./api/memory-api.ts";
 
 export type CrmWriteName = "takeLease" | "releaseLease" | "setNodeOwner" | "removeLock" | "setService" | "setNode";

@@ -6,7 +6,7 @@ import {
   type NodeMembership,
   parseNodeMembership,
 } from "../crds/index.ts";
-import type { KubeObject, Lease, ResourceType } from "../kube/index.ts";
+import type { KubeObject, Lease, ResourceType } from "../lib/kube/index.ts";
 
 export type Change<T extends KubeObject> = { readonly [K in keyof T]?: unknown };
 

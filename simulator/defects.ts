@@ -4,8 +4,8 @@
  * one of these defects would also miss new ones.
  */
 import { CLUSTER_NODES, CRM_HOLDER, HA_RESOURCES, type HAResource, nodeOfLease } from "../crds/index.ts";
-import { type KubeObject, LEASES, type Lease, leaseHolder, type ResourceType } from "../kube/index.ts";
 import { QuorateError } from "../lib/errors.ts";
+import { type KubeObject, LEASES, type Lease, leaseHolder, type ResourceType } from "../lib/kube/index.ts";
 import { type Change, changed, withReport } from "./defect-objects.ts";
 import { DATA_DEFECTS } from "./disks/data-defects.ts";
 import { LEDGER_DEFECTS } from "./ledger-defects.ts";

@@ -4,7 +4,7 @@
  */
 import { compileRules, type Rule } from "../controllers/ha/step/index.ts";
 import { ADOPT_ANNOTATION, GUESTS, HA_RESOURCES, nodeLeaseName } from "../crds/index.ts";
-import { LEASES, leaseHolder, NAMESPACES } from "../kube/index.ts";
+import { LEASES, leaseHolder, NAMESPACES } from "../lib/kube/index.ts";
 import { isAdopted, NAMESPACE } from "./cluster-objects.ts";
 import type { Health } from "./disks/health.ts";
 import { START_MS } from "./host/guest-units.ts";

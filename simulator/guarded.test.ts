@@ -12,7 +12,7 @@ import {
   type LrmWork,
   lrmStep,
   type ReportedMode,
-} from "../agent/ha/step/index.ts";
+} from "../agent/ha/lrm/step/index.ts";
 import {
   answerOf,
   type CommandResult,

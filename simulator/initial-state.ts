@@ -1,7 +1,7 @@
 /** A CRM state that a scenario starts from, in the words of the scenario files. */
 import type { DecidedState, NodeState } from "../controllers/ha/step/index.ts";
 import { CLUSTER_NODES, HA_RESOURCES, MANAGERS } from "../crds/index.ts";
-import { applyStatus, execute, type KubeApi } from "../kube/index.ts";
+import { applyStatus, execute, type KubeApi } from "../lib/kube/index.ts";
 import { NAMESPACE } from "./cluster-objects.ts";
 import type { InitialState } from "./scenario.ts";
 import type { SharedObjects } from "./shared-objects.ts";

@@ -34,7 +34,7 @@ import {
   nodeLeaseName,
   resourcesOf,
 } from "../crds/index.ts";
-import { LEASES, type Lease, leaseHolder } from "../kube/index.ts";
+import { LEASES, type Lease, leaseHolder } from "../lib/kube/index.ts";
 import { checkFence } from "../plugin/failover/prove.ts";
 import type { MemoryApi, StoreWrite } from "./api/memory-api.ts";
 import { NAMESPACE } from "./cluster-objects.ts";

@@ -5,7 +5,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { CLUSTER_NODES, type ClusterNode, COROSYNC_CONFIG } from "../crds/index.ts";
-import { CONFIG_MAPS } from "../kube/index.ts";
+import { CONFIG_MAPS } from "../lib/kube/index.ts";
 import { NAMESPACE } from "./cluster-objects.ts";
 import { parseScenario } from "./scenario.ts";
 import { World } from "./world.ts";

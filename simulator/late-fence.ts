@@ -25,7 +25,7 @@ import {
   nodeLeaseName,
   parseNodeMembership,
 } from "../crds/index.ts";
-import { LEASES, type Lease, leaseEpoch, leaseHolder } from "../kube/index.ts";
+import { LEASES, type Lease, leaseEpoch, leaseHolder } from "../lib/kube/index.ts";
 import type { MemoryApi } from "./api/memory-api.ts";
 import { CLUSTER, NAMESPACE } from "./cluster-objects.ts";
 import type { ControllersPod } from "./controllers-pod.ts";

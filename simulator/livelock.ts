@@ -1,4 +1,4 @@
-import { formatKey } from "../kube/index.ts";
+import { formatKey } from "../lib/kube/index.ts";
 import type { StoreWrite } from "./api/memory-api.ts";
 
 /** At one moment. The most that was seen is 250: 32 hosts that start together. */

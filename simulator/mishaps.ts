@@ -10,7 +10,7 @@ import {
   HOST_OFF_ANNOTATION,
   nodeLeaseName,
 } from "../crds/index.ts";
-import { LEASES, leaseTerm, NAMESPACES } from "../kube/index.ts";
+import { LEASES, leaseTerm, NAMESPACES } from "../lib/kube/index.ts";
 import { change, create, remove } from "./administration.ts";
 import { CLUSTER, type Declared, declaredObjects, NAMESPACE, RELEASE } from "./cluster-objects.ts";
 import type { Op } from "./scenario.ts";

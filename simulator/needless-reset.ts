@@ -3,9 +3,10 @@
  * node's Lease for longer than a host can live without any evidence. Whatever happened to the network of the cluster,
  * such a host lives on. Otherwise there is a violation `reset.needless`.
  */
+
+import { STATE_PATH, type StoredState } from "../agent/keeper/index.ts";
 import { BEAT_ANNOTATION, CLUSTERS, nodeLeaseName, parseBeat, STORE_WENT_BACK_ANNOTATION } from "../crds/index.ts";
-import { STATE_PATH, type StoredState } from "../keeper/index.ts";
-import { LEASES, type Lease, leaseHolder } from "../kube/index.ts";
+import { LEASES, type Lease, leaseHolder } from "../lib/kube/index.ts";
 import { CLUSTER, NAMESPACE } from "./cluster-objects.ts";
 import type { SimulatedNode } from "./host/node.ts";
 import type { WatchedWorld } from "./late-fence.ts";

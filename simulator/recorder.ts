@@ -1,6 +1,6 @@
 /** What a simulated world prints: one JSON object for each event, in the order in which they happened. */
 
-import type { LrmEvent } from "../agent/ha/step/index.ts";
+import type { LrmEvent } from "../agent/ha/lrm/step/index.ts";
 import type { HaEvent } from "../controllers/ha/step/index.ts";
 
 export interface SimEvent {

@@ -14,7 +14,7 @@ import {
   lrmStep,
   requestShutdown,
   type ShutdownKind,
-} from "../agent/ha/step/index.ts";
+} from "../agent/ha/lrm/step/index.ts";
 import type { GuestRecord } from "../controllers/ha/step/index.ts";
 import type { Guests } from "./guests.ts";
 import type { Recorder } from "./recorder.ts";

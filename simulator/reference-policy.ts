@@ -1,5 +1,5 @@
 /** How the field's reference system decides where Quorate decides otherwise. Only for comparison, and only here. */
-import type { LrmPolicy } from "../agent/ha/step/index.ts";
+import type { LrmPolicy } from "../agent/ha/lrm/step/index.ts";
 import type { CrmPolicy } from "../controllers/ha/step/index.ts";
 
 export const REFERENCE_POLICY: CrmPolicy = {

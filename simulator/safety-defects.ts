@@ -14,7 +14,7 @@ import {
   nodeOfLease,
   RENEWALS_ANNOTATION,
 } from "../crds/index.ts";
-import { type KubeObject, LEASES, type Lease, leaseEpoch, NAMESPACES, type ResourceType } from "../kube/index.ts";
+import { type KubeObject, LEASES, type Lease, leaseEpoch, NAMESPACES, type ResourceType } from "../lib/kube/index.ts";
 import { changed, of, withReport } from "./defect-objects.ts";
 import { readsAs, type Seams, through } from "./seams.ts";
 import type { Defect } from "./stage.ts";

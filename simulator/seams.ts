@@ -1,9 +1,9 @@
 /** The places where a planted defect can change what a part of the simulated cluster reads or writes. */
 import type { Host } from "../agent/host/index.ts";
+import type { KeeperTransport, QuorumState } from "../agent/keeper/index.ts";
 import type { NodeParts, PartsOptions } from "../agent/node-parts.ts";
-import type { ReplicationTarget } from "../agent/replication/index.ts";
-import type { KeeperTransport, QuorumState } from "../keeper/index.ts";
-import type { KubeApi, KubeObject, ObjectKey, ResourceType, WatchEvent } from "../kube/index.ts";
+import type { ReplicationTarget } from "../agent/replication/jobs/index.ts";
+import type { KubeApi, KubeObject, ObjectKey, ResourceType, WatchEvent } from "../lib/kube/index.ts";
 
 type NodeCaches = NodeParts["caches"];
 

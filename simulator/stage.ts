@@ -1,5 +1,5 @@
-import type { KubeApi } from "../kube/index.ts";
 import type { Clock } from "../lib/clock.ts";
+import type { KubeApi } from "../lib/kube/index.ts";
 import type { MemoryApi, StoreWrite } from "./api/memory-api.ts";
 import type { ControllersPod } from "./controllers-pod.ts";
 import type { Corosync } from "./corosync.ts";

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { GUESTS, HA_RESOURCES } from "../crds/index.ts";
-import type { KubeApi, ResourceType } from "../kube/index.ts";
+import type { KubeApi, ResourceType } from "../lib/kube/index.ts";
 import { type Op, parseScenario } from "./scenario.ts";
 import { simulate, World } from "./world.ts";
 

@@ -2,7 +2,7 @@
  * What a picture of a run shows: for each node and guest its states over time, where the guest ran, and what was done
  * to the world.
  */
-import type { Lane, Mark, Span } from "../timeline/index.ts";
+import type { Lane, Mark, Span } from "../lib/timeline/index.ts";
 import type { SimEvent } from "./recorder.ts";
 import type { Op } from "./scenario.ts";
 

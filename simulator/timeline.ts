@@ -2,7 +2,7 @@
  * A picture of a run: one lane for each node and each guest over virtual time, coloured by state, with where guests ran
  * and what was done to the world.
  */
-import { drawSvg, type Lane, type Tone } from "../timeline/index.ts";
+import { drawSvg, type Lane, type Tone } from "../lib/timeline/index.ts";
 import type { SimEvent } from "./recorder.ts";
 import { DOWN, FROZEN, guestLanes, inputMarks, nodeLanes, OFF } from "./timeline-lanes.ts";
 

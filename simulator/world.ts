@@ -5,8 +5,8 @@
  * It checks the invariants (invariants.ts) and records each failure as an event of class `violation`.
  */
 import { CLUSTERS, GUESTS, MIGRATIONS, type Migration, manualLock } from "../crds/index.ts";
-import type { KubeApi } from "../kube/index.ts";
 import { QuorateError } from "../lib/errors.ts";
+import type { KubeApi } from "../lib/kube/index.ts";
 import { administer } from "./administration.ts";
 import { admit } from "./admission.ts";
 import { MemoryApi, type StoreWrite } from "./api/memory-api.ts";

@@ -1,6 +1,6 @@
 import type { ChildProcess, StdioOptions } from "node:child_process";
-import type { KeeperTransport } from "../../keeper/index.ts";
 import { type ExternalReason, QuorateError, type Reason } from "../../lib/errors.ts";
+import type { KeeperTransport } from "../keeper/index.ts";
 import type { Pieces } from "./piece-types.ts";
 import type { Echo, PortEnds, SharedPort } from "./shared-port.ts";
 import type { SystemdBus } from "./systemd-bus.ts";

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { pino } from "pino";
-import { ManualClock } from "../../kube/testing/index.ts";
+import { ManualClock } from "../../lib/kube/testing/index.ts";
 import { loop } from "./loop.ts";
 
 const log = pino({ level: "silent" });

@@ -3,7 +3,7 @@ const RUN = "/run/quorate";
 
 /**
  * The files and folders that the agent owns on a host. They are stored formats: add, but never move one. The keeper's
- * are in keeper/unit.ts, and other programs' paths are declared where they are used.
+ * are in agent/keeper/unit.ts, and other programs' paths are declared where they are used.
  */
 export const PATHS = {
   agentConfig: "/etc/quorate/agent.json",

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { ManualClock } from "../../kube/testing/index.ts";
+import { ManualClock } from "../../lib/kube/testing/index.ts";
 import { Recheck } from "./recheck.ts";
 
 test("a successful check is repeated after a while, or when the desired state changes", async () => {

@@ -1,6 +1,6 @@
-import { WorkQueue, type WorkQueueOptions } from "../../kube/index.ts";
 import type { Clock } from "../../lib/clock.ts";
 import { classify } from "../../lib/errors.ts";
+import { WorkQueue, type WorkQueueOptions } from "../../lib/kube/index.ts";
 import type { Logger } from "../../lib/log.ts";
 
 const RETRY = { baseMs: 1_000, maxMs: 300_000 };

@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from "node:util";
 import { agentManager } from "../../crds/index.ts";
-import type { Applied, KubeApi, KubeObject, ResourceType } from "../../kube/index.ts";
-import { applyStatus, executeApply, identityOf } from "../../kube/index.ts";
+import type { Applied, KubeApi, KubeObject, ResourceType } from "../../lib/kube/index.ts";
+import { applyStatus, executeApply, identityOf } from "../../lib/kube/index.ts";
 
 interface WriteOptions {
   /** The owned fields as last observed. If they equal the new ones, nothing is written. */

@@ -1,4 +1,4 @@
-import { type KubeObject, type ResourceType, WatchCache, type WatchCacheOptions } from "../../kube/index.ts";
+import { type KubeObject, type ResourceType, WatchCache, type WatchCacheOptions } from "../../lib/kube/index.ts";
 
 /** The dependencies of a watch cache. The simulator is deterministic only if every cache uses its clock and RNG. */
 export interface WatchParts

@@ -3,9 +3,9 @@ import { readFileSync } from "node:fs";
 import https from "node:https";
 import { after, before, describe, it } from "node:test";
 import { load } from "js-yaml";
-import { type ControlPlane, startControlPlane, whyNoControlPlane } from "../../kube/testing/control-plane/index.ts";
-import { until } from "../../kube/testing/until.ts";
-import { whyNotAvailable } from "../../tools/index.ts";
+import { whyNotAvailable } from "../../e2e/tools/index.ts";
+import { type ControlPlane, startControlPlane, whyNoControlPlane } from "../../lib/kube/testing/control-plane/index.ts";
+import { until } from "../../lib/kube/testing/until.ts";
 import { applyAccess, RELEASE_NAMESPACE } from "./testing.ts";
 
 /**

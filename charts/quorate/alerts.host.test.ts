@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { before, describe, it } from "node:test";
 import { execa } from "execa";
 import { load } from "js-yaml";
-import { ensureHostPackages } from "../../lab/index.ts";
+import { ensureHostPackages } from "../../e2e/lab/index.ts";
 
 const read = (path) => readFileSync(join(import.meta.dirname, path), "utf8");
 const RULES = join(import.meta.dirname, "files/alerts.yaml");

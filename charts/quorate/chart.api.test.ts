@@ -8,12 +8,12 @@ import { promisify } from "node:util";
 import { dump, load, loadAll } from "js-yaml";
 import { crdManifests } from "../../crds/manifests.ts";
 import { asPodOn } from "../../crds/testing/index.ts";
-import { serveHealth } from "../../kube/index.ts";
-import { type ControlPlane, startControlPlane, whyNoControlPlane } from "../../kube/testing/control-plane/index.ts";
-import { until } from "../../kube/testing/until.ts";
+import { ensureBinaries, SHORT_LIVED_GO, whyNotAvailable } from "../../e2e/tools/index.ts";
+import { serveHealth } from "../../lib/kube/index.ts";
+import { type ControlPlane, startControlPlane, whyNoControlPlane } from "../../lib/kube/testing/control-plane/index.ts";
+import { until } from "../../lib/kube/testing/until.ts";
 import { LONG } from "../../lib/testing/long.ts";
 import manifest from "../../package.json" with { type: "json" };
-import { ensureBinaries, SHORT_LIVED_GO, whyNotAvailable } from "../../tools/index.ts";
 
 const chart = import.meta.dirname;
 const skip = whyNoControlPlane() ?? whyNotAvailable(["helm"]) ?? false;

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { describe, it } from "node:test";
 import { load } from "js-yaml";
 import { crdManifests } from "../../crds/index.ts";
-import { generatedFiles, presentFiles } from "./generate.ts";
+import { generatedFiles, presentFiles } from "../../hack/charts/generate.ts";
 
 const repository = join(import.meta.dirname, "../..");
 const read = (file: string) => readFileSync(join(import.meta.dirname, file), "utf8");
@@ -15,7 +15,7 @@ describe("the chart", () => {
     const outdated = [...new Set([...present.keys(), ...generated.keys()])].filter(
       (path) => present.get(path) !== generated.get(path),
     );
-    assert.deepEqual(outdated, [], "run: node charts/quorate/generate.ts");
+    assert.deepEqual(outdated, [], "run: node hack/charts/generate.ts");
   });
 
   it("announces every kind, and its version is the program's", () => {
@@ -35,7 +35,7 @@ describe("the chart", () => {
   });
 
   it("alerts on metrics that exist", () => {
-    const sources = globSync("{agent,controllers,kube}/**/*.ts", { cwd: repository }).map((file) =>
+    const sources = globSync("{agent,controllers,lib/kube}/**/*.ts", { cwd: repository }).map((file) =>
       readFileSync(join(repository, file), "utf8"),
     );
     const used = new Set(read("files/alerts.yaml").match(/quorate_[a-z_]+/g));

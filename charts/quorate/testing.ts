@@ -2,10 +2,10 @@
 import { execFile } from "node:child_process";
 import { promisify } from "node:util";
 import { loadAll } from "js-yaml";
-import { KubeClient } from "../../kube/index.ts";
-import { borrowControlPlane, type ControlPlane } from "../../kube/testing/control-plane/index.ts";
-import { until } from "../../kube/testing/until.ts";
-import { ensureBinaries, SHORT_LIVED_GO } from "../../tools/index.ts";
+import { ensureBinaries, SHORT_LIVED_GO } from "../../e2e/tools/index.ts";
+import { KubeClient } from "../../lib/kube/index.ts";
+import { borrowControlPlane, type ControlPlane } from "../../lib/kube/testing/control-plane/index.ts";
+import { until } from "../../lib/kube/testing/until.ts";
 
 /** The namespace in which tests install the chart. */
 export const RELEASE_NAMESPACE = "quorate-system";

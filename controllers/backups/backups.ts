@@ -13,7 +13,7 @@ import {
   MANAGERS,
   reachesStore,
 } from "../../crds/index.ts";
-import { patch, remove } from "../../kube/index.ts";
+import { patch, remove } from "../../lib/kube/index.ts";
 import { recordEvent, type Work } from "../runtime/index.ts";
 import { backupsOf, type Explanation, newest, nodesOf, storeNamed, timeOf, toPhase, type World } from "./world.ts";
 

@@ -1,6 +1,6 @@
 /** Finds guests that lack backups, for conditions and metrics. Pure. */
 import { type Backup, type BackupPolicy, type Guest, isBackupOf, isSelected } from "../../crds/index.ts";
-import type { KubeObject } from "../../kube/index.ts";
+import type { KubeObject } from "../../lib/kube/index.ts";
 import { dueAfter } from "../../lib/schedule/index.ts";
 import type { Finding } from "../conditions.ts";
 import { listed } from "../counted.ts";

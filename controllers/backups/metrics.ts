@@ -1,5 +1,5 @@
 import { findCondition, withoutStandbys } from "../../crds/index.ts";
-import { gauge } from "../../kube/index.ts";
+import { gauge } from "../../lib/kube/index.ts";
 import { LiveSet } from "../../lib/live-set.ts";
 import type { ClusterCaches } from "../runtime/index.ts";
 import { agesOf, createdAt, unselected } from "./coverage.ts";

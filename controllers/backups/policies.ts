@@ -18,7 +18,7 @@ import {
   REFRESH_ANNOTATION,
   VERIFY_ANNOTATION,
 } from "../../crds/index.ts";
-import { applyStatus, create, identityOf, rfc3339 } from "../../kube/index.ts";
+import { applyStatus, create, identityOf, rfc3339 } from "../../lib/kube/index.ts";
 import { dueAfter } from "../../lib/schedule/index.ts";
 import { conditionsOf, conditionWrite, type Finding } from "../conditions.ts";
 import type { Work } from "../runtime/index.ts";

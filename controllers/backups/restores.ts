@@ -20,7 +20,7 @@ import {
   withoutReferences,
   withoutSources,
 } from "../../crds/index.ts";
-import { create, patch } from "../../kube/index.ts";
+import { create, patch } from "../../lib/kube/index.ts";
 import { ifRefused, inOrder, type Work } from "../runtime/index.ts";
 import { nodesOf, storeNamed, toPhase, type World } from "./world.ts";
 

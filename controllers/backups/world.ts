@@ -9,7 +9,7 @@ import {
   type Restore,
   reachesStore,
 } from "../../crds/index.ts";
-import { type KubeObject, patch, type ResourceType, rfc3339, type Write } from "../../kube/index.ts";
+import { type KubeObject, patch, type ResourceType, rfc3339, type Write } from "../../lib/kube/index.ts";
 import type { CacheSnapshot } from "../runtime/index.ts";
 
 export interface World

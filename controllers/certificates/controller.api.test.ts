@@ -6,15 +6,15 @@ import "reflect-metadata";
 import * as x509 from "@peculiar/x509";
 import { agentClient, controllersClient } from "../../charts/quorate/testing.ts";
 import { CLUSTER_NODES } from "../../crds/index.ts";
+import { systemClock } from "../../lib/clock.ts";
 import {
   CERTIFICATE_SIGNING_REQUESTS,
   type CertificateSigningRequest,
   CONFIG_MAPS,
   KubeClient,
   SECRETS,
-} from "../../kube/index.ts";
-import { type ControlPlane, whyNoControlPlane } from "../../kube/testing/control-plane/index.ts";
-import { systemClock } from "../../lib/clock.ts";
+} from "../../lib/kube/index.ts";
+import { type ControlPlane, whyNoControlPlane } from "../../lib/kube/testing/control-plane/index.ts";
 import { processLog } from "../../lib/log.ts";
 import { applyAll, eventually, must, startApi } from "../membership/testing/index.ts";
 import { type RunningController, runController } from "../runtime/index.ts";

@@ -9,14 +9,14 @@ import "reflect-metadata";
 import * as x509 from "@peculiar/x509";
 import { pino } from "pino";
 import { AUTHORITIES, CLUSTER_NODES, type ClusterNode } from "../../crds/index.ts";
+import { systemClock } from "../../lib/clock.ts";
 import {
   CERTIFICATE_SIGNING_REQUESTS,
   type CertificateSigningRequest,
   CONFIG_MAPS,
   SECRETS,
-} from "../../kube/index.ts";
-import { until } from "../../kube/testing/until.ts";
-import { systemClock } from "../../lib/clock.ts";
+} from "../../lib/kube/index.ts";
+import { until } from "../../lib/kube/testing/until.ts";
 import { MemoryApi } from "../../simulator/api/memory-api.ts";
 import { type RunningController, runController } from "../runtime/index.ts";
 import { certificateController } from "./controller.ts";

@@ -5,7 +5,7 @@ import {
   type KubeApi,
   patch,
   rfc3339,
-} from "../../kube/index.ts";
+} from "../../lib/kube/index.ts";
 import {
   type CacheSnapshot,
   type Controller,

@@ -1,8 +1,16 @@
 /** Creates, stores and publishes each cluster's certificate authority. */
 import { X509Certificate } from "node:crypto";
 import { AUTHORITIES, MANAGERS } from "../../crds/index.ts";
-import { apply, CONFIG_MAPS, type ConfigMap, type KubeApi, remove, SECRETS, type Secret } from "../../kube/index.ts";
 import { QuorateError } from "../../lib/errors.ts";
+import {
+  apply,
+  CONFIG_MAPS,
+  type ConfigMap,
+  type KubeApi,
+  remove,
+  SECRETS,
+  type Secret,
+} from "../../lib/kube/index.ts";
 import { isMoved, type Keys, readKeys, writeKeys } from "../keys/index.ts";
 import { inOrder, NOTHING, type Work } from "../runtime/index.ts";
 import type { Authority } from "./authority.ts";

@@ -1,5 +1,5 @@
 import { type Guest, type GuestUserData, MANAGERS } from "../../crds/index.ts";
-import type { KubeApi } from "../../kube/index.ts";
+import type { KubeApi } from "../../lib/kube/index.ts";
 import { type AccessController, accessController, RBAC } from "../read-access.ts";
 
 export function cloudInitController(parts: {

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { CONSOLE_SESSIONS, type ConsoleSession, SESSION_LIMIT_MS } from "../../crds/index.ts";
-import { remove } from "../../kube/index.ts";
+import { remove } from "../../lib/kube/index.ts";
 import { type AgentReport, apart } from "../runtime/index.ts";
 import { planCleanUp } from "./controller.ts";
 

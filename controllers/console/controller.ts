@@ -1,5 +1,5 @@
 import { CONSOLE_SESSIONS, type ConsoleSession, SESSION_LIMIT_MS } from "../../crds/index.ts";
-import { type KubeApi, remove } from "../../kube/index.ts";
+import { type KubeApi, remove } from "../../lib/kube/index.ts";
 import { apart, type CacheSnapshot, type Controller, type Moment, type Plan } from "../runtime/index.ts";
 
 /** Sessions are few and nothing waits for their deletion. So they are listed now and then, not watched. */

@@ -1,5 +1,5 @@
 import { CLUSTER_UID, CLUSTERS, MANAGERS, theCluster } from "../../crds/index.ts";
-import { applyStatus, identityOf, type KubeApi, rfc3339 } from "../../kube/index.ts";
+import { applyStatus, identityOf, type KubeApi, rfc3339 } from "../../lib/kube/index.ts";
 import { conditionsOf, ownStatusDiffers } from "../conditions.ts";
 import { type CacheSnapshot, type Controller, type Moment, NOTHING, type Plan } from "../runtime/index.ts";
 import { type ControlPlaneNode, readControlPlane } from "./nodes.ts";

@@ -1,5 +1,5 @@
 /** The Nodes that run the control plane of Kubernetes. A managed or separate control plane has none. */
-import { API_SERVERS_PATH, type EndpointSlice, type KubeApi, NODES, type Node } from "../../kube/index.ts";
+import { API_SERVERS_PATH, type EndpointSlice, type KubeApi, NODES, type Node } from "../../lib/kube/index.ts";
 
 export interface ControlPlaneNode {
   readonly name: string;

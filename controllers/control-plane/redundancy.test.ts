@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Guest } from "../../crds/index.ts";
-import type { Node } from "../../kube/index.ts";
+import type { Node } from "../../lib/kube/index.ts";
 import { controlPlaneOf } from "./nodes.ts";
 import { redundancyOf } from "./redundancy.ts";
 

@@ -1,6 +1,6 @@
 import { CLUSTER_NAMESPACE_LABEL, CLUSTER_UID, COROSYNC_CONFIG, theCluster } from "../../crds/index.ts";
-import { ConflictError, NODES, PODS, parseKey, WatchCache, WorkQueue } from "../../kube/index.ts";
 import type { QuorateError } from "../../lib/errors.ts";
+import { ConflictError, NODES, PODS, parseKey, WatchCache, WorkQueue } from "../../lib/kube/index.ts";
 import { type ClusterCaches, type ControllerParts, carryOut, type RunningController } from "../runtime/index.ts";
 import { appearsDrained, type DrainSettings, planDrain } from "./plan.ts";
 import { POD_LABELS, POD_PREFIX } from "./pod.ts";

@@ -21,7 +21,7 @@ import {
   patch,
   remove,
   rfc3339,
-} from "../../kube/index.ts";
+} from "../../lib/kube/index.ts";
 import { conditionsOf, type Finding, ownStatusDiffers } from "../conditions.ts";
 import { apart, inOrder, NOTHING, recordEvent, type Work } from "../runtime/index.ts";
 import { FINALIZER, podFor } from "./pod.ts";

@@ -4,7 +4,7 @@
  * maintenance, and its finalizer makes the drain wait. The pod exits at once: a finished pod uses no resources, and is
  * evicted like any other.
  */
-import type { Node, Pod, Written } from "../../kube/index.ts";
+import type { Node, Pod, Written } from "../../lib/kube/index.ts";
 
 export const FINALIZER = "quorate.dev/drain";
 export const POD_PREFIX = "quorate-drain-";

@@ -10,7 +10,7 @@ import {
   MANAGERS,
   type RunningDrill,
 } from "../../crds/index.ts";
-import { applyStatus, create, identityOf, patch, remove, rfc3339 } from "../../kube/index.ts";
+import { applyStatus, create, identityOf, patch, remove, rfc3339 } from "../../lib/kube/index.ts";
 import { dueAfter } from "../../lib/schedule/index.ts";
 import { conditionsOf, ownStatusDiffers } from "../conditions.ts";
 import { standbyCopy } from "../mirrors/index.ts";

@@ -1,5 +1,5 @@
 import { type FailoverTest, findCondition } from "../../crds/index.ts";
-import { gauge } from "../../kube/index.ts";
+import { gauge } from "../../lib/kube/index.ts";
 
 let shown: (() => readonly FailoverTest[]) | undefined;
 

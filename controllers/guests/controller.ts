@@ -14,7 +14,7 @@ import {
   PROVISIONED_ANNOTATION,
   theCluster,
 } from "../../crds/index.ts";
-import { type KubeApi, LEASES, patch, rfc3339 } from "../../kube/index.ts";
+import { type KubeApi, LEASES, patch, rfc3339 } from "../../lib/kube/index.ts";
 import { type AssignedStatus, bind } from "../binding.ts";
 import { conditionWrite } from "../conditions.ts";
 import {

@@ -12,7 +12,7 @@ import {
   parseLedger,
   releasesOf,
 } from "../../crds/index.ts";
-import { type Lease, patch, type Write } from "../../kube/index.ts";
+import { type Lease, patch, type Write } from "../../lib/kube/index.ts";
 import { apart, type Controller } from "../runtime/index.ts";
 
 /**

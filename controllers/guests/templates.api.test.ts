@@ -1,16 +1,16 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
-import { seedFiles } from "../../agent/cloud-init/seed-files.ts";
-import { recordOf } from "../../agent/guests/guest-records.ts";
+import { seedFiles } from "../../agent/guests/cloud-init/seed-files.ts";
+import { recordOf } from "../../agent/guests/drivers/guest-records.ts";
 import { controllersClient, startApiWithAccess } from "../../charts/quorate/testing.ts";
 import { API_VERSION, CLUSTER_NODES, CLUSTERS, findCondition, GUEST_TEMPLATES, GUESTS } from "../../crds/index.ts";
-import { KubeClient } from "../../kube/index.ts";
-import { whyNoControlPlane } from "../../kube/testing/control-plane/index.ts";
-import { until } from "../../kube/testing/until.ts";
+import { whyNotAvailable } from "../../e2e/tools/index.ts";
 import { systemClock as clock } from "../../lib/clock.ts";
+import { KubeClient } from "../../lib/kube/index.ts";
+import { whyNoControlPlane } from "../../lib/kube/testing/control-plane/index.ts";
+import { until } from "../../lib/kube/testing/until.ts";
 import { processLog } from "../../lib/log.ts";
-import { whyNotAvailable } from "../../tools/index.ts";
 import { runController } from "../runtime/index.ts";
 import { templatesController } from "./index.ts";
 

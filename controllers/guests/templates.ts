@@ -12,7 +12,7 @@ import {
   MANAGERS,
   theCluster,
 } from "../../crds/index.ts";
-import { applyStatus, identityOf, patch, rfc3339, type Write } from "../../kube/index.ts";
+import { applyStatus, identityOf, patch, rfc3339, type Write } from "../../lib/kube/index.ts";
 import type { NotPlaced } from "../binding.ts";
 import { conditionsOf, conditionWrite, ownStatusDiffers } from "../conditions.ts";
 import {

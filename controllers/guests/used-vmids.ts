@@ -10,7 +10,7 @@ import {
   patch,
   type ResourceType,
   type Write,
-} from "../../kube/index.ts";
+} from "../../lib/kube/index.ts";
 
 export interface Notes {
   readonly cluster: Cluster;

@@ -16,7 +16,7 @@ import {
   parseRunningGuests,
   type ReplicationJob,
 } from "../../crds/index.ts";
-import type { Lease } from "../../kube/index.ts";
+import type { Lease } from "../../lib/kube/index.ts";
 import type { AssignedStatus } from "../binding.ts";
 import { adoptGuest, bindingOf, type GuestAdoption } from "./adopt-guest.ts";
 import type { FoundOnNode } from "./adopt-home.ts";

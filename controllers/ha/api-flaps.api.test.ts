@@ -12,10 +12,10 @@ import {
   MEMBERSHIP_ANNOTATION,
   nodeLeaseName,
 } from "../../crds/index.ts";
-import { LEASES, leaseHolder, microTime } from "../../kube/index.ts";
-import { whyNoControlPlane } from "../../kube/testing/control-plane/index.ts";
-import { timePasses, until } from "../../kube/testing/until.ts";
 import { systemClock } from "../../lib/clock.ts";
+import { LEASES, leaseHolder, microTime } from "../../lib/kube/index.ts";
+import { whyNoControlPlane } from "../../lib/kube/testing/control-plane/index.ts";
+import { timePasses, until } from "../../lib/kube/testing/until.ts";
 import { processLog } from "../../lib/log.ts";
 import { timingsToFenceBy } from "../timings-in-force.ts";
 import { Crm } from "./index.ts";

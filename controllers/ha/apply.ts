@@ -7,6 +7,8 @@ import {
   nodeLeaseName,
   parseRunningGuests,
 } from "../../crds/index.ts";
+import type { Clock } from "../../lib/clock.ts";
+import { QuorateError } from "../../lib/errors.ts";
 import {
   type KubeApi,
   LEASES,
@@ -16,9 +18,7 @@ import {
   releaseLease,
   rfc3339,
   takeLease,
-} from "../../kube/index.ts";
-import type { Clock } from "../../lib/clock.ts";
-import { QuorateError } from "../../lib/errors.ts";
+} from "../../lib/kube/index.ts";
 import type { Logger } from "../../lib/log.ts";
 import { execute } from "../runtime/index.ts";
 import type { FenceConfirmation } from "./cluster-watch.ts";

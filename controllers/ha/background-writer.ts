@@ -1,5 +1,5 @@
-import type { KubeApi, Write } from "../../kube/index.ts";
 import { classify } from "../../lib/errors.ts";
+import type { KubeApi, Write } from "../../lib/kube/index.ts";
 import type { Logger } from "../../lib/log.ts";
 import { execute } from "../runtime/index.ts";
 

@@ -1,7 +1,7 @@
 /** The state with which a leader begins, rebuilt from the objects. Pure. */
 
 import { type HAResource, resourcesOf } from "../../crds/index.ts";
-import { isEarlierVersion } from "../../kube/index.ts";
+import { isEarlierVersion } from "../../lib/kube/index.ts";
 import { disarmOf } from "./cluster-status.ts";
 import type { ClusterObjects } from "./objects.ts";
 import { guestRecordOf, nodeStateOf } from "./records.ts";

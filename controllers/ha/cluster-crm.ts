@@ -1,8 +1,8 @@
 import { randomBytes as systemRandomBytes } from "node:crypto";
 import { CLUSTER_NODES, resourcesOf } from "../../crds/index.ts";
-import { type EventRecorder, histogram, type KubeApi, type Write } from "../../kube/index.ts";
 import type { Clock } from "../../lib/clock.ts";
 import { classify } from "../../lib/errors.ts";
+import { type EventRecorder, histogram, type KubeApi, type Write } from "../../lib/kube/index.ts";
 import type { Logger } from "../../lib/log.ts";
 import { execute, type Leadership, wallAt } from "../runtime/index.ts";
 import { type ApplyContext, applyCrmEffects } from "./apply.ts";

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it, test } from "node:test";
 import type { Cluster, ClusterNode, ClusterStatus } from "../../crds/index.ts";
-import type { ApplyWrite } from "../../kube/write.ts";
+import type { ApplyWrite } from "../../lib/kube/write.ts";
 import { clusterStatusWrite, disarmOf, unrecoverableNodes } from "./cluster-status.ts";
 
 describe("the disarm that a leader finds", () => {

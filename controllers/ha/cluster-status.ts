@@ -10,7 +10,7 @@ import {
   findCondition,
   MANAGERS,
 } from "../../crds/index.ts";
-import { applyStatus, identityOf, type Write } from "../../kube/index.ts";
+import { applyStatus, identityOf, type Write } from "../../lib/kube/index.ts";
 import type { DisarmMode, DisarmRecord } from "./step/index.ts";
 
 /**

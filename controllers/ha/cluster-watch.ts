@@ -1,5 +1,5 @@
 import { type FenceProof, nodeOfLease } from "../../crds/index.ts";
-import { type Lease, leaseEpoch, leaseHolder } from "../../kube/index.ts";
+import { type Lease, leaseEpoch, leaseHolder } from "../../lib/kube/index.ts";
 import { type TimingsInput, timingsToFenceBy } from "../timings-in-force.ts";
 import { timingsOfNode } from "../timings-of-node.ts";
 import { votesInForce } from "../votes-in-force.ts";

@@ -4,7 +4,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { findCondition, HA_RESOURCES } from "../../crds/index.ts";
-import { registry } from "../../kube/index.ts";
+import { registry } from "../../lib/kube/index.ts";
 import { consent } from "../../plugin/consent/consent.ts";
 import { CrmWorld, memoryServer } from "./testing/index.ts";
 

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { rfc3339 } from "../../kube/index.ts";
+import { rfc3339 } from "../../lib/kube/index.ts";
 import { CopyTimes } from "./copy-times.ts";
 
 const time = (seconds) => rfc3339(seconds * 1000);

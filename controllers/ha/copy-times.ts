@@ -3,7 +3,7 @@
  * or behind here, would hide its age. A correction only ever makes a copy older.
  */
 import { type DiskInventory, type DiskReport, isAgentOf, isInFuture, nodeOfLease } from "../../crds/index.ts";
-import { leaseHolder, rfc3339 } from "../../kube/index.ts";
+import { leaseHolder, rfc3339 } from "../../lib/kube/index.ts";
 import { type Moment, wallAt } from "../runtime/index.ts";
 import type { ClusterObjects } from "./objects.ts";
 import type { Milliseconds } from "./step/index.ts";

@@ -17,7 +17,7 @@ import {
   UNKNOWN_TIME,
   volumesOf,
 } from "../../crds/index.ts";
-import { rfc3339 } from "../../kube/index.ts";
+import { rfc3339 } from "../../lib/kube/index.ts";
 import { longestPause, parseSchedule } from "../../lib/schedule/index.ts";
 import type { Finding } from "../conditions.ts";
 import type { GuestRecord, GuestView } from "./step/index.ts";

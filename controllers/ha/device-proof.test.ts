@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { type ClusterNode, FENCE_ANNOTATION, type NodeFencing } from "../../crds/index.ts";
-import type { Lease } from "../../kube/index.ts";
+import type { Lease } from "../../lib/kube/index.ts";
 import { fenceRequest, fencingInForce, type HostObservation, isStillOff, maySwitchOff } from "./device-proof.ts";
 
 const lease = (change: object = {}) =>

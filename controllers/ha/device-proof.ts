@@ -7,7 +7,7 @@ import {
   type FencingMode,
   parseFenceRequest,
 } from "../../crds/index.ts";
-import { type Lease, leaseHolder, leaseTerm } from "../../kube/index.ts";
+import { type Lease, leaseHolder, leaseTerm } from "../../lib/kube/index.ts";
 
 /** Fence devices have said that a host has no power. */
 export interface ConfirmedOff {

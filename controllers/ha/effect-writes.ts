@@ -1,7 +1,7 @@
 /** Turns the effects of a step into writes. Each write has a precondition on what the step saw. Pure. */
 import { CLUSTER_NODES, type FenceRecord, HA_RESOURCES, MANAGERS } from "../../crds/index.ts";
-import { applyStatus, identityOf, rfc3339, type Write } from "../../kube/index.ts";
 import { QuorateError } from "../../lib/errors.ts";
+import { applyStatus, identityOf, rfc3339, type Write } from "../../lib/kube/index.ts";
 import { type Moment, wallAt } from "../runtime/index.ts";
 import { type CrmStatus, clusterStatusWrite } from "./cluster-status.ts";
 import { rebind } from "./guest-status.ts";

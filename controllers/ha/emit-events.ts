@@ -1,5 +1,5 @@
-import type { EventRecorder } from "../../kube/index.ts";
 import { classify } from "../../lib/errors.ts";
+import type { EventRecorder } from "../../lib/kube/index.ts";
 import type { Logger } from "../../lib/log.ts";
 import { named } from "../../lib/named.ts";
 import type { ClusterObjects } from "./objects.ts";

@@ -1,6 +1,6 @@
 /** Details of a failover for people. No decision depends on them. Pure. */
 import { isInFuture } from "../../crds/index.ts";
-import { rfc3339 } from "../../kube/index.ts";
+import { rfc3339 } from "../../lib/kube/index.ts";
 import { type Moment, wallAt } from "../runtime/index.ts";
 import type { FailoverNotes } from "./records.ts";
 import type { GuestRecord, Milliseconds } from "./step/index.ts";

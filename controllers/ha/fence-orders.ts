@@ -9,7 +9,7 @@ import {
   type FenceRequest,
   MANAGERS,
 } from "../../crds/index.ts";
-import { applyStatus, identityOf, leaseTerm, type Write } from "../../kube/index.ts";
+import { applyStatus, identityOf, leaseTerm, type Write } from "../../lib/kube/index.ts";
 import { named } from "../../lib/named.ts";
 import { foreignDevices } from "../foreign-devices.ts";
 import type { Moment } from "../runtime/index.ts";

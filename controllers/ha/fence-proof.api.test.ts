@@ -8,8 +8,8 @@ import {
   MEMBERSHIP_ANNOTATION,
   nodeLeaseName,
 } from "../../crds/index.ts";
-import { type KubeApi, LEASES, leaseHolder, renewLease } from "../../kube/index.ts";
-import { whyNoControlPlane } from "../../kube/testing/control-plane/index.ts";
+import { type KubeApi, LEASES, leaseHolder, renewLease } from "../../lib/kube/index.ts";
+import { whyNoControlPlane } from "../../lib/kube/testing/control-plane/index.ts";
 import { eventually } from "../membership/testing/index.ts";
 import { nodeStatus } from "./records.ts";
 import { type CrmWorld, CrmWorlds } from "./testing/index.ts";

@@ -15,7 +15,7 @@ import {
   nodeLeaseName,
   STORE_WENT_BACK_ANNOTATION,
 } from "../../crds/index.ts";
-import { LEASES, leaseTerm, releaseLease, takeLease } from "../../kube/index.ts";
+import { LEASES, leaseTerm, releaseLease, takeLease } from "../../lib/kube/index.ts";
 import { CrmWorld, memoryServer } from "./testing/index.ts";
 
 const namespace = "forced";

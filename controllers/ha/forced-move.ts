@@ -4,7 +4,7 @@
  * needs the word of a person or of a fence device. Pure.
  */
 import { dataByNode, type Guest, type Migration, type NodeData, UNKNOWN_TIME } from "../../crds/index.ts";
-import { leaseEpoch } from "../../kube/index.ts";
+import { leaseEpoch } from "../../lib/kube/index.ts";
 import { named } from "../../lib/named.ts";
 import { reportsIn } from "./live-moves.ts";
 import {

@@ -11,7 +11,7 @@ import {
   type VmidTwins,
   vmidNotUnique,
 } from "../../crds/index.ts";
-import type { Write } from "../../kube/index.ts";
+import type { Write } from "../../lib/kube/index.ts";
 import { type AssignedStatus, bind, NOT_PLACED } from "../binding.ts";
 import { conditionPatch, conditionsOf, conditionWrite, type Finding } from "../conditions.ts";
 

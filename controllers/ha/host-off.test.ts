@@ -13,7 +13,7 @@ import {
   STORE_WENT_BACK,
   STORE_WENT_BACK_ANNOTATION,
 } from "../../crds/index.ts";
-import { leaseEpoch, leaseHolder } from "../../kube/index.ts";
+import { leaseEpoch, leaseHolder } from "../../lib/kube/index.ts";
 import { checkFence } from "../../plugin/failover/prove.ts";
 import { MemoryLab, namespace } from "./testing/memory-lab.ts";
 

@@ -1,5 +1,5 @@
 import { HA_RESOURCES, type HAResource, type HAResourceStatus, MANAGERS } from "../../crds/index.ts";
-import { applyStatus, identityOf, type Write } from "../../kube/index.ts";
+import { applyStatus, identityOf, type Write } from "../../lib/kube/index.ts";
 import { conditionsOf } from "../conditions.ts";
 import type { ClusterObjects } from "./objects.ts";
 

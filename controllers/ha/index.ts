@@ -11,6 +11,8 @@ import {
   STORE_WENT_BACK_ANNOTATION,
   theCluster,
 } from "../../crds/index.ts";
+import type { Clock } from "../../lib/clock.ts";
+import { classify } from "../../lib/errors.ts";
 import {
   counter,
   EventRecorder,
@@ -21,9 +23,7 @@ import {
   leaseEpoch,
   leaseHolder,
   parseKey,
-} from "../../kube/index.ts";
-import type { Clock } from "../../lib/clock.ts";
-import { classify } from "../../lib/errors.ts";
+} from "../../lib/kube/index.ts";
 import type { Logger } from "../../lib/log.ts";
 import { aborted, ClusterCaches, type Leadership } from "../runtime/index.ts";
 import { ClusterCrm } from "./cluster-crm.ts";

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { it } from "node:test";
-import { leaseHolder } from "../../kube/index.ts";
+import { leaseHolder } from "../../lib/kube/index.ts";
 import { MemoryLab } from "./testing/memory-lab.ts";
 
 /** @returns seconds from the cut of n1 until its Lease is taken; undefined: not within a minute */

@@ -1,6 +1,6 @@
 /** What the CRM writes into a Guest about its lifecycle. Pure. */
 import { GUESTS, type Guest, MANAGERS, parseRequest, REQUEST_ANNOTATION } from "../../crds/index.ts";
-import { applyStatus, identityOf, patch, type Write } from "../../kube/index.ts";
+import { applyStatus, identityOf, patch, type Write } from "../../lib/kube/index.ts";
 import type { ClusterObjects } from "./objects.ts";
 import { recordStatus } from "./records.ts";
 import type { GuestRecord } from "./step/index.ts";

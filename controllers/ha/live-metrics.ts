@@ -1,5 +1,5 @@
 /** What the sources of live migrations report, as metrics. */
-import { counter, gauge, histogram, type Lease } from "../../kube/index.ts";
+import { counter, gauge, histogram, type Lease } from "../../lib/kube/index.ts";
 import { reportsIn } from "./live-moves.ts";
 
 type Reports = ReturnType<typeof reportsIn>;

@@ -10,7 +10,7 @@ import {
   nodeOfLease,
   parseMoves,
 } from "../../crds/index.ts";
-import { type Lease, leaseHolder } from "../../kube/index.ts";
+import { type Lease, leaseHolder } from "../../lib/kube/index.ts";
 import { type ClusterObjects, leaseOf } from "./objects.ts";
 import { onceForEach } from "./once-for-each.ts";
 import type { GuestView, NodeView } from "./step/index.ts";

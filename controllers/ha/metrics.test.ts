@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { beforeEach, test } from "node:test";
-import { registry } from "../../kube/index.ts";
+import { registry } from "../../lib/kube/index.ts";
 import { CrmMetrics } from "./metrics.ts";
 import {
   type CrmState,

@@ -1,5 +1,5 @@
 import { findCondition, type Guest, type HAResource } from "../../crds/index.ts";
-import { counter, gauge, histogram } from "../../kube/index.ts";
+import { counter, gauge, histogram } from "../../lib/kube/index.ts";
 import { named } from "../../lib/named.ts";
 import { FRESH } from "./data-loss.ts";
 import {

@@ -9,7 +9,7 @@ import {
   type MigrationStatus,
   refusalOfLive,
 } from "../../crds/index.ts";
-import { applyStatus, identityOf, patch, rfc3339, type Write } from "../../kube/index.ts";
+import { applyStatus, identityOf, patch, rfc3339, type Write } from "../../lib/kube/index.ts";
 import { named } from "../../lib/named.ts";
 import { conditionsOf, ownStatusDiffers } from "../conditions.ts";
 import { type ForcedVerdict, type ForceFacts, forcedVerdict } from "./forced-move.ts";

@@ -11,7 +11,7 @@ import {
   nodeLeaseName,
   type ReplicationJob,
 } from "../../crds/index.ts";
-import type { Lease } from "../../kube/index.ts";
+import type { Lease } from "../../lib/kube/index.ts";
 
 /** Everything of one namespace that HA decisions look at, as the watch caches hold it at one moment. Frozen objects. */
 export interface ClusterObjects {

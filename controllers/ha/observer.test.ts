@@ -14,7 +14,7 @@ import {
   VACATED_ANNOTATION,
 } from "../../crds/index.ts";
 import { withDefaults } from "../../crds/testing/validate.ts";
-import type { Lease } from "../../kube/index.ts";
+import type { Lease } from "../../lib/kube/index.ts";
 import { votesInForce } from "../votes-in-force.ts";
 import { observerInput } from "./cluster-watch.ts";
 import type { ClusterObjects } from "./objects.ts";

@@ -16,7 +16,7 @@ import {
   parseNodeMembership,
   STORE_WENT_BACK_ANNOTATION,
 } from "../../crds/index.ts";
-import { type Lease, leaseEpoch, leaseHolder, leaseTerm } from "../../kube/index.ts";
+import { type Lease, leaseEpoch, leaseHolder, leaseTerm } from "../../lib/kube/index.ts";
 import type { VotesInForce } from "../votes-in-force.ts";
 import { type ConfirmedOff, fencingInForce, isStillOff, maySwitchOff } from "./device-proof.ts";
 import { leaseOf } from "./objects.ts";

@@ -4,7 +4,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { CRM_HOLDER, GUESTS, HA_RESOURCES, type HAResource, nodeLeaseName } from "../../crds/index.ts";
-import { type KubeApi, LEASES, type Lease, leaseHolder } from "../../kube/index.ts";
+import { type KubeApi, LEASES, type Lease, leaseHolder } from "../../lib/kube/index.ts";
 import { CrmWorld, memoryServer } from "./testing/index.ts";
 
 interface Call {

@@ -1,6 +1,6 @@
 /** Shows people why a lost node is not proven off yet, or what proved it. Pure. */
 import { CLUSTER_NODES, type ClusterNode, MANAGERS } from "../../crds/index.ts";
-import { applyStatus, identityOf, type Write } from "../../kube/index.ts";
+import { applyStatus, identityOf, type Write } from "../../lib/kube/index.ts";
 import { named } from "../../lib/named.ts";
 import type { CrmState, CrmView, Milliseconds, NodeState } from "./step/index.ts";
 

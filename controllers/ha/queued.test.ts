@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { HAResourceStatus } from "../../crds/index.ts";
-import type { ApplyWrite } from "../../kube/write.ts";
+import type { ApplyWrite } from "../../lib/kube/write.ts";
 import type { ClusterObjects } from "./objects.ts";
 import { queuedWrites } from "./queued.ts";
 import type { CrmState } from "./step/index.ts";

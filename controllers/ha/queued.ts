@@ -1,6 +1,6 @@
 /** What is said of an HAResource before anything is decided of its guest. Pure. */
 import { findCondition, HA_RESOURCES, type HAResource, isJustCreated, MANAGERS } from "../../crds/index.ts";
-import { applyStatus, identityOf, type Write } from "../../kube/index.ts";
+import { applyStatus, identityOf, type Write } from "../../lib/kube/index.ts";
 import { named } from "../../lib/named.ts";
 import { conditionsOf, type Finding } from "../conditions.ts";
 import { complaints } from "./complaints.ts";

@@ -11,8 +11,8 @@ import {
   nodeLeaseName,
 } from "../../crds/index.ts";
 import { withDefaults } from "../../crds/testing/validate.ts";
-import type { EventRecorder, KubeClient, Lease } from "../../kube/index.ts";
-import { ManualClock } from "../../kube/testing/index.ts";
+import type { EventRecorder, KubeClient, Lease } from "../../lib/kube/index.ts";
+import { ManualClock } from "../../lib/kube/testing/index.ts";
 import { ClusterCrm } from "./cluster-crm.ts";
 import type { ClusterObjects } from "./objects.ts";
 

@@ -1,6 +1,6 @@
 import { CLUSTER_NODES, CLUSTERS, DISK_INVENTORIES, GUESTS, HA_RESOURCES } from "../../crds/index.ts";
-import type { KubeApi } from "../../kube/index.ts";
 import { QuorateError } from "../../lib/errors.ts";
+import type { KubeApi } from "../../lib/kube/index.ts";
 import type { ClusterObjects } from "./objects.ts";
 
 /** The kinds from which the records are rebuilt, and which are compared after the store went back in time. */

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { it } from "node:test";
 import { CLUSTERS } from "../../crds/index.ts";
-import { leaseHolder } from "../../kube/index.ts";
+import { leaseHolder } from "../../lib/kube/index.ts";
 import { MemoryLab } from "./testing/memory-lab.ts";
 
 it("settings that are refused fence nobody: not by the times of before either, which hosts may have left behind", async () => {

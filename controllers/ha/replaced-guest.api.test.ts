@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { after, before, describe, it } from "node:test";
 import { HA_RESOURCES } from "../../crds/index.ts";
-import { whyNoControlPlane } from "../../kube/testing/control-plane/index.ts";
+import { whyNoControlPlane } from "../../lib/kube/testing/control-plane/index.ts";
 import { eventually } from "../membership/testing/index.ts";
 import { type CrmWorld, CrmWorlds } from "./testing/index.ts";
 

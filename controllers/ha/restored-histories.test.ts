@@ -15,7 +15,7 @@ import {
   STORE_WENT_BACK_ANNOTATION,
 } from "../../crds/index.ts";
 import { withDefaults } from "../../crds/testing/validate.ts";
-import type { Lease } from "../../kube/index.ts";
+import type { Lease } from "../../lib/kube/index.ts";
 import { votesInForce } from "../votes-in-force.ts";
 import type { ClusterObjects } from "./objects.ts";
 import { LeaseObserver } from "./observer.ts";

@@ -1,6 +1,6 @@
 /** Until when a guest may have run on a node. The age of its copies counts up to that time. */
 import { nodeOfLease } from "../../crds/index.ts";
-import type { Lease } from "../../kube/index.ts";
+import type { Lease } from "../../lib/kube/index.ts";
 import { guestsIn } from "./running.ts";
 import type { FenceObservations, MembershipView, Milliseconds } from "./step/index.ts";
 

@@ -1,6 +1,6 @@
 /** What agents say of the guests that have a process on their nodes. Pure. */
 import { CRM_HOLDER, GUESTS_ANNOTATION, nodeOfLease, parseRunningGuests, parseVacated } from "../../crds/index.ts";
-import { type Lease, leaseHolder } from "../../kube/index.ts";
+import { type Lease, leaseHolder } from "../../lib/kube/index.ts";
 import { onceForEach } from "./once-for-each.ts";
 
 /**

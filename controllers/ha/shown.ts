@@ -8,7 +8,7 @@ import {
   resolveRule,
   vmidTwins,
 } from "../../crds/index.ts";
-import { applyStatus, identityOf, remove, type Write } from "../../kube/index.ts";
+import { applyStatus, identityOf, remove, type Write } from "../../lib/kube/index.ts";
 import { ownStatusDiffers } from "../conditions.ts";
 import {
   awaitsAgent,

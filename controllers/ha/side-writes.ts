@@ -1,5 +1,5 @@
 /** Writes that follow from the objects and the decisions, but are no effects of the step. Pure. */
-import { rfc3339, type Write } from "../../kube/index.ts";
+import { rfc3339, type Write } from "../../lib/kube/index.ts";
 import type { Moment } from "../runtime/index.ts";
 import { clusterStatusWrite } from "./cluster-status.ts";
 import { FRESH } from "./data-loss.ts";

@@ -8,7 +8,7 @@ import {
   HA_RESOURCES,
   STORE_WENT_BACK_ANNOTATION,
 } from "../../crds/index.ts";
-import { whyNoControlPlane } from "../../kube/testing/control-plane/index.ts";
+import { whyNoControlPlane } from "../../lib/kube/testing/control-plane/index.ts";
 import { type CrmWorld, CrmWorlds } from "./testing/index.ts";
 
 const skip = whyNoControlPlane() ?? false;

@@ -11,7 +11,7 @@ import {
   MANAGERS,
   STORE_WENT_BACK,
 } from "../../crds/index.ts";
-import { applyStatus, identityOf, type Write } from "../../kube/index.ts";
+import { applyStatus, identityOf, type Write } from "../../lib/kube/index.ts";
 import type { Milliseconds, StoreWentBackRecord } from "./step/index.ts";
 
 /** The record that the previous leader wrote. Its clock begins again. */

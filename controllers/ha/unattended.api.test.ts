@@ -11,9 +11,9 @@ import {
   MIGRATIONS,
   REPLICATION_JOBS,
 } from "../../crds/index.ts";
-import { KubeClient, type KubeObject, type ResourceType } from "../../kube/index.ts";
-import { type ControlPlane, whyNoControlPlane } from "../../kube/testing/control-plane/index.ts";
 import { systemClock } from "../../lib/clock.ts";
+import { KubeClient, type KubeObject, type ResourceType } from "../../lib/kube/index.ts";
+import { type ControlPlane, whyNoControlPlane } from "../../lib/kube/testing/control-plane/index.ts";
 import { processLog } from "../../lib/log.ts";
 import { Controllers } from "../controllers.ts";
 import { applyAll, condition, eventually, FakeAgent, FakeRing, must, startApi } from "../membership/testing/index.ts";

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { Cluster, Condition } from "../../crds/index.ts";
-import type { PatchWrite, Write } from "../../kube/write.ts";
+import type { PatchWrite, Write } from "../../lib/kube/write.ts";
 import type { CacheSnapshot } from "../runtime/index.ts";
 import { planUnattended } from "./unattended.ts";
 

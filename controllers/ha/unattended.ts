@@ -10,7 +10,7 @@ import {
   MIGRATIONS,
   theCluster,
 } from "../../crds/index.ts";
-import { type ResourceType, rfc3339 } from "../../kube/index.ts";
+import { type ResourceType, rfc3339 } from "../../lib/kube/index.ts";
 import { type Conditioned, conditionWrite, type Finding } from "../conditions.ts";
 import { apart, type CacheSnapshot, type Controller, type Moment, type Plan } from "../runtime/index.ts";
 import { awaitsAgent, initialReadyWrite } from "./guest-status.ts";

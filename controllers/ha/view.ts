@@ -23,7 +23,7 @@ import {
   whyNotStartable,
   withoutHa,
 } from "../../crds/index.ts";
-import { leaseHolder } from "../../kube/index.ts";
+import { leaseHolder } from "../../lib/kube/index.ts";
 import { named } from "../../lib/named.ts";
 import { complaints } from "./complaints.ts";
 import { type DataPlaces, dataOf } from "./data-loss.ts";

@@ -6,7 +6,7 @@ import {
   type GuestImageStatus,
   MANAGERS,
 } from "../../crds/index.ts";
-import { applyStatus, identityOf, rfc3339 } from "../../kube/index.ts";
+import { applyStatus, identityOf, rfc3339 } from "../../lib/kube/index.ts";
 import { conditionsOf, ownStatusDiffers } from "../conditions.ts";
 import { apart, type Controller, NOTHING, type Work } from "../runtime/index.ts";
 

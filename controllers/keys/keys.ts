@@ -1,4 +1,4 @@
-import { create, type KubeApi, type ObjectKey, patch, SECRETS, type Secret, type Write } from "../../kube/index.ts";
+import { create, type KubeApi, type ObjectKey, patch, SECRETS, type Secret, type Write } from "../../lib/kube/index.ts";
 
 /** What a Secret holds. */
 export interface Keys {

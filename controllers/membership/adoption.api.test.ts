@@ -11,9 +11,9 @@ import {
   GUESTS,
   REPLICATION_JOBS,
 } from "../../crds/index.ts";
-import { CONFIG_MAPS, KubeClient, NAMESPACES, SECRETS } from "../../kube/index.ts";
-import { type ControlPlane, startControlPlane, whyNoControlPlane } from "../../kube/testing/control-plane/index.ts";
 import { systemClock } from "../../lib/clock.ts";
+import { CONFIG_MAPS, KubeClient, NAMESPACES, SECRETS } from "../../lib/kube/index.ts";
+import { type ControlPlane, startControlPlane, whyNoControlPlane } from "../../lib/kube/testing/control-plane/index.ts";
 import { processLog } from "../../lib/log.ts";
 import { guestsController } from "../guests/index.ts";
 import { replicationController } from "../replication/index.ts";

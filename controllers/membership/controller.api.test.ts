@@ -19,8 +19,8 @@ import {
   SECRETS,
   takeLease,
   WatchCache,
-} from "../../kube/index.ts";
-import { type ControlPlane, whyNoControlPlane } from "../../kube/testing/control-plane/index.ts";
+} from "../../lib/kube/index.ts";
+import { type ControlPlane, whyNoControlPlane } from "../../lib/kube/testing/control-plane/index.ts";
 import type { RunningController } from "../runtime/index.ts";
 import { readPublished } from "./publication.ts";
 import {

@@ -1,7 +1,7 @@
 import { randomBytes as systemRandomBytes } from "node:crypto";
 import { CLUSTER_NODES, CLUSTERS, type ClusterNode, isLeaving, MANAGERS } from "../../crds/index.ts";
-import { type KubeApi, NAMESPACES, patch } from "../../kube/index.ts";
 import type { Clock } from "../../lib/clock.ts";
+import { type KubeApi, NAMESPACES, patch } from "../../lib/kube/index.ts";
 import { QnetdObserver } from "../qdevice/index.ts";
 import {
   type CacheSnapshot,

@@ -26,6 +26,6 @@ test("quorate corosync-conf prints a file's settings, or exits with the status f
   for (const wrong of [[], ["a", "b"], ["--yes"]]) assert.equal(quorate(wrong).status, 64, wrong.join(" "));
   const help = quorate(["--help"]).stdout;
   assert.match(help, /^usage: quorate corosync-conf FILE\n/);
-  const all = JSON.parse(quorate(["corosync/conf/testdata/qdevice-with-heuristics.conf"]).stdout);
+  const all = JSON.parse(quorate(["lib/corosync/conf/testdata/qdevice-with-heuristics.conf"]).stdout);
   for (const field of Object.keys(all)) assert.ok(help.includes(field), `--help says nothing of ${field}`);
 });

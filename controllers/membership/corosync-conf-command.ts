@@ -1,7 +1,7 @@
 /** `quorate corosync-conf`: prints a corosync.conf as JSON, to inspect a cluster that Quorate did not create. */
 import { readFile } from "node:fs/promises";
 import { text } from "node:stream/consumers";
-import { describeConf, readConf } from "../../corosync/conf/index.ts";
+import { describeConf, readConf } from "../../lib/corosync/conf/index.ts";
 import { classify, QuorateError } from "../../lib/errors.ts";
 
 const USAGE = `usage: quorate corosync-conf FILE

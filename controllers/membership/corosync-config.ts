@@ -1,5 +1,5 @@
-import type { Tuning } from "../../corosync/conf/index.ts";
 import type { ClusterStatus } from "../../crds/index.ts";
+import type { Tuning } from "../../lib/corosync/conf/index.ts";
 
 /**
  * The content of a corosync configuration without its version. Changes are planned, compared and reverted as such

@@ -1,8 +1,9 @@
 /** Creates, migrates and rotates a cluster's corosync key, and recovers a lost key from the members. */
-import { fingerprintOf, makeRecipient, type Recipient } from "../../corosync/key/index.ts";
+
 import { COROSYNC_KEYS, KEYS_NAMESPACE, MANAGERS, nextKeyOf } from "../../crds/index.ts";
-import { type KubeApi, remove, SECRETS, type Secret } from "../../kube/index.ts";
+import { fingerprintOf, makeRecipient, type Recipient } from "../../lib/corosync/key/index.ts";
 import { QuorateError } from "../../lib/errors.ts";
+import { type KubeApi, remove, SECRETS, type Secret } from "../../lib/kube/index.ts";
 import { isMoved, type Keys, readKeys, writeKeys } from "../keys/index.ts";
 import type { CacheSnapshot, Controller, Work } from "../runtime/index.ts";
 import { type KeyOfMembers, type OpenedKeys, openedKey, openKeys } from "./key-of-members.ts";

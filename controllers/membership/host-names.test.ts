@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { ManualClock } from "../../kube/testing/index.ts";
+import { ManualClock } from "../../lib/kube/testing/index.ts";
 import { HostNames } from "./host-names.ts";
 
 test("resolves a name once a minute, and omits one that fails", async () => {

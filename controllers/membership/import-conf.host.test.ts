@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import { applyConfig, CONF_PATH } from "../../agent/corosync/config-file.ts";
-import { type Quorum, readQuorum } from "../../agent/corosync/quorum.ts";
-import { makeRing, type RingNode, ringUnavailable, until } from "../../agent/corosync/testing/ring.ts";
+import { applyConfig, CONF_PATH } from "../../agent/cluster/corosync/config-file.ts";
+import { type Quorum, readQuorum } from "../../agent/cluster/corosync/quorum.ts";
+import { makeRing, type RingNode, ringUnavailable, until } from "../../agent/cluster/corosync/testing/ring.ts";
 import { systemClock } from "../../lib/clock.ts";
 import { readForeignCluster } from "./import-conf.ts";
 import { renderCorosync } from "./render.ts";

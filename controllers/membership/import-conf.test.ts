@@ -41,7 +41,7 @@ logging {
 }
 `;
 const file = (name: string) =>
-  readFileSync(new URL(`../../corosync/conf/testdata/${name}.conf`, import.meta.url), "utf8");
+  readFileSync(new URL(`../../lib/corosync/conf/testdata/${name}.conf`, import.meta.url), "utf8");
 
 test("converts a foreign cluster's configuration, and lists all changes", () => {
   const found = readForeignCluster(THEIRS);

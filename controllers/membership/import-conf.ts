@@ -1,6 +1,6 @@
 /** Converts the corosync.conf of a running cluster that Quorate did not create, for adoption. Pure. */
 import { isIP } from "node:net";
-import { type ConfDescription, describeConf, isExample, readConf, tuningOf } from "../../corosync/conf/index.ts";
+import { type ConfDescription, describeConf, isExample, readConf, tuningOf } from "../../lib/corosync/conf/index.ts";
 import type { CorosyncConfig } from "./corosync-config.ts";
 import { FIRST_LINK_PORT, renderCorosync } from "./render.ts";
 

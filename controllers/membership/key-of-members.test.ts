@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import { fingerprintOf, makeRecipient, sealKey } from "../../corosync/key/index.ts";
 import { API_VERSION, type ClusterNode, type ClusterNodeStatus } from "../../crds/index.ts";
+import { fingerprintOf, makeRecipient, sealKey } from "../../lib/corosync/key/index.ts";
 import { keyOfMembers, type MembersInput, openedKey, openKeys } from "./key-of-members.ts";
 import { renderCorosync } from "./render.ts";
 import type { Published } from "./rollout-types.ts";

@@ -1,6 +1,7 @@
 /** Recovers the corosync key from the cluster's members when it is missing from the Secret. Pure. */
-import { fingerprintOf, openKey, type Recipient } from "../../corosync/key/index.ts";
+
 import type { ClusterNode } from "../../crds/index.ts";
+import { fingerprintOf, openKey, type Recipient } from "../../lib/corosync/key/index.ts";
 import { readForeignCluster } from "./import-conf.ts";
 import { parseCorosync } from "./parse-conf.ts";
 import type { Agreement } from "./reports.ts";

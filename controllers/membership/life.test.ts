@@ -14,9 +14,9 @@ import {
   nodeLeaseName,
 } from "../../crds/index.ts";
 import { withDefaults } from "../../crds/testing/validate.ts";
-import { CONFIG_MAPS, LEASES, NAMESPACES, SECRETS } from "../../kube/index.ts";
-import { ManualClock } from "../../kube/testing/index.ts";
-import { until } from "../../kube/testing/until.ts";
+import { CONFIG_MAPS, LEASES, NAMESPACES, SECRETS } from "../../lib/kube/index.ts";
+import { ManualClock } from "../../lib/kube/testing/index.ts";
+import { until } from "../../lib/kube/testing/until.ts";
 import { MemoryApi } from "../../simulator/api/memory-api.ts";
 import { readPublished } from "./publication.ts";
 import { condition, FakeAgent, FakeRing, startMembership } from "./testing/index.ts";

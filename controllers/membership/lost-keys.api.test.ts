@@ -5,9 +5,9 @@ import { after, before, describe, it } from "node:test";
 import { execa } from "execa";
 import { controllersClient, RELEASE_NAMESPACE } from "../../charts/quorate/testing.ts";
 import { CLUSTERS, COROSYNC_CONFIG, COROSYNC_KEYS } from "../../crds/index.ts";
-import { CONFIG_MAPS, KubeClient, SECRETS } from "../../kube/index.ts";
-import { type ControlPlane, whyNoControlPlane } from "../../kube/testing/control-plane/index.ts";
 import { type Clock, systemClock } from "../../lib/clock.ts";
+import { CONFIG_MAPS, KubeClient, SECRETS } from "../../lib/kube/index.ts";
+import { type ControlPlane, whyNoControlPlane } from "../../lib/kube/testing/control-plane/index.ts";
 import type { RunningController } from "../runtime/index.ts";
 import {
   applyAll,

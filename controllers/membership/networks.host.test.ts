@@ -1,7 +1,13 @@
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
-import { readStatus } from "../../agent/corosync/status.ts";
-import { makeRing, type Ring, type RingNode, ringUnavailable, until } from "../../agent/corosync/testing/ring.ts";
+import { readStatus } from "../../agent/cluster/corosync/status.ts";
+import {
+  makeRing,
+  type Ring,
+  type RingNode,
+  ringUnavailable,
+  until,
+} from "../../agent/cluster/corosync/testing/ring.ts";
 import type { CorosyncConfig } from "./corosync-config.ts";
 import { renderCorosync } from "./render.ts";
 

@@ -1,5 +1,5 @@
 /** The reverse of `renderCorosync`: reads a host's corosync.conf, if Quorate wrote it. Pure. */
-import { type ConfDescription, describeConf, readConf, tuningOf } from "../../corosync/conf/index.ts";
+import { type ConfDescription, describeConf, readConf, tuningOf } from "../../lib/corosync/conf/index.ts";
 import type { ConfigNode, ConfigQDevice, CorosyncConfig, FormerNode } from "./corosync-config.ts";
 import { renderCorosync } from "./render.ts";
 

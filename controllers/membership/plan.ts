@@ -13,7 +13,7 @@ import {
   type ReplicationJob,
   theCluster,
 } from "../../crds/index.ts";
-import { rfc3339 } from "../../kube/index.ts";
+import { rfc3339 } from "../../lib/kube/index.ts";
 import type { Qnetd } from "../qdevice/index.ts";
 import type { AgentReport } from "../runtime/index.ts";
 import { type Adoption, judgeAdoption, type Takeover } from "./adoption.ts";

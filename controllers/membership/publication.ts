@@ -7,8 +7,8 @@ import {
   WANTED_KEY,
   type WantedKey,
 } from "../../crds/index.ts";
-import { CONFIG_MAPS, type ConfigMap, create, replace, type Write } from "../../kube/index.ts";
 import { QuorateError } from "../../lib/errors.ts";
+import { CONFIG_MAPS, type ConfigMap, create, replace, type Write } from "../../lib/kube/index.ts";
 import { renderCorosync } from "./render.ts";
 import type { Published } from "./rollout-types.ts";
 

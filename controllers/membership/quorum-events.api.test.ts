@@ -2,8 +2,8 @@ import assert from "node:assert/strict";
 import { after, before, describe, it } from "node:test";
 import { controllersClient, RELEASE_NAMESPACE } from "../../charts/quorate/testing.ts";
 import { CLUSTER_NODES, CLUSTERS } from "../../crds/index.ts";
-import { EVENTS, EventRecorder, KubeClient, LEASES } from "../../kube/index.ts";
-import { type ControlPlane, whyNoControlPlane } from "../../kube/testing/control-plane/index.ts";
+import { EVENTS, EventRecorder, KubeClient, LEASES } from "../../lib/kube/index.ts";
+import { type ControlPlane, whyNoControlPlane } from "../../lib/kube/testing/control-plane/index.ts";
 import type { RunningController } from "../runtime/index.ts";
 import {
   applyAll,

@@ -6,7 +6,7 @@ import {
   REPLICATION_POLICIES,
   type ReplicationJob,
 } from "../../crds/index.ts";
-import type { KubeObject } from "../../kube/index.ts";
+import type { KubeObject } from "../../lib/kube/index.ts";
 
 export interface RemovalInput {
   readonly node: ClusterNode;

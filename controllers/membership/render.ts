@@ -1,5 +1,5 @@
 import { isIP } from "node:net";
-import { TUNABLE, WRITTEN_BY_QUORATE } from "../../corosync/conf/index.ts";
+import { TUNABLE, WRITTEN_BY_QUORATE } from "../../lib/corosync/conf/index.ts";
 import { QuorateError } from "../../lib/errors.ts";
 import { QDEVICE_SYNC_TIMEOUT_MS, QDEVICE_TIMEOUT_MS } from "../ha/step/index.ts";
 import type { ConfigNode, ConfigQDevice, CorosyncConfig } from "./corosync-config.ts";
@@ -23,7 +23,7 @@ const UNLIMITED_ANSWERS = 1_000_000_000;
  * `two_node` is never written: both halves of a partitioned pair would briefly be quorate at startup, and fence each
  * other. Two nodes without a QDevice lose quorum when one fails, as the condition TopologySound warns.
  *
- * Agents refuse unknown settings, so a new one must be in `agent/corosync/conf-allowed.ts` one release earlier.
+ * Agents refuse unknown settings, so a new one must be in `agent/cluster/corosync/conf-allowed.ts` one release earlier.
  * @throws QuorateError of class bug for a value that would be parsed differently; callers validate first
  */
 export function renderCorosync(config: CorosyncConfig, version: number): string {

@@ -96,7 +96,7 @@ class World {
     return decision;
   }
 
-  /** The agent follows what is published, as `agent/corosync/replace-key.ts` and `config-file.ts` do. */
+  /** The agent follows what is published, as `agent/cluster/corosync/replace-key.ts` and `config-file.ts` do. */
   follow(name: string): void {
     const host = this.host(name);
     const { version, key } = this.published;

@@ -10,7 +10,7 @@ import {
   PROVISIONED_ANNOTATION,
   USED_VMIDS_ANNOTATION,
 } from "../../crds/index.ts";
-import { patch } from "../../kube/index.ts";
+import { patch } from "../../lib/kube/index.ts";
 import { bind } from "../binding.ts";
 import { bindingOf, type GuestAdoption } from "../guests/index.ts";
 import { inOrder, NOTHING, type Work } from "../runtime/index.ts";

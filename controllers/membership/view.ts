@@ -1,6 +1,7 @@
 /** Builds the input of the membership plan from a namespace's objects and the controller's memory. Pure. */
-import type { Recipient } from "../../corosync/key/index.ts";
+
 import { type ClusterNode, decidedOf, findCondition, theCluster } from "../../crds/index.ts";
+import type { Recipient } from "../../lib/corosync/key/index.ts";
 import { classify, type QuorateError } from "../../lib/errors.ts";
 import type { Qnetd } from "../qdevice/index.ts";
 import {

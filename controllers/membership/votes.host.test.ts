@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { applyConfig } from "../../agent/corosync/config-file.ts";
-import { recalculateQuorum } from "../../agent/corosync/needed-votes.ts";
-import { readQuorum } from "../../agent/corosync/quorum.ts";
-import { makeRing, type RingNode, ringUnavailable, until } from "../../agent/corosync/testing/ring.ts";
+import { applyConfig } from "../../agent/cluster/corosync/config-file.ts";
+import { recalculateQuorum } from "../../agent/cluster/corosync/needed-votes.ts";
+import { readQuorum } from "../../agent/cluster/corosync/quorum.ts";
+import { makeRing, type RingNode, ringUnavailable, until } from "../../agent/cluster/corosync/testing/ring.ts";
 import { renderCorosync } from "./render.ts";
 
 /** The first host has one vote. */

@@ -8,7 +8,7 @@ import {
   nodeLeaseName,
   REPLICATION_JOBS,
 } from "../../crds/index.ts";
-import { apply, applyStatus, type ConfigMap, identityOf, LEASES, patch, remove } from "../../kube/index.ts";
+import { apply, applyStatus, type ConfigMap, identityOf, LEASES, patch, remove } from "../../lib/kube/index.ts";
 import { ownStatusDiffers } from "../conditions.ts";
 import { inOrder, NOTHING, recordEvent, type Work } from "../runtime/index.ts";
 import { CLUSTER_CONDITIONS, CLUSTER_STATUS_KEYS } from "./cluster-status.ts";

@@ -13,7 +13,7 @@ import {
   parseBeat,
   theCluster,
 } from "../../crds/index.ts";
-import { CONFIG_MAPS, ForbiddenError, InvalidError, type KubeApi, LEASES, type Lease } from "../../kube/index.ts";
+import { CONFIG_MAPS, ForbiddenError, InvalidError, type KubeApi, LEASES, type Lease } from "../../lib/kube/index.ts";
 import { apart, type CacheSnapshot, type Controller, type Moment, NOTHING, type Plan } from "../runtime/index.ts";
 import { planSite, setFinalizers } from "./plan.ts";
 import { isOpen, namesOf } from "./promotions.ts";

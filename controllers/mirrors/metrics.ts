@@ -1,6 +1,6 @@
 import { findCondition, type GuestMirror } from "../../crds/index.ts";
-import { gauge } from "../../kube/index.ts";
 import type { Clock } from "../../lib/clock.ts";
+import { gauge } from "../../lib/kube/index.ts";
 import { LiveSet } from "../../lib/live-set.ts";
 import type { ClusterCaches } from "../runtime/index.ts";
 import { lateMs } from "./conditions.ts";

@@ -17,8 +17,8 @@ import {
   type Promotion,
   spendReleases,
 } from "../../crds/index.ts";
-import { type KubeObject, type Lease, patch, type ResourceType, rfc3339, type Write } from "../../kube/index.ts";
 import type { QuorateError } from "../../lib/errors.ts";
+import { type KubeObject, type Lease, patch, type ResourceType, rfc3339, type Write } from "../../lib/kube/index.ts";
 import { conditionsOf } from "../conditions.ts";
 import {
   apart,

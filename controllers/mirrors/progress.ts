@@ -1,6 +1,6 @@
 /** One guest of a Promotion: what its step is given, and what it returns. Pure. */
 import type { GuestMirror, PromotedGuest, Promotion } from "../../crds/index.ts";
-import type { Write } from "../../kube/index.ts";
+import type { Write } from "../../lib/kube/index.ts";
 import type { Work } from "../runtime/index.ts";
 import type { PromotionRequest } from "./record.ts";
 import type { Site } from "./site.ts";

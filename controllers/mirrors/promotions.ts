@@ -12,7 +12,7 @@ import {
   type Promotion,
   STORE_WENT_BACK,
 } from "../../crds/index.ts";
-import { create, rfc3339 } from "../../kube/index.ts";
+import { create, rfc3339 } from "../../lib/kube/index.ts";
 import { counted, listed } from "../counted.ts";
 import { inStartOrder, turnsOf } from "./order.ts";
 import { preflight } from "./preflight.ts";

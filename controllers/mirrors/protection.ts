@@ -11,7 +11,7 @@ import {
   REPLICATION_JOBS,
   type ReplicationJob,
 } from "../../crds/index.ts";
-import { create } from "../../kube/index.ts";
+import { create } from "../../lib/kube/index.ts";
 import { storageProblem } from "../replication/index.ts";
 import { ifRefused, recordEvent, type Work } from "../runtime/index.ts";
 import { peerOf, type Site } from "./site.ts";

@@ -12,7 +12,7 @@ import {
   uidsOf,
   WITHOUT_PEER_ANNOTATION,
 } from "../../crds/index.ts";
-import { type Lease, rfc3339 } from "../../kube/index.ts";
+import { type Lease, rfc3339 } from "../../lib/kube/index.ts";
 import { dueAfter } from "../../lib/schedule/index.ts";
 import { describe, sha256, volumesToSend } from "./definition.ts";
 import { guestOf, heldOf, isDisarmed, isRestored, isStoppedEverywhere, mirrorOf, type Site } from "./site.ts";

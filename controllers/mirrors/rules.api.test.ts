@@ -3,9 +3,9 @@ import assert from "node:assert/strict";
 import { after, before, describe, it } from "node:test";
 import { agentClient, startApiWithAccess } from "../../charts/quorate/testing.ts";
 import { CLUSTER_PEERS, GUEST_MIRRORS, MIRRORS, PROMOTIONS } from "../../crds/index.ts";
-import { KubeClient, type ResourceType } from "../../kube/index.ts";
-import { type ControlPlane, whyNoControlPlane } from "../../kube/testing/control-plane/index.ts";
-import { until } from "../../kube/testing/until.ts";
+import { KubeClient, type ResourceType } from "../../lib/kube/index.ts";
+import { type ControlPlane, whyNoControlPlane } from "../../lib/kube/testing/control-plane/index.ts";
+import { until } from "../../lib/kube/testing/until.ts";
 
 const namespace = "mirror-rules";
 const KEY = { namespace, name: "web" };

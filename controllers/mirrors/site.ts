@@ -18,7 +18,7 @@ import {
   parseRunningGuests,
   STORE_WENT_BACK,
 } from "../../crds/index.ts";
-import type { Lease } from "../../kube/index.ts";
+import type { Lease } from "../../lib/kube/index.ts";
 import type { CacheSnapshot } from "../runtime/index.ts";
 
 export interface Site

@@ -15,7 +15,7 @@ import {
   type Mirror,
   type MirrorStatus,
 } from "../../crds/index.ts";
-import { create, rfc3339, type Write } from "../../kube/index.ts";
+import { create, rfc3339, type Write } from "../../lib/kube/index.ts";
 import { withoutRevoked } from "../../lib/trust-roots.ts";
 import { conditionsOf } from "../conditions.ts";
 import { counted } from "../counted.ts";

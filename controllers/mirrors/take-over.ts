@@ -16,8 +16,8 @@ import {
   REQUEST_ANNOTATION,
   type Written,
 } from "../../crds/index.ts";
-import { create, patch, type Write } from "../../kube/index.ts";
 import { classify, QuorateError } from "../../lib/errors.ts";
+import { create, patch, type Write } from "../../lib/kube/index.ts";
 import { listed } from "../counted.ts";
 import { accepted, merged, volumesToSend } from "./definition.ts";
 import { guestOf, heldOf, type Obstacle, peerOf, type Site } from "./site.ts";

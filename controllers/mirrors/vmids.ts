@@ -1,6 +1,6 @@
 /** Numbers for standby copies, from this cluster's own. Pure. */
 import { type Guest, type GuestMirror, MANAGERS } from "../../crds/index.ts";
-import type { Write } from "../../kube/index.ts";
+import type { Write } from "../../lib/kube/index.ts";
 import { allocateVmids, noteUsed, reservedBefore, usedBefore } from "../guests/index.ts";
 import type { CacheSnapshot } from "../runtime/index.ts";
 import { guestOf, type Site } from "./site.ts";

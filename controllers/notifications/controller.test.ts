@@ -3,8 +3,8 @@ import { once } from "node:events";
 import { createServer } from "node:http";
 import { it } from "node:test";
 import { NOTIFICATION_TEST_ANNOTATION } from "../../crds/index.ts";
-import { WorkQueue } from "../../kube/index.ts";
-import { until } from "../../kube/testing/until.ts";
+import { WorkQueue } from "../../lib/kube/index.ts";
+import { until } from "../../lib/kube/testing/until.ts";
 import { notificationsController } from "./controller.ts";
 
 const { signal } = new AbortController();

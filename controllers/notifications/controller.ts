@@ -8,8 +8,16 @@ import {
   type RecoveryPoint,
   theCluster,
 } from "../../crds/index.ts";
-import { applyStatus, cacheAges, identityOf, type KubeApi, reconcileAges, rfc3339, SECRETS } from "../../kube/index.ts";
 import { classify } from "../../lib/errors.ts";
+import {
+  applyStatus,
+  cacheAges,
+  identityOf,
+  type KubeApi,
+  reconcileAges,
+  rfc3339,
+  SECRETS,
+} from "../../lib/kube/index.ts";
 import type { Logger } from "../../lib/log.ts";
 import { conditionsOf, ownStatusDiffers } from "../conditions.ts";
 import { type AccessController, accessController } from "../read-access.ts";

@@ -6,7 +6,7 @@ import {
   type Problem,
   Severity,
 } from "../../crds/index.ts";
-import { rfc3339 } from "../../kube/index.ts";
+import { rfc3339 } from "../../lib/kube/index.ts";
 import type { Moment } from "../runtime/index.ts";
 import type { View } from "./view.ts";
 

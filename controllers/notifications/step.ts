@@ -5,8 +5,8 @@ import {
   type NotificationFailure,
   type NotifiedProblem,
 } from "../../crds/index.ts";
-import { rfc3339 } from "../../kube/index.ts";
 import { backoffMs } from "../../lib/backoff.ts";
+import { rfc3339 } from "../../lib/kube/index.ts";
 import type { Moment } from "../runtime/index.ts";
 import { fitting, type Payload, payloadOf } from "./formats.ts";
 import { type Change, delivered, pendingFor, type Tracked, track } from "./record.ts";

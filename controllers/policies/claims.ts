@@ -1,6 +1,6 @@
 /** Assigns guests to policies. Pure. */
 import { byAge, type Guest, isSelected, type LabelSelector } from "../../crds/index.ts";
-import type { KubeObject } from "../../kube/index.ts";
+import type { KubeObject } from "../../lib/kube/index.ts";
 
 export type Policy = KubeObject & {
   readonly spec: { readonly guestSelector: LabelSelector };

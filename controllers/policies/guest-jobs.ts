@@ -12,7 +12,7 @@ import {
   type ReplicationPolicy,
   UNSELECTED_ANNOTATION,
 } from "../../crds/index.ts";
-import { patch, remove } from "../../kube/index.ts";
+import { patch, remove } from "../../lib/kube/index.ts";
 import { adoptedCopies, storageProblem } from "../replication/index.ts";
 import { inOrder, type Work } from "../runtime/index.ts";
 import { type Copying, copyingOf, copyTimeOf, isOlder, isOnline, isUpToDate } from "./copies.ts";

@@ -9,7 +9,7 @@ import {
   hadDisks,
   RESTORE_ANNOTATION,
 } from "../../crds/index.ts";
-import { remove } from "../../kube/index.ts";
+import { remove } from "../../lib/kube/index.ts";
 import type { Finding } from "../conditions.ts";
 import { counted, listed } from "../counted.ts";
 import { apart, type CacheSnapshot, type Work } from "../runtime/index.ts";

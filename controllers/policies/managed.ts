@@ -1,7 +1,7 @@
 /** Creates, recognizes and updates the objects that policies generate. Pure. */
 import { isDeepStrictEqual } from "node:util";
 import { MANAGERS, POLICY_LABEL, POLICY_SETTINGS_ANNOTATION } from "../../crds/index.ts";
-import { create, type KubeObject, patch, type ResourceType, type Write, type Written } from "../../kube/index.ts";
+import { create, type KubeObject, patch, type ResourceType, type Write, type Written } from "../../lib/kube/index.ts";
 import type { Policy } from "./claims.ts";
 
 /** The spec fields that a policy sets on its generated objects. */

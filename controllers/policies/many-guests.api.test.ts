@@ -12,9 +12,9 @@ import {
   type ReplicationJob,
   type ResourceType,
 } from "../../crds/index.ts";
-import { KubeClient } from "../../kube/index.ts";
-import { type ControlPlane, whyNoControlPlane } from "../../kube/testing/control-plane/index.ts";
 import { systemClock } from "../../lib/clock.ts";
+import { KubeClient } from "../../lib/kube/index.ts";
+import { type ControlPlane, whyNoControlPlane } from "../../lib/kube/testing/control-plane/index.ts";
 import { applyAll, eventually, startApi } from "../membership/testing/index.ts";
 import { type RunningController, runController } from "../runtime/index.ts";
 import { policyController } from "./controller.ts";

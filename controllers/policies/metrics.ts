@@ -1,4 +1,4 @@
-import { gauge } from "../../kube/index.ts";
+import { gauge } from "../../lib/kube/index.ts";
 import { LiveSet } from "../../lib/live-set.ts";
 import type { ClusterCaches } from "../runtime/index.ts";
 

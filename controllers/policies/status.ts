@@ -1,6 +1,6 @@
 /** Status helpers for ReplicationPolicies and HAPolicies. Pure. */
 import { type Condition, MANAGERS } from "../../crds/index.ts";
-import { type Applied, applyStatus, identityOf, type ResourceType, rfc3339 } from "../../kube/index.ts";
+import { type Applied, applyStatus, identityOf, type ResourceType, rfc3339 } from "../../lib/kube/index.ts";
 import { conditionsOf, type Finding, ownStatusDiffers } from "../conditions.ts";
 import { counted, listed } from "../counted.ts";
 import { NOTHING, type Work } from "../runtime/index.ts";

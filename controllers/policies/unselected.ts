@@ -8,7 +8,7 @@ import {
   type ReplicationPolicy,
   UNSELECTED_ANNOTATION,
 } from "../../crds/index.ts";
-import { patch, remove, rfc3339 } from "../../kube/index.ts";
+import { patch, remove, rfc3339 } from "../../lib/kube/index.ts";
 import { counted, listed } from "../counted.ts";
 import { NOTHING, recordEvent, type Work } from "../runtime/index.ts";
 import { isOnline } from "./copies.ts";

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import type { Cluster, ClusterNode } from "../../crds/index.ts";
-import { PODS } from "../../kube/index.ts";
+import { PODS } from "../../lib/kube/index.ts";
 import type { Keys } from "../keys/index.ts";
 import type { Work } from "../runtime/index.ts";
 import { planCertificates, planPlacement, type QDeviceFacts } from "./controller.ts";

@@ -12,8 +12,8 @@ import {
   QNETD,
   qdeviceEntries,
 } from "../../crds/index.ts";
-import type { KubeApi } from "../../kube/index.ts";
 import type { Clock } from "../../lib/clock.ts";
+import type { KubeApi } from "../../lib/kube/index.ts";
 import {
   AUTHORITY_DAYS,
   type Authority,

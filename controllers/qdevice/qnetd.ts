@@ -1,5 +1,5 @@
-import { type KubeApi, PODS, type Pod, remove, SERVICES, type Write } from "../../kube/index.ts";
 import type { Clock } from "../../lib/clock.ts";
+import { type KubeApi, PODS, type Pod, remove, SERVICES, type Write } from "../../lib/kube/index.ts";
 
 /** Service of the chart. */
 const SERVICE = "quorate-qnetd";

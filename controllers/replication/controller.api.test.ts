@@ -10,9 +10,9 @@ import {
   type ReplicationJob,
   type ReplicationJobStatus,
 } from "../../crds/index.ts";
-import { KubeClient, rfc3339 } from "../../kube/index.ts";
-import { type ControlPlane, whyNoControlPlane } from "../../kube/testing/control-plane/index.ts";
 import { systemClock } from "../../lib/clock.ts";
+import { KubeClient, rfc3339 } from "../../lib/kube/index.ts";
+import { type ControlPlane, whyNoControlPlane } from "../../lib/kube/testing/control-plane/index.ts";
 import { processLog } from "../../lib/log.ts";
 import { applyAll, condition, eventually, must, startApi } from "../membership/testing/index.ts";
 import { type RunningController, runController } from "../runtime/index.ts";

@@ -14,7 +14,7 @@ import {
   twinOf,
   volumesOf,
 } from "../../crds/index.ts";
-import { applyStatus, identityOf, type KubeApi, type KubeObject, NAMESPACES, patch } from "../../kube/index.ts";
+import { applyStatus, identityOf, type KubeApi, type KubeObject, NAMESPACES, patch } from "../../lib/kube/index.ts";
 import { ownStatusDiffers } from "../conditions.ts";
 import {
   apart,

@@ -21,8 +21,8 @@ import {
   uidsOf,
   volumesOf,
 } from "../../crds/index.ts";
-import { rfc3339 } from "../../kube/index.ts";
 import { classify } from "../../lib/errors.ts";
+import { rfc3339 } from "../../lib/kube/index.ts";
 import { jobScheduleProblem, parseSchedule, type Schedule } from "../../lib/schedule/index.ts";
 import { conditionsOf, type Finding } from "../conditions.ts";
 import { inSync } from "./in-sync.ts";

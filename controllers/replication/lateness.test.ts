@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { ReplicationJob, ReplicationJobStatus } from "../../crds/index.ts";
-import { registry } from "../../kube/index.ts";
+import { registry } from "../../lib/kube/index.ts";
 import { lateFrom } from "./lateness.ts";
 import { showCopies } from "./metrics.ts";
 

@@ -16,8 +16,8 @@ import {
   type ResourceType,
 } from "../../crds/index.ts";
 import { withDefaults } from "../../crds/testing/validate.ts";
-import { NAMESPACES } from "../../kube/index.ts";
-import { ManualClock } from "../../kube/testing/index.ts";
+import { NAMESPACES } from "../../lib/kube/index.ts";
+import { ManualClock } from "../../lib/kube/testing/index.ts";
 import { MemoryApi } from "../../simulator/api/memory-api.ts";
 import { type CacheSnapshot, runController } from "../runtime/index.ts";
 import { carryOut } from "../runtime/work.ts";

@@ -1,6 +1,6 @@
 import { isInFuture, type ReplicationJob, syncCondition } from "../../crds/index.ts";
-import { gauge } from "../../kube/index.ts";
 import type { Clock } from "../../lib/clock.ts";
+import { gauge } from "../../lib/kube/index.ts";
 import { lateFrom } from "./lateness.ts";
 
 export interface ShownJobs {

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Cluster, Guest, ReplicationJob } from "../../crds/index.ts";
-import type { Namespace } from "../../kube/index.ts";
+import type { Namespace } from "../../lib/kube/index.ts";
 import { keptBecause } from "./removal.ts";
 
 test("copies go with a job that was deleted alone, and with nothing else", () => {

@@ -1,6 +1,6 @@
 /** When a deleted job may go. Pure. */
 import type { Cluster, ClusterNode, Guest, ReplicationJob } from "../../crds/index.ts";
-import type { Namespace } from "../../kube/index.ts";
+import type { Namespace } from "../../lib/kube/index.ts";
 
 export const FINALIZER = "quorate.dev/replication";
 

@@ -1,5 +1,5 @@
 import { CLUSTER_UID, CLUSTERS, findCondition, isAdopted, MANAGERS, theCluster } from "../../crds/index.ts";
-import { applyStatus, identityOf, rfc3339 } from "../../kube/index.ts";
+import { applyStatus, identityOf, rfc3339 } from "../../lib/kube/index.ts";
 import { conditionsOf, type Finding, ownStatusDiffers } from "../conditions.ts";
 import { type ClusterObjects, onRecord, whatIf } from "../ha/index.ts";
 import { type CacheSnapshot, type Controller, type Moment, NOTHING, type Plan } from "../runtime/index.ts";

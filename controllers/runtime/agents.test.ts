@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { MEMBERSHIP_ANNOTATION } from "../../crds/index.ts";
-import type { Lease, WatchCache } from "../../kube/index.ts";
-import { ManualClock } from "../../kube/testing/index.ts";
+import type { Lease, WatchCache } from "../../lib/kube/index.ts";
+import { ManualClock } from "../../lib/kube/testing/index.ts";
 import { AGENT_LOST_MS, LeaseAges, leaseContent } from "./agents.ts";
 
 const report = JSON.stringify({ ringId: "1.4", quorate: true, members: [1], nodeId: 1 });

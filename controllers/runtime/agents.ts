@@ -9,8 +9,8 @@ import {
   parseNodeMembership,
   reportWithoutAge,
 } from "../../crds/index.ts";
-import { type Lease, leaseHolder, type WatchCache } from "../../kube/index.ts";
 import type { Clock } from "../../lib/clock.ts";
+import { type Lease, leaseHolder, type WatchCache } from "../../lib/kube/index.ts";
 
 /** An agent renews every 2 s; after this long it is lost. */
 export const AGENT_LOST_MS = 10_000;

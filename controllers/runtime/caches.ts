@@ -26,6 +26,7 @@ import {
   RESTORES,
   SNAPSHOT_POLICIES,
 } from "../../crds/index.ts";
+import type { Clock } from "../../lib/clock.ts";
 import {
   CERTIFICATE_SIGNING_REQUESTS,
   CONFIG_MAPS,
@@ -35,8 +36,7 @@ import {
   NAMESPACES,
   type ResourceType,
   WatchCache,
-} from "../../kube/index.ts";
-import type { Clock } from "../../lib/clock.ts";
+} from "../../lib/kube/index.ts";
 import type { Logger } from "../../lib/log.ts";
 
 export interface ClusterCachesOptions {

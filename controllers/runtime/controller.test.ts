@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { pino } from "pino";
-import { CONFIG_MAPS, type KubeApi, LEASES, patch } from "../../kube/index.ts";
-import { ManualClock } from "../../kube/testing/index.ts";
 import { QuorateError } from "../../lib/errors.ts";
+import { CONFIG_MAPS, type KubeApi, LEASES, patch } from "../../lib/kube/index.ts";
+import { ManualClock } from "../../lib/kube/testing/index.ts";
 import { MemoryApi } from "../../simulator/api/memory-api.ts";
 import {
   apart,

@@ -1,5 +1,5 @@
-import { parseKey, WorkQueue } from "../../kube/index.ts";
 import type { Clock } from "../../lib/clock.ts";
+import { parseKey, WorkQueue } from "../../lib/kube/index.ts";
 import { LeaseAges } from "./agents.ts";
 import { ClusterCaches, type Kind, type ObjectOf } from "./caches.ts";
 import { type CacheSnapshot, snapshotOf } from "./snapshot.ts";

@@ -1,6 +1,6 @@
 import { API_VERSION, undeclaredFields, WRITERS } from "../../crds/index.ts";
-import { execute as executeAny, type KubeApi, type Write } from "../../kube/index.ts";
 import { QuorateError } from "../../lib/errors.ts";
+import { execute as executeAny, type KubeApi, type Write } from "../../lib/kube/index.ts";
 
 /**
  * Carries out a write of a controller. All writes of the controllers go through here. A write that is not in the table

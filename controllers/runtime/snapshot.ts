@@ -25,7 +25,7 @@ import {
   type Restore,
   type SnapshotPolicy,
 } from "../../crds/index.ts";
-import type { CertificateSigningRequest, ConfigMap, Lease, Namespace } from "../../kube/index.ts";
+import type { CertificateSigningRequest, ConfigMap, Lease, Namespace } from "../../lib/kube/index.ts";
 import type { AgentReport, LeaseAges } from "./agents.ts";
 import type { ClusterCaches } from "./caches.ts";
 

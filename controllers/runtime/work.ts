@@ -1,5 +1,6 @@
 /** The work that a plan asks for, as data. */
 
+import { classify, type QuorateError } from "../../lib/errors.ts";
 import {
   type EventInput,
   type EventRecorder,
@@ -7,8 +8,7 @@ import {
   InvalidError,
   type KubeApi,
   type Write,
-} from "../../kube/index.ts";
-import { classify, type QuorateError } from "../../lib/errors.ts";
+} from "../../lib/kube/index.ts";
 import type { Logger } from "../../lib/log.ts";
 import { execute } from "./execute.ts";
 

@@ -21,7 +21,7 @@ import {
   NAMESPACES,
   patch,
   rfc3339,
-} from "../../kube/index.ts";
+} from "../../lib/kube/index.ts";
 import { conditionsOf, conditionWrite } from "../conditions.ts";
 import {
   apart,

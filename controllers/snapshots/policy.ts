@@ -14,7 +14,7 @@ import {
   type SnapshotPolicy,
   volumesOf,
 } from "../../crds/index.ts";
-import { applyStatus, create, identityOf, remove, rfc3339 } from "../../kube/index.ts";
+import { applyStatus, create, identityOf, remove, rfc3339 } from "../../lib/kube/index.ts";
 import { conditionsOf, ownStatusDiffers } from "../conditions.ts";
 import { apart, inOrder, NOTHING, type Work } from "../runtime/index.ts";
 import { scheduleState } from "../schedule-state.ts";

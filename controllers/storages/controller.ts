@@ -1,5 +1,5 @@
 import { CLUSTER_UID, CLUSTERS, hadDisks, isAdopted, MANAGERS, STORAGE_IN_USE, theCluster } from "../../crds/index.ts";
-import { applyStatus, identityOf, rfc3339 } from "../../kube/index.ts";
+import { applyStatus, identityOf, rfc3339 } from "../../lib/kube/index.ts";
 import { ownStatusDiffers } from "../conditions.ts";
 import { type CacheSnapshot, type Controller, type Moment, NOTHING, type Plan } from "../runtime/index.ts";
 import { storagesOf, storagesStatus } from "./storages.ts";

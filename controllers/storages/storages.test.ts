@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { Cluster, ClusterStatus, ClusterStorage, Guest } from "../../crds/index.ts";
-import type { ApplyWrite } from "../../kube/write.ts";
+import type { ApplyWrite } from "../../lib/kube/write.ts";
 import type { CacheSnapshot } from "../runtime/index.ts";
 import { planStorages } from "./controller.ts";
 

@@ -1,7 +1,7 @@
 /**
  * Turns the schemas into TypeScript. Every schema with a title becomes a type of that name; the same title in two
  * places must mean the same type. A field with a default is required, because it is always there in what the API server
- * returns; to write an object, use the partial types of kube/.
+ * returns; to write an object, use the partial types of lib/kube/.
  */
 import { compile, type JSONSchema } from "json-schema-to-typescript";
 import { type CrdManifest, type Schema, schemaOf } from "../manifests.ts";

@@ -1,4 +1,4 @@
-import type { KubeObject } from "../../kube/index.ts";
+import type { KubeObject } from "../../lib/kube/index.ts";
 
 /** A routine wait on the way to a start is reported only after this time. Most end sooner, and then cost no write. */
 export const ROUTINE_WAIT_MS = 10_000;

@@ -4,8 +4,8 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { load } from "js-yaml";
-import { borrowControlPlane, type ControlPlane } from "../../kube/testing/control-plane/index.ts";
 import { QuorateError } from "../../lib/errors.ts";
+import { borrowControlPlane, type ControlPlane } from "../../lib/kube/testing/control-plane/index.ts";
 import { API_VERSION } from "../index.ts";
 import { crdManifests } from "../manifests.ts";
 import type { Manifest, Row } from "../testdata/table.ts";

@@ -2,11 +2,11 @@
 import assert from "node:assert/strict";
 import { readFileSync, statSync } from "node:fs";
 import { it } from "node:test";
-import { loadedFolder } from "../../agent/backups/files.ts";
-import { load, openBackup } from "../../agent/backups/load.ts";
-import { STORAGES, storeAt } from "../../agent/backups/testing/index.ts";
-import { openScratch } from "../../agent/storage/index.ts";
-import { btrfsMissing, startBtrfsNode } from "../../agent/storage/testing/index.ts";
+import { loadedFolder } from "../../agent/protection/backups/files.ts";
+import { load, openBackup } from "../../agent/protection/backups/load.ts";
+import { STORAGES, storeAt } from "../../agent/protection/backups/testing/index.ts";
+import { openScratch } from "../../agent/storage/drivers/index.ts";
+import { btrfsMissing, startBtrfsNode } from "../../agent/storage/drivers/testing/index.ts";
 import { repositoryPath } from "./fixtures.ts";
 import { NUMBERED } from "./release.ts";
 

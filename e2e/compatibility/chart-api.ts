@@ -2,8 +2,8 @@
 import { join } from "node:path";
 import { execa } from "execa";
 import { loadAll } from "js-yaml";
-import type { ControlPlane } from "../../kube/testing/control-plane/index.ts";
-import { ensureBinaries } from "../../tools/index.ts";
+import type { ControlPlane } from "../../lib/kube/testing/control-plane/index.ts";
+import { ensureBinaries } from "../tools/index.ts";
 import type { StoredObject } from "./fixtures.ts";
 import { ROOT } from "./release.ts";
 

@@ -3,8 +3,13 @@ import assert from "node:assert/strict";
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname } from "node:path";
 import { it } from "node:test";
-import { btrfsMissing, startBtrfsNode, startZfsFuseHost, zfsFuseMissing } from "../../agent/storage/testing/index.ts";
-import { openStorage } from "../../agent/storage/testing/open-storage.ts";
+import {
+  btrfsMissing,
+  startBtrfsNode,
+  startZfsFuseHost,
+  zfsFuseMissing,
+} from "../../agent/storage/drivers/testing/index.ts";
+import { openStorage } from "../../agent/storage/drivers/testing/open-storage.ts";
 import { fixtureOf } from "./fixtures.ts";
 import { FIRST, LATEST, NUMBERED, RELEASED } from "./release.ts";
 

@@ -1,7 +1,7 @@
 /** What earlier releases stored, as record.ts has found it on a lab. */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import type { KubeObject } from "../../kube/index.ts";
+import type { KubeObject } from "../../lib/kube/index.ts";
 
 export type StoredObject = KubeObject & { spec?: Record<string, unknown>; status?: Record<string, unknown> };
 

@@ -1,7 +1,7 @@
 /** Operations that last while record.ts records. They use n2 and n3, so the failure of n1 does not end them. */
 import { findCondition, type Guest, IN_SYNC, type ReplicationJob } from "../../crds/index.ts";
-import { waitFor } from "../../lab/index.ts";
-import type { Installed } from "../../lab/installed/index.ts";
+import { waitFor } from "../lab/index.ts";
+import type { Installed } from "../lab/installed/index.ts";
 import { type Administrator, PATIENCE_MS, TINY } from "../scenarios/all-features.ts";
 
 const [SYNCHRONOUS, MOVED] = ["db1", "moved"];

@@ -8,8 +8,8 @@
  */
 import { cpSync, existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { API_VERSION } from "../../crds/index.ts";
-import { findLab, type Lab, type LabHost, labUp, waitFor } from "../../lab/index.ts";
-import { Installed } from "../../lab/installed/index.ts";
+import { findLab, type Lab, type LabHost, labUp, waitFor } from "../lab/index.ts";
+import { Installed } from "../lab/installed/index.ts";
 import {
   type Administrator,
   type Clusters,

@@ -1,11 +1,11 @@
 /** Earlier releases, taken from the history of this repository. */
-import { existsSync, mkdirSync, renameSync, rmSync } from "node:fs";
+import { existsSync, globSync, mkdirSync, renameSync, rmSync } from "node:fs";
 import { dirname, join, resolve } from "node:path";
 import { execa } from "execa";
-import { imageConfig, programVersion } from "../../image/index.ts";
-import { type Lab, waitFor } from "../../lab/index.ts";
-import { Installed, type Packages } from "../../lab/installed/index.ts";
-import { ensureBinaries } from "../../tools/index.ts";
+import { imageConfig, programVersion } from "../../hack/image/index.ts";
+import { type Lab, waitFor } from "../lab/index.ts";
+import { Installed, type Packages } from "../lab/installed/index.ts";
+import { ensureBinaries } from "../tools/index.ts";
 
 export const ROOT = resolve(import.meta.dirname, "../..");
 
@@ -36,8 +36,11 @@ export async function checkOut(commit: string): Promise<string> {
  * and runs its plugin.
  */
 export async function installRelease(lab: Lab, commit: string): Promise<Installed> {
-  const file = `${[FIRST, RELEASED].includes(commit) ? "e2e" : "lab"}/installed/installed.ts`;
-  const module = (await import(join(await checkOut(commit), file))) as { Installed: typeof Installed };
+  const folder = await checkOut(commit);
+  // The path differs between releases.
+  const [file] = globSync("{e2e,lab,e2e/lab}/installed/installed.ts", { cwd: folder });
+  if (file === undefined) throw new Error(`${folder} has no installed/installed.ts; delete the folder and try again`);
+  const module = (await import(join(folder, file))) as { Installed: typeof Installed };
   // A release would compile its own Helm.
   process.env.KUBEBUILDER_ASSETS ||= dirname((await ensureBinaries(["helm"])).helm);
   return module.Installed.install(lab);

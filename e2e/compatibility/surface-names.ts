@@ -8,7 +8,8 @@ const CAMEL_CASE = /^[A-Z][A-Za-z0-9]+$/;
 const writers = (sources: readonly Source[]) =>
   sources.filter(
     ({ file }) =>
-      /^(agent|controllers|corosync|crds|keeper|kube|lib\/schedule)\//.test(file) && !/\/types\.ts$/.test(file),
+      /^(agent|controllers(?!\/relay\/)|crds|keeper|(lib\/)?(corosync|kube|schedule))\//.test(file) &&
+      !/\/types\.ts$/.test(file),
   );
 
 export function metricEntries(sources: readonly Source[]): string[] {

@@ -13,6 +13,7 @@ export interface Source {
   readonly nodes: readonly Node[];
 }
 
+/** Releases up to 0.2.0 have the folders corosync, keeper and kube at the top level. */
 const SHIPPED = ["{agent,controllers,corosync,crds,keeper,kube,lib,plugin,bin}/**/*.ts", "simulator/*.ts", "*.ts"];
 
 export function readSources(root: string): Source[] {

@@ -1,7 +1,7 @@
 /** A release with backups, snapshots and mirrors in place, upgraded with the packages of `make dist`. */
 import assert from "node:assert/strict";
 import { after, before, describe, it } from "node:test";
-import { labUp, whyNoLab } from "../../lab/index.ts";
+import { labUp, whyNoLab } from "../lab/index.ts";
 import {
   CONTAINER,
   clustersOf,

@@ -1,8 +1,8 @@
 /** The released version with guests and jobs, upgraded to this checkout by its chart, and then a failover. */
 import assert from "node:assert/strict";
 import { after, before, describe, it } from "node:test";
-import { type Lab, type LabHost, labUp, whyNoLab } from "../../lab/index.ts";
-import type { Installed, Manifest } from "../../lab/installed/index.ts";
+import { type Lab, type LabHost, labUp, whyNoLab } from "../lab/index.ts";
+import type { Installed, Manifest } from "../lab/installed/index.ts";
 import { ProcessWatch } from "../scenarios/twice.ts";
 import { installRelease, RELEASED, upgradeToCheckout } from "./release.ts";
 

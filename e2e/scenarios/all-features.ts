@@ -7,11 +7,11 @@ import { chmodSync, cpSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFi
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { execa } from "execa";
-import { quickRepository } from "../../agent/backups/testing/index.ts";
+import { quickRepository } from "../../agent/protection/backups/testing/index.ts";
 import { API_VERSION, findCondition, type GuestMirror, type ReplicationJob } from "../../crds/index.ts";
-import { type Lab, type LabOptions, waitFor } from "../../lab/index.ts";
-import { type Installed, NAMESPACE } from "../../lab/installed/index.ts";
 import { systemClock } from "../../lib/clock.ts";
+import { type Lab, type LabOptions, waitFor } from "../lab/index.ts";
+import { type Installed, NAMESPACE } from "../lab/installed/index.ts";
 import { STORAGES } from "./lab-volume.ts";
 
 export const LAB_OPTIONS = { hosts: 4, onReset: { reboot: false, delaySeconds: 0 } } satisfies LabOptions;
@@ -36,7 +36,7 @@ const CHECKOUT = join(import.meta.dirname, "../..");
 /** Four hosts keep this machine busy. */
 const TIMINGS = { ha: { watchdogTimeoutSeconds: 20 } };
 
-/** The container answers like lab/witness/records.go. */
+/** The container answers like e2e/lab/witness/records.go. */
 const SCRIPTS = {
   init: "trap exit PWR\ntouch /records\nnc -ll -p 7000 -e /sbin/records &\necho READY\nwhile :; do sleep 60 & wait $!; done",
   records: `while read -r verb n; do

@@ -7,15 +7,15 @@ import assert from "node:assert/strict";
 import { dirname, join } from "node:path";
 import { after, before, describe, it } from "node:test";
 import { execa } from "execa";
-import { NodeBackups } from "../../agent/backups/index.ts";
-import { digestOf, quickRepository, STORAGES } from "../../agent/backups/testing/index.ts";
-import { SnapshotMutex } from "../../agent/replication/index.ts";
+import { NodeBackups } from "../../agent/protection/backups/index.ts";
+import { digestOf, quickRepository, STORAGES } from "../../agent/protection/backups/testing/index.ts";
+import { ConsistentSets, nodeSnapshots, readJournal } from "../../agent/protection/snapshots/index.ts";
+import { SnapshotMutex } from "../../agent/replication/jobs/index.ts";
 import { GuestLocks } from "../../agent/runtime/index.ts";
-import { ConsistentSets, nodeSnapshots, readJournal } from "../../agent/snapshots/index.ts";
-import { Storages } from "../../agent/storage/index.ts";
-import { listing, makeArchive, UNPRIVILEGED } from "../../agent/storage/testing/file-systems.ts";
-import { btrfsMissing, type StorageHost, startBtrfsNode } from "../../agent/storage/testing/index.ts";
-import { openStorage } from "../../agent/storage/testing/open-storage.ts";
+import { Storages } from "../../agent/storage/drivers/index.ts";
+import { listing, makeArchive, UNPRIVILEGED } from "../../agent/storage/drivers/testing/file-systems.ts";
+import { btrfsMissing, type StorageHost, startBtrfsNode } from "../../agent/storage/drivers/testing/index.ts";
+import { openStorage } from "../../agent/storage/drivers/testing/open-storage.ts";
 import { agentClient, controllersClient, RELEASE_NAMESPACE, startApiWithAccess } from "../../charts/quorate/testing.ts";
 import { Controllers } from "../../controllers/controllers.ts";
 import { applyAll } from "../../controllers/membership/testing/index.ts";
@@ -29,14 +29,14 @@ import {
   nodeLeaseName,
   RESTORES,
 } from "../../crds/index.ts";
-import { blocksOf, type } from "../../docs/testing/page.ts";
-import { createLease, KubeClient, renewLease, WatchCache } from "../../kube/index.ts";
-import { type ControlPlane, whyNoControlPlane } from "../../kube/testing/control-plane/index.ts";
-import { waitFor } from "../../lab/index.ts";
 import { systemClock as clock } from "../../lib/clock.ts";
+import { createLease, KubeClient, renewLease, WatchCache } from "../../lib/kube/index.ts";
+import { type ControlPlane, whyNoControlPlane } from "../../lib/kube/testing/control-plane/index.ts";
 import { processLog } from "../../lib/log.ts";
 import { LONG } from "../../lib/testing/long.ts";
-import { resticBinary } from "../../tools/index.ts";
+import { blocksOf, type } from "../docs/testing/page.ts";
+import { waitFor } from "../lab/index.ts";
+import { resticBinary } from "../tools/index.ts";
 
 const [namespace, node, log] = ["lab", "n1", processLog("test")];
 const storages = [

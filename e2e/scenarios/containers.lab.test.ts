@@ -2,10 +2,10 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { type Backup, findCondition, type GuestSnapshot } from "../../crds/index.ts";
-import { example, type } from "../../docs/testing/page.ts";
-import { ensureDebianContainer, whyNoLab } from "../../lab/index.ts";
-import { NAMESPACE } from "../../lab/installed/index.ts";
 import { startPlugin, typeOnConsole } from "../../plugin/console/testing/index.ts";
+import { example, type } from "../docs/testing/page.ts";
+import { ensureDebianContainer, whyNoLab } from "../lab/index.ts";
+import { NAMESPACE } from "../lab/installed/index.ts";
 import { ADDRESS, installContainer, MAKE_FILES, SHOW_FILES } from "./debian-container.ts";
 import { sceneOf } from "./scene.ts";
 import { Timeline, untilRecovered } from "./timeline.ts";

@@ -2,8 +2,8 @@
  * What the scenario and the bench of containers share: web1, a Debian with systemd on btrfs, under HA and with a copy
  * on n2.
  */
-import { ensureDebianContainer, type Lab } from "../../lab/index.ts";
-import { Installed } from "../../lab/installed/index.ts";
+import { ensureDebianContainer, type Lab } from "../lab/index.ts";
+import { Installed } from "../lab/installed/index.ts";
 import { STORAGES } from "./lab-volume.ts";
 
 export const ADDRESS = "10.6.2.210";

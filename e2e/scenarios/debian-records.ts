@@ -1,6 +1,7 @@
 /** A Debian guest that writes numbered records for an HTTP client. */
-import { type Lab, waitFor } from "../../lab/index.ts";
+
 import { systemClock as clock } from "../../lib/clock.ts";
+import { type Lab, waitFor } from "../lab/index.ts";
 
 const PAUSE_MS = 200;
 /** Long enough for an emulated machine on a busy host. A refused or reset connection fails at once. */

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { before, it } from "node:test";
 import { execa } from "execa";
-import { type Lab, waitFor } from "../../lab/index.ts";
-import type { Installed, Manifest } from "../../lab/installed/index.ts";
 import { systemClock } from "../../lib/clock.ts";
+import { type Lab, waitFor } from "../lab/index.ts";
+import type { Installed, Manifest } from "../lab/installed/index.ts";
 import type { Scene } from "./scene.ts";
 import { condition } from "./shared-guest.ts";
 import { applyThreeGuests, processesOf, ranTwice, THREE_GUESTS, untilStartedOn } from "./three-guests.ts";

@@ -2,10 +2,10 @@ import assert from "node:assert/strict";
 import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
 import { findCondition } from "../../crds/index.ts";
-import { timePasses } from "../../kube/testing/until.ts";
-import { ensureDebianGuest, type Lab, labUp, run, showOwnLoads, waitFor, whyNoLab } from "../../lab/index.ts";
-import { Installed } from "../../lab/installed/index.ts";
 import { systemClock } from "../../lib/clock.ts";
+import { timePasses } from "../../lib/kube/testing/until.ts";
+import { ensureDebianGuest, type Lab, labUp, run, showOwnLoads, waitFor, whyNoLab } from "../lab/index.ts";
+import { Installed } from "../lab/installed/index.ts";
 import { STORAGES } from "./lab-volume.ts";
 
 const BOOT_MS = 600_000;

@@ -5,11 +5,11 @@
 import assert from "node:assert/strict";
 import { randomInt } from "node:crypto";
 import { describe, it } from "node:test";
-import { type Lab, type LabHost, waitFor, whyNoLab } from "../../lab/index.ts";
-import { Installed } from "../../lab/installed/index.ts";
 import { systemClock } from "../../lib/clock.ts";
 import { sized } from "../../lib/testing/long.ts";
 import { Random } from "../../simulator/random.ts";
+import { type Lab, type LabHost, waitFor, whyNoLab } from "../lab/index.ts";
+import { Installed } from "../lab/installed/index.ts";
 import { killAgent } from "./killed-agent.ts";
 import { BLOCK_BYTES, LabVolume, STORAGES } from "./lab-volume.ts";
 import { sceneOf } from "./scene.ts";

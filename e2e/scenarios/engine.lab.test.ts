@@ -1,5 +1,5 @@
 import { describe } from "node:test";
-import { whyNoLab } from "../../lab/index.ts";
+import { whyNoLab } from "../lab/index.ts";
 import { engineScenarios } from "./engine.ts";
 import { sceneOf } from "./scene.ts";
 import { installSharedGuest } from "./shared-guest.ts";

@@ -4,10 +4,10 @@ import { copyFileSync, globSync, mkdtempSync, rmSync, symlinkSync } from "node:f
 import { tmpdir } from "node:os";
 import { basename, join, resolve } from "node:path";
 import { after, before, describe, it } from "node:test";
-import { follow } from "../../docs/testing/page.ts";
-import { ensureDebianGuest, findLab, type Lab, labUp, waitFor, whyNoLab } from "../../lab/index.ts";
-import { applyPlainClusters, Installed } from "../../lab/installed/index.ts";
-import { writeRelease } from "../../packaging/index.ts";
+import { writeRelease } from "../../hack/packaging/index.ts";
+import { follow } from "../docs/testing/page.ts";
+import { ensureDebianGuest, findLab, type Lab, labUp, waitFor, whyNoLab } from "../lab/index.ts";
+import { applyPlainClusters, Installed } from "../lab/installed/index.ts";
 import { resets, SLOWLY, untilHealthy } from "./own-control-plane.ts";
 import { Timeline } from "./timeline.ts";
 

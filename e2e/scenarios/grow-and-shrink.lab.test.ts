@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { findCondition } from "../../crds/index.ts";
-import { type Lab, type LabHost, waitFor, whyNoLab } from "../../lab/index.ts";
 import { systemClock } from "../../lib/clock.ts";
 import { sized } from "../../lib/testing/long.ts";
+import { type Lab, type LabHost, waitFor, whyNoLab } from "../lab/index.ts";
 import { untilVotes } from "./lab-corosync.ts";
 import { addNetwork, moveLink, neverTwo, removeNodes, undisturbed } from "./membership.ts";
 import { sceneOf } from "./scene.ts";

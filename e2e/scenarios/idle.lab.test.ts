@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { type Lab, type LabHost, waitFor, whyNoLab } from "../../lab/index.ts";
-import { Installed } from "../../lab/installed/index.ts";
+import { type Lab, type LabHost, waitFor, whyNoLab } from "../lab/index.ts";
+import { Installed } from "../lab/installed/index.ts";
 import { sceneOf } from "./scene.ts";
 
 const PATIENCE_MS = 180_000;

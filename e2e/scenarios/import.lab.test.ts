@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { type LabHost, waitFor, whyNoLab } from "../../lab/index.ts";
-import { Installed, NAMESPACE } from "../../lab/installed/index.ts";
+import { type LabHost, waitFor, whyNoLab } from "../lab/index.ts";
+import { Installed, NAMESPACE } from "../lab/installed/index.ts";
 import { startCorosync, untilVotes } from "./lab-corosync.ts";
 import { quorumLosses } from "./membership.ts";
 import { sceneOf } from "./scene.ts";

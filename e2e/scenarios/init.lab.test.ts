@@ -2,8 +2,8 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { load } from "js-yaml";
-import { whyNoLab } from "../../lab/index.ts";
-import { Installed } from "../../lab/installed/index.ts";
+import { whyNoLab } from "../lab/index.ts";
+import { Installed } from "../lab/installed/index.ts";
 import { sceneOf } from "./scene.ts";
 
 describe("kubectl quorate init", { skip: whyNoLab() ?? false }, () => {

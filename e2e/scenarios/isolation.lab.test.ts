@@ -1,5 +1,5 @@
 import { describe } from "node:test";
-import { whyNoLab } from "../../lab/index.ts";
+import { whyNoLab } from "../lab/index.ts";
 import { fenceDeviceScenarios } from "./fence-device.ts";
 import { flappingScenario } from "./flapping.ts";
 import { isolationScenarios } from "./isolation.ts";

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { before, it } from "node:test";
-import { type Lab, type LabHost, waitFor } from "../../lab/index.ts";
-import type { Installed } from "../../lab/installed/index.ts";
 import { systemClock } from "../../lib/clock.ts";
 import { sized } from "../../lib/testing/long.ts";
+import { type Lab, type LabHost, waitFor } from "../lab/index.ts";
+import type { Installed } from "../lab/installed/index.ts";
 import type { Scene } from "./scene.ts";
 import { hostOf, processOf, SHARED, untilOnline } from "./shared-guest.ts";
 import { Timeline, untilRecovered } from "./timeline.ts";

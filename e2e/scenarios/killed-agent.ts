@@ -1,4 +1,4 @@
-import type { Lab, LabHost } from "../../lab/index.ts";
+import type { Lab, LabHost } from "../lab/index.ts";
 
 /** The pod is replaced, because a kubelet waits for minutes before it restarts one that was killed often. */
 export async function killAgent(host: LabHost, lab: Lab): Promise<void> {

@@ -1,8 +1,8 @@
 import { readFileSync } from "node:fs";
 import { COROSYNC_CONFIG } from "../../crds/index.ts";
-import { CONFIG_MAPS, KubeClient, WatchCache } from "../../kube/index.ts";
-import { type Lab, labProcesses } from "../../lab/index.ts";
-import { NAMESPACE } from "../../lab/installed/index.ts";
+import { CONFIG_MAPS, KubeClient, WatchCache } from "../../lib/kube/index.ts";
+import { type Lab, labProcesses } from "../lab/index.ts";
+import { NAMESPACE } from "../lab/installed/index.ts";
 
 /**
  * Kills all controllers each time they publish a step of a procedure, for as long as the work takes. So each step is

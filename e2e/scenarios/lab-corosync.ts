@@ -1,6 +1,6 @@
 import { randomBytes } from "node:crypto";
 import { writeFileSync } from "node:fs";
-import { type Lab, type LabHost, waitFor } from "../../lab/index.ts";
+import { type Lab, type LabHost, waitFor } from "../lab/index.ts";
 
 /** Makes the hosts of a lab a corosync cluster by hand, for tests of the lab that do without Quorate. */
 export async function startCorosync(lab: Lab): Promise<void> {

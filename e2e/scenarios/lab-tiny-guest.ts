@@ -1,8 +1,8 @@
 import { once } from "node:events";
 import { readFileSync } from "node:fs";
 import { connect } from "node:net";
-import { type LabHost, waitFor } from "../../lab/index.ts";
 import { systemClock } from "../../lib/clock.ts";
+import { type LabHost, waitFor } from "../lab/index.ts";
 
 const IMAGES = "/var/lib/quorate/images";
 const SOCKET_TIMEOUT_MS = 10_000;

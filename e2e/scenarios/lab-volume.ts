@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
 import { open } from "node:fs/promises";
-import { type LabHost, waitFor } from "../../lab/index.ts";
+import { type LabHost, waitFor } from "../lab/index.ts";
 
 /** The storages of every lab host, for `Cluster.spec.storages`. */
 export const STORAGES = [

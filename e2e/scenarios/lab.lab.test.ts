@@ -5,6 +5,7 @@ import assert from "node:assert/strict";
 import { existsSync, readdirSync, readFileSync, readlinkSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
+import { systemClock } from "../../lib/clock.ts";
 import {
   findLab,
   type Lab,
@@ -16,9 +17,8 @@ import {
   type WatchdogEvent,
   waitFor,
   whyNoLab,
-} from "../../lab/index.ts";
-import { systemClock } from "../../lib/clock.ts";
-import { cacheFolder } from "../../tools/index.ts";
+} from "../lab/index.ts";
+import { cacheFolder } from "../tools/index.ts";
 import { startCorosync, untilVotes } from "./lab-corosync.ts";
 import { TinyGuest } from "./lab-tiny-guest.ts";
 

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { after, before, describe, it } from "node:test";
-import { type Lab, labUp, whyNoLab } from "../../lab/index.ts";
-import { Installed } from "../../lab/installed/index.ts";
+import { type Lab, labUp, whyNoLab } from "../lab/index.ts";
+import { Installed } from "../lab/installed/index.ts";
 import { Timeline, untilRecovered } from "./timeline.ts";
 
 const skip = whyNoLab() ?? false;

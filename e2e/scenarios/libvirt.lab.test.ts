@@ -1,9 +1,9 @@
 /** A domain of libvirt under HA. n1 and n2 have libvirt, and n3 has none. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { LIBVIRT_PACKAGES, SET_UP_LIBVIRT } from "../../agent/guests/libvirt/testing/index.ts";
+import { LIBVIRT_PACKAGES, SET_UP_LIBVIRT } from "../../agent/guests/drivers/libvirt/testing/index.ts";
 import { findCondition, type GuestSnapshot } from "../../crds/index.ts";
-import { type Lab, type LabHost, whyNoLab } from "../../lab/index.ts";
+import { type Lab, type LabHost, whyNoLab } from "../lab/index.ts";
 import { RecordClient } from "./live-clients.ts";
 import { beginMove, installLiveCluster, PATIENCE_MS, untilMoveEnds } from "./live-guest.ts";
 import { sceneOf } from "./scene.ts";

@@ -1,8 +1,8 @@
 /** Clients of a tiny guest on the guests' network of a lab. */
 import { type ChildProcessWithoutNullStreams, spawn } from "node:child_process";
 import { createInterface } from "node:readline";
-import { type Lab, waitFor } from "../../lab/index.ts";
 import { systemClock as clock } from "../../lib/clock.ts";
+import { type Lab, waitFor } from "../lab/index.ts";
 import { PATIENCE_MS } from "./live-guest.ts";
 
 const BETWEEN_RECORDS_MS = 50;
@@ -30,7 +30,7 @@ export interface Records {
   readonly last: readonly number[];
 }
 
-/** Makes the guest write numbered records over one TCP connection, without reconnecting (lab/witness/records.go). */
+/** Makes the guest write numbered records over one TCP connection, without reconnecting (e2e/lab/witness/records.go). */
 export class RecordClient implements Disposable {
   /** The last record that the guest has acknowledged for both volumes. */
   acknowledged = 0;

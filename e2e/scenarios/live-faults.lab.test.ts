@@ -5,7 +5,7 @@
 import assert from "node:assert/strict";
 import { after, before, describe, it, type TestContext } from "node:test";
 import { findCondition } from "../../crds/index.ts";
-import { type LabHost, waitFor, whyNoLab } from "../../lab/index.ts";
+import { type LabHost, waitFor, whyNoLab } from "../lab/index.ts";
 import { RecordClient } from "./live-clients.ts";
 import { beginMove, installLiveCluster, PATIENCE_MS, startLiveGuest, untilMoveEnds } from "./live-guest.ts";
 import { type Ends, haltAt, markOn, PHASES, type Phase } from "./live-phases.ts";

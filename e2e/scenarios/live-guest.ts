@@ -4,8 +4,8 @@
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
 import type { Migration, MigrationSpec } from "../../crds/index.ts";
-import type { Lab, LabHost } from "../../lab/index.ts";
-import { Installed } from "../../lab/installed/index.ts";
+import type { Lab, LabHost } from "../lab/index.ts";
+import { Installed } from "../lab/installed/index.ts";
 import { STORAGES } from "./lab-volume.ts";
 import { SHARED } from "./shared-guest.ts";
 

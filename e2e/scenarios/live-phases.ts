@@ -4,7 +4,7 @@
  */
 import { mkdirSync, readdirSync, readFileSync, readlinkSync, watch } from "node:fs";
 import { join } from "node:path";
-import { type LabHost, waitFor } from "../../lab/index.ts";
+import { type LabHost, waitFor } from "../lab/index.ts";
 import { PATIENCE_MS } from "./live-guest.ts";
 
 const MARKS = "/var/lib/quorate/moves";

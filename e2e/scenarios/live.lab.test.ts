@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { afterEach, describe, it, type TestContext } from "node:test";
 import { type DiskInventory, findCondition, type GuestSnapshot } from "../../crds/index.ts";
-import { whyNoLab } from "../../lab/index.ts";
 import { sized } from "../../lib/testing/long.ts";
+import { whyNoLab } from "../lab/index.ts";
 import { Pings, RecordClient } from "./live-clients.ts";
 import { beginMove, installLiveCluster, PATIENCE_MS, startLiveGuest, untilMoveEnds } from "./live-guest.ts";
 import { sceneOf } from "./scene.ts";

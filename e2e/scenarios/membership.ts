@@ -1,7 +1,7 @@
 /** Actions and assertions for the membership scenarios. */
 import assert from "node:assert/strict";
-import { type Lab, type LabHost, waitFor } from "../../lab/index.ts";
-import type { Installed } from "../../lab/installed/index.ts";
+import { type Lab, type LabHost, waitFor } from "../lab/index.ts";
+import type { Installed } from "../lab/installed/index.ts";
 import type { Scene } from "./scene.ts";
 import { hostOf, processOf, SHARED } from "./shared-guest.ts";
 import { witnessOf } from "./twice.ts";

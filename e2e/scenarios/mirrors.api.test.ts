@@ -1,7 +1,7 @@
 /** Two sites on real storages: see `testing/played-site.ts`. Only the second site dials. The tests are one story. */
 import assert from "node:assert/strict";
 import { after, afterEach, before, describe, it } from "node:test";
-import { anyStorage, underTest } from "../../agent/storage/testing/under-test.ts";
+import { anyStorage, underTest } from "../../agent/storage/drivers/testing/under-test.ts";
 import {
   CLUSTER_NODES,
   CLUSTER_PEERS,
@@ -19,9 +19,9 @@ import {
   REPLICATION_JOBS,
   RETIRE_AUTHORITY_ANNOTATION,
 } from "../../crds/index.ts";
-import { LEASES, leaseTerm } from "../../kube/index.ts";
-import { whyNoControlPlane } from "../../kube/testing/control-plane/index.ts";
 import { systemClock } from "../../lib/clock.ts";
+import { LEASES, leaseTerm } from "../../lib/kube/index.ts";
+import { whyNoControlPlane } from "../../lib/kube/testing/control-plane/index.ts";
 import { fingerprintsOf, revocationOf } from "../../lib/trust-roots.ts";
 import { Cable, type PlayedHost, PlayedSite, startManagement, until } from "./testing/played-site.ts";
 

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { afterEach, describe, it } from "node:test";
 import { type DiskInventory, findCondition } from "../../crds/index.ts";
-import { type Lab, type LabHost, waitFor, whyNoLab } from "../../lab/index.ts";
-import { Installed } from "../../lab/installed/index.ts";
 import { systemClock } from "../../lib/clock.ts";
+import { type Lab, type LabHost, waitFor, whyNoLab } from "../lab/index.ts";
+import { Installed } from "../lab/installed/index.ts";
 import { STORAGES } from "./lab-volume.ts";
 import { sceneOf } from "./scene.ts";
 import { untilOnline } from "./shared-guest.ts";

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { type Lab, waitFor, whyNoLab } from "../../lab/index.ts";
-import { Installed } from "../../lab/installed/index.ts";
+import { type Lab, waitFor, whyNoLab } from "../lab/index.ts";
+import { Installed } from "../lab/installed/index.ts";
 import { LabVolume, STORAGES } from "./lab-volume.ts";
 import { sceneOf } from "./scene.ts";
 import { untilOnline } from "./shared-guest.ts";

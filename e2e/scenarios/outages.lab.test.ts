@@ -1,5 +1,5 @@
 import { describe } from "node:test";
-import { whyNoLab } from "../../lab/index.ts";
+import { whyNoLab } from "../lab/index.ts";
 import { outageScenarios } from "./outages.ts";
 import { sceneOf } from "./scene.ts";
 import { installSharedGuest } from "./shared-guest.ts";

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { type LabHost, waitFor, whyNoLab } from "../../lab/index.ts";
 import { systemClock } from "../../lib/clock.ts";
 import { sized } from "../../lib/testing/long.ts";
+import { type LabHost, waitFor, whyNoLab } from "../lab/index.ts";
 import { neverTwo, undisturbed } from "./membership.ts";
 import { concentrate, pullPlug, resets, SLOWLY, untilHealthy } from "./own-control-plane.ts";
 import { saturated } from "./saturation.ts";

@@ -1,7 +1,7 @@
 /** What the tests and the benchmark do to a control plane that runs on the hosts. */
 import assert from "node:assert/strict";
-import { API_PORT, type Lab, type LabHost, waitFor } from "../../lab/index.ts";
-import type { Installed } from "../../lab/installed/index.ts";
+import { API_PORT, type Lab, type LabHost, waitFor } from "../lab/index.ts";
+import type { Installed } from "../lab/installed/index.ts";
 import { hostOf, untilOnline } from "./shared-guest.ts";
 
 export const SLOWLY = { intervalMs: 1_000 };

@@ -3,9 +3,9 @@ import { mkdtempSync, readdirSync, rmSync, symlinkSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { after, before, describe, it } from "node:test";
-import { follow, type Reader } from "../../docs/testing/page.ts";
-import { findLab, type Lab, labUp, whyNoLab } from "../../lab/index.ts";
-import { applyPlainClusters } from "../../lab/installed/index.ts";
+import { follow, type Reader } from "../docs/testing/page.ts";
+import { findLab, type Lab, labUp, whyNoLab } from "../lab/index.ts";
+import { applyPlainClusters } from "../lab/installed/index.ts";
 
 /** The name that `quorate lab` uses when none is given, as in the pages. */
 const NAME = "lab";
@@ -26,7 +26,7 @@ const PAGES = [
 ];
 const skip = whyNoLab() ?? (findLab(NAME) === undefined ? false : `the lab "${NAME}" is in use`);
 
-/** docs/pages.api.test.ts does the same with simulated hosts, as far as those go. */
+/** e2e/docs/pages.api.test.ts does the same with simulated hosts, as far as those go. */
 describe("a reader with a lab", { skip }, () => {
   /** Stands in for the checkout, so that files which the pages make do not stay. */
   const folder = mkdtempSync(join(tmpdir(), "quorate-pages-"));

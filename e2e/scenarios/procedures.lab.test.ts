@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { waitFor, whyNoLab } from "../../lab/index.ts";
+import { waitFor, whyNoLab } from "../lab/index.ts";
 import { withControllersKilled } from "./killed-controllers.ts";
 import { untilVotes } from "./lab-corosync.ts";
 import { addNetwork, moveLink, removeNodes, undisturbed, untilLinkIn, untilRolledOut } from "./membership.ts";

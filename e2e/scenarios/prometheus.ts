@@ -3,7 +3,7 @@
  */
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { ensureHostPackages, type Lab } from "../../lab/index.ts";
+import { ensureHostPackages, type Lab } from "../lab/index.ts";
 
 const ADDRESS = "127.0.0.1:9090";
 const LONGEST_MS = 30 * 60_000;

@@ -2,8 +2,8 @@ import assert from "node:assert/strict";
 import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
 import { findCondition } from "../../crds/index.ts";
-import { ensureDebianGuest, type Lab, labUp, run, waitFor, whyNoLab } from "../../lab/index.ts";
-import { Installed } from "../../lab/installed/index.ts";
+import { ensureDebianGuest, type Lab, labUp, run, waitFor, whyNoLab } from "../lab/index.ts";
+import { Installed } from "../lab/installed/index.ts";
 import { STORAGES } from "./lab-volume.ts";
 import { atConsole } from "./serial-console.ts";
 

@@ -5,8 +5,8 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { Backup } from "../../crds/index.ts";
-import { whyNoLab } from "../../lab/index.ts";
-import { Installed } from "../../lab/installed/index.ts";
+import { whyNoLab } from "../lab/index.ts";
+import { Installed } from "../lab/installed/index.ts";
 import { STORAGES } from "./lab-volume.ts";
 import { recoverDeletedNamespace, recoverFromStore } from "./recovery.ts";
 import { sceneOf } from "./scene.ts";

@@ -7,9 +7,9 @@ import { mkdtempDisposableSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { findCondition, type Kinds, PLURALS } from "../../crds/index.ts";
-import { type Block, blocksOf, follow, type Reader, type } from "../../docs/testing/page.ts";
-import { type Lab, waitFor } from "../../lab/index.ts";
-import { Installed } from "../../lab/installed/index.ts";
+import { type Block, blocksOf, follow, type Reader, type } from "../docs/testing/page.ts";
+import { type Lab, waitFor } from "../lab/index.ts";
+import { Installed } from "../lab/installed/index.ts";
 
 const PAGE = "how-to/disaster-recovery.md";
 

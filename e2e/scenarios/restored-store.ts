@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { before, it } from "node:test";
-import { type Lab, type LabHost, waitFor } from "../../lab/index.ts";
-import type { Installed } from "../../lab/installed/index.ts";
 import { systemClock } from "../../lib/clock.ts";
+import { type Lab, type LabHost, waitFor } from "../lab/index.ts";
+import type { Installed } from "../lab/installed/index.ts";
 import type { Scene } from "./scene.ts";
 import { untilOnline } from "./shared-guest.ts";
 import { processesOf, ranTwice, THREE_GUESTS, type ThreeGuests, untilStartedOn, whereItRuns } from "./three-guests.ts";

@@ -4,7 +4,7 @@
  */
 import assert from "node:assert/strict";
 import { availableParallelism } from "node:os";
-import { type Lab, type LabHost, limitMemory } from "../../lab/index.ts";
+import { type Lab, type LabHost, limitMemory } from "../lab/index.ts";
 
 const FILE = "/var/tmp/load";
 /** The limit of the guests' slice, which `check` asks for. */

@@ -1,6 +1,6 @@
 import { after, before, beforeEach } from "node:test";
-import { type Lab, type LabOptions, labUp } from "../../lab/index.ts";
-import type { Installed } from "../../lab/installed/index.ts";
+import { type Lab, type LabOptions, labUp } from "../lab/index.ts";
+import type { Installed } from "../lab/installed/index.ts";
 import { untilOnline } from "./shared-guest.ts";
 import { ProcessWatch } from "./twice.ts";
 

@@ -1,5 +1,5 @@
-import { waitFor } from "../../lab/index.ts";
-import type { Installed } from "../../lab/installed/index.ts";
+import { waitFor } from "../lab/index.ts";
+import type { Installed } from "../lab/installed/index.ts";
 
 const DEADLINE_MS = 300_000;
 

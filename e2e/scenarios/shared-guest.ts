@@ -1,7 +1,7 @@
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
-import { type Lab, type LabHost, waitFor } from "../../lab/index.ts";
-import { Installed, type Manifest } from "../../lab/installed/index.ts";
+import { type Lab, type LabHost, waitFor } from "../lab/index.ts";
+import { Installed, type Manifest } from "../lab/installed/index.ts";
 import { profileTimings } from "./failover-profile.ts";
 
 /** The name of the shared storage, and of its folder below /srv/shared. */

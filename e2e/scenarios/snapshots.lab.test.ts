@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { type DiskInventory, type FailoverTest, findCondition, type GuestSnapshot } from "../../crds/index.ts";
-import { whyNoLab } from "../../lab/index.ts";
+import { whyNoLab } from "../lab/index.ts";
 import { sceneOf } from "./scene.ts";
 import { Timeline, untilRecovered } from "./timeline.ts";
 import { addUefiKernel, MOUNT_VARIABLES, VENDOR, writeNote } from "./uefi-guest.ts";

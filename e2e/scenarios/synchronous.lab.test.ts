@@ -3,11 +3,11 @@
 import assert from "node:assert/strict";
 import { after, describe, it } from "node:test";
 import { type DiskInventory, findCondition, type HAResource, IN_SYNC } from "../../crds/index.ts";
-import { type LabHost, whyNoLab, writeSqliteGuest } from "../../lab/index.ts";
-import { NAMESPACE } from "../../lab/installed/index.ts";
 import { systemClock as clock } from "../../lib/clock.ts";
 import { sized } from "../../lib/testing/long.ts";
 import { upgradeToCheckout } from "../compatibility/release.ts";
+import { type LabHost, whyNoLab, writeSqliteGuest } from "../lab/index.ts";
+import { NAMESPACE } from "../lab/installed/index.ts";
 import { profileTimings } from "./failover-profile.ts";
 import { RecordClient } from "./live-clients.ts";
 import { beginMove, installLiveCluster, PATIENCE_MS, startLiveGuest, untilMoveEnds } from "./live-guest.ts";

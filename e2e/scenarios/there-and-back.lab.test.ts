@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { Guest, RecoveryPoint } from "../../crds/index.ts";
-import { type Lab, type LabHost, waitFor, whyNoLab } from "../../lab/index.ts";
-import { Installed } from "../../lab/installed/index.ts";
 import { systemClock } from "../../lib/clock.ts";
 import { sized } from "../../lib/testing/long.ts";
+import { type Lab, type LabHost, waitFor, whyNoLab } from "../lab/index.ts";
+import { Installed } from "../lab/installed/index.ts";
 import { STORAGES } from "./lab-volume.ts";
 import { addNetwork, moveLink } from "./membership.ts";
 import { sceneOf } from "./scene.ts";

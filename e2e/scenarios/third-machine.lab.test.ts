@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { type Lab, type LabHost, waitFor, whyNoLab } from "../../lab/index.ts";
-import type { Installed } from "../../lab/installed/index.ts";
+import { type Lab, type LabHost, waitFor, whyNoLab } from "../lab/index.ts";
+import type { Installed } from "../lab/installed/index.ts";
 import { untilVotes } from "./lab-corosync.ts";
 import { neverTwo, undisturbed } from "./membership.ts";
 import { pullPlug, resets, SLOWLY, untilHealthy } from "./own-control-plane.ts";

@@ -1,5 +1,5 @@
 import { describe } from "node:test";
-import { whyNoLab } from "../../lab/index.ts";
+import { whyNoLab } from "../lab/index.ts";
 import { deletionScenarios } from "./deletion.ts";
 import { restoredStoreScenarios } from "./restored-store.ts";
 import { sceneOf } from "./scene.ts";

@@ -1,7 +1,7 @@
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
-import { type Lab, type LabHost, waitFor } from "../../lab/index.ts";
-import { Installed, type Manifest } from "../../lab/installed/index.ts";
+import { type Lab, type LabHost, waitFor } from "../lab/index.ts";
+import { Installed, type Manifest } from "../lab/installed/index.ts";
 import { processOf, SHARED } from "./shared-guest.ts";
 import { TICK, tickRanTwice, writeTickService } from "./tick-service.ts";
 import { type ProcessWatch, witnessOf } from "./twice.ts";

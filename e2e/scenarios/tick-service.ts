@@ -1,6 +1,6 @@
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import type { Lab } from "../../lab/index.ts";
+import type { Lab } from "../lab/index.ts";
 
 export const TICK = "tick.service";
 const LOCK = "tick.lock";

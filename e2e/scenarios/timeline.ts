@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { mkdirSync, writeFileSync } from "node:fs";
 import { execa } from "execa";
-import { rfc3339 } from "../../kube/index.ts";
-import { type LabHost, waitFor } from "../../lab/index.ts";
-import type { Installed } from "../../lab/installed/index.ts";
 import { systemClock } from "../../lib/clock.ts";
+import { rfc3339 } from "../../lib/kube/index.ts";
+import { type LabHost, waitFor } from "../lab/index.ts";
+import type { Installed } from "../lab/installed/index.ts";
 
 const TIMELINES = new URL("../../build/timelines", import.meta.url).pathname;
 

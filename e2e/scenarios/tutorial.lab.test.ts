@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { resolve } from "node:path";
 import { it } from "node:test";
-import { follow } from "../../docs/testing/page.ts";
-import { findLab, labUp, whyNoLab } from "../../lab/index.ts";
-import { Installed } from "../../lab/installed/index.ts";
+import { follow } from "../docs/testing/page.ts";
+import { findLab, labUp, whyNoLab } from "../lab/index.ts";
+import { Installed } from "../lab/installed/index.ts";
 
 /** The name that `quorate lab` uses when none is given, as in the tutorial. */
 const NAME = "lab";

@@ -1,6 +1,6 @@
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { type Lab, readWitnessDisk } from "../../lab/index.ts";
+import { type Lab, readWitnessDisk } from "../lab/index.ts";
 
 const EVERY_MS = 250;
 

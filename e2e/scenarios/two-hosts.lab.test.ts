@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { type Lab, waitFor, whyNoLab } from "../../lab/index.ts";
 import { sized } from "../../lib/testing/long.ts";
+import { type Lab, waitFor, whyNoLab } from "../lab/index.ts";
 import { flappingScenario } from "./flapping.ts";
 import { withControllersKilled } from "./killed-controllers.ts";
 import { untilVotes } from "./lab-corosync.ts";

@@ -3,8 +3,8 @@
  */
 import assert from "node:assert/strict";
 import type { GuestMirror } from "../../crds/index.ts";
-import type { Site, Sites } from "../../lab/index.ts";
-import { Installed } from "../../lab/installed/index.ts";
+import type { Site, Sites } from "../lab/index.ts";
+import { Installed } from "../lab/installed/index.ts";
 import { STORAGES } from "./lab-volume.ts";
 import { RecordClient } from "./live-clients.ts";
 import { PATIENCE_MS, startLiveGuest } from "./live-guest.ts";

@@ -2,7 +2,7 @@
 import { mkdtempDisposableSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { type LabHost, writeCompressedKernel } from "../../lab/index.ts";
+import { type LabHost, writeCompressedKernel } from "../lab/index.ts";
 import { addImage } from "./live-guest.ts";
 
 export const VENDOR = "6f7b3c1e-52a4-4d0b-9c55-0a8e1d2f3b47";

@@ -10,10 +10,10 @@ import { text } from "node:stream/consumers";
 import { after, afterEach, before, describe, it } from "node:test";
 import { execa } from "execa";
 import { PATHS } from "../../agent/runtime/index.ts";
-import { ensureDebianGuest, labUp, waitFor, whyNoLab } from "../../lab/index.ts";
-import { Installed } from "../../lab/installed/index.ts";
 import { launchBrowser, newPage, startUi } from "../../plugin/ui/testing/browser.ts";
 import { formsOf } from "../../plugin/ui/testing/forms.ts";
+import { ensureDebianGuest, labUp, waitFor, whyNoLab } from "../lab/index.ts";
+import { Installed } from "../lab/installed/index.ts";
 import { STORAGES } from "./lab-volume.ts";
 import { dashboardQueries, isOfMirrors, startPrometheus } from "./prometheus.ts";
 

@@ -1,7 +1,7 @@
 /** What the scenarios of snapshots and backups share: the guest of the examples, on ZFS and btrfs. */
 import { afterEach } from "node:test";
-import { type Lab, waitFor } from "../../lab/index.ts";
-import { Installed } from "../../lab/installed/index.ts";
+import { type Lab, waitFor } from "../lab/index.ts";
+import { Installed } from "../lab/installed/index.ts";
 import { STORAGES } from "./lab-volume.ts";
 import type { Scene } from "./scene.ts";
 

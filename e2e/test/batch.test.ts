@@ -6,9 +6,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { test } from "node:test";
-import { until } from "../../kube/testing/until.ts";
-import { whyNoLab } from "../../lab/index.ts";
-import { identifyProcess, processLives } from "../../tools/index.ts";
+import { until } from "../../lib/kube/testing/until.ts";
+import { whyNoLab } from "../lab/index.ts";
+import { identifyProcess, processLives } from "../tools/index.ts";
 
 const source = (path) => JSON.stringify(import.meta.resolve(path));
 
@@ -39,7 +39,7 @@ function runner(t, testFile) {
 const stubborn = (more = "") => `
   import { execFileSync, spawn } from "node:child_process";
   import { writeFileSync } from "node:fs";
-  import { identifyProcess } from ${source("../../tools/index.ts")};
+  import { identifyProcess } from ${source("../tools/index.ts")};
   for (const signal of ["SIGINT", "SIGTERM"]) process.on(signal, () => {});
   const daemon = Number(execFileSync("sh", ["-c", "setsid sleep 600 >/dev/null 2>&1 & echo $!"]));
   const bare = spawn("/bin/sleep", ["600"], { env: {}, detached: true, stdio: "ignore" }).pid;
@@ -71,7 +71,7 @@ for (const [signal, status] of [
 }
 
 test("an interrupt removes the labs of the tests and no others", { skip: whyNoLab() ?? false }, async (t) => {
-  const claim = `(await import(${source("../../lab/state.ts")})).claimLab({ name: "own", hosts: 1, holder: identifyProcess(daemon) });`;
+  const claim = `(await import(${source("../lab/state.ts")})).claimLab({ name: "own", hosts: 1, holder: identifyProcess(daemon) });`;
   const { folder, child, exit } = runner(t, stubborn(claim));
   await started(folder);
   mkdirSync(join(folder, "labs/other"));

@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { ROOT } from "./files.ts";
 
 const FOLDERS = ["agent", "controllers"];
+const SEPARATE_PROGRAMS = /^(agent\/keeper|controllers\/relay)\//;
 const BUNDLES = "build/tests/bundles";
 /** Hooks outside a suite would apply to every file of a bundle. The rest is state of the process. */
 const NEEDS_OWN_PROCESS = /^(before|after)(Each)?\(|^await |\bmock\.|\bprocess\.(env|on|chdir|exit)|\bregistry\b/m;
@@ -12,7 +13,10 @@ const NEEDS_OWN_PROCESS = /^(before|after)(Each)?\(|^await |\bmock\.|\bprocess\.
 export function bundled(files: readonly string[]): string[] {
   const folderOf = (file: string) =>
     FOLDERS.find(
-      (folder) => file.startsWith(`${folder}/`) && !NEEDS_OWN_PROCESS.test(readFileSync(join(ROOT, file), "utf8")),
+      (folder) =>
+        file.startsWith(`${folder}/`) &&
+        !SEPARATE_PROGRAMS.test(file) &&
+        !NEEDS_OWN_PROCESS.test(readFileSync(join(ROOT, file), "utf8")),
     );
   mkdirSync(join(ROOT, BUNDLES), { recursive: true });
   return [...Map.groupBy(files, folderOf)].flatMap(([folder, those]) => {

@@ -7,7 +7,7 @@ test("a change touches the topics that import, start or read the file", () => {
   const touched = (file) => ["model", "simulator", "live", "pages"].filter((name) => isTouched(TOPICS[name], [file]));
   assert.deepEqual(touched("e2e/test/spin.ts"), ["model"]);
   assert.deepEqual(touched("controllers/ha/step/fencing.pml"), ["model"]);
-  assert.deepEqual(touched("keeper/keeper.ts"), ["simulator", "live", "pages"]);
+  assert.deepEqual(touched("agent/keeper/keeper.ts"), ["simulator", "live", "pages"]);
   assert.ok(touched("charts/quorate/templates/crds.yaml").includes("live"));
   assert.ok(touched("simulator/scenarios/cut-node.json").includes("simulator"));
   assert.deepEqual(touched("package-lock.json"), ["model", "simulator", "live", "pages"]);
@@ -16,11 +16,11 @@ test("a change touches the topics that import, start or read the file", () => {
 
 test("a change touches the topics that start or serve the file without importing it", () => {
   for (const [file, topic] of [
-    ["lab/forwarder.ts", "live"],
+    ["e2e/lab/forwarder.ts", "live"],
     ["e2e/picture.ts", "ui"],
     ["plugin/ui/page/dialog.ts", "ui"],
-    ["agent/replication/testing/run-in-process.ts", "replication"],
-    ["agent/backups/testing/shares-play.ts", "backup-shares"],
+    ["agent/replication/jobs/testing/run-in-process.ts", "replication"],
+    ["agent/protection/backups/testing/shares-play.ts", "backup-shares"],
     ["examples/drills/weekly.yaml", "api"],
     ["examples/drills/weekly.yaml", "backups"],
   ]) {

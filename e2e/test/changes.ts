@@ -10,12 +10,13 @@ const EVERYWHERE = ["package.json", "package-lock.json"];
 const SOURCE_PATH = /"([\w./-]+\.ts)"/g;
 /** A file with such a path starts the product as a program, so its imports do not show what it tests. */
 const STARTS_PRODUCT = /["/]bin\/(main\.ts|quorate|kubectl-quorate)/;
-const PRODUCT = ["bin/main.ts", "charts/quorate/generate.ts", "image/command.ts"];
+const PRODUCT = ["bin/main.ts", "hack/charts/generate.ts", "hack/image/command.ts"];
 /** Files that a source finds by a pattern, so that their names are not in its text. */
 const UNNAMED: readonly { readonly source: string; readonly uses: RegExp }[] = [
+  { source: "hack/charts/generate.ts", uses: /^charts\/(?!.*\.(md|ts)$)/ },
   { source: "plugin/ui/files.ts", uses: /^plugin\/ui\/page\// },
   { source: "crds/surface.api.test.ts", uses: /^examples\// },
-  { source: "lab/installed/installed.ts", uses: /^examples\// },
+  { source: "e2e/lab/installed/installed.ts", uses: /^examples\// },
 ];
 
 const texts = new Map<string, string>();

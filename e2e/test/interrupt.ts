@@ -5,7 +5,7 @@
 import { randomUUID } from "node:crypto";
 import { readdirSync, readFileSync } from "node:fs";
 import { constants } from "node:os";
-import { labsHeldBy, tearDown, waitFor } from "../../lab/index.ts";
+import { labsHeldBy, tearDown, waitFor } from "../lab/index.ts";
 
 const MARK = `TEST_RUN_${randomUUID().replaceAll("-", "")}`;
 /** The environment that marks a process, and all that it starts, as part of this run. */

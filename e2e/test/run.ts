@@ -7,8 +7,8 @@
  *        node e2e/test/run.ts --topics                               lists the topics
  *        node e2e/test/run.ts --minutes                              records the measured minutes in minutes.json
  */
-import { openPool } from "../../kube/testing/control-plane/index.ts";
-import { ensureHostPackages } from "../../lab/index.ts";
+import { openPool } from "../../lib/kube/testing/control-plane/index.ts";
+import { ensureHostPackages } from "../lab/index.ts";
 import { type Batch, type BatchResult, countsOf, runBatch } from "./batch.ts";
 import { bundled } from "./bundles.ts";
 import { changedSince, isTouched } from "./changes.ts";

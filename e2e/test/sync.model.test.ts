@@ -1,5 +1,5 @@
 /**
- * The protocol of synchronous replication (agent/sync/sync.pml), checked by spin. Each rule is shown to be needed by
+ * The protocol of synchronous replication (agent/replication/sync/sync.pml), checked by spin. Each rule is shown to be needed by
  * breaking it.
  */
 import assert from "node:assert/strict";
@@ -8,7 +8,7 @@ import { describe, it } from "node:test";
 import { LONG } from "../../lib/testing/long.ts";
 import { search } from "./spin.ts";
 
-const model = resolve(import.meta.dirname, "../../agent/sync/sync.pml");
+const model = resolve(import.meta.dirname, "../../agent/replication/sync/sync.pml");
 
 const DEFECTS = {
   "the guest continues alone before that is on record": "RECORDS_AFTER_RESUME",

@@ -12,7 +12,7 @@ export function tierOf(file: string): Tier {
 export type Group = Tier | "pure";
 
 /** The code in these folders knows no time, or only the clock that it is given. */
-const PURE = /^(controllers|corosync|crds|simulator|timeline)\//;
+const PURE = /^(controllers(?!\/relay\/)|crds|lib\/(corosync|timeline)|simulator)\//;
 
 export function groupOf(file: string): Group {
   return tierOf(file) === "unit" && PURE.test(file) ? "pure" : tierOf(file);

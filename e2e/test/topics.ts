@@ -19,10 +19,11 @@ export interface Topic {
 export const STORY = "e2e/scenarios/failover.lab.test.ts";
 
 const labs = (...names: string[]): string[] => names.map((name) => `e2e/scenarios/${name}.lab.test.ts`);
-const replication = (...names: string[]): string[] => names.map((name) => `agent/replication/${name}.host.test.ts`);
+const replication = (...names: string[]): string[] =>
+  names.map((name) => `agent/replication/jobs/${name}.host.test.ts`);
 
-const COPIER = "agent/volume-moves/host-copier.host.test.ts";
-const MIRROR_DATA = "agent/mirrors/receiver.host.test.ts";
+const COPIER = "agent/storage/volume-moves/host-copier.host.test.ts";
+const MIRROR_DATA = "agent/replication/mirrors/receiver.host.test.ts";
 
 /** The storage tests on hosts with their own kernel, for one of the two volume formats. */
 function kernelZfs(storage: "zfs" | "zvol"): Record<string, Topic> {
@@ -43,16 +44,19 @@ function kernelZfs(storage: "zfs" | "zvol"): Record<string, Topic> {
     }),
     [`${storage}-driver`]: {
       about: `the storage contract, resume, bookmarks and encryption ${on}`,
-      only: [...replication("kernel-zfs"), ...(storage === "zfs" ? ["agent/storage/zfs/zfs-kernel.host.test.ts"] : [])],
-      also: ["agent/storage/zfs/zfs-conformance.host.test.ts", ...(storage === "zfs" ? [COPIER] : [])],
+      only: [
+        ...replication("kernel-zfs"),
+        ...(storage === "zfs" ? ["agent/storage/drivers/zfs/zfs-kernel.host.test.ts"] : []),
+      ],
+      also: ["agent/storage/drivers/zfs/zfs-conformance.host.test.ts", ...(storage === "zfs" ? [COPIER] : [])],
       env,
     },
   };
 }
 
 const FEW_RUNS = replication("run", "removal", "guest-mark");
-const ADOPTION = ["agent/adoption/adoption.host.test.ts"];
-const FILE_SYSTEMS = ["agent/storage/file-system.host.test.ts", "agent/backups/files.host.test.ts"];
+const ADOPTION = ["agent/guests/adoption/adoption.host.test.ts"];
+const FILE_SYSTEMS = ["agent/storage/drivers/file-system.host.test.ts", "agent/protection/backups/files.host.test.ts"];
 const MANY_RUNS = replication("cases", "copies", "killed", "handover-disks");
 
 export const TOPICS: Readonly<Record<string, Topic>> = {
@@ -133,13 +137,13 @@ export const TOPICS: Readonly<Record<string, Topic>> = {
     isTimed: true,
     only: [
       "controllers/ha/api-flaps.api.test.ts",
-      "kube/election.api.test.ts",
-      "kube/events.api.test.ts",
+      "lib/kube/election.api.test.ts",
+      "lib/kube/events.api.test.ts",
       "plugin/console/console.api.test.ts",
     ],
     also: [
-      "agent/replication/transfer/admission.api.test.ts",
-      "kube/watch-cache.api.test.ts",
+      "agent/replication/jobs/transfer/admission.api.test.ts",
+      "lib/kube/watch-cache.api.test.ts",
       "crds/refusals.api.test.ts",
       "crds/surface.api.test.ts",
     ],
@@ -152,19 +156,23 @@ export const TOPICS: Readonly<Record<string, Topic>> = {
   deadlines: {
     about: "the keeper and the QDevice, held to their deadlines in real time; needs an idle machine",
     isTimed: true,
-    also: ["keeper/keeper.host.test.ts", "keeper/contact.host.test.ts", "agent/qdevice/qdevice.host.test.ts"],
+    also: [
+      "agent/keeper/keeper.host.test.ts",
+      "agent/keeper/contact.host.test.ts",
+      "agent/cluster/qdevice/qdevice.host.test.ts",
+    ],
   },
   corosync: {
     about: "real corosync: random configurations, prechecks, key rotation, import and changes of networks",
     only: [
-      "agent/membership/rotation.host.test.ts",
-      "agent/corosync/lost-address.host.test.ts",
-      "agent/prechecks/prechecks.host.test.ts",
+      "agent/cluster/membership/rotation.host.test.ts",
+      "agent/cluster/corosync/lost-address.host.test.ts",
+      "agent/cluster/prechecks/prechecks.host.test.ts",
       "controllers/membership/import.api.test.ts",
       "controllers/membership/import-conf.host.test.ts",
       "controllers/membership/networks.host.test.ts",
     ],
-    also: ["corosync/conf/corosync-conf.host.test.ts"],
+    also: ["lib/corosync/conf/corosync-conf.host.test.ts"],
   },
   replication: {
     about: "replication on ZFS in user space, with killed transfers and several copies",
@@ -174,13 +182,16 @@ export const TOPICS: Readonly<Record<string, Topic>> = {
   btrfs: {
     about: "replication on btrfs",
     only: MANY_RUNS,
-    also: [...FEW_RUNS, "agent/storage/btrfs/btrfs.host.test.ts"],
+    also: [...FEW_RUNS, "agent/storage/drivers/btrfs/btrfs.host.test.ts"],
     env: { QUORATE_STORAGE: "btrfs" },
   },
-  images: { about: "all formats of images, and downloads through a proxy", only: ["agent/images/images.host.test.ts"] },
+  images: {
+    about: "all formats of images, and downloads through a proxy",
+    only: ["agent/guests/images/images.host.test.ts"],
+  },
   templates: {
     about: "guests from a template, with a real API server, and as clones on ZFS",
-    only: ["controllers/guests/templates.api.test.ts", "agent/storage/zfs/zfs-images.host.test.ts"],
+    only: ["controllers/guests/templates.api.test.ts", "agent/storage/drivers/zfs/zfs-images.host.test.ts"],
   },
   adoption: { about: "datasets of Proxmox VE are adopted, and replicated by a difference", only: ADOPTION },
   "file-systems": {
@@ -190,7 +201,7 @@ export const TOPICS: Readonly<Record<string, Topic>> = {
   },
   "file-systems-btrfs": {
     about: "the volumes of containers on btrfs",
-    only: [...FILE_SYSTEMS, "agent/storage/btrfs/btrfs-confined.host.test.ts"],
+    only: [...FILE_SYSTEMS, "agent/storage/drivers/btrfs/btrfs-confined.host.test.ts"],
     env: { QUORATE_STORAGE: "btrfs" },
   },
   "zvol-adoption": {
@@ -202,16 +213,19 @@ export const TOPICS: Readonly<Record<string, Topic>> = {
   ...kernelZfs("zvol"),
   "zvol-guest": {
     about: "a confined QEMU on a zvol that is replicated or moved",
-    only: ["lab/zfs-host/zvol-guest.lab.test.ts"],
+    only: ["e2e/lab/zfs-host/zvol-guest.lab.test.ts"],
   },
-  "zvol-live": { about: "live moves between two real QEMUs on zvols", only: ["lab/zfs-host/zvol-live.lab.test.ts"] },
+  "zvol-live": {
+    about: "live moves between two real QEMUs on zvols",
+    only: ["e2e/lab/zfs-host/zvol-live.lab.test.ts"],
+  },
   "zvol-sync": {
     about: "promotions of a synchronous copy with a database, on ZFS in the kernel (QUORATE_ROUNDS=n)",
-    only: ["lab/zfs-host/zfs-sync.lab.test.ts"],
+    only: ["e2e/lab/zfs-host/zfs-sync.lab.test.ts"],
   },
   "zfs-container": {
     about: "a container on ZFS in the kernel, under AppArmor",
-    only: ["lab/zfs-host/zfs-container.lab.test.ts"],
+    only: ["e2e/lab/zfs-host/zfs-container.lab.test.ts"],
   },
   "two-sites": {
     about: "mirrors and promotions between two labs (QUORATE_ROUNDS=n)",
@@ -220,37 +234,40 @@ export const TOPICS: Readonly<Record<string, Topic>> = {
   kvm: {
     about: "the whole agent on an emulated host with KVM, vhost-net and Intel's watchdog",
     isTimed: true,
-    only: ["lab/machines/kvm.lab.test.ts"],
+    only: ["e2e/lab/machines/kvm.lab.test.ts"],
   },
   watchdogs: {
     about: "real watchdogs in virtual machines",
     isTimed: true,
-    only: ["lab/machines/watchdog.lab.test.ts"],
+    only: ["e2e/lab/machines/watchdog.lab.test.ts"],
   },
   live: { about: "live moves among three hosts, on btrfs and ZFS (QUORATE_ROUNDS=n)", only: labs("live") },
   libvirt: {
     about: "domains under a real libvirtd, and one that moves live and fails over",
-    only: ["agent/guests/libvirt/libvirt.host.test.ts", ...labs("libvirt")],
+    only: ["agent/guests/drivers/libvirt/libvirt.host.test.ts", ...labs("libvirt")],
   },
   "live-mechanics": {
     about: "live moves between two real QEMUs, on btrfs, zfs-fuse and shared storage",
-    only: ["agent/migration/mechanics/mechanics.host.test.ts"],
+    only: ["agent/guests/migration/mechanics/mechanics.host.test.ts"],
   },
   "sync-mechanics": {
     about: "synchronous replication of a real QEMU, on btrfs and zfs-fuse",
     isTimed: true,
-    only: ["agent/sync/mechanics/mechanics.host.test.ts", "agent/sync/mechanics/trim.host.test.ts"],
+    only: [
+      "agent/replication/sync/mechanics/mechanics.host.test.ts",
+      "agent/replication/sync/mechanics/trim.host.test.ts",
+    ],
   },
   machines: {
     about: "QEMU guests with every kind of hardware, and their guest agent",
     only: [
       ...labs("real-machine"),
-      "agent/guests/qemu/live-changes.host.test.ts",
-      "agent/guests/qemu/machine.host.test.ts",
-      "agent/guests/qemu/power.host.test.ts",
-      "agent/guests/machine/migration/connection-tracking.host.test.ts",
+      "agent/guests/drivers/qemu/live-changes.host.test.ts",
+      "agent/guests/drivers/qemu/machine.host.test.ts",
+      "agent/guests/drivers/qemu/power.host.test.ts",
+      "agent/guests/drivers/machine/migration/connection-tracking.host.test.ts",
     ],
-    also: ["agent/guests/qemu/qemu.host.test.ts"],
+    also: ["agent/guests/drivers/qemu/qemu.host.test.ts"],
   },
   "hot-changes": {
     about: "hot-plug and storage moves of running guests, with a live migration and failovers",
@@ -259,17 +276,21 @@ export const TOPICS: Readonly<Record<string, Topic>> = {
   "debian-12": { about: "the lab of `make test` on Debian 12 hosts", also: [STORY], env: { QUORATE_LAB_DEBIAN: "12" } },
   packages: {
     about: "the container image and the other packages, installed and used",
-    only: ["image/index.host.test.ts", "packaging/index.host.test.ts", "plugin/host-config/host-config.api.test.ts"],
+    only: [
+      "hack/image/index.host.test.ts",
+      "hack/packaging/index.host.test.ts",
+      "plugin/host-config/host-config.api.test.ts",
+    ],
   },
   lab: {
     about: "the test equipment itself: builds, control planes and the lab's faults",
     only: [
-      "tools/index.api.test.ts",
-      "kube/testing/control-plane/index.api.test.ts",
-      "kube/testing/control-plane/pool.api.test.ts",
-      "kube/testing/control-plane/namespace.host.test.ts",
-      "lab/watchdog.host.test.ts",
-      "lab/own-kernel/hardware.lab.test.ts",
+      "e2e/tools/index.api.test.ts",
+      "lib/kube/testing/control-plane/index.api.test.ts",
+      "lib/kube/testing/control-plane/pool.api.test.ts",
+      "lib/kube/testing/control-plane/namespace.host.test.ts",
+      "e2e/lab/watchdog.host.test.ts",
+      "e2e/lab/own-kernel/hardware.lab.test.ts",
       ...labs("lab"),
     ],
   },
@@ -277,13 +298,16 @@ export const TOPICS: Readonly<Record<string, Topic>> = {
   backups: { about: "backups, and restores in a new lab", only: labs("backups") },
   "backup-stores": {
     about: "random histories of backups on ZFS, all kinds of stores, and their failures",
-    only: ["agent/backups/histories.host.test.ts", "agent/backups/stores.host.test.ts"],
-    also: ["agent/backups/backups.host.test.ts", "e2e/scenarios/backups.api.test.ts"],
+    only: ["agent/protection/backups/histories.host.test.ts", "agent/protection/backups/stores.host.test.ts"],
+    also: ["agent/protection/backups/backups.host.test.ts", "e2e/scenarios/backups.api.test.ts"],
   },
-  "backup-shares": { about: "NFS and CIFS shares, in an emulated machine", only: ["agent/backups/shares.lab.test.ts"] },
+  "backup-shares": {
+    about: "NFS and CIFS shares, in an emulated machine",
+    only: ["agent/protection/backups/shares.lab.test.ts"],
+  },
   "backups-btrfs": {
     about: "random histories of backups on btrfs",
-    only: ["agent/backups/histories.host.test.ts"],
+    only: ["agent/protection/backups/histories.host.test.ts"],
     env: { QUORATE_STORAGE: "btrfs" },
   },
   mirrors: { about: "two sites without a lab, on ZFS", only: ["e2e/scenarios/mirrors.api.test.ts", MIRROR_DATA] },
@@ -294,11 +318,11 @@ export const TOPICS: Readonly<Record<string, Topic>> = {
   },
   snapshots: {
     about: "snapshots, restores, clones and drills",
-    only: [...labs("snapshots"), "agent/snapshots/sets.host.test.ts"],
+    only: [...labs("snapshots"), "agent/protection/snapshots/sets.host.test.ts"],
   },
   "snapshots-btrfs": {
     about: "snapshots and restores on btrfs",
-    also: ["agent/snapshots/sets.host.test.ts"],
+    also: ["agent/protection/snapshots/sets.host.test.ts"],
     env: { QUORATE_STORAGE: "btrfs" },
   },
   "systemd-host": { about: "an agent outside Kubernetes", only: labs("systemd-host") },
@@ -390,7 +414,7 @@ export const TOPICS: Readonly<Record<string, Topic>> = {
 
 /** Whether the topic needs the whole machine: it has deadlines, or a lab that uses both cores. */
 export function runsAlone(topic: Topic): boolean {
-  return topic.isTimed ?? filesOf(topic).some((file) => /^e2e\/.*\.lab\.test\.ts$/.test(file));
+  return topic.isTimed ?? filesOf(topic).some((file) => /^e2e\/(?!lab\/).*\.lab\.test\.ts$/.test(file));
 }
 
 export function filesOf({ only = [], also = [] }: Topic): string[] {

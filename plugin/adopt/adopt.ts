@@ -1,4 +1,3 @@
-import { WRITTEN_BY_QUORATE } from "../../corosync/conf/index.ts";
 import {
   ADOPT_ANNOTATION,
   ADOPTED,
@@ -11,8 +10,9 @@ import {
   PROVISIONED_ANNOTATION,
   startAsNew,
 } from "../../crds/index.ts";
-import type { KubeApi } from "../../kube/index.ts";
+import { WRITTEN_BY_QUORATE } from "../../lib/corosync/conf/index.ts";
 import { QuorateError } from "../../lib/errors.ts";
+import type { KubeApi } from "../../lib/kube/index.ts";
 import { notFound } from "../shared/failures.ts";
 import { AS_PLUGIN } from "../shared/field-manager.ts";
 

@@ -10,8 +10,8 @@ import {
   type Restore,
   VERIFY_ANNOTATION,
 } from "../../crds/index.ts";
-import { type ResourceType, rfc3339 } from "../../kube/index.ts";
 import { QuorateError } from "../../lib/errors.ts";
+import { type ResourceType, rfc3339 } from "../../lib/kube/index.ts";
 import { type AttachFlags, addAttachFlags, attachBackup } from "../attach/index.ts";
 import { ageOf, bytes, progressText } from "../shared/age.ts";
 import { clock, type Format, formatOption, print, printProblem, show, withConnection } from "../shared/command-line.ts";

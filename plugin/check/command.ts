@@ -1,7 +1,7 @@
 import type { Command } from "commander";
-import type { HostCheck } from "../../agent/check/index.ts";
+import type { HostCheck } from "../../agent/cluster/host-check/index.ts";
 import { CLUSTER_NODES, CLUSTERS, type Cluster, GUESTS } from "../../crds/index.ts";
-import { ForbiddenError } from "../../kube/index.ts";
+import { ForbiddenError } from "../../lib/kube/index.ts";
 import { listIfServed } from "../shared/cluster-view.ts";
 import { type Format, formatOption, show, withConnection } from "../shared/command-line.ts";
 import type { Connection, ConnectionFlags } from "../shared/connection.ts";

@@ -1,7 +1,7 @@
-import type { Finding } from "../../agent/check/index.ts";
+import type { Finding } from "../../agent/cluster/host-check/index.ts";
 import { readControlPlane, redundancyOf } from "../../controllers/control-plane/index.ts";
 import { GUESTS } from "../../crds/index.ts";
-import { ForbiddenError } from "../../kube/index.ts";
+import { ForbiddenError } from "../../lib/kube/index.ts";
 import { listIfServed } from "../shared/cluster-view.ts";
 import type { Connection } from "../shared/connection.ts";
 

@@ -1,8 +1,8 @@
 /** Runs `quorate check` in the agents' pods, because an agent without a cluster reports no status. */
-import type { HostCheck } from "../../agent/check/index.ts";
+import type { HostCheck } from "../../agent/cluster/host-check/index.ts";
 import type { Cluster } from "../../crds/index.ts";
-import { NODES, PODS, type Pod } from "../../kube/index.ts";
 import { QuorateError } from "../../lib/errors.ts";
+import { NODES, PODS, type Pod } from "../../lib/kube/index.ts";
 import { execInAgent } from "../shared/agent-exec.ts";
 import { AGENTS } from "../shared/agent-log.ts";
 import type { Connection, ConnectionFlags } from "../shared/connection.ts";

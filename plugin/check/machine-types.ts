@@ -1,5 +1,5 @@
 /** A machine keeps its type permanently, but QEMU deletes types after six years, and Ubuntu drops its own. Pure. */
-import type { Finding } from "../../agent/check/index.ts";
+import type { Finding } from "../../agent/cluster/host-check/index.ts";
 import type { ClusterNode, Guest } from "../../crds/index.ts";
 
 /** QEMU has one major release a year. */

@@ -1,6 +1,6 @@
 import { DATA_LOSS_ANNOTATION, findCondition, HA_RESOURCES } from "../../crds/index.ts";
-import type { KubeApi } from "../../kube/index.ts";
 import { QuorateError } from "../../lib/errors.ts";
+import type { KubeApi } from "../../lib/kube/index.ts";
 import { notFound } from "../shared/failures.ts";
 import { AS_PLUGIN } from "../shared/field-manager.ts";
 

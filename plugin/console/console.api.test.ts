@@ -5,12 +5,14 @@ import { appendFileSync, mkdirSync, writeFileSync } from "node:fs";
 import { type AddressInfo, createServer, type Server, type Socket } from "node:net";
 import { after, before, describe, it } from "node:test";
 import { pino } from "pino";
-import { ConsoleSessions } from "../../agent/console/sessions.ts";
-import { machineConsole } from "../../agent/guests/machine/console.ts";
-import { runtimeFolder } from "../../agent/guests/names.ts";
+import { ConsoleSessions } from "../../agent/guests/console/sessions.ts";
+import { machineConsole } from "../../agent/guests/drivers/machine/console.ts";
+import { runtimeFolder } from "../../agent/guests/drivers/names.ts";
+import { History } from "../../agent/guests/usage/history.ts";
 import { FakeHost } from "../../agent/host/testing/fake-host.ts";
-import { History } from "../../agent/usage/history.ts";
 import { agentClient, controllersClient, RELEASE_NAMESPACE, startApiWithAccess } from "../../charts/quorate/testing.ts";
+import { sessionKey } from "../../controllers/relay/index.ts";
+import { type Relay, startRelay } from "../../controllers/relay/server.ts";
 import {
   CLUSTER_NODES,
   CLUSTERS,
@@ -20,14 +22,12 @@ import {
   GUESTS,
   type Guest,
 } from "../../crds/index.ts";
-import { EVENTS, KubeClient } from "../../kube/index.ts";
-import { type ControlPlane, whyNoControlPlane } from "../../kube/testing/control-plane/index.ts";
-import { until } from "../../kube/testing/until.ts";
+import { whyNotAvailable } from "../../e2e/tools/index.ts";
 import { systemClock as clock } from "../../lib/clock.ts";
 import { QuorateError } from "../../lib/errors.ts";
-import { sessionKey } from "../../relay/index.ts";
-import { type Relay, startRelay } from "../../relay/server.ts";
-import { whyNotAvailable } from "../../tools/index.ts";
+import { EVENTS, KubeClient } from "../../lib/kube/index.ts";
+import { type ControlPlane, whyNoControlPlane } from "../../lib/kube/testing/control-plane/index.ts";
+import { until } from "../../lib/kube/testing/until.ts";
 import { uploadImage } from "../images/upload.ts";
 import { createOva } from "../import/ova/index.ts";
 import { packOva } from "../import/testing/ova.ts";

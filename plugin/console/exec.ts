@@ -1,5 +1,5 @@
 import type { Duplex } from "node:stream";
-import { readFrame, sendFrame } from "../../relay/index.ts";
+import { readFrame, sendFrame } from "../../controllers/relay/index.ts";
 import { usageError } from "../shared/failures.ts";
 import { openGuest } from "./guest.ts";
 import type { SessionContext } from "./session.ts";

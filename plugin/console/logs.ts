@@ -1,8 +1,8 @@
 import { once } from "node:events";
 import type { Duplex } from "node:stream";
 import { buffer } from "node:stream/consumers";
+import { newInLog, readBytes, readMessage } from "../../controllers/relay/index.ts";
 import { QuorateError } from "../../lib/errors.ts";
-import { newInLog, readBytes, readMessage } from "../../relay/index.ts";
 import { sanitize, streamSanitizer } from "../shared/sanitize.ts";
 import { openGuest, stayConnected } from "./guest.ts";
 import type { SessionContext } from "./session.ts";

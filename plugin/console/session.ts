@@ -1,11 +1,11 @@
 import { randomBytes } from "node:crypto";
 import type { Duplex } from "node:stream";
 import { buffer } from "node:stream/consumers";
+import { connectByRelay, readBytes, readMessage, sessionKey } from "../../controllers/relay/index.ts";
 import { CONSOLE_SESSIONS, type ConsoleSessionSpec, findCondition } from "../../crds/index.ts";
-import { ForbiddenError, type KubeClient, type ObjectKey } from "../../kube/index.ts";
 import type { Clock } from "../../lib/clock.ts";
 import { QuorateError } from "../../lib/errors.ts";
-import { connectByRelay, readBytes, readMessage, sessionKey } from "../../relay/index.ts";
+import { ForbiddenError, type KubeClient, type ObjectKey } from "../../lib/kube/index.ts";
 import { AS_PLUGIN } from "../shared/field-manager.ts";
 
 const POLL_MS = 150;

@@ -1,5 +1,4 @@
 import type { Duplex } from "node:stream";
-import { classify, QuorateError } from "../../lib/errors.ts";
 import {
   type PoolUsage,
   readFrame,
@@ -8,7 +7,8 @@ import {
   type UsageHistory,
   type UsageRange,
   type UsageRequest,
-} from "../../relay/index.ts";
+} from "../../controllers/relay/index.ts";
+import { classify, QuorateError } from "../../lib/errors.ts";
 import { openSession, type SessionContext } from "./session.ts";
 
 /** A session for querying one agent's resource usage. It connects on demand, and closes when the signal aborts. */

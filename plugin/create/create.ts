@@ -1,5 +1,6 @@
 /** Reads the cluster, and creates all objects of a machine or none. */
 import { byAge, CLUSTER_NODES, CLUSTERS, GUEST_IMAGES, HA_POLICIES, REPLICATION_POLICIES } from "../../crds/index.ts";
+import { classify, QuorateError } from "../../lib/errors.ts";
 import {
   ConflictError,
   ForbiddenError,
@@ -7,8 +8,7 @@ import {
   type KubeObject,
   type ResourceType,
   UnreachableError,
-} from "../../kube/index.ts";
-import { classify, QuorateError } from "../../lib/errors.ts";
+} from "../../lib/kube/index.ts";
 import { AS_PLUGIN } from "../shared/field-manager.ts";
 import type { CreateContext } from "./checks.ts";
 import { GUEST_LABEL, type NewObject } from "./objects.ts";

@@ -1,6 +1,6 @@
 import { GUEST_IMAGES, GUESTS, type Guest, HA_RESOURCES, REPLICATION_JOBS } from "../../crds/index.ts";
-import type { KubeApi } from "../../kube/index.ts";
 import { QuorateError } from "../../lib/errors.ts";
+import type { KubeApi } from "../../lib/kube/index.ts";
 import { duration } from "../shared/age.ts";
 import { notFound } from "../shared/failures.ts";
 import { timed, type Waiter, waitFor } from "../shared/waiting.ts";

@@ -1,7 +1,7 @@
 /** The objects of a new machine or container. Pure. */
 import { dump } from "js-yaml";
 import { GUESTS, type GuestTemplate, HA_RESOURCES, REPLICATION_POLICIES } from "../../crds/index.ts";
-import { type KubeObject, type ResourceType, SECRETS } from "../../kube/index.ts";
+import { type KubeObject, type ResourceType, SECRETS } from "../../lib/kube/index.ts";
 
 /** The label with the guest's name on all objects created for it. Its ReplicationPolicy selects by this label. */
 export const GUEST_LABEL = "quorate.dev/guest";

@@ -11,8 +11,8 @@ import {
   REPLICATION_POLICIES,
   SNAPSHOT_POLICIES,
 } from "../../crds/index.ts";
-import type { KubeObject, ResourceType } from "../../kube/index.ts";
-import { ManualClock } from "../../kube/testing/manual-clock.ts";
+import type { KubeObject, ResourceType } from "../../lib/kube/index.ts";
+import { ManualClock } from "../../lib/kube/testing/manual-clock.ts";
 import { MemoryApi } from "../../simulator/api/memory-api.ts";
 import { collected } from "../testing/steps.ts";
 import { listDisks } from "./list.ts";

@@ -20,6 +20,7 @@ import {
   uidsOf,
   volumesOf,
 } from "../../crds/index.ts";
+import { classify, QuorateError } from "../../lib/errors.ts";
 import {
   ConflictError,
   execute,
@@ -30,8 +31,7 @@ import {
   remove,
   SECRETS,
   type Write,
-} from "../../kube/index.ts";
-import { classify, QuorateError } from "../../lib/errors.ts";
+} from "../../lib/kube/index.ts";
 import { cloudInitSecretName, GUEST_LABEL } from "../create/index.ts";
 import { findCluster } from "../shared/cluster-view.ts";
 import { usageError } from "../shared/failures.ts";

@@ -8,7 +8,7 @@ import { execa } from "execa";
 import { loadAll } from "js-yaml";
 import { agentClient, startApiWithAccess } from "../../charts/quorate/testing.ts";
 import { API_VERSION, exportObjects, exportText } from "../../crds/index.ts";
-import { whyNoControlPlane } from "../../kube/testing/control-plane/index.ts";
+import { whyNoControlPlane } from "../../lib/kube/testing/control-plane/index.ts";
 
 const ROOT = join(import.meta.dirname, "../..");
 const object = (kind, name, spec, metadata = {}) => ({

@@ -1,8 +1,8 @@
 /** Reads an export from a BackupStore through the pod of an agent, which has restic and reaches the store. */
-import type { ExportRequest } from "../../agent/backups/index.ts";
+import type { ExportRequest } from "../../agent/protection/backups/index.ts";
 import { reachesStore } from "../../crds/index.ts";
-import { PODS, SECRETS } from "../../kube/index.ts";
 import { QuorateError } from "../../lib/errors.ts";
+import { PODS, SECRETS } from "../../lib/kube/index.ts";
 import { execInAgent } from "../shared/agent-exec.ts";
 import { AGENTS } from "../shared/agent-log.ts";
 import { printProblem } from "../shared/command-line.ts";

@@ -8,8 +8,8 @@ import {
   headOf,
   referencesOf,
 } from "../../crds/index.ts";
-import { CONFIG_MAPS, type KubeObject, type ResourceType, SECRETS } from "../../kube/index.ts";
 import { QuorateError } from "../../lib/errors.ts";
+import { CONFIG_MAPS, type KubeObject, type ResourceType, SECRETS } from "../../lib/kube/index.ts";
 import { listIfServed } from "../shared/cluster-view.ts";
 import type { Connection } from "../shared/connection.ts";
 import { notFound } from "../shared/failures.ts";

@@ -1,9 +1,9 @@
 import { writeFileSync } from "node:fs";
 import type { Command } from "commander";
 import { CLUSTER_NODES, type ClusterNode, HA_RESOURCES, type HAResource } from "../../crds/index.ts";
-import { EVENTS, type Event, type KubeObject, type ResourceType } from "../../kube/index.ts";
 import { QuorateError } from "../../lib/errors.ts";
-import { drawSvg } from "../../timeline/index.ts";
+import { EVENTS, type Event, type KubeObject, type ResourceType } from "../../lib/kube/index.ts";
+import { drawSvg } from "../../lib/timeline/index.ts";
 import { readEvents } from "../shared/cluster-view.ts";
 import { type Format, formatOption, print, show, withConnection } from "../shared/command-line.ts";
 import { type Connection, objectName } from "../shared/connection.ts";

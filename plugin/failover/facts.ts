@@ -1,6 +1,6 @@
 /** Reconstructs one failover from objects and events. Times are milliseconds since the Unix epoch. Pure. */
 import type { ClusterNode, FenceProof, HAResource, ProofReport } from "../../crds/index.ts";
-import type { Event } from "../../kube/index.ts";
+import type { Event } from "../../lib/kube/index.ts";
 
 export interface FailoverFacts {
   /** The node that was lost. */

@@ -1,5 +1,5 @@
 /** The timeline of one failover, for the terminal or as an SVG. Pure. */
-import type { Lane, Mark, Picture, Span, Tone } from "../../timeline/index.ts";
+import type { Lane, Mark, Picture, Span, Tone } from "../../lib/timeline/index.ts";
 import type { FailoverFacts, MovedGuest, Witness } from "./facts.ts";
 
 const WIDTH = 960;

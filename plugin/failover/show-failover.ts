@@ -1,4 +1,4 @@
-import { type Accent, drawText, type Tone } from "../../timeline/index.ts";
+import { type Accent, drawText, type Tone } from "../../lib/timeline/index.ts";
 import type { Palette, Style } from "../shared/palette.ts";
 import type { FailoverFacts } from "./facts.ts";
 import { failoverPicture } from "./picture.ts";

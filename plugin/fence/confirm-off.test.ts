@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { CLUSTER_NODES, type ClusterNode, nodeLeaseName } from "../../crds/index.ts";
-import { LEASES, type Lease } from "../../kube/index.ts";
-import { ManualClock } from "../../kube/testing/manual-clock.ts";
+import { LEASES, type Lease } from "../../lib/kube/index.ts";
+import { ManualClock } from "../../lib/kube/testing/manual-clock.ts";
 import { MemoryApi } from "../../simulator/api/memory-api.ts";
 import { confirmOff } from "./confirm-off.ts";
 

@@ -1,7 +1,7 @@
 import { CLUSTER_NODES, HOST_OFF_ANNOTATION, nodeLeaseName } from "../../crds/index.ts";
-import { type KubeApi, LEASES, leaseTerm } from "../../kube/index.ts";
 import type { Clock } from "../../lib/clock.ts";
 import { QuorateError } from "../../lib/errors.ts";
+import { type KubeApi, LEASES, leaseTerm } from "../../lib/kube/index.ts";
 import { notFound } from "../shared/failures.ts";
 import { AS_PLUGIN } from "../shared/field-manager.ts";
 

@@ -7,8 +7,8 @@ import {
   HA_RESOURCES,
   nodeLeaseName,
 } from "../../crds/index.ts";
-import { type KubeApi, LEASES, leaseHolder, leaseTerm, rfc3339 } from "../../kube/index.ts";
 import { QuorateError } from "../../lib/errors.ts";
+import { type KubeApi, LEASES, leaseHolder, leaseTerm, rfc3339 } from "../../lib/kube/index.ts";
 import { notFound, usageError } from "../shared/failures.ts";
 import { AS_PLUGIN } from "../shared/field-manager.ts";
 import { type Waiter, waitFor } from "../shared/waiting.ts";

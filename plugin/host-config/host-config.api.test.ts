@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
 import { execa } from "execa";
-import { type ControlPlane, startControlPlane, whyNoControlPlane } from "../../kube/testing/control-plane/index.ts";
+import { type ControlPlane, startControlPlane, whyNoControlPlane } from "../../lib/kube/testing/control-plane/index.ts";
 
 const repository = join(import.meta.dirname, "../..");
 

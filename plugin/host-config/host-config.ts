@@ -7,8 +7,8 @@ import "reflect-metadata";
 import * as x509 from "@peculiar/x509";
 import { dump } from "js-yaml";
 import { CLUSTER_NODES } from "../../crds/index.ts";
-import { CERTIFICATE_SIGNING_REQUESTS, ForbiddenError, type KubeApi } from "../../kube/index.ts";
 import { QuorateError } from "../../lib/errors.ts";
+import { CERTIFICATE_SIGNING_REQUESTS, ForbiddenError, type KubeApi } from "../../lib/kube/index.ts";
 import { type Connection, connectTo } from "../shared/connection.ts";
 import { AS_PLUGIN } from "../shared/field-manager.ts";
 

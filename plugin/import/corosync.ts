@@ -8,8 +8,8 @@ import {
   SCHED_RR_ANNOTATION,
 } from "../../controllers/membership/index.ts";
 import { API_VERSION, CLUSTER_NODES, type ClusterNode } from "../../crds/index.ts";
-import type { KubeApi } from "../../kube/index.ts";
 import { QuorateError } from "../../lib/errors.ts";
+import type { KubeApi } from "../../lib/kube/index.ts";
 
 export interface Proposal {
   /** YAML of a Cluster and its ClusterNodes, with what changes on the hosts as comments. */

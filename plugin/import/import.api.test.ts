@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
 import { execa } from "execa";
 import { startApi } from "../../crds/testing/index.ts";
-import { whyNoControlPlane } from "../../kube/testing/control-plane/index.ts";
+import { whyNoControlPlane } from "../../lib/kube/testing/control-plane/index.ts";
 import { LONG } from "../../lib/testing/long.ts";
 import { fc } from "../../lib/testing/properties.ts";
 import { yamlOf } from "./manifests.ts";

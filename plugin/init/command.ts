@@ -2,10 +2,10 @@
 import { createInterface } from "node:readline/promises";
 import { type Command, Option } from "commander";
 import { dump } from "js-yaml";
-import type { HostCheck } from "../../agent/check/index.ts";
+import type { HostCheck } from "../../agent/cluster/host-check/index.ts";
 import { CLUSTER_NAMESPACE_LABEL, CLUSTER_NODES, CLUSTERS, type Cluster, findCondition } from "../../crds/index.ts";
-import { ConflictError, NAMESPACES, NODES } from "../../kube/index.ts";
 import { QuorateError } from "../../lib/errors.ts";
+import { ConflictError, NAMESPACES, NODES } from "../../lib/kube/index.ts";
 import { askHosts } from "../check/hosts.ts";
 import { checkReport } from "../check/report.ts";
 import {

@@ -1,6 +1,6 @@
 /** The objects that `kubectl quorate init` proposes for the hosts that it has found. Pure. */
 import { posix } from "node:path";
-import type { HostCheck } from "../../agent/check/index.ts";
+import type { HostCheck } from "../../agent/cluster/host-check/index.ts";
 import { CLUSTER_NODES, CLUSTERS, type ClusterStorage, FAST_FAILOVER } from "../../crds/index.ts";
 import { isHostLocalBridge } from "../../lib/networks.ts";
 import { addressesIn, sharedNetworks } from "../check/report.ts";

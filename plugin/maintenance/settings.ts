@@ -8,7 +8,7 @@ import {
   GUESTS,
   HA_RESOURCES,
 } from "../../crds/index.ts";
-import { type KubeApi, NotFoundError } from "../../kube/index.ts";
+import { type KubeApi, NotFoundError } from "../../lib/kube/index.ts";
 import { findCluster } from "../shared/cluster-view.ts";
 import { notFound } from "../shared/failures.ts";
 import { AS_PLUGIN } from "../shared/field-manager.ts";

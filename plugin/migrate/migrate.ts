@@ -1,7 +1,7 @@
 import { randomBytes } from "node:crypto";
 import { byAge, CLUSTER_NODES, findCondition, GUESTS, MIGRATIONS, type Migration } from "../../crds/index.ts";
-import type { KubeApi } from "../../kube/index.ts";
 import { QuorateError } from "../../lib/errors.ts";
+import type { KubeApi } from "../../lib/kube/index.ts";
 import { duration } from "../shared/age.ts";
 import { notFound } from "../shared/failures.ts";
 import { AS_PLUGIN } from "../shared/field-manager.ts";

@@ -1,8 +1,8 @@
 /** `kubectl quorate promote --dry-run`. It creates no Promotion, which an earlier release would carry out. */
 import { forecastPromotion, type PromotionForecast } from "../../controllers/mirrors/index.ts";
 import { CLUSTER_PEERS, GUEST_MIRRORS, GUESTS, type GuestMirror, REPLICATION_POLICIES } from "../../crds/index.ts";
-import { ForbiddenError, InvalidError } from "../../kube/index.ts";
 import { QuorateError } from "../../lib/errors.ts";
+import { ForbiddenError, InvalidError } from "../../lib/kube/index.ts";
 import { ageOf } from "../shared/age.ts";
 import { listIfServed, readCluster } from "../shared/cluster-view.ts";
 import { clock, type Format, show } from "../shared/command-line.ts";

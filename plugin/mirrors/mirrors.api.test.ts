@@ -14,10 +14,10 @@ import {
   WITHOUT_PEER_ANNOTATION,
 } from "../../crds/index.ts";
 import { startApi } from "../../crds/testing/index.ts";
-import { CONFIG_MAPS, KubeClient } from "../../kube/index.ts";
-import { whyNoControlPlane } from "../../kube/testing/control-plane/index.ts";
-import { until } from "../../kube/testing/until.ts";
 import { systemClock } from "../../lib/clock.ts";
+import { CONFIG_MAPS, KubeClient } from "../../lib/kube/index.ts";
+import { whyNoControlPlane } from "../../lib/kube/testing/control-plane/index.ts";
+import { until } from "../../lib/kube/testing/until.ts";
 import { fingerprintsOf, withoutRevoked } from "../../lib/trust-roots.ts";
 import { startPlugin } from "../console/testing/index.ts";
 import { agoOf, condition, labDrafts } from "../testing/lab.ts";

@@ -10,8 +10,8 @@ import {
   type PeerPrivilege,
   RETIRE_AUTHORITY_ANNOTATION,
 } from "../../crds/index.ts";
-import { ConflictError } from "../../kube/index.ts";
 import { QuorateError } from "../../lib/errors.ts";
+import { ConflictError } from "../../lib/kube/index.ts";
 import { fingerprintsOf, revocationOf, shortFingerprint } from "../../lib/trust-roots.ts";
 import { findCluster } from "../shared/cluster-view.ts";
 import { print } from "../shared/command-line.ts";

@@ -3,8 +3,8 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { execa } from "execa";
 import { startApi } from "../../crds/testing/index.ts";
-import { whyNoControlPlane } from "../../kube/testing/control-plane/index.ts";
-import { until } from "../../kube/testing/until.ts";
+import { whyNoControlPlane } from "../../lib/kube/testing/control-plane/index.ts";
+import { until } from "../../lib/kube/testing/until.ts";
 
 const program = join(import.meta.dirname, "..", "..", "bin", "kubectl-quorate");
 const storages = ["tank", "fast"].map((name) => ({ name, type: "ZFS", dataset: `${name}/guests` }));

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { findCondition, REBOOT_ANNOTATION } from "../../crds/index.ts";
-import { ForbiddenError, UnreachableError } from "../../kube/index.ts";
+import { ForbiddenError, UnreachableError } from "../../lib/kube/index.ts";
 import { labView } from "../testing/lab.ts";
 import { collected } from "../testing/steps.ts";
 import { rebootHosts } from "./reboot.ts";

@@ -1,8 +1,8 @@
 /** Reboots hosts in turn: starts maintenance, reboots, waits for health and current copies, and ends maintenance. */
 
 import { CLUSTER_NODES, REBOOT_ANNOTATION } from "../../crds/index.ts";
-import type { KubeApi } from "../../kube/index.ts";
 import { QuorateError } from "../../lib/errors.ts";
+import type { KubeApi } from "../../lib/kube/index.ts";
 import { setMaintenance } from "../maintenance/settings.ts";
 import { runJob } from "../replication/runs.ts";
 import { duration } from "../shared/age.ts";

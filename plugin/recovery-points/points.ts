@@ -10,9 +10,9 @@ import {
   type ReplicationJob,
   volumesOf,
 } from "../../crds/index.ts";
-import type { KubeApi } from "../../kube/index.ts";
-import { rfc3339 } from "../../kube/index.ts";
 import { QuorateError } from "../../lib/errors.ts";
+import type { KubeApi } from "../../lib/kube/index.ts";
+import { rfc3339 } from "../../lib/kube/index.ts";
 import { notFound } from "../shared/failures.ts";
 import { AS_PLUGIN } from "../shared/field-manager.ts";
 import { type Waiter, waitFor } from "../shared/waiting.ts";

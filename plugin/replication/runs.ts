@@ -1,7 +1,7 @@
 import { GUESTS, REPLICATION_JOBS, type ReplicationJob } from "../../crds/index.ts";
-import type { KubeApi } from "../../kube/index.ts";
 import type { Clock } from "../../lib/clock.ts";
 import { QuorateError } from "../../lib/errors.ts";
+import type { KubeApi } from "../../lib/kube/index.ts";
 import { progressText } from "../shared/age.ts";
 import { notFound } from "../shared/failures.ts";
 import { AS_PLUGIN } from "../shared/field-manager.ts";

@@ -1,5 +1,5 @@
 import { CLUSTERS } from "../../crds/index.ts";
-import type { KubeApi } from "../../kube/index.ts";
+import type { KubeApi } from "../../lib/kube/index.ts";
 import { findCluster } from "../shared/cluster-view.ts";
 import { AS_PLUGIN } from "../shared/field-manager.ts";
 

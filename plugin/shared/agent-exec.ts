@@ -1,5 +1,5 @@
 import { execFile } from "node:child_process";
-import type { Pod } from "../../kube/index.ts";
+import type { Pod } from "../../lib/kube/index.ts";
 import type { ConnectionFlags } from "./connection.ts";
 
 const TIMEOUT_MS = 120_000;

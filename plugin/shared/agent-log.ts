@@ -1,6 +1,6 @@
 import type { ReplicationJob } from "../../crds/index.ts";
-import { type KubeApi, PODS, type Pod } from "../../kube/index.ts";
 import { QuorateError } from "../../lib/errors.ts";
+import { type KubeApi, PODS, type Pod } from "../../lib/kube/index.ts";
 
 type Api = Pick<KubeApi, "list" | "readText">;
 

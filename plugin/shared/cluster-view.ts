@@ -44,6 +44,7 @@ import {
   type SnapshotPolicy,
   theCluster,
 } from "../../crds/index.ts";
+import { QuorateError } from "../../lib/errors.ts";
 import {
   CONFIG_MAPS,
   EVENTS,
@@ -55,8 +56,7 @@ import {
   type Lease,
   NotFoundError,
   type ResourceType,
-} from "../../kube/index.ts";
-import { QuorateError } from "../../lib/errors.ts";
+} from "../../lib/kube/index.ts";
 
 /** All objects of one cluster, read at one moment. The input of the rendering functions. */
 export interface ClusterView {

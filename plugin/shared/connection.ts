@@ -1,5 +1,5 @@
 import { type Command, InvalidArgumentError } from "commander";
-import { KubeClient } from "../../kube/index.ts";
+import { KubeClient } from "../../lib/kube/index.ts";
 import { processLog } from "../../lib/log.ts";
 import { clusterClock } from "../../lib/remote-clock.ts";
 

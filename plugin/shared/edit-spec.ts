@@ -1,5 +1,5 @@
 import { GUESTS, type Guest } from "../../crds/index.ts";
-import { ConflictError } from "../../kube/index.ts";
+import { ConflictError } from "../../lib/kube/index.ts";
 import type { Connection } from "./connection.ts";
 import { notFound } from "./failures.ts";
 import { AS_PLUGIN } from "./field-manager.ts";

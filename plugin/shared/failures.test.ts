@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { NotFoundError } from "../../kube/index.ts";
 import { QuorateError } from "../../lib/errors.ts";
+import { NotFoundError } from "../../lib/kube/index.ts";
 import { failureOf, notFound, usageError } from "./failures.ts";
 
 describe("errors", () => {

@@ -1,5 +1,5 @@
-import { ForbiddenError, UnreachableError } from "../../kube/index.ts";
 import { type ErrorClass, QuorateError } from "../../lib/errors.ts";
+import { ForbiddenError, UnreachableError } from "../../lib/kube/index.ts";
 
 /** Exit codes, following sysexits where possible. `noRecord`: no fence is on record. `interrupted`: Ctrl-C. */
 export const EXIT = { ok: 0, failure: 1, noRecord: 2, usage: 64, interrupted: 130 } as const;

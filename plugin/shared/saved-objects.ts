@@ -1,8 +1,8 @@
 import { readdirSync, readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { loadAll } from "js-yaml";
-import type { KubeObject } from "../../kube/index.ts";
 import { QuorateError } from "../../lib/errors.ts";
+import type { KubeObject } from "../../lib/kube/index.ts";
 
 /**
  * The objects in a file that `kubectl get -o yaml` or `-o json` has written, or in all such files of a folder, such as

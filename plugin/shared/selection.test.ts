@@ -2,8 +2,8 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { Command } from "commander";
 import { GUESTS } from "../../crds/index.ts";
-import { UnreachableError } from "../../kube/index.ts";
 import { QuorateError } from "../../lib/errors.ts";
+import { UnreachableError } from "../../lib/kube/index.ts";
 import { addSelection, forEachOf, objectNames, selectedNames } from "./selection.ts";
 
 describe("a command that acts on several objects", () => {

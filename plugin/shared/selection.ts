@@ -1,7 +1,7 @@
 import type { Command } from "commander";
 import type { ResourceType } from "../../crds/index.ts";
-import { type KubeApi, UnreachableError } from "../../kube/index.ts";
 import { QuorateError } from "../../lib/errors.ts";
+import { type KubeApi, UnreachableError } from "../../lib/kube/index.ts";
 import { objectName } from "./connection.ts";
 import { failureOf, usageError } from "./failures.ts";
 

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { UnreachableError } from "../../kube/index.ts";
+import { UnreachableError } from "../../lib/kube/index.ts";
 import { collected } from "../testing/steps.ts";
 import { forEachOf } from "./selection.ts";
 import { waitFor, withinTimeout } from "./waiting.ts";

@@ -1,9 +1,9 @@
 /** The waiting logic that all commands share: `--wait` and `--timeout`, polling, and the progress display. */
 import { type Command, Option } from "commander";
 import { CLUSTER_NODES, findCondition } from "../../crds/index.ts";
-import { type KubeApi, type KubeObject, type ResourceType, UnreachableError } from "../../kube/index.ts";
 import type { Clock } from "../../lib/clock.ts";
 import { QuorateError } from "../../lib/errors.ts";
+import { type KubeApi, type KubeObject, type ResourceType, UnreachableError } from "../../lib/kube/index.ts";
 import { duration } from "./age.ts";
 import { clock } from "./command-line.ts";
 import { durationOf } from "./connection.ts";

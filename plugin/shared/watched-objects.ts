@@ -1,6 +1,6 @@
-import { type KubeApi, type KubeObject, LEASES, type ResourceType, WatchCache } from "../../kube/index.ts";
 import type { Clock } from "../../lib/clock.ts";
 import { classify, type QuorateError } from "../../lib/errors.ts";
+import { type KubeApi, type KubeObject, LEASES, type ResourceType, WatchCache } from "../../lib/kube/index.ts";
 import { processLog } from "../../lib/log.ts";
 
 type Api = Pick<KubeApi, "list" | "watch" | "readText" | "answeredAtMs">;

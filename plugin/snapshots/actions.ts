@@ -14,8 +14,8 @@ import {
   placedSpec,
   type ResourceType,
 } from "../../crds/index.ts";
-import { type KubeObject, rfc3339 } from "../../kube/index.ts";
 import { QuorateError } from "../../lib/errors.ts";
+import { type KubeObject, rfc3339 } from "../../lib/kube/index.ts";
 import { type AttachFlags, attachSnapshot } from "../attach/index.ts";
 import { duration } from "../shared/age.ts";
 import { clock } from "../shared/command-line.ts";

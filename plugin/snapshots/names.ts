@@ -3,8 +3,8 @@
  * gets the plain name, and later ones `GUEST.NAME`. That qualified form can address any of them.
  */
 import { GUEST_SNAPSHOTS, type GuestSnapshot } from "../../crds/index.ts";
-import type { KubeApi } from "../../kube/index.ts";
 import { QuorateError } from "../../lib/errors.ts";
+import type { KubeApi } from "../../lib/kube/index.ts";
 import { notFound, usageError } from "../shared/failures.ts";
 
 interface Place {

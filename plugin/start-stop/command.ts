@@ -15,8 +15,8 @@ import {
   type RunRequest,
   type RunStrategy,
 } from "../../crds/index.ts";
-import type { KubeApi } from "../../kube/index.ts";
 import { QuorateError } from "../../lib/errors.ts";
+import type { KubeApi } from "../../lib/kube/index.ts";
 import { print, printProblem, withConnection } from "../shared/command-line.ts";
 import { notFound } from "../shared/failures.ts";
 import { AS_PLUGIN } from "../shared/field-manager.ts";

@@ -7,8 +7,8 @@ import {
   manualLockMessage,
   parseRequest,
 } from "../../crds/index.ts";
-import type { KubeApi } from "../../kube/index.ts";
 import { QuorateError } from "../../lib/errors.ts";
+import type { KubeApi } from "../../lib/kube/index.ts";
 import { notFound } from "../shared/failures.ts";
 import { obstacleOf } from "../shared/obstacle.ts";
 import { type Waiter, waitFor } from "../shared/waiting.ts";

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { ForbiddenError } from "../../kube/index.ts";
+import { ForbiddenError } from "../../lib/kube/index.ts";
 import { stepping } from "../testing/steps.ts";
 import { collectBundle } from "./collect.ts";
 

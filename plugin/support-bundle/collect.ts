@@ -1,5 +1,7 @@
 import { dump } from "js-yaml";
 import { API_VERSION, COROSYNC_CONFIG, PLURALS } from "../../crds/index.ts";
+import type { Clock } from "../../lib/clock.ts";
+import { classify } from "../../lib/errors.ts";
 import {
   CONFIG_MAPS,
   EVENTS,
@@ -10,9 +12,7 @@ import {
   PODS,
   type Pod,
   type ResourceType,
-} from "../../kube/index.ts";
-import type { Clock } from "../../lib/clock.ts";
-import { classify } from "../../lib/errors.ts";
+} from "../../lib/kube/index.ts";
 import { showStatus } from "../reports/show-status.ts";
 import { statusReport } from "../reports/status.ts";
 import { readCluster, readSafeguards } from "../shared/cluster-view.ts";

@@ -15,7 +15,7 @@ import {
   resolveRule,
 } from "../../crds/index.ts";
 import { withDefaults } from "../../crds/testing/validate.ts";
-import type { Lease } from "../../kube/index.ts";
+import type { Lease } from "../../lib/kube/index.ts";
 import type { ClusterView } from "../shared/cluster-view.ts";
 
 export const NAMESPACE = "lab";

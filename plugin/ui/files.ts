@@ -1,6 +1,6 @@
 /**
  * The static files of the web UI. Its sources are served as modules with their types stripped, so there is no build
- * step. In a release bundle, the result of `pageFiles` replaces this file (image/bundle.ts).
+ * step. In a release bundle, the result of `pageFiles` replaces this file (hack/image/bundle.ts).
  */
 import { globSync, readFileSync } from "node:fs";
 import { findPackageJSON, stripTypeScriptTypes } from "node:module";

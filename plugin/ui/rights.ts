@@ -1,6 +1,6 @@
 import { API_VERSION } from "../../crds/index.ts";
-import type { KubeObject, ResourceType } from "../../kube/index.ts";
 import type { Clock } from "../../lib/clock.ts";
+import type { KubeObject, ResourceType } from "../../lib/kube/index.ts";
 import type { Connection } from "../shared/connection.ts";
 
 /** An RBAC permission on a Quorate resource, optionally for a single object. */

@@ -13,7 +13,7 @@ import {
   REPLICATION_JOBS,
   UPGRADE_MANAGER,
 } from "../../crds/index.ts";
-import type { KubeApi, KubeObject, ObjectMeta, ResourceType } from "../../kube/index.ts";
+import type { KubeApi, KubeObject, ObjectMeta, ResourceType } from "../../lib/kube/index.ts";
 import { type Data, type Edit, edited, editsOf, renamedOwnership } from "./names.ts";
 
 type Api = Pick<KubeApi, "list" | "replace">;

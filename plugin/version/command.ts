@@ -1,6 +1,6 @@
 import type { Command } from "commander";
 import { CLUSTER_NODES } from "../../crds/index.ts";
-import { ForbiddenError, PODS } from "../../kube/index.ts";
+import { ForbiddenError, PODS } from "../../lib/kube/index.ts";
 import manifest from "../../package.json" with { type: "json" };
 import { type Format, formatOption, printProblem, show } from "../shared/command-line.ts";
 import { type Connection, connectTo } from "../shared/connection.ts";

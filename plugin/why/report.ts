@@ -7,7 +7,7 @@ import {
   type HAResource,
   type ResolvedRule,
 } from "../../crds/index.ts";
-import type { Event } from "../../kube/index.ts";
+import type { Event } from "../../lib/kube/index.ts";
 import { type GuestMirrorReport, whyHeld } from "../reports/mirrors.ts";
 import { unconfirmedSinceOf } from "../reports/status.ts";
 import { type ClusterView, timeOfEvent } from "../shared/cluster-view.ts";

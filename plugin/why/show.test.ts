@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import type { Event } from "../../kube/index.ts";
+import type { Event } from "../../lib/kube/index.ts";
 import type { ClusterView } from "../shared/cluster-view.ts";
 import { palette } from "../shared/palette.ts";
 import { changed, condition, labView } from "../testing/lab.ts";

@@ -1,5 +1,5 @@
-import { UnreachableError } from "../../kube/index.ts";
 import type { ExternalReason } from "../../lib/errors.ts";
+import { UnreachableError } from "../../lib/kube/index.ts";
 import type { ApiLink } from "./api-link.ts";
 
 /** The process that makes the request. While it is frozen it gets no answer, and a dead one sends nothing. */

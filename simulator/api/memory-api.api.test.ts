@@ -1,7 +1,7 @@
 import { after, before, describe } from "node:test";
 import { startApi } from "../../crds/testing/index.ts";
-import { KubeClient, NAMESPACES } from "../../kube/index.ts";
-import { type ControlPlane, whyNoControlPlane } from "../../kube/testing/control-plane/index.ts";
+import { KubeClient, NAMESPACES } from "../../lib/kube/index.ts";
+import { type ControlPlane, whyNoControlPlane } from "../../lib/kube/testing/control-plane/index.ts";
 import { apiConformance } from "./testing/api-conformance.ts";
 
 describe("what is asked of the API in memory", { skip: whyNoControlPlane() ?? false, timeout: 900_000 }, () => {

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { CONFIG_MAPS } from "../../kube/index.ts";
-import { ManualClock } from "../../kube/testing/index.ts";
+import { CONFIG_MAPS } from "../../lib/kube/index.ts";
+import { ManualClock } from "../../lib/kube/testing/index.ts";
 import { ApiLink } from "./api-link.ts";
 import { MemoryApi } from "./memory-api.ts";
 import { apiConformance } from "./testing/api-conformance.ts";

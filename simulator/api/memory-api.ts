@@ -1,3 +1,4 @@
+import type { Clock } from "../../lib/clock.ts";
 import {
   type Applied,
   ConflictError,
@@ -9,8 +10,7 @@ import {
   type ObjectKey,
   type ResourceType,
   UnreachableError,
-} from "../../kube/index.ts";
-import type { Clock } from "../../lib/clock.ts";
+} from "../../lib/kube/index.ts";
 import type { RemoteClock } from "../../lib/remote-clock.ts";
 import { ApiLink } from "./api-link.ts";
 import { askBadly, type Call, type Caller } from "./bad-link.ts";

@@ -7,7 +7,7 @@ import {
   type KubeObject,
   type ObjectKey,
   type ResourceType,
-} from "../../kube/index.ts";
+} from "../../lib/kube/index.ts";
 import { type conflicts, isEqual, type ListKeys, shown } from "./owned-fields.ts";
 import type { Change, Stored } from "./store.ts";
 

@@ -1,4 +1,4 @@
-import { formatKey, type KubeObject, type ResourceType } from "../../kube/index.ts";
+import { formatKey, type KubeObject, type ResourceType } from "../../lib/kube/index.ts";
 import type { Owner } from "./owned-fields.ts";
 
 export type Stored = KubeObject & Record<string, unknown>;

@@ -1,4 +1,4 @@
-import type { KubeObject, WatchEvent } from "../../kube/index.ts";
+import type { KubeObject, WatchEvent } from "../../lib/kube/index.ts";
 import type { ApiLink } from "./api-link.ts";
 import type { Change } from "./store.ts";
 

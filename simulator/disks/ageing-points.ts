@@ -1,4 +1,4 @@
-import { RecoveryPoints } from "../../agent/recovery-points/index.ts";
+import { RecoveryPoints } from "../../agent/replication/recovery-points/index.ts";
 import type { RecoveryPoint } from "../../crds/index.ts";
 import type { Disks } from "./disks.ts";
 

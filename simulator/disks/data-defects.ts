@@ -3,7 +3,7 @@
  * them.
  */
 import { DISK_INVENTORIES, type DiskReport, GUESTS, HA_RESOURCES, REPLICATION_JOBS } from "../../crds/index.ts";
-import { rfc3339 } from "../../kube/index.ts";
+import { rfc3339 } from "../../lib/kube/index.ts";
 import { NAMESPACE } from "../cluster-objects.ts";
 import { changed } from "../defect-objects.ts";
 import { type Seams, through } from "../seams.ts";

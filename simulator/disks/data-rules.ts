@@ -16,7 +16,7 @@
  * - data.copy-unusable: in a world with storage moves, a failover could use a job's copy, and then cannot.
  * - data.not-sent: after an orderly end, a healthy target lacks the last records.
  */
-import { type VolumeId, volumeName } from "../../agent/storage/index.ts";
+import { type VolumeId, volumeName } from "../../agent/storage/drivers/index.ts";
 import {
   type AnyResource,
   DATA_LOSS_ANNOTATION,

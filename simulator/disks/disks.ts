@@ -1,4 +1,4 @@
-import { type VolumeId, type VolumeRef, volumeName } from "../../agent/storage/index.ts";
+import { type VolumeId, type VolumeRef, volumeName } from "../../agent/storage/drivers/index.ts";
 import type { RecoveryPoint } from "../../crds/index.ts";
 import type { Guests } from "../guests.ts";
 import { Migrations } from "../live/migrations.ts";

@@ -20,7 +20,7 @@ import {
   timeInName,
   type VolumeId,
   volumeName,
-} from "../../agent/storage/index.ts";
+} from "../../agent/storage/drivers/index.ts";
 import { QuorateError } from "../../lib/errors.ts";
 import { contentsOf, type Pool, type StoredSnapshot, type Volume } from "./pool.ts";
 import type { PoolAccess } from "./pool-access.ts";

@@ -5,7 +5,7 @@ import {
   snapshotName,
   type VolumeId,
   volumeName,
-} from "../../agent/storage/index.ts";
+} from "../../agent/storage/drivers/index.ts";
 import { QuorateError } from "../../lib/errors.ts";
 import { readImage, writeImage } from "./images.ts";
 import { takeSnapshot } from "./memory-replication.ts";

@@ -9,7 +9,7 @@ import {
   type VolumeId,
   type VolumeState,
   volumeName,
-} from "../../agent/storage/index.ts";
+} from "../../agent/storage/drivers/index.ts";
 import type { StorageState } from "../../crds/index.ts";
 import { QuorateError } from "../../lib/errors.ts";
 import { readImage } from "./images.ts";

@@ -1,7 +1,7 @@
 /** The guests of a scenario that have local disks, and the objects that replicate them. */
-import type { VolumeId } from "../../agent/storage/index.ts";
+import type { VolumeId } from "../../agent/storage/drivers/index.ts";
 import type { ClusterStorage, GuestVolume, ReplicationJobSpec, ReplicationPolicySpec } from "../../crds/index.ts";
-import type { KubeObject, ResourceType } from "../../kube/index.ts";
+import type { KubeObject, ResourceType } from "../../lib/kube/index.ts";
 import type { Scenario, ScenarioJob, ScenarioService } from "../scenario.ts";
 import { STORAGE } from "./pool.ts";
 

@@ -1,4 +1,4 @@
-import type { VolumeId } from "../../agent/storage/index.ts";
+import type { VolumeId } from "../../agent/storage/drivers/index.ts";
 import type { Pool, Volume } from "./pool.ts";
 import { type Content, isOneMoment, isTorn } from "./records.ts";
 

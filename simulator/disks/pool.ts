@@ -6,7 +6,7 @@ import {
   type VolumeId,
   volumeName,
   volumeOf,
-} from "../../agent/storage/index.ts";
+} from "../../agent/storage/drivers/index.ts";
 import { QuorateError } from "../../lib/errors.ts";
 import type { Content } from "./records.ts";
 

@@ -2,7 +2,7 @@
  * The network for copies. Requests reach the shipped `answer` of the other agent. Connections, certificates and streams
  * are simulated.
  */
-import type { ReplicationTarget, Transport, VolumeStream } from "../../agent/replication/index.ts";
+import type { ReplicationTarget, Transport, VolumeStream } from "../../agent/replication/jobs/index.ts";
 import {
   answer,
   type Request,
@@ -11,8 +11,8 @@ import {
   type ServedVolumes,
   type Streams,
   type TransferServer,
-} from "../../agent/replication/transfer/index.ts";
-import type { VolumeId } from "../../agent/storage/index.ts";
+} from "../../agent/replication/jobs/transfer/index.ts";
+import type { VolumeId } from "../../agent/storage/drivers/index.ts";
 import { classify, QuorateError } from "../../lib/errors.ts";
 import type { Process } from "../process.ts";
 import type { PoolAccess } from "./pool-access.ts";

@@ -1,4 +1,4 @@
-import { isOwnerId } from "../../agent/storage/index.ts";
+import { isOwnerId } from "../../agent/storage/drivers/index.ts";
 import { DISK_INVENTORIES, type DiskReport } from "../../crds/index.ts";
 import { NAMESPACE } from "../cluster-objects.ts";
 import type { Details } from "../exemptions.ts";

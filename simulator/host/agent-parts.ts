@@ -1,5 +1,4 @@
-import type { GuestWatch } from "../../agent/guests/index.ts";
-import type { PeerNetwork } from "../../agent/mirrors/index.ts";
+import type { GuestWatch } from "../../agent/guests/drivers/index.ts";
 import {
   type GuestParts,
   guestParts,
@@ -8,7 +7,8 @@ import {
   nodeParts,
   type PartsOptions,
 } from "../../agent/node-parts.ts";
-import { NodeReplication, type NodeReplicationOptions, type Transport } from "../../agent/replication/index.ts";
+import { NodeReplication, type NodeReplicationOptions, type Transport } from "../../agent/replication/jobs/index.ts";
+import type { PeerNetwork } from "../../agent/replication/mirrors/index.ts";
 import type { Guest, NodeUsage } from "../../crds/index.ts";
 import { QuorateError } from "../../lib/errors.ts";
 import { ageingPoints } from "../disks/ageing-points.ts";

@@ -1,5 +1,5 @@
 /** The answers of a simulated corosync, in the form of its library and its programs. */
-import type { CmapEntries, LinkTraffic, QuorumState } from "../../keeper/index.ts";
+import type { CmapEntries, LinkTraffic, QuorumState } from "../../agent/keeper/index.ts";
 import { type Corosync, consensusOf, tokenOf } from "../corosync.ts";
 
 const ANSWERED_WITHIN_MS = 1000;

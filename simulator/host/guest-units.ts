@@ -7,10 +7,10 @@ import {
   type StartOptions,
   type Suspects,
   serviceProcess,
-} from "../../agent/guests/index.ts";
+} from "../../agent/guests/drivers/index.ts";
 import type { Guest, GuestMachine } from "../../crds/index.ts";
-import { rfc3339 } from "../../kube/index.ts";
 import { QuorateError } from "../../lib/errors.ts";
+import { rfc3339 } from "../../lib/kube/index.ts";
 import type { Disks } from "../disks/disks.ts";
 import { volumeAt } from "../disks/pool.ts";
 import type { Guests } from "../guests.ts";

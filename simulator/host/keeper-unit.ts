@@ -17,7 +17,7 @@ import {
   type StoredState,
   UNIT_NAME,
   Vacancy,
-} from "../../keeper/index.ts";
+} from "../../agent/keeper/index.ts";
 import type { Logger } from "../../lib/log.ts";
 import { Process } from "../process.ts";
 import type { VirtualTime } from "../virtual-time.ts";

@@ -1,9 +1,9 @@
+import { endHost } from "../../agent/ha/shutdown/index.ts";
 import type { Host, PortEnds } from "../../agent/host/index.ts";
+import { KeeperClient, UNIT_NAME } from "../../agent/keeper/index.ts";
 import { NodeAgent } from "../../agent/node-agent.ts";
-import { endHost } from "../../agent/shutdown/index.ts";
 import { CLUSTER_NODES } from "../../crds/index.ts";
-import { KeeperClient, UNIT_NAME } from "../../keeper/index.ts";
-import type { KubeClient } from "../../kube/index.ts";
+import type { KubeClient } from "../../lib/kube/index.ts";
 import type { Logger } from "../../lib/log.ts";
 import { RemoteClock } from "../../lib/remote-clock.ts";
 import { ApiLink } from "../api/api-link.ts";

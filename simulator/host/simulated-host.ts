@@ -8,8 +8,8 @@ import {
   type RunResult,
   type WriteOptions,
 } from "../../agent/host/index.ts";
+import type { KeeperTransport } from "../../agent/keeper/index.ts";
 import { parseCorosync } from "../../controllers/membership/index.ts";
-import type { KeeperTransport } from "../../keeper/index.ts";
 import type { Corosync, Loaded } from "../corosync.ts";
 import { imageBytes } from "../disks/images.ts";
 import type { Process } from "../process.ts";

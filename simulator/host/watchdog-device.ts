@@ -1,4 +1,4 @@
-import type { OpenWatchdog, WatchdogDevice, WatchdogFacts } from "../../keeper/index.ts";
+import type { OpenWatchdog, WatchdogDevice, WatchdogFacts } from "../../agent/keeper/index.ts";
 import type { Seams } from "../seams.ts";
 import type { VirtualTime } from "../virtual-time.ts";
 

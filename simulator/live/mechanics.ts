@@ -12,14 +12,14 @@ import type {
   Route,
   SendOptions,
   Sent,
-} from "../../agent/migration/index.ts";
+} from "../../agent/guests/migration/index.ts";
 import {
   type Stamp,
   type StorageDriver,
   stampOfRun,
   stampOfSalvaged,
   type VolumeId,
-} from "../../agent/storage/index.ts";
+} from "../../agent/storage/drivers/index.ts";
 import { type Guest, volumesOf } from "../../crds/index.ts";
 import { classify, QuorateError } from "../../lib/errors.ts";
 import type { Disks } from "../disks/disks.ts";

@@ -1,5 +1,5 @@
 /** What the live migrations of a world share: who answers on each host, and the faults that wait for a step. */
-import type { Move } from "../../agent/migration/index.ts";
+import type { Move } from "../../agent/guests/migration/index.ts";
 import type { Process } from "../process.ts";
 import type { Op } from "../scenario.ts";
 

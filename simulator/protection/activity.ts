@@ -14,7 +14,7 @@ import {
   type Migration,
   type Restore,
 } from "../../crds/index.ts";
-import type { KubeObject } from "../../kube/index.ts";
+import type { KubeObject } from "../../lib/kube/index.ts";
 import type { StoreWrite } from "../api/memory-api.ts";
 import { NAMESPACE } from "../cluster-objects.ts";
 import type { Stage } from "../stage.ts";

@@ -13,7 +13,7 @@ import {
   placedVolumes,
   RESTORES,
 } from "../../crds/index.ts";
-import { type KubeApi, type KubeObject, type ResourceType, SECRETS } from "../../kube/index.ts";
+import { type KubeApi, type KubeObject, type ResourceType, SECRETS } from "../../lib/kube/index.ts";
 import { change, create, remove } from "../administration.ts";
 import { NAMESPACE } from "../cluster-objects.ts";
 import { vmidOf, volumeSpec } from "../disks/objects.ts";

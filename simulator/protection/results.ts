@@ -20,7 +20,7 @@ import {
   type GuestSnapshot,
   type Restore,
 } from "../../crds/index.ts";
-import type { KubeObject } from "../../kube/index.ts";
+import type { KubeObject } from "../../lib/kube/index.ts";
 import { change } from "../administration.ts";
 import type { StoreWrite } from "../api/memory-api.ts";
 import { NAMESPACE } from "../cluster-objects.ts";

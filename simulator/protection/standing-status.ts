@@ -23,7 +23,7 @@ import {
   MIGRATIONS,
   REPLICATION_JOBS,
 } from "../../crds/index.ts";
-import { LEASES } from "../../kube/index.ts";
+import { LEASES } from "../../lib/kube/index.ts";
 import { NAMESPACE } from "../cluster-objects.ts";
 import type { Writer } from "../disks/disks.ts";
 import type { Health } from "../disks/health.ts";

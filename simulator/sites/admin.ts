@@ -1,7 +1,7 @@
 /** What an administrator does at one of two sites. */
 import assert from "node:assert/strict";
 import { ADOPT_ANNOTATION, CLUSTERS, findCondition, GUEST_MIRRORS } from "../../crds/index.ts";
-import { type KubeObject, NAMESPACES, type ResourceType } from "../../kube/index.ts";
+import { type KubeObject, NAMESPACES, type ResourceType } from "../../lib/kube/index.ts";
 import { CLUSTER, NAMESPACE } from "../cluster-objects.ts";
 import type { Site } from "./site.ts";
 import type { TwoSites } from "./two-sites.ts";

@@ -14,7 +14,7 @@ import {
   MIRRORS,
   REPLICATION_JOBS,
 } from "../../crds/index.ts";
-import { NAMESPACES } from "../../kube/index.ts";
+import { NAMESPACES } from "../../lib/kube/index.ts";
 import { CLUSTER, NAMESPACE } from "../cluster-objects.ts";
 import { GUEST, TwoSites } from "./two-sites.ts";
 

@@ -1,7 +1,7 @@
 /** Situations in which a mirrored guest could run at both sites, or at neither. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { StartGate } from "../../agent/ha/start-gate.ts";
+import { StartGate } from "../../agent/ha/lrm/start-gate.ts";
 import {
   CLUSTER_NODES,
   CLUSTER_PEERS,
@@ -18,7 +18,7 @@ import {
   REPLICATION_JOBS,
   WITHOUT_PEER_ANNOTATION,
 } from "../../crds/index.ts";
-import { LEASES, leaseTerm } from "../../kube/index.ts";
+import { LEASES, leaseTerm } from "../../lib/kube/index.ts";
 import { LONG } from "../../lib/testing/long.ts";
 import { disarm, edit, keyOf, manifestsOf, outcomeOf, reapply } from "./admin.ts";
 import { GUEST, TwoSites } from "./two-sites.ts";

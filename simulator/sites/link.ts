@@ -2,7 +2,7 @@
  * The link between two sites. Questions and requests reach the shipped parts of the other agent. Sockets, certificates
  * and streams are simulated.
  */
-import type { PeerNetwork } from "../../agent/mirrors/index.ts";
+import type { PeerNetwork } from "../../agent/replication/mirrors/index.ts";
 import { QuorateError } from "../../lib/errors.ts";
 import type { PoolAccess } from "../disks/pool-access.ts";
 import type { Transfers } from "../disks/transfers.ts";

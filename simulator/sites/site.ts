@@ -1,7 +1,7 @@
 /** One of two clusters: its API server, controllers and hosts. */
 
 import { CLUSTER_PEERS, CLUSTERS, GUEST_MIRRORS, type GuestMirror } from "../../crds/index.ts";
-import type { KubeApi } from "../../kube/index.ts";
+import type { KubeApi } from "../../lib/kube/index.ts";
 import { admit } from "../admission.ts";
 import { MemoryApi, type StoreWrite } from "../api/memory-api.ts";
 import { AUTHKEY, beginCluster, CLUSTER, NAMESPACE, RELEASE } from "../cluster-objects.ts";

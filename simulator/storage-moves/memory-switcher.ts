@@ -2,7 +2,7 @@
  * The mirrors of simulated machines. As in QEMU, they and the pause of a switch belong to the machine's process, and
  * survive the agent.
  */
-import type { DiskMirrors, DiskSwitcher } from "../../agent/guests/index.ts";
+import type { DiskMirrors, DiskSwitcher } from "../../agent/guests/drivers/index.ts";
 import { QuorateError } from "../../lib/errors.ts";
 import type { Disks, Mirror, OpenDisks } from "../disks/disks.ts";
 import { volumeAt } from "../disks/pool.ts";

@@ -1,5 +1,5 @@
 /** The invariants of storage moves. See also `data-rules.ts`, which judges by the disks that count at each moment. */
-import { volumeName } from "../../agent/storage/index.ts";
+import { volumeName } from "../../agent/storage/drivers/index.ts";
 import {
   findCondition,
   GUESTS,

@@ -1,6 +1,7 @@
 /** The sessions of synchronous replication in a world: what QEMU, the relays and the exports do without any agent. */
-import { type VolumeRef, volumeName } from "../../agent/storage/index.ts";
-import type { Session, SyncTarget, TargetStatus } from "../../agent/sync/index.ts";
+
+import type { Session, SyncTarget, TargetStatus } from "../../agent/replication/sync/index.ts";
+import { type VolumeRef, volumeName } from "../../agent/storage/drivers/index.ts";
 import type { Pool, Volume } from "../disks/pool.ts";
 import { type Content, numberOf, TORN } from "../disks/records.ts";
 import type { Process } from "../process.ts";

@@ -1,5 +1,5 @@
 /** The mechanics of synchronous replication on a simulated host. The protocol and the runs are the shipped ones. */
-import type { VolumeRef } from "../../agent/storage/index.ts";
+
 import type {
   JoinOptions,
   PrepareOptions,
@@ -9,7 +9,8 @@ import type {
   SyncParts,
   SyncSource,
   SyncTarget,
-} from "../../agent/sync/index.ts";
+} from "../../agent/replication/sync/index.ts";
+import type { VolumeRef } from "../../agent/storage/drivers/index.ts";
 import { classify, QuorateError } from "../../lib/errors.ts";
 import type { Disks } from "../disks/disks.ts";
 import type { PoolAccess } from "../disks/pool-access.ts";

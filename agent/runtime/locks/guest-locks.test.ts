@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { setImmediate } from "node:timers/promises";
-import { ManualClock } from "../../../kube/testing/index.ts";
+import { ManualClock } from "../../../lib/kube/testing/index.ts";
 import { conflictOf, OPERATIONS, type Operation, STATES, type State } from "./conflicts.ts";
 import { type GuestLock, GuestLocks, type LockRequest } from "./guest-locks.ts";
 

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { it } from "node:test";
 import { manualLock } from "../../../crds/index.ts";
-import { ManualClock } from "../../../kube/testing/index.ts";
+import { ManualClock } from "../../../lib/kube/testing/index.ts";
 import { GuestLocks } from "./guest-locks.ts";
 import { LockStatus } from "./lock-status.ts";
 

@@ -1,5 +1,5 @@
 import { type ClusterNode, GUESTS, type Guest, manualLock } from "../../../crds/index.ts";
-import { ConflictError, type KubeApi } from "../../../kube/index.ts";
+import { ConflictError, type KubeApi } from "../../../lib/kube/index.ts";
 import { patchStatus } from "../status-writer.ts";
 import { describeHolder, type Holder } from "./conflicts.ts";
 import type { GuestLocks } from "./guest-locks.ts";

@@ -22,6 +22,8 @@ import {
   REPLICATION_JOBS,
 } from "../../../crds/index.ts";
 import { withDefaults } from "../../../crds/testing/validate.ts";
+import { systemClock } from "../../../lib/clock.ts";
+import { classify } from "../../../lib/errors.ts";
 import {
   createLease,
   EVENTS,
@@ -35,11 +37,9 @@ import {
   renewLease,
   rfc3339,
   takeLease,
-} from "../../../kube/index.ts";
-import type { ControlPlane } from "../../../kube/testing/control-plane/index.ts";
-import { ManualClock } from "../../../kube/testing/index.ts";
-import { systemClock } from "../../../lib/clock.ts";
-import { classify } from "../../../lib/errors.ts";
+} from "../../../lib/kube/index.ts";
+import type { ControlPlane } from "../../../lib/kube/testing/control-plane/index.ts";
+import { ManualClock } from "../../../lib/kube/testing/index.ts";
 import { processLog } from "../../../lib/log.ts";
 import { MemoryApi } from "../../../simulator/api/memory-api.ts";
 import { startApi } from "../../membership/testing/index.ts";

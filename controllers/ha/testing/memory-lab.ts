@@ -19,8 +19,8 @@ import {
   LEASES,
   type ResourceType,
   renewLease,
-} from "../../../kube/index.ts";
-import { ManualClock } from "../../../kube/testing/index.ts";
+} from "../../../lib/kube/index.ts";
+import { ManualClock } from "../../../lib/kube/testing/index.ts";
 import { MemoryApi } from "../../../simulator/api/memory-api.ts";
 import { ClusterCrm } from "../cluster-crm.ts";
 import type { ClusterObjects } from "../objects.ts";

@@ -1,6 +1,6 @@
-import { fingerprintOf, sealKey } from "../../../corosync/key/index.ts";
 import { CLUSTERS, COROSYNC_KEYS, KEYS_NAMESPACE, nextKeyOf, WANTED_KEY, type WantedKey } from "../../../crds/index.ts";
-import { type ConfigMap, type KubeApi, SECRETS } from "../../../kube/index.ts";
+import { fingerprintOf, sealKey } from "../../../lib/corosync/key/index.ts";
+import { type ConfigMap, type KubeApi, SECRETS } from "../../../lib/kube/index.ts";
 
 /** The file /etc/corosync/authkey of a fake agent's host. */
 export class FakeKey {

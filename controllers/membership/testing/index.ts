@@ -20,10 +20,10 @@ import {
   type ResourceType,
   type SoughtOnHost,
 } from "../../../crds/index.ts";
-import { CONFIG_MAPS, createLease, type KubeApi, LEASES, renewLease } from "../../../kube/index.ts";
-import type { ControlPlane } from "../../../kube/testing/control-plane/index.ts";
 import { type Clock, systemClock } from "../../../lib/clock.ts";
 import { classify } from "../../../lib/errors.ts";
+import { CONFIG_MAPS, createLease, type KubeApi, LEASES, renewLease } from "../../../lib/kube/index.ts";
+import type { ControlPlane } from "../../../lib/kube/testing/control-plane/index.ts";
 import { type ControllerParts, type RunningController, runController } from "../../runtime/index.ts";
 import { type MembershipOptions, membershipController } from "../controller.ts";
 import type { Published } from "../index.ts";

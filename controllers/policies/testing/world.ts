@@ -13,7 +13,7 @@ import {
   type ReplicationPolicy,
 } from "../../../crds/index.ts";
 import { withDefaults } from "../../../crds/testing/validate.ts";
-import type { KubeObject, Write } from "../../../kube/index.ts";
+import type { KubeObject, Write } from "../../../lib/kube/index.ts";
 import { patched } from "../../../simulator/api/requests.ts";
 import type { CacheSnapshot, Work } from "../../runtime/index.ts";
 import { planPolicies } from "../controller.ts";

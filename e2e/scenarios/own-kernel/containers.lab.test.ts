@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { ensureDebianContainer, whyNoLab } from "../../../lab/index.ts";
+import { ensureDebianContainer, whyNoLab } from "../../lab/index.ts";
 import { MAKE_FILES, SHOW_FILES } from "../debian-container.ts";
 import { ownCluster, shell, until } from "./cluster.ts";
 import { Container, uniqueName } from "./guests.ts";

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { findCondition } from "../../../crds/index.ts";
-import { whyNoLab } from "../../../lab/index.ts";
+import { whyNoLab } from "../../lab/index.ts";
 import { ownCluster, shell, until } from "./cluster.ts";
 import { MACHINE, Machine, mixedMachine, uniqueName } from "./guests.ts";
 import { failOver } from "./operations.ts";

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { randomUUID } from "node:crypto";
 import { PATHS } from "../../../agent/runtime/index.ts";
 import type { Guest, ReplicationJob } from "../../../crds/index.ts";
-import type { LabHost } from "../../../lab/index.ts";
+import type { LabHost } from "../../lab/index.ts";
 import { TINY } from "../all-features.ts";
 import { RecordClient } from "../live-clients.ts";
 import { type OwnCluster, PATIENCE_MS, until } from "./cluster.ts";

@@ -4,10 +4,10 @@
  */
 import { copyFileSync, readFileSync, rmSync } from "node:fs";
 import { join, resolve } from "node:path";
-import { copyRestic, makeProgramFolder } from "../../../image/index.ts";
-import { type Lab, run } from "../../../lab/index.ts";
-import { NAMESPACE } from "../../../lab/installed/index.ts";
-import { ensureBinaries } from "../../../tools/index.ts";
+import { copyRestic, makeProgramFolder } from "../../../hack/image/index.ts";
+import { type Lab, run } from "../../lab/index.ts";
+import { NAMESPACE } from "../../lab/installed/index.ts";
+import { ensureBinaries } from "../../tools/index.ts";
 
 const CHECKOUT = resolve(import.meta.dirname, "../../..");
 const SYSTEM = "--namespace=quorate-system";
@@ -33,7 +33,7 @@ export async function installControllers(lab: Lab): Promise<void> {
   await makeProgramFolder(program);
   await copyRestic(program);
   await run(["gcc", "-shared", "-o", join(program, "fork.so"), join(import.meta.dirname, "fork.S")]);
-  copyFileSync(join(CHECKOUT, "packaging/quorate-agent.service"), join(lab.shared, "quorate-agent.service"));
+  copyFileSync(join(CHECKOUT, "hack/packaging/quorate-agent.service"), join(lab.shared, "quorate-agent.service"));
   copyFileSync(lab.controlPlane.kubeconfig, kubeconfig);
   const token = await lab.kubectl(["create", "token", "quorate-controllers", SYSTEM, "--duration=24h"]);
   const config = (...args: string[]) => lab.kubectl(["config", `--kubeconfig=${kubeconfig}`, ...args]);

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { findCondition } from "../../../crds/index.ts";
-import { whyNoLab } from "../../../lab/index.ts";
+import { whyNoLab } from "../../lab/index.ts";
 import { STORE } from "../all-features.ts";
 import { addUefiKernel, MOUNT_VARIABLES, VENDOR, writeNote } from "../uefi-guest.ts";
 import { ownCluster, shell, until } from "./cluster.ts";

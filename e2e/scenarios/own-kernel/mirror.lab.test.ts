@@ -1,7 +1,7 @@
 /** The host n3 becomes a second site, so no other scenario can use the lab afterwards. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { whyNoLab } from "../../../lab/index.ts";
+import { whyNoLab } from "../../lab/index.ts";
 import { Administrator, createCluster } from "../all-features.ts";
 import { RecordClient } from "../live-clients.ts";
 import { ownCluster, SETTINGS, until } from "./cluster.ts";

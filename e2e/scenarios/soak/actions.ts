@@ -10,9 +10,9 @@ import {
   VOLUMES_MOVED,
   volumeMoves,
 } from "../../../crds/index.ts";
-import { waitFor } from "../../../lab/index.ts";
 import { systemClock as clock } from "../../../lib/clock.ts";
 import type { Random } from "../../../simulator/random.ts";
+import { waitFor } from "../../lab/index.ts";
 import { HOSTS, MACHINE, STORE } from "../all-features.ts";
 import { recordsOnDisk } from "./audit.ts";
 import { isWithin, type Span } from "./ledger.ts";

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { globSync } from "node:fs";
 import type { Backup, Guest, GuestSnapshot, RecoveryPoint } from "../../../crds/index.ts";
-import type { LabHost } from "../../../lab/index.ts";
+import type { LabHost } from "../../lab/index.ts";
 import { HOSTS, MACHINE, STORE } from "../all-features.ts";
 import { isWithin } from "./ledger.ts";
 import { log, type Soak, until } from "./soak.ts";

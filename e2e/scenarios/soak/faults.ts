@@ -1,6 +1,7 @@
 /** The faults of the soak test. Each one ends by itself. */
-import type { LabHost } from "../../../lab/index.ts";
+
 import { systemClock as clock } from "../../../lib/clock.ts";
+import type { LabHost } from "../../lab/index.ts";
 import { PATIENCE_MS } from "../all-features.ts";
 import { killAgent } from "../killed-agent.ts";
 import type { Soak } from "./soak.ts";

@@ -1,5 +1,5 @@
-import { type Lab, waitFor } from "../../../lab/index.ts";
 import { systemClock as clock } from "../../../lib/clock.ts";
+import { type Lab, waitFor } from "../../lab/index.ts";
 import { PATIENCE_MS } from "../all-features.ts";
 import { RecordClient } from "../live-clients.ts";
 

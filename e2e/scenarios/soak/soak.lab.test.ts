@@ -6,10 +6,10 @@
 import assert from "node:assert/strict";
 import { randomInt } from "node:crypto";
 import { after, afterEach, before, beforeEach, describe, it } from "node:test";
-import { labUp, whyNoLab } from "../../../lab/index.ts";
-import { Installed } from "../../../lab/installed/index.ts";
 import { systemClock as clock } from "../../../lib/clock.ts";
 import { Random } from "../../../simulator/random.ts";
+import { labUp, whyNoLab } from "../../lab/index.ts";
+import { Installed } from "../../lab/installed/index.ts";
 import {
   CONTAINER,
   CONTAINER_ADDRESS,

@@ -1,8 +1,8 @@
 /** The state of a soak test, and the rules by which a round is judged. */
 import assert from "node:assert/strict";
 import type { Guest, GuestMirror, HAResource, ReplicationJob } from "../../../crds/index.ts";
-import { waitFor } from "../../../lab/index.ts";
 import { systemClock as clock } from "../../../lib/clock.ts";
+import { waitFor } from "../../lab/index.ts";
 import { type Administrator, type Clusters, INTERVAL_SECONDS, PATIENCE_MS } from "../all-features.ts";
 import { isWithin, type Ledger, type Span } from "./ledger.ts";
 

@@ -6,15 +6,15 @@ import { randomUUID } from "node:crypto";
 import { once } from "node:events";
 import { type AddressInfo, connect, createServer, type Socket } from "node:net";
 import { NodeCaches } from "../../../agent/caches.ts";
-import type { GuestProcess, Suspects } from "../../../agent/guests/driver.ts";
-import { FakeDriver } from "../../../agent/guests/testing/fake-driver.ts";
-import { Ledger } from "../../../agent/ledger/index.ts";
+import type { GuestProcess, Suspects } from "../../../agent/guests/drivers/driver.ts";
+import { FakeDriver } from "../../../agent/guests/drivers/testing/fake-driver.ts";
+import { Ledger } from "../../../agent/ha/ledger/index.ts";
 import { NodeAgent } from "../../../agent/node-agent.ts";
 import { guestParts, type HostParts, type NodeParts, type PartsOptions } from "../../../agent/node-parts.ts";
-import type { StorageDriver } from "../../../agent/storage/index.ts";
-import type { StorageHost } from "../../../agent/storage/testing/index.ts";
-import { openStorage } from "../../../agent/storage/testing/open-storage.ts";
-import { underTest } from "../../../agent/storage/testing/under-test.ts";
+import type { StorageDriver } from "../../../agent/storage/drivers/index.ts";
+import type { StorageHost } from "../../../agent/storage/drivers/testing/index.ts";
+import { openStorage } from "../../../agent/storage/drivers/testing/open-storage.ts";
+import { underTest } from "../../../agent/storage/drivers/testing/under-test.ts";
 import {
   agentClient,
   controllersClient,
@@ -31,6 +31,7 @@ import {
   type Guest,
   MIRROR_PORT,
 } from "../../../crds/index.ts";
+import { systemClock as clock } from "../../../lib/clock.ts";
 import {
   CONFIG_MAPS,
   EventRecorder,
@@ -38,11 +39,10 @@ import {
   KubeClient,
   type KubeObject,
   type ResourceType,
-} from "../../../kube/index.ts";
-import type { ControlPlane } from "../../../kube/testing/control-plane/index.ts";
-import { waitFor } from "../../../lab/index.ts";
-import { systemClock as clock } from "../../../lib/clock.ts";
+} from "../../../lib/kube/index.ts";
+import type { ControlPlane } from "../../../lib/kube/testing/control-plane/index.ts";
 import { processLog } from "../../../lib/log.ts";
+import { waitFor } from "../../lab/index.ts";
 
 const TRANSFER_PORT = 8472;
 /** A Cluster rejects storage paths below /run. */

@@ -4,7 +4,7 @@ import { once } from "node:events";
 import { connect } from "node:net";
 import { join } from "node:path";
 import { execa } from "execa";
-import { until } from "../../../kube/testing/until.ts";
+import { until } from "../../../lib/kube/testing/until.ts";
 
 const PLUGIN = join(import.meta.dirname, "../../../bin/kubectl-quorate");
 

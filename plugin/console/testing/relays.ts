@@ -1,6 +1,6 @@
 import { networkInterfaces } from "node:os";
 import { RELEASE_NAMESPACE } from "../../../charts/quorate/testing.ts";
-import type { ControlPlane } from "../../../kube/testing/control-plane/index.ts";
+import type { ControlPlane } from "../../../lib/kube/testing/control-plane/index.ts";
 
 /** An address of this machine. The API server refuses loopback as the endpoint of a Service. */
 export const OWN_ADDRESS = Object.values(networkInterfaces())

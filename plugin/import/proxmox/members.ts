@@ -1,6 +1,6 @@
 /** The nodes and links of corosync.conf, or the one node of a host that is in no cluster. Pure. */
 import { isIP } from "node:net";
-import { type ConfDescription, describeConf, readConf } from "../../../corosync/conf/index.ts";
+import { type ConfDescription, describeConf, readConf } from "../../../lib/corosync/conf/index.ts";
 import { classify, QuorateError } from "../../../lib/errors.ts";
 import { type Manifest, type Notices, quoted } from "../manifests.ts";
 import { labelOf, uniqueNames } from "../names.ts";

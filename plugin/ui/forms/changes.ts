@@ -1,8 +1,8 @@
 /** Describes, dry-runs and commits the object changes of a form. Nothing here deletes guest data. */
 import { isDeepStrictEqual } from "node:util";
 import { headOf } from "../../../crds/index.ts";
-import { ConflictError, type KubeClient, type KubeObject, type ResourceType } from "../../../kube/index.ts";
 import { classify, QuorateError } from "../../../lib/errors.ts";
+import { ConflictError, type KubeClient, type KubeObject, type ResourceType } from "../../../lib/kube/index.ts";
 import { createAll, manifestsOf, type NewObject, validate } from "../../create/index.ts";
 import { usageError } from "../../shared/failures.ts";
 import { AS_PLUGIN } from "../../shared/field-manager.ts";

@@ -1,6 +1,6 @@
 /** A form consists of fields, and a function from their values to object changes. `socket.ts` runs all forms. */
 import { GUEST_MIRRORS, GUESTS, type Guest, isStandby } from "../../../crds/index.ts";
-import type { KubeObject, ResourceType } from "../../../kube/index.ts";
+import type { KubeObject, ResourceType } from "../../../lib/kube/index.ts";
 import type { SessionContext } from "../../console/index.ts";
 import { notFound, usageError } from "../../shared/failures.ts";
 import type { Printer } from "../../shared/printer.ts";

@@ -8,8 +8,9 @@ import { after, afterEach, before, describe, it } from "node:test";
 import { load, loadAll } from "js-yaml";
 import { pino } from "pino";
 import { WebSocket } from "ws";
-import { ConsoleSessions } from "../../../agent/console/sessions.ts";
+import { ConsoleSessions } from "../../../agent/guests/console/sessions.ts";
 import { agentClient, RELEASE_NAMESPACE, startApiWithAccess } from "../../../charts/quorate/testing.ts";
+import { startRelay } from "../../../controllers/relay/server.ts";
 import {
   BACKUP_POLICIES,
   GUEST_IMAGES,
@@ -20,12 +21,11 @@ import {
   REPLICATION_POLICIES,
   SNAPSHOT_POLICIES,
 } from "../../../crds/index.ts";
-import { KubeClient, SECRETS } from "../../../kube/index.ts";
-import { whyNoControlPlane } from "../../../kube/testing/control-plane/index.ts";
+import { whyNotAvailable } from "../../../e2e/tools/index.ts";
 import { systemClock as clock } from "../../../lib/clock.ts";
 import { QuorateError } from "../../../lib/errors.ts";
-import { startRelay } from "../../../relay/server.ts";
-import { whyNotAvailable } from "../../../tools/index.ts";
+import { KubeClient, SECRETS } from "../../../lib/kube/index.ts";
+import { whyNoControlPlane } from "../../../lib/kube/testing/control-plane/index.ts";
 import { startPlugin } from "../../console/testing/index.ts";
 import { OWN_ADDRESS, publishRelays } from "../../console/testing/relays.ts";
 import { connectTo } from "../../shared/connection.ts";

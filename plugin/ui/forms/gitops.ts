@@ -1,4 +1,4 @@
-import type { KubeObject } from "../../../kube/index.ts";
+import type { KubeObject } from "../../../lib/kube/index.ts";
 
 /** A warning if Argo CD, Flux or Helm manages the object. Helm is checked last, as the others also install charts. */
 export function gitOpsWarning({ kind, metadata }: KubeObject): string | undefined {

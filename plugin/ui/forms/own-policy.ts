@@ -9,7 +9,7 @@ import {
   type LabelSelector,
   REPLICATION_POLICIES,
 } from "../../../crds/index.ts";
-import type { KubeObject, ResourceType } from "../../../kube/index.ts";
+import type { KubeObject, ResourceType } from "../../../lib/kube/index.ts";
 import { GUEST_LABEL, newObject } from "../../create/index.ts";
 import { usageError } from "../../shared/failures.ts";
 import { type Change, edited } from "./changes.ts";

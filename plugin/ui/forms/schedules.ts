@@ -12,7 +12,7 @@ import {
   SNAPSHOT_POLICIES,
   type SnapshotPolicy,
 } from "../../../crds/index.ts";
-import type { ResourceType } from "../../../kube/index.ts";
+import type { ResourceType } from "../../../lib/kube/index.ts";
 import { usageError } from "../../shared/failures.ts";
 import { joined } from "../views/scene.ts";
 import { type Context, choice, field, type GuestForm, guestOf, heading, list, namesOf } from "./form.ts";

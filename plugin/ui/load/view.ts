@@ -1,6 +1,7 @@
 /** Joins the agents' answers with the cluster's objects. Pure. */
+
+import type { PoolSpace, PoolUsage, UsageHistory, UsageRange } from "../../../controllers/relay/index.ts";
 import { bytesOf, findCondition, type GuestMirror } from "../../../crds/index.ts";
-import type { PoolSpace, PoolUsage, UsageHistory, UsageRange } from "../../../relay/index.ts";
 import type { ClusterView } from "../../shared/cluster-view.ts";
 import type { Holder, LoadView, Point, Pool, Run, Share } from "./model.ts";
 

@@ -1,7 +1,7 @@
 /** Debian's Chromium, and `kubectl quorate ui` as a user starts it. */
 import { existsSync } from "node:fs";
 import { type Browser, type BrowserContextOptions, chromium, type Page } from "playwright-core";
-import { ensureHostPackages } from "../../../lab/index.ts";
+import { ensureHostPackages } from "../../../e2e/lab/index.ts";
 import { startPlugin, type User } from "../../console/testing/index.ts";
 
 const CHROMIUM = "/usr/bin/chromium";

@@ -1,7 +1,7 @@
 /** Clusters for the page, with statuses as controllers and agents write them. */
 import { join } from "node:path";
 import { API_VERSION, crdManifests } from "../../../crds/index.ts";
-import { EVENTS, type KubeClient, type ResourceType } from "../../../kube/index.ts";
+import { EVENTS, type KubeClient, type ResourceType } from "../../../lib/kube/index.ts";
 import { savedObjects } from "../../shared/saved-objects.ts";
 import { agoOf, condition, labDrafts } from "../../testing/lab.ts";
 

@@ -11,7 +11,7 @@ import {
   type Restore,
   type TransferProgress,
 } from "../../../crds/index.ts";
-import { EVENTS, type Event, ForbiddenError } from "../../../kube/index.ts";
+import { EVENTS, type Event, ForbiddenError } from "../../../lib/kube/index.ts";
 import { bytes, progressText } from "../../shared/age.ts";
 import { timeOfEvent } from "../../shared/cluster-view.ts";
 import type { Activity, EventRow, Meter, Transfer } from "../model.ts";

@@ -1,4 +1,4 @@
-import { drawSvg } from "../../../timeline/index.ts";
+import { drawSvg } from "../../../lib/timeline/index.ts";
 import { findFailover } from "../../failover/facts.ts";
 import { failoverPicture } from "../../failover/picture.ts";
 import { checkFence } from "../../failover/prove.ts";

@@ -1,4 +1,4 @@
-import type { KubeObject, ResourceType } from "../../../kube/index.ts";
+import type { KubeObject, ResourceType } from "../../../lib/kube/index.ts";
 import type { StatusReport } from "../../reports/status.ts";
 import { type ClusterView, listIfServed, type Reader, type Safeguard } from "../../shared/cluster-view.ts";
 import { type Palette, paintOfState } from "../../shared/palette.ts";

@@ -8,7 +8,7 @@ import {
   LEASES,
   NotFoundError,
   type WatchEvent,
-} from "../../../kube/index.ts";
+} from "../../../lib/kube/index.ts";
 
 /** An API server under test, and a namespace of it that is there and empty. */
 export interface ApiUnderTest {

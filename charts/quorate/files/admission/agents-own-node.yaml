@@ -1,4 +1,4 @@
-# Made from crds/ by charts/quorate/generate.ts; edit it there.
+# Made from crds/ by hack/charts/generate.ts; edit it there.
 # An agent is root on its host. Its token must not give access to more than that host. So an agent writes only the status of its own
 # node's objects, only the fields that belong to agents, and only its own node's Lease. It also makes and deletes its node's RecoveryPoints,
 # and makes its DiskInventory and the Backups that it finds in a store. Of a GuestImage, ClusterPeer or GuestMirror, it writes its node's entry. It creates

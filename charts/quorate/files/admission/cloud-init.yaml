@@ -1,4 +1,4 @@
-# Made from crds/ by charts/quorate/generate.ts; edit it there.
+# Made from crds/ by hack/charts/generate.ts; edit it there.
 # What a Guest or its template names for cloud-init ends up in the machine, where its owner reads it. So only somebody who may read a Secret or ConfigMap
 # may name it. References that the Guest has already are not checked again: others can still edit it.
 apiVersion: admissionregistration.k8s.io/v1

@@ -1,4 +1,4 @@
-# Made from crds/ by charts/quorate/generate.ts; edit it there.
+# Made from crds/ by hack/charts/generate.ts; edit it there.
 # A Cluster with a configuration in force holds running hosts and guests. Deleting it destroys nothing, but afterwards nobody
 # guards its guests. So the deletion needs a confirmation. In a namespace that is being deleted it does not, or the namespace would never go.
 apiVersion: admissionregistration.k8s.io/v1

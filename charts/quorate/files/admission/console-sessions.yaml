@@ -1,4 +1,4 @@
-# Made from crds/ by charts/quorate/generate.ts; edit it there.
+# Made from crds/ by hack/charts/generate.ts; edit it there.
 # An agent serves every ConsoleSession of its node, and names its user in an event. So the right to what the session opens is checked here, and so
 # is the name. The subresources guests/console and guests/exec exist only for this check. Their verb is "create", because "get" on all resources of the group, as
 # quorate-view has it, includes subresources.

@@ -1,4 +1,4 @@
-# Made from crds/ by charts/quorate/generate.ts; edit it there.
+# Made from crds/ by hack/charts/generate.ts; edit it there.
 # The controllers work in all namespaces, and RBAC cannot limit their writes by the beginning of a name. This policy does. A stolen token
 # of the controllers must not give further rights: it can write only Leases, ConfigMaps and Secrets of the controllers. Above all, it can
 # write no Secret that Kubernetes would fill with the token of another service account.

@@ -1,4 +1,4 @@
-# Made from crds/ by charts/quorate/generate.ts; edit it there.
+# Made from crds/ by hack/charts/generate.ts; edit it there.
 # Everybody with the role view can read a ClusterNode. Released manifests may have these parameters, so they get a warning and not a refusal.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy

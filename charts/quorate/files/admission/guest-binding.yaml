@@ -1,4 +1,4 @@
-# Made from crds/ by charts/quorate/generate.ts; edit it there.
+# Made from crds/ by hack/charts/generate.ts; edit it there.
 # The binding of a guest (status.nodeName) decides where it may start, and its number (status.vmid) which disks are its own. Only the controllers
 # write them. An administrator of all of Kubernetes can repair them: the verb "repair" is in no role of Quorate.
 apiVersion: admissionregistration.k8s.io/v1

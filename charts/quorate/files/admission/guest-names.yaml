@@ -1,4 +1,4 @@
-# Made from crds/ by charts/quorate/generate.ts; edit it there.
+# Made from crds/ by hack/charts/generate.ts; edit it there.
 # The sockets of a guest are in a folder of its namespace and name, and the path of a socket has at most 107 characters. A schema
 # cannot see the namespace, so this is checked here.
 apiVersion: admissionregistration.k8s.io/v1

@@ -1,4 +1,4 @@
-# Made from crds/ by charts/quorate/generate.ts; edit it there.
+# Made from crds/ by hack/charts/generate.ts; edit it there.
 # The Lease of a node is its agent's lock, and says what runs there. Without it nothing starts on the node, and nothing
 # prevents a second start of its guests on other nodes. Only the controllers may delete it, together with its node. In a namespace that
 # is being deleted, everybody may.

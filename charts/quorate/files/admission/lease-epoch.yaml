@@ -1,4 +1,4 @@
-# Made from crds/ by charts/quorate/generate.ts; edit it there.
+# Made from crds/ by hack/charts/generate.ts; edit it there.
 # leaseTransitions of an agent's Lease is the epoch by which an agent knows that its node was fenced. Whoever writes, it only grows,
 # and it grows with each new holder.
 apiVersion: admissionregistration.k8s.io/v1

@@ -1,4 +1,4 @@
-# Made from crds/ by charts/quorate/generate.ts; edit it there.
+# Made from crds/ by hack/charts/generate.ts; edit it there.
 # To delete a Migration is to cancel it. Once its guest belongs to the target, that does nothing any more, and whoever deletes it is told so.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy

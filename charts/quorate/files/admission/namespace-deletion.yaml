@@ -1,4 +1,4 @@
-# Made from crds/ by charts/quorate/generate.ts; edit it there.
+# Made from crds/ by hack/charts/generate.ts; edit it there.
 # A policy cannot look up what is in a namespace, so the controllers keep the label quorate.dev/in-use on one that holds a Cluster in use.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy

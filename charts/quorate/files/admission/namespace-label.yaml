@@ -1,4 +1,4 @@
-# Made from crds/ by charts/quorate/generate.ts; edit it there.
+# Made from crds/ by hack/charts/generate.ts; edit it there.
 # RBAC cannot limit which field of a namespace may be patched. The controllers may only write one label there. With other labels they
 # could change pod security and network policies.
 apiVersion: admissionregistration.k8s.io/v1

@@ -1,4 +1,4 @@
-# Made from crds/ by charts/quorate/generate.ts; edit it there.
+# Made from crds/ by hack/charts/generate.ts; edit it there.
 # The role quorate-operator starts, stops and moves guests, runs replication jobs now, takes hosts into maintenance, and disarms. RBAC can
 # allow the change of an object, but not of one field. So this policy says which field. With the others, an operator could decide what a
 # host runs as root, let guests run twice (by confirming that a host is off), or lose data.

@@ -1,4 +1,4 @@
-# Made from crds/ by charts/quorate/generate.ts; edit it there.
+# Made from crds/ by hack/charts/generate.ts; edit it there.
 # Three kinds of objects of Kubernetes itself are Quorate's in the namespace of a cluster: the Leases of the nodes, which are their
 # locks, and the ConfigMaps from which hosts take corosync's configuration and the authority that they trust. The roles edit and admin
 # may write any Lease and ConfigMap, and so could stop a host's guests or start them twice. Here they cannot: what is Quorate's is

@@ -1,4 +1,4 @@
-# Made from crds/ by charts/quorate/generate.ts; edit it there.
+# Made from crds/ by hack/charts/generate.ts; edit it there.
 # The controllers create a Guest from the definition that a peer sent. So a Promotion is as good as a Guest, and needs the same right.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy

@@ -1,4 +1,4 @@
-# Made from crds/ by charts/quorate/generate.ts; edit it there.
+# Made from crds/ by hack/charts/generate.ts; edit it there.
 # An annotation revoked.quorate.dev/FINGERPRINT of the Cluster revokes a peer's authority (lib/trust-roots.ts). Replacing the Cluster,
 # or applying a manifest after an export, would remove it unnoticed. This guards against mistakes: anyone can name a field manager.
 apiVersion: admissionregistration.k8s.io/v1

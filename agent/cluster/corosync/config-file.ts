@@ -1,0 +1,307 @@
+import { type Clock, systemClock } from "../../../lib/clock.ts";
+import { describeConf, readConf } from "../../../lib/corosync/conf/index.ts";
+import { classify, QuorateError } from "../../../lib/errors.ts";
+import type { Host } from "../../host/index.ts";
+import { cmapNodeIds, cmapNumber, parseCmap } from "./cmap.ts";
+import { requireAllowedConf } from "./conf-allowed.ts";
+import { type ConfSummary, summarizeConf } from "./conf-text.ts";
+import { keepForeignFile, keepForeignUsers, requireLoadedConf } from "./foreign-files.ts";
+import { checkHostName } from "./host-name.ts";
+import { needsRestart } from "./missed-changes.ts";
+import { classifyConf, type PresentConf } from "./present-conf.ts";
+import { type Quorum, readQuorum } from "./quorum.ts";
+
+export const CONF_PATH = "/etc/corosync/corosync.conf";
+/** The configuration before the last change. */
+export const BACKUP_PATH = "/etc/corosync/corosync.conf.quorate-backup";
+export const AUTHKEY_PATH = "/etc/corosync/authkey";
+
+const COMMAND_TIMEOUT_MS = 5000;
+const VERIFY_LIMIT_MS = 5000;
+
+export interface WantedConfig {
+  /** The text of corosync.conf, rendered by the membership controller. */
+  conf: string;
+  /** The config_version that the text must contain. */
+  version: number;
+  /** This node's id, which must be in the configuration's nodelist. */
+  nodeId: number;
+  /** The corosync key. It is written when it differs, and only while corosync does not run. Never part of a message. */
+  authkey?: Uint8Array;
+  permit?: WritePermit;
+  /** Stops corosync, calls `write`, and restarts it. Used instead of `permit` if the host missed earlier changes. */
+  restart?: (write: () => Promise<void>) => Promise<void>;
+  /** An administrator has allowed replacing a corosync.conf that Quorate did not write. */
+  replacesForeign?: boolean;
+}
+
+/**
+ * The corosync states in which a host's configuration may change. By default, a minority partition changes nothing.
+ *
+ * - `Quorate` (default): corosync is quorate or in a majority (`isMajorityOf`), or the host has no configuration yet.
+ * - `Stopped`: also while corosync is stopped. A node that missed changes while it was down needs this, because
+ *   corosync leaves the ring if its config_version is lower than the members'.
+ * - `OldKey`: also without quorum, when corosync is cut off because it missed a key rotation.
+ * - `Override`: in any state. Used only while a quorum override is active.
+ */
+export type WritePermit = "Quorate" | "Stopped" | "OldKey" | "Override";
+
+export interface AppliedConfig {
+  /**
+   * `Unchanged`: the configuration was already active. `Written`: corosync is stopped or unresponsive, and reads it at
+   * its next start. `Loaded`, `Restarted`: a reload or restart activated it.
+   */
+  outcome: "Unchanged" | "Written" | "Loaded" | "Restarted";
+  version: number;
+}
+
+/**
+ * Writes corosync.conf and the key on the host, and loads them into the running corosync.
+ *
+ * The file is replaced atomically. If corosync refuses the new configuration, the previous one is restored and
+ * reloaded. `corosync-cfgtool -R` makes every member reread its own file, which is harmless where that is unchanged.
+ *
+ * A configuration that Quorate did not write, and its key, are replaced only if an administrator allowed it, or if the
+ * new one has the same cluster name and key. The replaced files are backed up (`keepForeignFile`).
+ *
+ * @throws QuorateError ConfigInvalid, HostNameTaken, ConfigVersionNotNewer, OtherCluster, AuthKeyInUse, NodeNotQuorate:
+ * nothing was written. ConfigNotLoaded: the message describes what is running and what is on disk.
+ */
+export async function applyConfig(
+  host: Host,
+  wanted: WantedConfig,
+  clock: Clock = systemClock,
+): Promise<AppliedConfig> {
+  const next = checkWanted(wanted);
+  const oldText = (await host.readFile(CONF_PATH))?.toString();
+  const quorum = await readQuorum(host, { timeoutMs: COMMAND_TIMEOUT_MS });
+  const isRunning = quorum.state === "Running";
+  const isWritten = oldText === wanted.conf;
+  // Corosync identifies its own node by host name, both at startup and at each reload.
+  if (!isRunning || !isWritten) await checkHostName(host, next.named, wanted.nodeId, COMMAND_TIMEOUT_MS);
+  const keyDiffers = await differs(host, wanted.authkey);
+  if (isWritten && !keyDiffers) {
+    if (quorum.state === "Stopped") return { outcome: "Written", version: next.configVersion };
+    if (isRunning && (await loaded(host, next.configVersion, wanted.nodeId)) === undefined)
+      return { outcome: "Unchanged", version: next.configVersion };
+  }
+  const present: PresentConf = isWritten ? { kind: "Own", summary: next } : classifyConf(oldText);
+  const old = continued(present, next, wanted, keyDiffers, quorum);
+  const restart = isRunning && needsRestart(oldText, wanted.conf, quorum.quorate) ? wanted.restart : undefined;
+  if (restart === undefined) checkPermit(wanted.permit ?? "Quorate", quorum, oldText);
+  if (keyDiffers && quorum.state !== "Stopped") throw keyInUse();
+  if (!isWritten) checkSuccession(next, old);
+  // The members use this host's current key. A different one would isolate the host at corosync's next start.
+  if (keyDiffers && present.kind === "Own" && (await host.readFile(AUTHKEY_PATH)) !== undefined) throw keyOfMember();
+
+  if (present.kind === "Foreign") {
+    if (isRunning) await requireLoadedConf(host, oldText ?? "", COMMAND_TIMEOUT_MS);
+    await keepForeignFile(host, CONF_PATH);
+    if (old !== undefined) await keepForeignUsers(host, oldText ?? "");
+  }
+  if (wanted.authkey !== undefined && keyDiffers) {
+    await keepForeignFile(host, AUTHKEY_PATH);
+    await host.writeFileAtomic(AUTHKEY_PATH, wanted.authkey, { mode: 0o400 });
+  }
+  const write = () => host.writeFileAtomic(CONF_PATH, wanted.conf, { mode: 0o644, backup: BACKUP_PATH });
+  if (restart !== undefined) {
+    await restart(write);
+    return { outcome: "Restarted", version: next.configVersion };
+  }
+  if (!isWritten) await write();
+  if (!isRunning) return { outcome: "Written", version: next.configVersion };
+  try {
+    await load(host, next.configVersion, wanted.nodeId, clock);
+  } catch (error) {
+    throw await restored(host, error, next, isWritten ? await backup(host, next) : oldText, wanted.nodeId, clock);
+  }
+  return { outcome: "Loaded", version: next.configVersion };
+}
+
+/** The host has a corosync.conf of a cluster that Quorate does not know. */
+export async function hasForeignConf(host: Host): Promise<boolean> {
+  return classifyConf((await host.readFile(CONF_PATH))?.toString()).kind === "Foreign";
+}
+
+function checkWanted(wanted: WantedConfig): ConfSummary {
+  const next = summarizeConf(wanted.conf);
+  requireAllowedConf(wanted.conf);
+  if (next.configVersion !== wanted.version) {
+    throw new QuorateError(
+      "ConfigInvalid",
+      `corosync.conf is not written: it has config_version ${next.configVersion}, expected was ${wanted.version}`,
+    );
+  }
+  if (!next.nodeIds.includes(wanted.nodeId)) {
+    throw new QuorateError(
+      "ConfigInvalid",
+      `corosync.conf is not written: node id ${wanted.nodeId}, this host, is not in its nodelist (${next.nodeIds.join(", ")})`,
+    );
+  }
+  const size = wanted.authkey?.length;
+  if (size !== undefined && (size < 128 || size > 4096)) {
+    throw new QuorateError(
+      "ConfigInvalid",
+      `the authentication key has ${size} bytes, corosync takes 128 to 4096; nothing is written`,
+    );
+  }
+  return next;
+}
+
+function checkPermit(permit: WritePermit, quorum: Quorum, conf: string | undefined): void {
+  if (quorum.state === "NotInstalled")
+    throw new QuorateError("CorosyncNotInstalled", `${quorum.message}; corosync 3.1 or later is needed`);
+  if (permit === "Override" || permit === "OldKey") return;
+  if (quorum.state === "Running" && (quorum.quorate || isMajorityOf(conf, quorum.members))) return;
+  if (quorum.state === "Stopped" && (conf === undefined || permit === "Stopped")) return;
+  const why = quorum.state === "Running" ? "it is not quorate" : `corosync is ${quorum.state} (${quorum.message})`;
+  throw new QuorateError(
+    "NodeNotQuorate",
+    `corosync.conf is not changed on this node: ${why}. It is changed once the node is quorate; if a majority is permanently lost, set the Cluster's spec.quorumOverride`,
+  );
+}
+
+/**
+ * Whether the members have a majority of this configuration's votes. Corosync may still deny them quorum while a vote
+ * is being added: some members already expect it, but its host casts it only after loading the change.
+ */
+function isMajorityOf(conf: string | undefined, members: readonly { readonly nodeId: number }[]): boolean {
+  const present = classifyConf(conf);
+  if (conf === undefined || present.kind !== "Own" || present.summary === undefined) return false;
+  const { nodes, qdevice } = describeConf(readConf(conf));
+  const votesOf = (some: typeof nodes) => some.reduce((sum, { votes }) => sum + votes, 0);
+  const here = nodes.filter(({ nodeId }) => members.some((member) => member.nodeId === nodeId));
+  return 2 * votesOf(here) > votesOf(nodes) + (qdevice?.votes ?? 0);
+}
+
+type Continued = Pick<ConfSummary, "clusterName" | "configVersion">;
+
+/**
+ * The existing configuration that the new one must succeed. Undefined if it is missing, damaged or may be discarded.
+ * @throws QuorateError OtherCluster if it belongs to a cluster that Quorate does not manage
+ */
+function continued(
+  present: PresentConf,
+  next: ConfSummary,
+  { authkey, replacesForeign = false }: WantedConfig,
+  keyDiffers: boolean,
+  quorum: Quorum,
+): Continued | undefined {
+  if (present.kind === "None") return undefined;
+  if (present.kind === "Own") return present.summary;
+  const { clusterName, configVersion, says } = present;
+  // A matching name and key prove that this is the same cluster.
+  if (clusterName === next.clusterName && authkey !== undefined && !keyDiffers) return { clusterName, configVersion };
+  if (replacesForeign && quorum.state === "Stopped") return undefined;
+  const todo = replacesForeign
+    ? "its corosync still runs: stop it with systemctl disable --now corosync"
+    : "if that cluster is in use, leave this host out, or take the cluster over with kubectl quorate import; if it is not needed, run systemctl disable --now corosync on this host, and then kubectl quorate adopt --host NODE";
+  throw new QuorateError(
+    "OtherCluster",
+    `this host has a corosync.conf that Quorate did not write (${says}), and neither it nor its key is changed; ${todo}`,
+  );
+}
+
+function checkSuccession(next: ConfSummary, old: Continued | undefined): void {
+  if (old === undefined) return;
+  if (old.clusterName !== next.clusterName) {
+    throw new QuorateError(
+      "OtherCluster",
+      `this host belongs to the corosync cluster "${old.clusterName}" and is wanted in "${next.clusterName}"; detach it from the first one (ClusterNode spec.detach)`,
+    );
+  }
+  if (next.configVersion <= old.configVersion) {
+    throw new QuorateError(
+      "ConfigVersionNotNewer",
+      `corosync.conf on this host has config_version ${old.configVersion} and other content; ${next.configVersion} is not newer and is not written. The next change of the cluster replaces it`,
+    );
+  }
+}
+
+async function differs(host: Host, authkey: Uint8Array | undefined): Promise<boolean> {
+  if (authkey === undefined) return false;
+  const present = await host.readFile(AUTHKEY_PATH);
+  return present === undefined || !present.equals(authkey);
+}
+
+function keyInUse(): QuorateError {
+  return new QuorateError(
+    "AuthKeyInUse",
+    "the authentication key on this host differs from the cluster's and corosync runs with it; stop corosync here (detach the node) before it is replaced",
+  );
+}
+
+function keyOfMember(): QuorateError {
+  return new QuorateError(
+    "AuthKeyInUse",
+    "this host was a member with another authentication key than the one that is kept for the cluster, and keeps its own; put the members' key back (docs/reference/recovery.md), or, if this host is the one that is wrong, remove /etc/corosync/authkey here",
+  );
+}
+
+async function load(host: Host, version: number, nodeId: number, clock: Clock): Promise<void> {
+  // A zero exit code only means that the file was parsed, so verify that corosync has applied it.
+  await host.run("corosync-cfgtool", ["-R"], { timeoutMs: COMMAND_TIMEOUT_MS });
+  const until = clock.elapsedMs() + VERIFY_LIMIT_MS;
+  for (;;) {
+    const missing = await loaded(host, version, nodeId);
+    if (missing === undefined) return;
+    if (clock.elapsedMs() > until) throw new QuorateError("ConfigNotLoaded", missing);
+    await clock.sleep(100);
+  }
+}
+
+/** Undefined when corosync runs this version with this node in it. Else the problem. */
+async function loaded(host: Host, version: number, nodeId: number): Promise<string | undefined> {
+  const map = parseCmap((await host.run("corosync-cmapctl", [], { timeoutMs: COMMAND_TIMEOUT_MS })).stdout);
+  // A configuration that Quorate did not write may have no config_version.
+  const running = cmapNumber(map, "totem.config_version") ?? 0;
+  if (running !== version) return `corosync runs config_version ${running}`;
+  const own = cmapNumber(map, "runtime.votequorum.this_node_id");
+  if (own !== nodeId) return `corosync runs as node id ${own ?? "none"}, not ${nodeId}`;
+  if (!cmapNodeIds(map).includes(nodeId)) return `node id ${nodeId} is not in the loaded nodelist`;
+  return undefined;
+}
+
+/** The previous configuration, if an earlier call wrote the new one but could not load it. */
+async function backup(host: Host, next: ConfSummary): Promise<string | undefined> {
+  const text = (await host.readFile(BACKUP_PATH))?.toString();
+  try {
+    return text !== undefined && summarizeConf(text).configVersion < next.configVersion ? text : undefined;
+  } catch {
+    return undefined;
+  }
+}
+
+/** Restores the previous configuration on the disk and in corosync. Returns an error that describes the result. */
+async function restored(
+  host: Host,
+  cause: unknown,
+  next: ConfSummary,
+  oldText: string | undefined,
+  nodeId: number,
+  clock: Clock,
+): Promise<QuorateError> {
+  const { class: errorClass, message } = classify(cause);
+  const failed = (now: string) =>
+    new QuorateError(
+      { class: errorClass === "bug" ? "bug" : "environment", reason: "ConfigNotLoaded" },
+      `corosync did not take config_version ${next.configVersion}: ${message}. ${now}`,
+      { cause },
+    );
+  if (oldText === undefined)
+    return failed(`The file stays, because there is no earlier one; check corosync's log on this host`);
+  try {
+    await host.writeFileAtomic(CONF_PATH, oldText, { mode: 0o644 });
+  } catch (error) {
+    return failed(`The file before it could not be put back: ${classify(error).message}. It is in ${BACKUP_PATH}`);
+  }
+  try {
+    const { configVersion = 0 } = describeConf(readConf(oldText));
+    await load(host, configVersion, nodeId, clock);
+    return failed(`config_version ${configVersion} was put back and runs`);
+  } catch (error) {
+    return failed(
+      `The file before it was put back but does not run: ${classify(error).message}; check corosync's log on this host`,
+    );
+  }
+}

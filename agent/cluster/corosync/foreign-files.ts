@@ -1,0 +1,57 @@
+import {
+  type ConfDescription,
+  describeConf,
+  type Entry,
+  readConf,
+  writeConf,
+} from "../../../lib/corosync/conf/index.ts";
+import { QuorateError } from "../../../lib/errors.ts";
+import type { Host } from "../../host/index.ts";
+import { parseCmap } from "./cmap.ts";
+
+/**
+ * Backs up a file that Quorate did not write as `<path>.before-quorate`, with a numeric suffix if that name is taken.
+ * These backups are never overwritten or removed.
+ */
+export async function keepForeignFile(host: Host, path: string): Promise<void> {
+  const content = await host.readFile(path);
+  if (content === undefined) return;
+  for (let number = 1; ; number += 1) {
+    const kept = `${path}.before-quorate${number === 1 ? "" : `-${number}`}`;
+    const present = await host.readFile(kept);
+    if (present?.equals(content)) return;
+    // Only root may read the backup, because it may contain a key.
+    if (present === undefined) return host.writeFileAtomic(kept, content, { mode: 0o400 });
+  }
+}
+
+const USERS_PATH = "/etc/corosync/uidgid.d/before-quorate";
+
+/**
+ * Moves the `uidgid` entries of an imported configuration into a separate file that corosync also reads. Non-root
+ * programs such as Pacemaker need them to connect, and Quorate's own configuration has none.
+ */
+export async function keepForeignUsers(host: Host, conf: string): Promise<void> {
+  const users = [...readConf(conf).settings.keys()].flatMap((name): Entry[] => {
+    const [, key, value] = /^uidgid\.config\.(uid|gid)\.(.+)$/.exec(name) ?? [];
+    return key === undefined || value === undefined ? [] : [{ key, value }];
+  });
+  if (users.length === 0) return;
+  await host.writeFileAtomic(USERS_PATH, writeConf([{ name: "uidgid", entries: users }]), { mode: 0o644 });
+}
+
+/**
+ * Checks that corosync runs the configuration in its file. One derived from a file that was edited but never loaded
+ * could split this host from the others. @throws QuorateError OtherCluster
+ */
+export async function requireLoadedConf(host: Host, conf: string, timeoutMs: number): Promise<void> {
+  const { stdout } = await host.run("corosync-cmapctl", [], { timeoutMs });
+  // cmap uses the same setting names as `readConf`.
+  const [running, file] = [describeConf({ settings: parseCmap(stdout) }), describeConf(readConf(conf))];
+  const part = ({ transport, crypto, nodes }: ConfDescription) => JSON.stringify([transport, crypto, nodes]);
+  if (part(running) === part(file)) return;
+  throw new QuorateError(
+    "OtherCluster",
+    "corosync runs here with another transport, encryption or nodelist than its file has; nothing is changed: load the file on all hosts with corosync-cfgtool -R, or put back what runs",
+  );
+}

@@ -1,0 +1,48 @@
+import type { NodeMembership } from "../../../crds/index.ts";
+import type { Contact, Quorum } from "./quorum.ts";
+
+export interface ReportFacts {
+  /** This node's id. Used when corosync does not report it. */
+  readonly nodeId: number;
+  /** The name of a node id in the node list of this host's corosync. */
+  readonly nameOf?: (nodeId: number) => string | undefined;
+  /** How old corosync's answer is, in milliseconds. */
+  readonly ageMilliseconds?: number;
+}
+
+/** The shortest gap in a peer's pings that is reported. Shorter gaps are normal between pings. */
+const SHORTEST_SILENCE_MS = 3_000;
+
+/**
+ * The membership report for this node's Lease, with no members if corosync did not answer. Names are included only if
+ * every member has one. They distinguish a node from an earlier one with the same id.
+ */
+export function membershipReport(quorum: Quorum | undefined, facts: ReportFacts): NodeMembership {
+  if (quorum?.state !== "Running") return { ringId: "", quorate: false, members: [], nodeId: facts.nodeId };
+  const { qdeviceVotes = 0 } = quorum;
+  const members = quorum.members.map((member) => member.nodeId);
+  const names = members.map((id) => facts.nameOf?.(id));
+  const age = facts.ageMilliseconds;
+  return {
+    ringId: quorum.ringId,
+    quorate: quorum.quorate,
+    members,
+    nodeId: quorum.nodeId,
+    ...(names.every((name) => name !== undefined) ? { names } : {}),
+    ...(age === undefined ? {} : { ageMilliseconds: Math.max(0, Math.round(age)) }),
+    ...(qdeviceVotes === 0 ? {} : { qdeviceVotes }),
+    ...(quorum.vacant && { vacant: quorum.vacant.flatMap((id) => facts.nameOf?.(id) ?? []).sort() }),
+    ...(quorum.contact === undefined ? {} : contactReport(quorum.contact, facts.nameOf)),
+  };
+}
+
+function contactReport(
+  { maxAgeMs, silences }: Contact,
+  nameOf: ReportFacts["nameOf"],
+): Pick<NodeMembership, "contactMilliseconds" | "silences"> {
+  const long = silences.flatMap(([nodeId, ms]): [string, number][] => {
+    const name = nameOf?.(nodeId);
+    return name === undefined || ms < SHORTEST_SILENCE_MS ? [] : [[name, Math.floor(ms)]];
+  });
+  return { contactMilliseconds: maxAgeMs, ...(long.length === 0 ? {} : { silences: Object.fromEntries(long) }) };
+}

@@ -1,0 +1,55 @@
+import type { WantedKey } from "../../../crds/index.ts";
+import { fingerprintOf } from "../../../lib/corosync/key/index.ts";
+import type { Logger } from "../../../lib/log.ts";
+import type { Host } from "../../host/index.ts";
+import { summarizeConf } from "./conf-text.ts";
+import { AUTHKEY_PATH, CONF_PATH } from "./config-file.ts";
+import { classifyConf } from "./present-conf.ts";
+import type { Quorum } from "./quorum.ts";
+
+export interface KeyToReplace {
+  /** The published configuration. */
+  readonly conf: string;
+  /** The published key. */
+  readonly authkey: Uint8Array;
+  readonly wanted: WantedKey | undefined;
+  readonly quorum: Quorum;
+}
+
+/**
+ * Replaces the host's key file during a key rotation. Corosync reads it at startup and at each reload, so reloads pause
+ * until all hosts have the file. The members then switch together, with the next configuration.
+ *
+ * A host that missed the rotation still has the old key, on disk or in corosync, and is cut off. It takes the new key
+ * once it has no quorum. Any other mismatch is left for `applyConfig` to refuse.
+ *
+ * @returns whether corosync is cut off by an old key, and so may load the configuration without quorum
+ */
+export async function replaceKey(host: Host, change: KeyToReplace, log: Logger): Promise<boolean> {
+  const { conf, authkey, wanted, quorum } = change;
+  const here = await host.readFile(AUTHKEY_PATH);
+  if (here === undefined || wanted === undefined) return false;
+  const isAlone = quorum.state === "Running" && !quorum.quorate;
+  const wasAway = (isAlone || quorum.state === "Stopped") && (await isOlder(host, conf, wanted.configVersion ?? 0));
+  if (!here.equals(authkey) && (wasAway || fingerprintOf(here) === wanted.replaces)) {
+    await host.writeFileAtomic(AUTHKEY_PATH, authkey, { mode: 0o400 });
+    log.info(
+      { fingerprint: wanted.fingerprint },
+      "the key of corosync was replaced, because that of the cluster is rotated",
+    );
+  }
+  return isAlone && wasAway;
+}
+
+/** Whether the host has a configuration that Quorate wrote for this cluster, and that is older than `version`. */
+async function isOlder(host: Host, published: string, version: number): Promise<boolean> {
+  const present = classifyConf((await host.readFile(CONF_PATH))?.toString());
+  if (present.kind !== "Own" || present.summary === undefined) return false;
+  const { clusterName, configVersion } = present.summary;
+  try {
+    return clusterName === summarizeConf(published).clusterName && configVersion < version;
+  } catch {
+    // `applyConfig` reports the invalid configuration.
+    return false;
+  }
+}

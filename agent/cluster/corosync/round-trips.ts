@@ -1,0 +1,60 @@
+import { isIP } from "node:net";
+import type { Clock } from "../../../lib/clock.ts";
+import type { Echo, Host } from "../../host/index.ts";
+
+const PING_EVERY_MS = 15_000;
+/** The number of pings kept, covering a minute. Their minimum is reported, to ignore occasional slow ones. */
+const SAMPLES = 4;
+
+interface Path {
+  echo: Echo | undefined;
+  pingedAt: number;
+  /** Round-trip times in milliseconds, newest last. Undefined marks an unanswered ping. */
+  samples: (number | undefined)[];
+}
+
+/**
+ * Measures current round-trip times to the other hosts with ICMP. Knet's mean is unsuitable: the keeper needs its
+ * window to be unlimited, and an integer mean over so many samples stops responding to slower replies.
+ */
+export class RoundTrips {
+  readonly #host: Pick<Host, "openEcho">;
+  readonly #clock: Clock;
+  readonly #paths = new Map<string, Path>();
+
+  constructor(host: Pick<Host, "openEcho">, clock: Clock) {
+    this.#host = host;
+    this.#clock = clock;
+  }
+
+  /**
+   * The round-trip time to `remote`. Sends a ping if one is due, but never waits.
+   * @returns undefined while too few pings are answered, as behind a firewall that drops them
+   */
+  microseconds(local: string, remote: string): number | undefined {
+    if (isIP(local) === 0 || isIP(local) !== isIP(remote)) return undefined;
+    const key = `${local} ${remote}`;
+    const path = this.#paths.get(key) ?? { echo: undefined, pingedAt: Number.NEGATIVE_INFINITY, samples: [] };
+    this.#paths.set(key, path);
+    if (this.#clock.elapsedMs() - path.pingedAt >= PING_EVERY_MS) {
+      path.pingedAt = this.#clock.elapsedMs();
+      try {
+        path.echo ??= this.#host.openEcho?.({ local, remote });
+      } catch {
+        // The address or the route is gone, which LinksHealthy reports.
+      }
+      path.samples = [...path.samples, path.echo?.ping()].slice(-SAMPLES);
+    }
+    const answered = path.samples.filter((sample) => sample !== undefined);
+    return answered.length < SAMPLES - 1 ? undefined : Math.round(Math.min(...answered) * 1000);
+  }
+
+  /** Closes the sockets and drops the samples of address pairs that have not been pinged for `unusedMs`. */
+  forget(unusedMs = SAMPLES * PING_EVERY_MS): void {
+    for (const [key, { echo, pingedAt }] of this.#paths) {
+      if (this.#clock.elapsedMs() - pingedAt < unusedMs) continue;
+      echo?.close();
+      this.#paths.delete(key);
+    }
+  }
+}

@@ -1,0 +1,190 @@
+import { CommandError, type Host } from "../../host/index.ts";
+import { type Cmap, cmapNodeIds, cmapNodeNames, cmapNumber, parseCmap } from "./cmap.ts";
+import { type Quorum, readQuorum } from "./quorum.ts";
+
+/** The status that the agent reports for its host's corosync. Fields that could not be read are absent. */
+export interface CorosyncStatus {
+  quorum: Quorum;
+  /** The installed corosync version, e.g. 3.1.7. */
+  version?: string;
+  /** The runtime configuration and links. Present only while corosync runs and responds. */
+  running?: {
+    clusterName?: string;
+    configVersion?: number;
+    transport?: string;
+    cipher?: string;
+    hash?: string;
+    /** The effective values that corosync derived from its configuration and the number of nodes. */
+    tokenMilliseconds?: number;
+    consensusMilliseconds?: number;
+    /** Node ids of the loaded nodelist, whether they are members now or not. */
+    configuredNodes: number[];
+    /** The node names in the loaded nodelist, if it has any. */
+    nodeNames?: { nodeId: number; name: string }[];
+    /** The config_version that each member reports. */
+    memberConfigVersions: { nodeId: number; configVersion: number }[];
+    links: LinkStatus[];
+  };
+}
+
+/** One network as this node sees it. */
+export interface LinkStatus {
+  number: number;
+  address?: string;
+  peers: PeerLink[];
+}
+
+export interface PeerLink {
+  nodeId: number;
+  connected: boolean;
+  /** The measured round trip, or else the mean of knet's pings; absent before there are enough of them. */
+  latencyMicroseconds?: number;
+  /** How often the link went down since corosync started. */
+  downCount: number;
+}
+
+/** Corosync's configuration and statistics maps, with the keys that corosync-cmapctl shows. */
+export interface CorosyncMaps {
+  config: Cmap;
+  statistics: Cmap;
+}
+
+/** The round trip between two addresses in microseconds, if it is known. */
+type Measure = (local: string, remote: string) => number | undefined;
+
+/** Pings required before knet's mean latency is reported (about half a minute), so that outliers do not dominate. */
+const LEAST_SAMPLES = 100;
+
+/** Reads the status with corosync's tools, in at most about three timeouts. A frozen corosync is queried once. */
+export async function readStatus(
+  host: Host,
+  options: { timeoutMs: number; signal?: AbortSignal },
+): Promise<CorosyncStatus> {
+  const quorum = await readQuorum(host, options);
+  if (quorum.state === "NotInstalled") return { quorum };
+  const version = await readVersion(host, options);
+  return statusOf(quorum, version, quorum.state === "Running" ? await readMaps(host, options) : undefined);
+}
+
+/** Reads the maps by commands. @returns undefined when corosync has stopped or frozen in the meantime */
+export async function readMaps(
+  host: Host,
+  options: { timeoutMs: number; signal?: AbortSignal },
+): Promise<CorosyncMaps | undefined> {
+  try {
+    const [config, statistics] = await Promise.all([
+      host.run("corosync-cmapctl", [], options),
+      host.run("corosync-cmapctl", ["-m", "stats", "stats.knet.node"], options),
+    ]);
+    return { config: parseCmap(config.stdout), statistics: parseCmap(statistics.stdout) };
+  } catch (error) {
+    if (error instanceof CommandError) return undefined;
+    throw error;
+  }
+}
+
+/** The version of the program on the disk. The running one may be older. */
+export async function readVersion(
+  host: Host,
+  options: { timeoutMs: number; signal?: AbortSignal },
+): Promise<string | undefined> {
+  return parseVersion((await host.run("corosync", ["-v"], options)).stdout);
+}
+
+/** @param maps from the running corosync; undefined when it does not run or did not answer */
+export function statusOf(
+  quorum: Quorum,
+  version: string | undefined,
+  maps: CorosyncMaps | undefined,
+  measure?: Measure,
+): CorosyncStatus {
+  return {
+    quorum,
+    ...(version === undefined ? {} : { version }),
+    ...(quorum.state !== "Running" || maps === undefined
+      ? {}
+      : { running: describeRunning(maps.config, maps.statistics, quorum.nodeId, measure) }),
+  };
+}
+
+/** Builds the status of a running corosync from its configuration and statistics maps. */
+export function describeRunning(
+  config: Cmap,
+  statistics: Cmap,
+  nodeId: number,
+  measure?: Measure,
+): NonNullable<CorosyncStatus["running"]> {
+  const text = (name: string, key: string) => {
+    const value = config.get(key);
+    return value === undefined ? {} : { [name]: value };
+  };
+  const number = (name: string, key: string) => {
+    const value = cmapNumber(config, key);
+    return value === undefined ? {} : { [name]: value };
+  };
+  const names = cmapNodeNames(config);
+  return {
+    ...text("clusterName", "totem.cluster_name"),
+    ...number("configVersion", "totem.config_version"),
+    ...text("transport", "totem.transport"),
+    ...text("cipher", "totem.crypto_cipher"),
+    ...text("hash", "totem.crypto_hash"),
+    ...number("tokenMilliseconds", "runtime.config.totem.token"),
+    ...number("consensusMilliseconds", "runtime.config.totem.consensus"),
+    configuredNodes: cmapNodeIds(config),
+    ...(names.length === 0 ? {} : { nodeNames: names }),
+    memberConfigVersions: memberConfigVersions(config),
+    links: linksOf(config, statistics, nodeId, measure),
+  };
+}
+
+/** Reads `corosync -v`. */
+export function parseVersion(output: string): string | undefined {
+  return /version '([^']+)'/.exec(output)?.[1];
+}
+
+function memberConfigVersions(config: Cmap): { nodeId: number; configVersion: number }[] {
+  const versions = [];
+  for (const [key, value] of config) {
+    const id = /^runtime\.members\.(\d+)\.status$/.exec(key)?.[1];
+    const configVersion = cmapNumber(config, `runtime.members.${id}.config_version`);
+    // Nodes that have left keep their entries, so filter by status.
+    if (id !== undefined && value === "joined" && configVersion !== undefined)
+      versions.push({ nodeId: Number(id), configVersion });
+  }
+  return versions.sort((a, b) => a.nodeId - b.nodeId);
+}
+
+function linksOf(config: Cmap, statistics: Cmap, ownId: number, measure?: Measure): LinkStatus[] {
+  const entries = new Map(
+    [...config].flatMap(([key, id]) => (/^nodelist\.node\.\d+\.nodeid$/.test(key) ? [[Number(id), key] as const] : [])),
+  );
+  const addressOf = (id: number, link: string) =>
+    config.get(entries.get(id)?.replace(/nodeid$/, `ring${link}_addr`) ?? "");
+  const links = new Map<number, LinkStatus>();
+  for (const [key, value] of statistics) {
+    const [, peer, number] = /^stats\.knet\.node(\d+)\.link(\d+)\.connected$/.exec(key) ?? [];
+    if (peer === undefined || number === undefined || Number(peer) === ownId) continue;
+    const prefix = `stats.knet.node${peer}.link${number}`;
+    // A link that is not configured is listed too.
+    if (cmapNumber(statistics, `${prefix}.enabled`) === 0) continue;
+    const [address, remote] = [addressOf(ownId, number), addressOf(Number(peer), number)];
+    const link = links.get(Number(number)) ?? {
+      number: Number(number),
+      ...(address === undefined ? {} : { address }),
+      peers: [],
+    };
+    const samples = cmapNumber(statistics, `${prefix}.latency_samples`) ?? 0;
+    const mean = samples < LEAST_SAMPLES ? undefined : cmapNumber(statistics, `${prefix}.latency_ave`);
+    const latency = (address === undefined || remote === undefined ? undefined : measure?.(address, remote)) ?? mean;
+    link.peers.push({
+      nodeId: Number(peer),
+      connected: value === "1",
+      ...(latency === undefined ? {} : { latencyMicroseconds: latency }),
+      downCount: cmapNumber(statistics, `${prefix}.down_count`) ?? 0,
+    });
+    links.set(link.number, link);
+  }
+  for (const link of links.values()) link.peers.sort((a, b) => a.nodeId - b.nodeId);
+  return [...links.values()].sort((a, b) => a.number - b.number);
+}

@@ -1,0 +1,154 @@
+import { type ConfigLoad, WANTED_KEY, type WantedKey } from "../../../crds/index.ts";
+import type { Clock } from "../../../lib/clock.ts";
+import { classify, QuorateError } from "../../../lib/errors.ts";
+import { type ConfigMap, rfc3339 } from "../../../lib/kube/index.ts";
+import type { Logger } from "../../../lib/log.ts";
+import type { Host } from "../../host/index.ts";
+import {
+  AUTHKEY_PATH,
+  applyConfig,
+  CONF_PATH,
+  type CorosyncStatus,
+  hasForeignConf,
+  type Quorum,
+  recalculateQuorum,
+  replaceKey,
+  startCorosync,
+  superviseCorosync,
+  whileCorosyncIsStopped,
+  wipeCorosync,
+} from "../corosync/index.ts";
+
+/** What the membership controller published, as far as it concerns this node. */
+export interface Published {
+  readonly conf: string;
+  readonly version: number;
+  /** Whether this node may run corosync, which requires the members to know it first. */
+  readonly admitted: boolean;
+  readonly overrideActive: boolean;
+  /** Identifies the corosync key to use. Absent if older controllers published the configuration. */
+  readonly key?: WantedKey;
+}
+
+/** @throws QuorateError ConfigMapInvalid */
+export function readPublished(config: ConfigMap, node: string, overrideActive: boolean): Published {
+  const conf = config.data?.["corosync.conf"];
+  const version = Number(config.data?.version);
+  const admitted = parsed(config.data?.admitted ?? "[]");
+  const key = parsed(config.data?.[WANTED_KEY] ?? "null") as WantedKey | null | undefined;
+  if (
+    conf === undefined ||
+    conf === "" ||
+    !Number.isInteger(version) ||
+    version < 1 ||
+    !Array.isArray(admitted) ||
+    key === undefined
+  ) {
+    throw new QuorateError(
+      "ConfigMapInvalid",
+      `ConfigMap "${config.metadata.name}" in namespace "${config.metadata.namespace ?? ""}" is not what the membership controller writes; delete it, and it is recreated`,
+    );
+  }
+  return { conf, version, admitted: admitted.includes(node), overrideActive, ...(key === null ? {} : { key }) };
+}
+
+function parsed(text: string): unknown {
+  try {
+    return JSON.parse(text);
+  } catch {
+    return undefined;
+  }
+}
+
+export interface FollowInput {
+  readonly published: Published | undefined;
+  /** The published key. */
+  readonly authkey: Uint8Array | undefined;
+  readonly nodeId: number | undefined;
+  readonly quorum: Quorum;
+  /** The last known runtime configuration of corosync, if any. */
+  readonly running: CorosyncStatus["running"];
+  /** The ClusterNode is being deleted or detached, and has been removed from the configuration. */
+  readonly leave: boolean;
+  /** An administrator has allowed replacing a corosync.conf that Quorate did not write. */
+  readonly replacesForeign: boolean;
+}
+
+/**
+ * Applies the published configuration to the host's corosync: writes it, loads it and starts corosync. A host that is
+ * not admitted yet is left as it is. A host that has left the cluster is reset to one that was never in a cluster.
+ * @returns the result for the newest version, for ClusterNode.status.corosync.lastLoad; undefined when there was
+ * nothing to do.
+ */
+export async function followConfig(
+  host: Host,
+  input: FollowInput,
+  clock: Clock,
+  log: Logger,
+): Promise<ConfigLoad | undefined> {
+  const { published, authkey, nodeId, quorum } = input;
+  if (quorum.state === "NotInstalled") return undefined;
+  if (input.leave) {
+    // The host never joined, and its corosync belongs to another cluster, so leave it alone.
+    if (await hasForeignConf(host)) return undefined;
+    if (quorum.state !== "Stopped" || (await host.readFile(AUTHKEY_PATH)) !== undefined) {
+      log.warn("this node has left the cluster: corosync is stopped and its files are removed");
+      await wipeCorosync(host);
+    }
+    return undefined;
+  }
+  if (published === undefined || authkey === undefined || nodeId === undefined || !published.admitted) return undefined;
+  const loadTime = rfc3339(clock.wallMs());
+  const loaded = { configVersion: published.version, outcome: "Loaded", message: "", loadTime } as const;
+  if (runsAlready(input, published.version) && (await isOnDisk(host, published.conf, authkey))) {
+    await superviseCorosync(host);
+    if (await recalculateQuorum(host, quorum))
+      log.warn("corosync needed more votes than the majority, so a recount was requested");
+    return loaded;
+  }
+  try {
+    const hasOldKey = await replaceKey(host, { conf: published.conf, authkey, wanted: published.key, quorum }, log);
+    // During a key rotation, a reload would split the members that have the new key file from the others.
+    if (published.key?.replaces !== undefined && quorum.state !== "Stopped" && !published.overrideActive)
+      return runsAlready(input, published.version) ? loaded : undefined;
+    const stopped = quorum.state === "Stopped" ? "Stopped" : "Quorate";
+    const permit = published.overrideActive ? "Override" : hasOldKey ? "OldKey" : stopped;
+    const applied = await applyConfig(
+      host,
+      {
+        conf: published.conf,
+        version: published.version,
+        nodeId,
+        authkey,
+        permit,
+        restart: (write) => whileCorosyncIsStopped(host, write),
+        replacesForeign: input.replacesForeign,
+      },
+      clock,
+    );
+    if (quorum.state === "Stopped") await startCorosync(host);
+    if (applied.outcome !== "Unchanged")
+      log.info({ version: applied.version, outcome: applied.outcome }, "corosync configuration applied");
+    return loaded;
+  } catch (error) {
+    const failure = classify(error);
+    log.error({ reason: failure.reason, version: published.version }, failure.message);
+    return {
+      configVersion: published.version,
+      outcome: failure.reason === "ConfigNotLoaded" ? "Restored" : "Refused",
+      message: `${failure.reason}: ${failure.message}`.slice(0, 1000),
+      loadTime,
+    };
+  }
+}
+
+/** Whether corosync already runs this version as this node, judged from cached state without running a command. */
+function runsAlready({ quorum, running, nodeId }: FollowInput, version: number): boolean {
+  if (quorum.state !== "Running" || quorum.nodeId !== nodeId || running?.configVersion !== version) return false;
+  return running.configuredNodes.includes(quorum.nodeId);
+}
+
+async function isOnDisk(host: Host, conf: string, authkey: Uint8Array): Promise<boolean> {
+  if ((await host.readFile(CONF_PATH))?.toString() !== conf) return false;
+  return (await host.readFile(AUTHKEY_PATH))?.equals(authkey) === true;
+}

@@ -1,0 +1,52 @@
+import type { CorosyncStatus } from "../../../crds/index.ts";
+import { fingerprintOf, sealKey } from "../../../lib/corosync/key/index.ts";
+import { classify } from "../../../lib/errors.ts";
+import type { Logger } from "../../../lib/log.ts";
+import type { Host } from "../../host/index.ts";
+import { AUTHKEY_PATH } from "../corosync/index.ts";
+
+/** The fields of `ClusterNode.status.corosync` that describe the host's corosync key. */
+export type KeyStatus = Pick<CorosyncStatus, "keyFingerprint" | "keyRevision" | "sealedKey">;
+
+export interface KeyReportOptions {
+  readonly host: Host;
+  readonly log: Logger;
+  /** The cluster's namespace. */
+  readonly namespace: string;
+  /** `Cluster.status.keyRecipient`: set while the controllers have lost the key. */
+  readonly recipient: () => string | undefined;
+  /** The revision of the published corosync key that this host last processed. */
+  readonly revision: () => number | undefined;
+}
+
+/** Reports which key the host has. If the controllers have lost it, it is reported too, encrypted to them. */
+export class KeyReport {
+  readonly #options: KeyReportOptions;
+  /** The cached encrypted key. Encryption is randomized, so repeating it would change the status each time. */
+  #sealed: { readonly of: string; readonly text: string } | undefined;
+
+  constructor(options: KeyReportOptions) {
+    this.#options = options;
+  }
+
+  async observe(): Promise<KeyStatus> {
+    const { host, namespace, recipient, revision, log } = this.#options;
+    // Read the revision first, so that the reported key file is at least as new as that revision.
+    const keyRevision = revision();
+    const key = await host.readFile(AUTHKEY_PATH);
+    if (key === undefined) return {};
+    const keyFingerprint = fingerprintOf(key);
+    const news = { keyFingerprint, ...(keyRevision === undefined ? {} : { keyRevision }) };
+    const to = recipient();
+    if (to === undefined) return news;
+    const of = `${keyFingerprint} ${to}`;
+    try {
+      if (this.#sealed?.of !== of) this.#sealed = { of, text: await sealKey(key, namespace, to) };
+      return { ...news, sealedKey: this.#sealed.text };
+    } catch (error) {
+      // Report the fingerprint even if encryption fails.
+      log.warn({ reason: classify(error).reason }, `the key can't be encrypted to "${to}": ${classify(error).message}`);
+      return news;
+    }
+  }
+}

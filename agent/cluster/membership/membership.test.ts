@@ -1,0 +1,71 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { pino } from "pino";
+import { nextKeyOf, type WantedKey } from "../../../crds/index.ts";
+import { fingerprintOf } from "../../../lib/corosync/key/index.ts";
+import type { KubeApi } from "../../../lib/kube/index.ts";
+import { ManualClock } from "../../../lib/kube/testing/index.ts";
+import type { NodeCaches } from "../../caches.ts";
+import type { GuestWatch } from "../../guests/drivers/index.ts";
+import type { KeeperSupervisor } from "../../ha/watchdog/index.ts";
+import { FakeHost } from "../../host/testing/fake-host.ts";
+import { AUTHKEY_PATH, CONF_PATH, type CorosyncObserver, startCorosync } from "../corosync/index.ts";
+import { sampleConf } from "../corosync/testing/recorded.ts";
+import { CorosyncKey } from "./corosync-key.ts";
+import { KeyReport } from "./key-report.ts";
+import { Membership } from "./membership.ts";
+
+const OLD = Buffer.alloc(256, 1);
+const NEW = Buffer.alloc(256, 2);
+const [oldPrint, newPrint] = [OLD, NEW].map(fingerprintOf) as [string, string];
+
+test("while a key is rotated, a member replaces the file, reloads nothing, and reports which order it followed", async () => {
+  using host = new FakeHost().on(["systemctl"], "");
+  await startCorosync(host);
+  const before = host.commands.length;
+  await host.writeFileAtomic(CONF_PATH, sampleConf(4), { mode: 0o644 });
+  await host.writeFileAtomic(AUTHKEY_PATH, OLD, { mode: 0o400 });
+  let key: WantedKey = { fingerprint: oldPrint, revision: 1 };
+  const published = { "corosync.conf": sampleConf(4), version: "4", admitted: '["n1"]', keysNamespace: "quorate" };
+  const caches = {
+    self: () => ({ metadata: { name: "n1" }, spec: {}, status: { nodeId: 1 } }),
+    cluster: () => ({ metadata: { name: "lab" } }),
+    corosyncConfig: () => ({
+      metadata: { name: "quorate-corosync" },
+      data: { ...published, key: JSON.stringify(key) },
+    }),
+  } as unknown as NodeCaches;
+  const running = { configVersion: 4, configuredNodes: [1] };
+  const votes = { expected: 1, highestExpected: 1, total: 1, needed: 1 };
+  const quorum = { state: "Running", nodeId: 1, quorate: true, votes };
+  const corosync = { quorum, status: { running } } as unknown as CorosyncObserver;
+  const entries = { lab: OLD.toString("base64"), [nextKeyOf("lab")]: NEW.toString("base64") };
+  const client = { get: async () => ({ metadata: {}, data: entries }) } as unknown as KubeApi;
+  const clock = new ManualClock();
+  const log = pino({ level: "silent" });
+  const membership = new Membership({
+    node: "n1",
+    host,
+    clock,
+    log,
+    caches,
+    corosync,
+    keeper: {} as KeeperSupervisor,
+    guests: {} as GuestWatch,
+    key: new CorosyncKey({ client, clock, namespace: "lab" }),
+  });
+  const revision = () => membership.keyRevision;
+  const report = new KeyReport({ host, log, namespace: "lab", recipient: () => undefined, revision });
+  assert.deepEqual(await report.observe(), { keyFingerprint: oldPrint });
+
+  await membership.follow();
+  assert.deepEqual(await report.observe(), { keyFingerprint: oldPrint, keyRevision: 1 });
+  key = { fingerprint: newPrint, revision: 2, replaces: oldPrint };
+  assert.deepEqual(await report.observe(), { keyFingerprint: oldPrint, keyRevision: 1 }, "it has not followed it yet");
+  await membership.follow();
+  assert.deepEqual(await report.observe(), { keyFingerprint: newPrint, keyRevision: 2 });
+  key = { fingerprint: oldPrint, revision: 3, replaces: newPrint };
+  await membership.follow();
+  assert.deepEqual(await report.observe(), { keyFingerprint: oldPrint, keyRevision: 3 });
+  assert.deepEqual(host.commands.slice(before), []);
+});

@@ -1,0 +1,116 @@
+import { type ConfigLoad, decidedOf } from "../../../crds/index.ts";
+import type { Clock } from "../../../lib/clock.ts";
+import { QuorateError } from "../../../lib/errors.ts";
+import type { Logger } from "../../../lib/log.ts";
+import type { NodeCaches } from "../../caches.ts";
+import type { GuestWatch } from "../../guests/drivers/index.ts";
+import type { KeeperSupervisor } from "../../ha/watchdog/index.ts";
+import type { Host } from "../../host/index.ts";
+import { Recheck } from "../../runtime/index.ts";
+import type { CorosyncObserver } from "../corosync/index.ts";
+import type { CorosyncKey } from "./corosync-key.ts";
+import { followConfig, readPublished } from "./follow-config.ts";
+import { mustLeave } from "./leave.ts";
+
+export interface MembershipOptions {
+  readonly node: string;
+  readonly host: Host;
+  readonly clock: Clock;
+  readonly log: Logger;
+  readonly caches: NodeCaches;
+  readonly corosync: CorosyncObserver;
+  readonly keeper: KeeperSupervisor;
+  readonly guests: GuestWatch;
+  readonly key: CorosyncKey;
+}
+
+/** How often corosync's files are checked for outside changes, once they are correct. */
+const FILES_MS = 10_000;
+
+/**
+ * Keeps this host's corosync in step with the published configuration, and takes the host out of the cluster when its
+ * node is removed.
+ */
+export class Membership {
+  readonly #options: MembershipOptions;
+  #lastLoad: ConfigLoad | undefined;
+  #left = false;
+  #keyRevision: number | undefined;
+  readonly #loaded: Recheck;
+
+  constructor(options: MembershipOptions) {
+    this.#options = options;
+    this.#loaded = new Recheck(options.clock, FILES_MS);
+  }
+
+  /** The result of applying the newest configuration. */
+  get lastLoad(): ConfigLoad | undefined {
+    return this.#lastLoad;
+  }
+
+  /** The revision of the published corosync key that this host last processed. No older key is written afterwards. */
+  get keyRevision(): number | undefined {
+    return this.#keyRevision;
+  }
+
+  /**
+   * This host has left its cluster: no guest runs here, the watchdog is closed, and corosync is off and has no files.
+   */
+  get hasLeft(): boolean {
+    return this.#left;
+  }
+
+  async follow(): Promise<void> {
+    const { host, clock, node, log, caches, corosync, keeper, key } = this.#options;
+    const { quorum } = corosync;
+    const self = caches.self();
+    if (quorum === undefined || self === undefined) return;
+    const nodeId = self.status?.nodeId;
+    const config = caches.corosyncConfig();
+    const override =
+      caches.cluster()?.status?.conditions?.find((each) => each.type === "QuorumOverridden")?.status === "True";
+    const published = config === undefined ? undefined : readPublished(config, node, override);
+    const leave = mustLeave(self, caches.cluster(), published?.admitted);
+    if (leave && !this.#left) await this.#prepareToLeave();
+    const authkey = config !== undefined && published?.admitted ? await key.read(config, published.key) : undefined;
+    const running = corosync.status?.running;
+    const says = [quorum.state, quorum.state === "Running" && quorum.nodeId];
+    const runs = [running?.configVersion, running?.configuredNodes];
+    const what = JSON.stringify([published, nodeId, leave, says, runs]);
+    if (authkey !== undefined && !this.#loaded.isDue(what)) return;
+    const replacesForeign = decidedOf(self) === "StartAsNew";
+    const input = { published, authkey, nodeId, quorum, running, leave, replacesForeign };
+    const load = await followConfig(host, input, clock, log);
+    if (load?.outcome === "Loaded") this.#loaded.confirm(what);
+    if (authkey !== undefined) this.#keyRevision = published?.key?.revision;
+    if (leave && !this.#left) {
+      await keeper.remove();
+      this.#left = true;
+      log.info("the keeper was removed: this host belongs to no cluster any more");
+    }
+    if (
+      load !== undefined &&
+      (load.configVersion !== this.#lastLoad?.configVersion ||
+        load.outcome !== this.#lastLoad?.outcome ||
+        load.message !== this.#lastLoad?.message)
+    )
+      this.#lastLoad = load;
+  }
+
+  /**
+   * Corosync is removed only when no guest runs on the host and the watchdog is certainly closed. Without corosync, an
+   * armed watchdog resets the host, and the cluster no longer sees guests that run there.
+   */
+  async #prepareToLeave(): Promise<void> {
+    const { guests, keeper, node } = this.#options;
+    await guests.observe();
+    const here = guests.here();
+    if (here.length > 0) {
+      throw new QuorateError(
+        "GuestsStillRun",
+        `node "${node}" leaves the cluster and still runs ${here.join(", ")}; corosync and the watchdog stay until they are moved or stopped`,
+      );
+    }
+    await keeper.disarmToLeave();
+  }
+}

@@ -1,0 +1,58 @@
+/** Which hosts test the network between them, and by which addresses. Pure. */
+import { type ClusterNode, findCondition, isLeaving } from "../../../crds/index.ts";
+
+/** One link between this host and another one. */
+export interface Path {
+  readonly peer: string;
+  /** Each probe carries the uids of both ClusterNodes, so that it cannot be attributed to other nodes. */
+  readonly peerUid: string;
+  readonly ownUid: string;
+  readonly link: number;
+  readonly port: number;
+  readonly local: string;
+  /** The other host's address, or undefined if it has none on this link yet. */
+  readonly remote: string | undefined;
+  /** Whether a failure of this path blocks the join. Other paths delay it only for the grace period. */
+  readonly isNeeded: boolean;
+  /** The other host's agent, which must answer the probes, is unreachable. */
+  readonly isSilent: boolean;
+}
+
+/** Corosync's UDP port for link 0. Link n uses this port plus n. */
+const FIRST_PORT = 5405;
+
+/**
+ * The links to probe: between joining hosts and members, or among all available hosts while there are no members.
+ * @param members names of the nodes in the published configuration
+ */
+export function pathsOf(self: ClusterNode, nodes: readonly ClusterNode[], members: ReadonlySet<string>): Path[] {
+  const isMember = ({ metadata }: ClusterNode) => members.has(metadata.name);
+  const peers = nodes.filter((other) => {
+    if (other.metadata.name === self.metadata.name || isLeaving(other)) return false;
+    if (members.size > 0 && isMember(other) === isMember(self)) return false;
+    return isMember(other) || (other.status?.corosync !== undefined && !isLost(other));
+  });
+  return peers.flatMap((other) =>
+    (self.status?.links ?? []).flatMap(({ number, address }) => {
+      if (address === undefined) return [];
+      const remote = other.status?.links?.find((link) => link.number === number)?.address;
+      // A new host that lacks an address or an agent must not block other hosts from joining.
+      const isThere = isMember(other) || findCondition(other, "AgentReady")?.status === "True";
+      return {
+        peer: other.metadata.name,
+        peerUid: other.metadata.uid ?? "",
+        ownUid: self.metadata.uid ?? "",
+        link: number,
+        port: FIRST_PORT + number,
+        local: address,
+        remote,
+        isNeeded: isThere && remote !== undefined,
+        isSilent: isLost(other),
+      };
+    }),
+  );
+}
+
+function isLost(node: ClusterNode): boolean {
+  return findCondition(node, "AgentReady")?.reason === "AgentLost";
+}

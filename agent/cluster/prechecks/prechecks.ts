@@ -1,0 +1,148 @@
+import { isDeepStrictEqual } from "node:util";
+import { type ClusterNode, decidedOf, isLeaving, type Precheck } from "../../../crds/index.ts";
+import type { Clock } from "../../../lib/clock.ts";
+import type { ConfigMap } from "../../../lib/kube/index.ts";
+import { hostClock } from "../../../lib/remote-clock.ts";
+import type { NodeCaches } from "../../caches.ts";
+import type { Guests } from "../../guests/drivers/index.ts";
+import type { Host } from "../../host/index.ts";
+import { Recheck } from "../../runtime/index.ts";
+import { CONF_PATH, type CorosyncObserver, readVersion } from "../corosync/index.ts";
+import { type HostFacts, hostChecks } from "./host-checks.ts";
+import { networkChecks, notTestedYet } from "./network-checks.ts";
+import { pathsOf } from "./paths.ts";
+import { type PathContact, Probes } from "./probes.ts";
+
+export interface PrechecksOptions {
+  readonly node: string;
+  readonly namespace: string;
+  readonly host: Host;
+  readonly clock: Clock;
+  readonly caches: NodeCaches;
+  readonly corosync: CorosyncObserver;
+  readonly guests: Pick<Guests, "remaining">;
+  readonly addresses: () => readonly { readonly address: string }[];
+  /** Called when the results change, to publish them at once: the join waits for them. */
+  readonly onChange: () => Promise<void>;
+}
+
+/** The interval of the host checks. The network is probed continuously. */
+const HOST_MS = 5_000;
+const TIMEOUT_MS = 3_000;
+
+/**
+ * The checks that a host passes before it joins the corosync cluster. They change nothing on it. The agents of members
+ * take part: they answer on the ports of corosync.
+ */
+export class Prechecks {
+  readonly #options: PrechecksOptions;
+  readonly #probes: Probes;
+  readonly #host: Recheck;
+  #ofHost: readonly Precheck[] = [];
+  #found: readonly Precheck[] | undefined;
+
+  constructor(options: PrechecksOptions) {
+    const { clock, host } = options;
+    this.#options = options;
+    this.#probes = new Probes(hostClock(clock), (ends) => host.openPort(ends));
+    this.#host = new Recheck(clock, HOST_MS);
+  }
+
+  /** Undefined for a host that is not about to join. Members show the state of their links in other ways. */
+  get results(): readonly Precheck[] | undefined {
+    return this.#isToJoin() ? (this.#found ?? [notTestedYet("the checks have just begun")]) : undefined;
+  }
+
+  /** Called a few times a second, so that a cluster forms without delay. */
+  async reconcile(): Promise<void> {
+    const { caches, onChange } = this.#options;
+    const self = caches.self();
+    if (self === undefined) return;
+    const members = membersIn(caches.corosyncConfig());
+    const isToJoin = this.#isToJoin();
+    const paths = members.size > 0 || isToJoin ? pathsOf(self, caches.nodes(), members) : [];
+    const contacts = this.#probes.exchange(paths);
+    if (!isToJoin) {
+      this.#found = undefined;
+      return;
+    }
+    const found = [...(await this.#checkHost(self)), ...this.#judgeNetwork(self, contacts)];
+    if (isDeepStrictEqual(found, this.#found)) return;
+    this.#found = found;
+    await onChange();
+  }
+
+  close(): void {
+    this.#probes.exchange([]);
+  }
+
+  #isToJoin(): boolean {
+    const { caches, corosync, node } = this.#options;
+    const self = caches.self();
+    const members = membersIn(caches.corosyncConfig());
+    if (self === undefined || isLeaving(self) || members.has(node)) return false;
+    const running = corosync.status?.running?.clusterName;
+    // A host that runs this cluster already has lost only its published configuration.
+    return members.size > 0 || running === undefined || running !== this.#clusterName();
+  }
+
+  async #checkHost(self: ClusterNode): Promise<readonly Precheck[]> {
+    const what = JSON.stringify([self.status?.links, decidedOf(self), this.#options.corosync.status?.quorum.state]);
+    if (!this.#host.isDue(what)) return this.#ofHost;
+    this.#ofHost = hostChecks(await this.#facts(self));
+    this.#host.confirm(what);
+    return this.#ofHost;
+  }
+
+  async #facts(self: ClusterNode): Promise<HostFacts> {
+    const { addresses, caches, corosync, guests, host, namespace, node } = this.#options;
+    const members = membersIn(caches.corosyncConfig());
+    const bound = caches.guests().filter((guest) => guest.status?.nodeName === node);
+    // A service whose marker file is empty is listed by its unit.
+    const expected = new Set(
+      bound.flatMap(({ metadata, spec }) => [`${namespace}.${metadata.name}`, spec.service?.unit]),
+    );
+    const isInstalled = corosync.status !== undefined && corosync.status.quorum.state !== "NotInstalled";
+    const version = isInstalled ? await readVersion(host, { timeoutMs: TIMEOUT_MS }) : undefined;
+    return {
+      corosync: corosync.status,
+      version,
+      memberVersions: new Map(
+        caches.nodes().flatMap(({ metadata: { name }, status: theirs }) => {
+          const version = theirs?.corosync?.version;
+          return members.has(name) && version !== undefined ? [[name, version]] : [];
+        }),
+      ),
+      conf: (await host.readFile(CONF_PATH))?.toString(),
+      isGivenUp: decidedOf(self) === "StartAsNew",
+      clusterName: this.#clusterName(),
+      addresses: addresses().map(({ address }) => address),
+      links: self.status?.links,
+      strayGuests: (await guests.remaining()).filter((guest) => !expected.has(guest)),
+    };
+  }
+
+  #judgeNetwork({ status }: ClusterNode, contacts: readonly PathContact[]): readonly Precheck[] {
+    const { caches, clock } = this.#options;
+    const hasAddresses = this.#ofHost.every(({ name, passed }) => name !== "Addresses" || passed);
+    if (status?.links === undefined || status.links.length === 0 || !hasAddresses)
+      return [notTestedYet("the ports are tested when the host has its addresses on the links of the Cluster")];
+    const nodes = caches.nodes().filter((node) => !isLeaving(node)).length;
+    return networkChecks(contacts, nodes, clock.elapsedMs());
+  }
+
+  #clusterName(): string | undefined {
+    const cluster = this.#options.caches.claimant();
+    return cluster?.spec.clusterName ?? cluster?.metadata.name;
+  }
+}
+
+/** The node names in the published corosync configuration. Empty if it is unreadable, which `Membership` reports. */
+function membersIn(config: ConfigMap | undefined): ReadonlySet<string> {
+  try {
+    const members = JSON.parse(config?.data?.members ?? "[]") as readonly { readonly name: string }[];
+    return new Set(members.map(({ name }) => name));
+  } catch {
+    return new Set();
+  }
+}

@@ -1,0 +1,39 @@
+import { createSocket } from "node:dgram";
+import { lookup } from "node:dns/promises";
+import { type Guest, networksOf } from "../../../crds/index.ts";
+import type { Clock } from "../../../lib/clock.ts";
+import { macAddressOf } from "../../guests/drivers/index.ts";
+import type { Host } from "../../host/index.ts";
+
+const DISCARD_PORT = 9;
+/** How long to wait for an ARP or neighbour discovery reply. */
+const ANSWER_MS = 300;
+
+/**
+ * Finds the guest that has this IP address or host name. Guests choose their own IP addresses, so it is identified by
+ * its MAC address.
+ * @returns undefined also if the guest is stopped, or behind a router
+ */
+export async function guestAt(
+  server: string,
+  guests: readonly Guest[],
+  host: Host,
+  clock: Clock,
+): Promise<string | undefined> {
+  const owners = new Map(
+    guests.flatMap(({ metadata: { name, namespace = "" }, spec, status }) =>
+      networksOf(spec).map((network) => [
+        network.macAddress?.toLowerCase() ?? macAddressOf({ name, namespace }, status?.vmid ?? 0, network.name),
+        name,
+      ]),
+    ),
+  );
+  const found = owners.size === 0 ? undefined : await lookup(server).catch(() => undefined);
+  if (found === undefined) return undefined;
+  // Sending any packet makes the kernel resolve the MAC address.
+  await using socket = createSocket(found.family === 6 ? "udp6" : "udp4").on("error", () => {});
+  socket.send("", DISCARD_PORT, found.address);
+  await clock.sleep(ANSWER_MS);
+  const { stdout } = await host.run("ip", ["neighbour", "show", "to", found.address], { timeoutMs: 5_000 });
+  return [...owners].find(([mac]) => stdout.includes(`lladdr ${mac}`))?.[1];
+}

@@ -1,0 +1,127 @@
+import type { Cluster, Guest } from "../../../crds/index.ts";
+import type { Clock } from "../../../lib/clock.ts";
+import { classify } from "../../../lib/errors.ts";
+import type { ConfigMap, KubeApi } from "../../../lib/kube/index.ts";
+import type { Logger } from "../../../lib/log.ts";
+import { type Host, installDropIn, restartUnit, startUnit, stopUnit, unitState } from "../../host/index.ts";
+import { Recheck } from "../../runtime/index.ts";
+import { CONF_PATH, hasForeignConf, QDEVICE_UNIT } from "../corosync/index.ts";
+import { ensureDatabase } from "./certificate-database.ts";
+import { readCredentials } from "./credentials.ts";
+import { guestAt } from "./guest-at.ts";
+
+export interface QDeviceOptions {
+  readonly host: Host;
+  readonly client: Pick<KubeApi, "get">;
+  readonly clock: Clock;
+  readonly log: Logger;
+  readonly cluster: () => Cluster | undefined;
+  readonly guests: () => readonly Guest[];
+  /** The corosync ConfigMap that the membership controller published. */
+  readonly config: () => ConfigMap | undefined;
+}
+
+export interface QDeviceState {
+  readonly service: "NotInstalled" | "Stopped" | "Running" | "Failed" | "Refused";
+  readonly message?: string;
+}
+
+/** How often a correctly configured corosync-qdevice is checked again. */
+const POLL_MS = 10_000;
+/** A file with the settings that corosync-qdevice was started with. The service reads them only at startup. */
+const STARTED_WITH = "/etc/corosync/qdevice/net/quorate-started-with";
+
+/** Always restarts corosync-qdevice, which exits whenever corosync stops or their connection breaks. */
+const DROP_IN = `[Unit]
+StartLimitIntervalSec=0
+
+[Service]
+Restart=always
+RestartSec=1s
+`;
+
+/** Keeps corosync-qdevice, which obtains the qnetd server's vote, consistent with the host's corosync.conf. */
+export class QDevice {
+  readonly #options: QDeviceOptions;
+  readonly #found: Recheck;
+  /** The `spec.qdevice.host` that the state is about. */
+  #server: string | undefined;
+  #state: QDeviceState | undefined;
+
+  constructor(options: QDeviceOptions) {
+    this.#options = options;
+    this.#found = new Recheck(options.clock, POLL_MS);
+  }
+
+  /** The service's state. Undefined if the Cluster has no QDevice, or its server has not been checked yet. */
+  get state(): QDeviceState | undefined {
+    const wanted = this.#options.cluster()?.spec.qdevice;
+    return wanted === undefined || wanted.host !== this.#server ? undefined : this.#state;
+  }
+
+  async follow(): Promise<void> {
+    const { host, cluster, config, log } = this.#options;
+    const settings = deviceIn((await host.readFile(CONF_PATH))?.toString() ?? "");
+    const what = JSON.stringify([settings, cluster()?.spec.qdevice, config()?.metadata.resourceVersion]);
+    if (!this.#found.isDue(what)) return;
+    const server = cluster()?.spec.qdevice?.host;
+    // Leave another cluster's QDevice alone until that cluster is imported.
+    if (await hasForeignConf(host)) return this.#found.confirm(what);
+    try {
+      const state = await this.#align(settings);
+      this.#state = (await this.#refusal(server)) ?? state;
+      if (this.#state.service !== "Failed") this.#found.confirm(what);
+    } catch (error) {
+      const { reason, message } = classify(error);
+      if (this.#state?.message !== message) log.error({ reason }, `corosync-qdevice: ${message}`);
+      this.#state = { service: "Failed", message: message.slice(0, 1000) };
+    }
+    this.#server = server;
+  }
+
+  /** Returns `Refused` if the qnetd server is a guest of this cluster. A server already in use is not rechecked. */
+  async #refusal(server: string | undefined): Promise<QDeviceState | undefined> {
+    const { host, clock, guests } = this.#options;
+    if (server === undefined || (server === this.#server && this.#state?.service === "Running")) return undefined;
+    const guest = await guestAt(server, guests(), host, clock);
+    if (guest === undefined) return undefined;
+    return { service: "Refused", message: `spec.qdevice.host ${server} is the guest ${guest} of this cluster` };
+  }
+
+  async #align(settings: string | undefined): Promise<QDeviceState> {
+    const { host, log } = this.#options;
+    const state = await unitState(host, QDEVICE_UNIT);
+    if (state === "unknown") return { service: "NotInstalled" };
+    const isUp = state === "active" || state === "activating";
+    if (settings === undefined) {
+      if (isUp) {
+        await stopUnit(host, QDEVICE_UNIT, { disable: true });
+        log.info("corosync-qdevice was stopped: the cluster has no QDevice now");
+      }
+      return { service: "Stopped" };
+    }
+    const credentials = await this.#credentials();
+    if (credentials === undefined)
+      return { service: "Failed", message: "the controllers have not made the certificate for the QDevice yet" };
+    const isNew = await ensureDatabase(host, credentials);
+    await installDropIn(host, QDEVICE_UNIT, "quorate", DROP_IN);
+    const isOther = (await host.readFile(STARTED_WITH))?.toString() !== settings;
+    if (isUp && !isNew && !isOther) return { service: "Running" };
+    await startUnit(host, QDEVICE_UNIT, { enable: true });
+    if (isUp) await restartUnit(host, QDEVICE_UNIT);
+    await host.writeFileAtomic(STARTED_WITH, settings, { mode: 0o644 });
+    log.info("corosync-qdevice was started with the settings of the cluster");
+    return { service: "Running" };
+  }
+
+  async #credentials() {
+    const { client, cluster, config } = this.#options;
+    const [object, published] = [cluster(), config()];
+    return object && published && readCredentials(client, object, published);
+  }
+}
+
+/** The section `device` of a corosync.conf, as Quorate writes it. */
+export function deviceIn(conf: string): string | undefined {
+  return /^ {2}device \{\n[\s\S]*?^ {2}\}\n/m.exec(conf)?.[0];
+}

@@ -1,0 +1,195 @@
+import { createHash } from "node:crypto";
+import {
+  type Cluster,
+  chosenNodeOf,
+  exportedUidOf,
+  type FoundDisk,
+  type FoundGuest,
+  type FoundOnHost,
+  type Guest,
+  type SoughtOnHost,
+} from "../../../crds/index.ts";
+import type { Clock } from "../../../lib/clock.ts";
+import { classify } from "../../../lib/errors.ts";
+import { rfc3339 } from "../../../lib/kube/index.ts";
+import type { Logger } from "../../../lib/log.ts";
+import { readGuestRecords } from "../../guests/drivers/index.ts";
+import { alignChosenCopies } from "../../guests/owner/index.ts";
+import type { Host } from "../../host/index.ts";
+import { epochOn } from "../../replication/jobs/index.ts";
+import type { StorageDriver, VolumeState } from "../../storage/drivers/index.ts";
+import { diskReports } from "../../storage/inventory/index.ts";
+import { AUTHKEY_PATH, CONF_PATH } from "../corosync/index.ts";
+
+export interface FoundOptions {
+  readonly namespace: string;
+  readonly host: Host;
+  readonly clock: Clock;
+  readonly log: Logger;
+  readonly cluster: () => Cluster | undefined;
+  readonly storage: (name: string) => StorageDriver | undefined;
+  /** Guests of this cluster that have a process on this host. */
+  readonly here: () => readonly string[];
+}
+
+interface Listing {
+  readonly disks: FoundDisk[];
+  readonly missingStorages?: string[];
+}
+
+/** How long a listing of the disks is cached. */
+const RESCAN_MS = 10_000;
+const MOST_GUESTS = 1024;
+const MOST_DISKS = 4096;
+
+/** Reports what this host has from an earlier cluster, or for Guests without a node, so that it can be adopted. */
+export class AdoptionScanner {
+  readonly #options: FoundOptions;
+  #disks: { readonly atMs: number; readonly storages: string; readonly found: Listing } | undefined;
+  /** Caches each reported disk's run number and data age, until the next listing. */
+  readonly #lineages = new WeakMap<FoundDisk, Partial<FoundDisk>>();
+
+  constructor(options: FoundOptions) {
+    this.#options = options;
+  }
+
+  /** Reports the host's corosync configuration, guests and disks. Throws rather than return a partial result. */
+  async observe(): Promise<FoundOnHost> {
+    const { host } = this.#options;
+    const [conf, key, guests, listing] = await Promise.all([
+      host.readFile(CONF_PATH),
+      host.readFile(AUTHKEY_PATH),
+      this.#findGuests(),
+      this.#findDisks(),
+    ]);
+    return {
+      ...(conf === undefined ? {} : { corosyncConf: withoutKey(conf.toString()).slice(0, 65_536) }),
+      ...(key === undefined ? {} : { keyFingerprint: createHash("sha256").update(key).digest("hex") }),
+      guests,
+      ...listing,
+      disks: await this.#withLineage(listing.disks),
+    };
+  }
+
+  /** Finds these Guests' processes, records and disks on this host. Throws rather than return a partial result. */
+  async searchFor(sought: readonly Guest[]): Promise<SoughtOnHost> {
+    const [guests, listing] = await Promise.all([this.#findGuests(), this.#findDisks()]);
+    const asked = sought.slice(0, MOST_GUESTS);
+    const names = new Set(asked.map(({ metadata }) => metadata.name));
+    const uids = asked.flatMap(({ metadata }) => metadata.uid ?? []);
+    const known = guests.filter(({ name }) => names.has(name));
+    const vmids = new Set([
+      ...known.map(({ vmid }) => vmid),
+      ...asked.flatMap(({ spec, status }) => [spec.vmid, status?.vmid]),
+    ]);
+    const owners = new Set([...uids, ...asked.flatMap((guest) => exportedUidOf(guest) ?? [])]);
+    const theirs = listing.disks.filter(({ vmid, uid = "" }) => vmids.has(vmid) || owners.has(uid));
+    return { guestUids: uids, guests: known, ...listing, disks: await this.#withLineage(theirs) };
+  }
+
+  /**
+   * Prepares the copies that an administrator chose on this node. Call it before `searchFor`, which must not report a
+   * rollback that is half done.
+   * @returns the guests without a node, except any whose rollback is not complete
+   */
+  async prepareChosen(guests: readonly Guest[], node: string): Promise<Guest[]> {
+    const sought = new Set(guests.filter(({ status }) => status?.nodeName === undefined));
+    for (const guest of [...sought].filter((each) => chosenNodeOf(each) === node)) {
+      const isOfOther = ({ vmid }: FoundDisk) => guests.some((other) => other !== guest && other.status?.vmid === vmid);
+      try {
+        const { disks = [] } = await this.searchFor([guest]);
+        if (disks.some(isOfOther) || !(await alignChosenCopies(guest, disks, this.#options))) continue;
+      } catch (error) {
+        const { reason, message } = classify(error);
+        this.#options.log.warn({ guest: guest.metadata.name, reason }, `its copies cannot be rolled back: ${message}`);
+      }
+      this.#disks = undefined;
+      sought.delete(guest);
+    }
+    return [...sought];
+  }
+
+  async #withLineage(disks: readonly FoundDisk[]): Promise<FoundDisk[]> {
+    const unread = disks.filter((disk) => !this.#lineages.has(disk));
+    for (const [storageName, those] of Map.groupBy(unread, (disk) => disk.storageName)) {
+      const driver = this.#options.storage(storageName);
+      if (driver?.replication === undefined) continue;
+      const states = await driver.inspect(those.map(({ vmid, volume }) => ({ vmid, volume })));
+      for (const [index, disk] of those.entries()) this.#lineages.set(disk, lineageOf(storageName, states[index]));
+    }
+    return disks.map((disk) => ({ ...disk, ...this.#lineages.get(disk) }));
+  }
+
+  /** Guests that run here or ran here before. */
+  async #findGuests(): Promise<FoundGuest[]> {
+    const { host, namespace, here } = this.#options;
+    const guests = new Map<string, FoundGuest>(
+      (await readGuestRecords(host, namespace)).map(({ guest, vmid, uids, template }) => [
+        guest,
+        { name: guest, running: false, vmid, uids: [...uids], ...(template && { template }) },
+      ]),
+    );
+    for (const name of here()) guests.set(name, { ...(guests.get(name) ?? { name }), running: true });
+    return [...guests.values()].sort((a, b) => (a.name < b.name ? -1 : 1)).slice(0, MOST_GUESTS);
+  }
+
+  async #findDisks(): Promise<Listing> {
+    const { clock, cluster, storage, log } = this.#options;
+    const known = this.#disks;
+    // An applied export creates the Cluster last, so the first listing may cover no storage.
+    const storages = JSON.stringify(cluster()?.spec.storages ?? []);
+    if (known?.storages === storages && clock.elapsedMs() - known.atMs < RESCAN_MS) return known.found;
+    const found: FoundDisk[] = [];
+    const missingStorages: string[] = [];
+    for (const { name } of cluster()?.spec.storages ?? []) {
+      const driver = storage(name);
+      try {
+        const volumes = (await driver?.list()) ?? [];
+        const unowned = volumes.flatMap(({ id, guest }) => (guest === undefined ? id : []));
+        const states = unowned.length === 0 || driver?.examine === undefined ? [] : await driver.inspect(unowned);
+        for (const { id, guest, replicaOf } of volumes) {
+          found.push({
+            vmid: id.vmid,
+            volume: id.volume,
+            storageName: name,
+            ...(guest === undefined ? {} : { uid: guest }),
+            ...(replicaOf === undefined ? {} : { replicaOf }),
+            ...(driver?.shared === true ? { shared: true } : {}),
+            ...ageOf(states[unowned.indexOf(id)]),
+          });
+        }
+      } catch (error) {
+        // A missing storage holds up only the guests that use it. Other hosts report a shared one.
+        if (classify(error).reason !== "StorageMissing") throw error;
+        if (driver?.shared !== true) missingStorages.push(name);
+        log.debug({ storage: name }, classify(error).message);
+      }
+    }
+    const sorted = found
+      .sort((a, b) => a.vmid - b.vmid || (`${a.storageName}/${a.volume}` < `${b.storageName}/${b.volume}` ? -1 : 1))
+      .slice(0, MOST_DISKS);
+    const listing = { disks: sorted, ...(missingStorages.length > 0 && { missingStorages }) };
+    this.#disks = { atMs: clock.elapsedMs(), storages, found: listing };
+    return listing;
+  }
+}
+
+function lineageOf(storageName: string, state: VolumeState | undefined): Partial<FoundDisk> {
+  if (state?.exists !== true) return {};
+  const { run, sequence, final, dataTime } = diskReports([{ storageName, state }], undefined)[0] ?? {};
+  const lineage = { run, sequence, final, dataTime, mirrorEpoch: epochOn([state]) || undefined };
+  return Object.fromEntries(Object.entries(lineage).filter(([, value]) => value !== undefined));
+}
+
+/** A disk's newest snapshot time and whether it was written since, to distinguish an imported disk from replicas. */
+function ageOf(state: VolumeState | undefined): Pick<FoundDisk, "snapshotTime" | "modified"> {
+  if (state === undefined) return {};
+  const newest = state.versions.at(-1);
+  if (newest === undefined) return { modified: true };
+  return { snapshotTime: rfc3339(newest.createdAt * 1000), ...((state.writtenBytes ?? 0) > 0 && { modified: true }) };
+}
+
+/** A corosync.conf that others wrote may hold the key itself. */
+function withoutKey(conf: string): string {
+  return conf.replace(/^([ \t]*(?:totem\.)?key[ \t]*:).*$/gm, "$1 (not shown)");
+}

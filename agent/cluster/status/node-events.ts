@@ -1,0 +1,49 @@
+import type { ClusterNode, ClusterNodeStatus } from "../../../crds/index.ts";
+import type { EventRecorder } from "../../../lib/kube/index.ts";
+import type { ResetWatch } from "./reset-watch.ts";
+
+export interface NodeEventsOptions {
+  readonly events: Pick<EventRecorder, "event">;
+  readonly reset: Pick<ResetWatch, "resetOf">;
+  readonly self: () => ClusterNode | undefined;
+}
+
+/**
+ * Events about changes of this node's status: the host was reset, a storage has failed, or the agent's client
+ * certificate ends soon. Each compares the new status with the one on the API server. So a restarted agent does not
+ * repeat an event.
+ */
+export class NodeEvents {
+  readonly #options: NodeEventsOptions;
+
+  constructor(options: NodeEventsOptions) {
+    this.#options = options;
+  }
+
+  tell(before: ClusterNodeStatus | undefined, now: ClusterNodeStatus): void {
+    const { events, reset, self } = this.#options;
+    const regarding = self();
+    if (regarding === undefined) return;
+    const note = reset.resetOf(regarding.metadata.name, before, now.agent?.bootId ?? "");
+    if (note !== undefined)
+      events.event({ regarding, type: "Warning", reason: "HostWasReset", action: "Report", note });
+    const [was, storages] = [before, now].map((status) =>
+      status?.conditions?.find(({ type }) => type === "StoragesAvailable"),
+    );
+    if (storages?.status === "False" && storages.message !== was?.message)
+      events.event({ regarding, type: "Warning", reason: "StorageFailed", action: "Report", note: storages.message });
+    const signIn = signInOf(now);
+    if (signIn !== undefined && signIn.status !== "True" && signIn.reason !== signInOf(before)?.reason)
+      events.event({
+        regarding,
+        type: "Warning",
+        reason: `SignIn${signIn.reason}`,
+        action: "Report",
+        note: signIn.message,
+      });
+  }
+}
+
+function signInOf(status: ClusterNodeStatus | undefined) {
+  return status?.conditions?.find(({ type }) => type === "SignInLasts");
+}

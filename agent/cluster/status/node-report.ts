@@ -1,0 +1,196 @@
+import { isDeepStrictEqual } from "node:util";
+import { CLUSTER_NODES, type ClusterNodeStatus, type ConfigLoad } from "../../../crds/index.ts";
+import { classify } from "../../../lib/errors.ts";
+import { rfc3339 } from "../../../lib/kube/index.ts";
+import type { NodeCaches } from "../../caches.ts";
+import type { ReportedMode } from "../../ha/lrm/step/index.ts";
+import type { KeeperSupervisor } from "../../ha/watchdog/index.ts";
+import type { Hardware } from "../../host/index.ts";
+import type { NodeAgentOptions } from "../../options.ts";
+import { writeStatus } from "../../runtime/index.ts";
+import type { CorosyncObserver } from "../corosync/index.ts";
+import { signInBy } from "../identity/index.ts";
+import type { KeyStatus } from "../membership/index.ts";
+import type { AdoptionScanner } from "./adoption-scanner.ts";
+import { setLinkMetrics } from "./link-metrics.ts";
+import { hostAddresses, hostCapacity, type NodeFacts, nodeStatus } from "./node-status.ts";
+
+export interface NodeReportOptions
+  extends Pick<NodeAgentOptions, "node" | "namespace" | "client" | "clock" | "log" | "mode"> {
+  readonly release: string;
+  readonly caches: Pick<NodeCaches, "self" | "nodes" | "continues" | "guests" | "cluster">;
+  readonly corosync: CorosyncObserver;
+  readonly keeper: KeeperSupervisor;
+  readonly lastLoad: () => ConfigLoad | undefined;
+  readonly key: () => Promise<KeyStatus>;
+  readonly guestsHere: () => readonly string[];
+  readonly transfer: () => NodeFacts["transfer"];
+  readonly usage: () => NodeFacts["usage"];
+  readonly confinement: () => NodeFacts["confinement"];
+  readonly storages?: () => NodeFacts["storages"];
+  readonly machines?: () => NodeFacts["machines"];
+  readonly containers?: () => NodeFacts["containers"];
+  readonly found: AdoptionScanner;
+  readonly qdevice: () => NodeFacts["qdevice"];
+  /** Overrides the addresses and capacity that are read from the kernel. */
+  readonly hardware?: Hardware;
+  /** Called after the status was written, with the new status and the one before. */
+  readonly onWritten: (before: ClusterNodeStatus | undefined, now: ClusterNodeStatus) => void;
+}
+
+type Answers = () => Pick<NodeFacts, "fencing" | "prechecks">;
+
+const CAPACITY_MS = 60_000;
+
+/** Writes this node's part of ClusterNode.status, where it changed. */
+export class NodeReport {
+  readonly #options: NodeReportOptions;
+  readonly #hardware: Hardware;
+  #mode: ReportedMode = "Idle";
+  #epoch: number | undefined;
+  #answers: Answers | undefined;
+  #written: ClusterNodeStatus | undefined;
+  #writing: Promise<void> = Promise.resolve();
+  #capacity: { readonly at: number; readonly is: NodeFacts["capacity"] } | undefined;
+
+  constructor(options: NodeReportOptions) {
+    this.#options = options;
+    this.#hardware = options.hardware ?? { addresses: hostAddresses, capacity: hostCapacity };
+  }
+
+  /** Adds the fencing and precheck results. Their components depend on this one, and so are constructed later. */
+  include(answers: Answers): void {
+    this.#answers = answers;
+  }
+
+  /** Sets the LRM's mode and epoch for the next status write. */
+  setLrmState(mode: ReportedMode, epoch: number | undefined): void {
+    this.#mode = mode;
+    this.#epoch = epoch;
+  }
+
+  /** Resolves once the API server has a status at least as recent as this call. */
+  async write(bootId: string): Promise<void> {
+    // One write after the other. Otherwise an older status could arrive later and replace a newer one.
+    const written = this.#writing.then(() => this.#write(bootId));
+    this.#writing = written.catch(() => undefined);
+    await written;
+  }
+
+  async #write(bootId: string): Promise<void> {
+    const { clock, client, node, caches, corosync, key } = this.#options;
+    const self = caches.self();
+    if (self === undefined) return;
+    await corosync.refresh();
+    // The cache may not have the last write yet, so this agent remembers it.
+    const before = this.#written ?? self.status;
+    const facts = { ...this.#facts(bootId), key: await key(), ...(await this.#findings()) };
+    const status = nodeStatus(facts, before, self.metadata.generation ?? 0, rfc3339(clock.wallMs()));
+    setLinkMetrics(this.#options.namespace, status.linkStatus);
+    // If the status was lost on the server, at least the fields for fencing are written again.
+    const isThere = self.status?.watchdog?.longestTimeoutSeconds === status.watchdog?.longestTimeoutSeconds;
+    if (isThere && isDeepStrictEqual(status, this.#written)) return;
+    await writeStatus({ client, node }, CLUSTER_NODES, self, status);
+    this.#written = status;
+    this.#options.onWritten(before, status);
+  }
+
+  /** The guests and disks on this host that no object accounts for, and that can be adopted. */
+  async #findings(): Promise<Pick<NodeFacts, "found" | "sought">> {
+    const { caches, found, log, node } = this.#options;
+    if (!caches.continues()) return { found: await found.observe() };
+    const guests = caches.guests();
+    if (guests.every(({ status }) => status?.nodeName !== undefined)) return {};
+    try {
+      return { sought: await found.searchFor(await found.prepareChosen(guests, node)) };
+    } catch (error) {
+      // The rest of the status must still be written. The guests without a node keep waiting.
+      log.warn(
+        { reason: classify(error).reason },
+        `cannot search for guests without a node: ${classify(error).message}`,
+      );
+      return {};
+    }
+  }
+
+  #facts(bootId: string): Omit<NodeFacts, "key"> {
+    const {
+      client,
+      clock,
+      mode,
+      release,
+      corosync,
+      keeper,
+      caches,
+      lastLoad,
+      guestsHere,
+      transfer,
+      usage,
+      confinement,
+      qdevice,
+    } = this.#options;
+    const watchdog = keeper.status;
+    const message = keeper.armingProblem ?? keeper.problem ?? watchdog?.error;
+    return {
+      release,
+      mode,
+      bootId,
+      corosync: corosync.status,
+      lastLoad: lastLoad(),
+      storages: this.#options.storages?.(),
+      names: new Map(
+        caches
+          .nodes()
+          .flatMap(({ metadata, status }) => (status?.nodeId === undefined ? [] : [[status.nodeId, metadata.name]])),
+      ),
+      addresses: this.#hardware.addresses(),
+      ...assignedLinks(caches),
+      lrm: {
+        mode: this.#mode === "Disarmed" ? "Idle" : this.#mode,
+        epoch: this.#epoch,
+        activeGuests: guestsHere().length,
+      },
+      watchdog:
+        watchdog === undefined
+          ? undefined
+          : {
+              device: watchdog.device,
+              ...(watchdog.identity === undefined ? {} : { identity: watchdog.identity }),
+              ...(watchdog.timeoutSeconds === undefined ? {} : { timeoutSeconds: watchdog.timeoutSeconds }),
+              armed: watchdog.armed,
+              cannotBeArmed: keeper.armingProblem !== undefined,
+              ...(watchdog.outlived === undefined ? {} : { outlived: watchdog.outlived }),
+              ...(message === undefined ? {} : { message }),
+            },
+      keeperProblem: keeper.problem,
+      longestWatchdogTimeoutSeconds: keeper.longestTimeoutSeconds,
+      transfer: transfer(),
+      capacity: this.#capacityNow(),
+      usage: usage(),
+      confinement: confinement(),
+      machines: this.#options.machines?.(),
+      containers: this.#options.containers?.(),
+      qdevice: qdevice(),
+      ...this.#answers?.(),
+      signIn: client.clientCertificate && signInBy(client.clientCertificate, clock.wallMs()),
+    };
+  }
+
+  /** The host's capacity. It is cached, because counting CPUs makes the kernel describe each in full. */
+  #capacityNow(): NodeFacts["capacity"] {
+    const now = this.#options.clock.elapsedMs();
+    if (this.#capacity === undefined || now - this.#capacity.at >= CAPACITY_MS)
+      this.#capacity = { at: now, is: this.#hardware.capacity() };
+    return this.#capacity.is;
+  }
+}
+
+/** This host's configured link addresses and optional links, from its ClusterNode and the Cluster. */
+function assignedLinks(caches: Pick<NodeCaches, "self" | "cluster">): Pick<NodeFacts, "assigned" | "optionalLinks"> {
+  const self = caches.self();
+  const links = caches.cluster()?.spec.links ?? [];
+  return {
+    ...(self === undefined ? {} : { assigned: { name: self.metadata.name, links: self.status?.links ?? [] } }),
+    optionalLinks: new Set(links.flatMap(({ number, optional }, index) => (optional ? [number ?? index] : []))),
+  };
+}

@@ -1,0 +1,42 @@
+import type { ClusterNodeStatus } from "../../../crds/index.ts";
+import type { Host } from "../../host/index.ts";
+import { STATE_PATH } from "../../keeper/index.ts";
+import { boolean, type Of, optional, record, StateFile, text } from "../../runtime/index.ts";
+
+/** The state file of the previous boot's keeper. If `armed`, nobody has closed the watchdog. */
+const SCHEMA = record({ armed: boolean, bootId: text, expiring: optional(boolean), since: optional(text) });
+/** A damaged file is ignored: the keeper reports it, and here only an event is lost. */
+const KEEPER_STATE = new StateFile<Of<typeof SCHEMA>>(SCHEMA, { use: undefined });
+
+/**
+ * Detects that the host was reset: the previous boot ended with an armed watchdog, which an orderly shutdown would have
+ * closed. It is reported once, when the node's status changes to the new boot id.
+ */
+export class ResetWatch {
+  readonly #host: Host;
+  #left: Of<typeof SCHEMA> | undefined;
+
+  constructor(host: Host) {
+    this.#host = host;
+  }
+
+  /** Call this before anything is armed in this boot, because that overwrites the old state file. */
+  async read(): Promise<void> {
+    const state = await KEEPER_STATE.read(this.#host, STATE_PATH);
+    this.#left = state?.armed ? state : undefined;
+  }
+
+  /**
+   * @param before the node's previous status on the API server
+   * @returns the event's message; undefined within the same boot, or after an orderly shutdown
+   */
+  resetOf(node: string, before: ClusterNodeStatus | undefined, bootId: string): string | undefined {
+    const last = before?.agent?.bootId;
+    if (this.#left === undefined || this.#left.bootId === bootId || this.#left.bootId !== last) return undefined;
+    const { expiring, since = "an unknown time" } = this.#left;
+    const why = expiring
+      ? "it was ordered to reset: its lease was taken while guests ran there, or it should have been reset earlier, because it had no proof of quorum"
+      : "it had no proof of quorum for as long as its watchdog waits, or it lost power or crashed";
+    return `host ${node} was reset, with its watchdog armed since ${since}: ${why}; journalctl -b -1 -u quorate-keeper -u corosync on it says more`;
+  }
+}

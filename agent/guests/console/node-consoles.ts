@@ -1,0 +1,47 @@
+import { KEYS_NAMESPACE } from "../../../crds/index.ts";
+import type { NodeCaches } from "../../caches.ts";
+import type { NodeAgentOptions } from "../../options.ts";
+import type { Storages } from "../../storage/drivers/index.ts";
+import type { Inventory } from "../../storage/inventory/index.ts";
+import { type Guests, guestProcess } from "../drivers/index.ts";
+import type { Images } from "../images/index.ts";
+import { type NodeHistory, Pools } from "../usage/index.ts";
+import { ConsoleSessions } from "./sessions.ts";
+
+interface Parts {
+  readonly caches: NodeCaches;
+  readonly drivers: Guests;
+  readonly images: Images;
+  readonly history: NodeHistory;
+  readonly inventory: Inventory;
+  readonly storages: Storages;
+}
+
+/** Wires this node's console sessions to the drivers, images and usage history. */
+export function nodeConsoles(
+  { client, clock, log, namespace, node, random }: NodeAgentOptions,
+  { caches, drivers, images, history, inventory, storages }: Parts,
+): ConsoleSessions {
+  const pools = new Pools({
+    clock,
+    storages: () => (caches.cluster()?.spec.storages ?? []).flatMap(({ name }) => storages.of(name) ?? []),
+    reports: () => inventory.storages,
+  });
+  return new ConsoleSessions({
+    client,
+    clock,
+    log,
+    namespace,
+    node,
+    random,
+    // The relay runs in the release's namespace, which also holds the keys.
+    relayNamespace: () => caches.corosyncConfig()?.data?.[KEYS_NAMESPACE],
+    guest: (name) => caches.guest(name),
+    console: (guest) => {
+      const process = guestProcess(guest, namespace);
+      return process && drivers.console(process);
+    },
+    receiveImage: (name, data, signal) => images.receive(name, data, signal),
+    usage: { history, pools },
+  });
+}

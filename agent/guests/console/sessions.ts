@@ -1,0 +1,131 @@
+import type { Duplex } from "node:stream";
+import { listenAtRelay, sendError, sessionKey } from "../../../controllers/relay/index.ts";
+import {
+  CONSOLE_SESSIONS,
+  type ConsoleSession,
+  type ConsoleSessionStatus,
+  SESSION_LIMIT_MS,
+} from "../../../crds/index.ts";
+import { classify, QuorateError } from "../../../lib/errors.ts";
+import { EventRecorder, execute, type KubeClient, remove, rfc3339, type WatchCache } from "../../../lib/kube/index.ts";
+import type { Logger } from "../../../lib/log.ts";
+import { type WatchParts, watchOf, writeStatus } from "../../runtime/index.ts";
+import { closed, Targets, type TargetsOptions } from "./targets.ts";
+
+const MAX_SESSIONS = 64;
+/** How long a user has to read the last answer. */
+const LINGER_MS = 30_000;
+
+export interface ConsoleSessionsOptions extends Omit<TargetsOptions, "events">, Pick<WatchParts, "random"> {
+  readonly client: KubeClient;
+  readonly log: Logger;
+  /** Where Quorate is installed. Undefined while the cluster's configuration is not published. */
+  readonly relayNamespace: () => string | undefined;
+}
+
+/**
+ * Serves each ConsoleSession of this node once, and deletes it afterwards. Admission has checked its user's name and
+ * rights.
+ */
+export class ConsoleSessions {
+  readonly #options: ConsoleSessionsOptions;
+  readonly #events: EventRecorder;
+  readonly #targets: Targets;
+  /** The sessions already picked up, by uid. An entry lasts as long as its object. */
+  readonly #taken = new Map<string, AbortController>();
+  readonly #serving = new Set<Promise<void>>();
+
+  constructor(options: ConsoleSessionsOptions) {
+    const { client, clock, log, node } = options;
+    this.#options = options;
+    // No rate limit: every opened session must leave an event.
+    const burst = Number.POSITIVE_INFINITY;
+    this.#events = new EventRecorder({ client, controller: "quorate.dev/agent", instance: node, clock, log, burst });
+    this.#targets = new Targets({ ...options, events: this.#events });
+  }
+
+  /** Runs until the signal aborts. Then all sessions end. */
+  async run(signal: AbortSignal): Promise<void> {
+    const { namespace, node } = this.#options;
+    const cache: WatchCache<ConsoleSession> = watchOf(this.#options, CONSOLE_SESSIONS, {
+      fieldSelector: `spec.nodeName=${node}`,
+      onChange: () => this.#follow(cache.list(namespace)),
+    });
+    cache.start().catch(() => {});
+    if (!signal.aborted) await new Promise((resolve) => signal.addEventListener("abort", resolve));
+    await cache.stop();
+    this.#follow([]);
+    await Promise.all([...this.#serving, this.#events.stop()]);
+  }
+
+  #follow(sessions: readonly ConsoleSession[]): void {
+    const present = new Map(sessions.map((session) => [session.metadata.uid ?? "", session]));
+    for (const [uid, end] of this.#taken) {
+      if (present.has(uid)) continue;
+      end.abort();
+      this.#taken.delete(uid);
+    }
+    for (const [uid, session] of present) {
+      if (this.#taken.has(uid)) continue;
+      const end = new AbortController();
+      this.#taken.set(uid, end);
+      const serving = this.#serveAndDelete(session, end).finally(() => this.#serving.delete(serving));
+      this.#serving.add(serving);
+    }
+  }
+
+  async #serveAndDelete(session: ConsoleSession, end: AbortController): Promise<void> {
+    const { client, clock } = this.#options;
+    const log = this.#options.log.child({ session: session.metadata.name, user: session.spec.user });
+    const warn = (error: unknown) => log.warn({ reason: classify(error).reason }, classify(error).message);
+    clock.sleep(SESSION_LIMIT_MS, end.signal).then(
+      () => end.abort(),
+      () => {},
+    );
+    // A session with a status was answered by an earlier agent process, whose key is lost.
+    if (session.status === undefined)
+      await this.#serve(session, log, end.signal).catch((error: unknown) => end.signal.aborted || warn(error));
+    end.abort();
+    await execute(client, remove(CONSOLE_SESSIONS, session), { timeoutMs: 3_000 }).catch(warn);
+  }
+
+  async #serve(session: ConsoleSession, log: Logger, signal: AbortSignal): Promise<void> {
+    const { clock } = this.#options;
+    const tunnel = await this.#accept(session, signal);
+    try {
+      await this.#targets.serve(session, tunnel, log, signal);
+    } catch (error) {
+      sendError(tunnel, classify(error));
+    }
+    // Let the client close first, so that no data in flight is lost.
+    tunnel.on("data", () => {}).resume();
+    await Promise.race([closed(tunnel), clock.sleep(LINGER_MS, signal)]);
+  }
+
+  async #accept(session: ConsoleSession, signal: AbortSignal): Promise<Duplex> {
+    const { client, clock } = this.#options;
+    const answer = (status: ConsoleSessionStatus, reason: string, message: string) => {
+      const ready = status.publicKey === undefined ? ("False" as const) : ("True" as const);
+      const conditions = [
+        { type: "Ready", status: ready, reason, message, lastTransitionTime: rfc3339(clock.wallMs()) },
+      ];
+      return writeStatus(this.#options, CONSOLE_SESSIONS, session, { ...status, conditions }, { signal });
+    };
+    try {
+      const relayNamespace = this.#options.relayNamespace();
+      if (relayNamespace === undefined)
+        throw new QuorateError("ClusterNotFound", "the configuration of the cluster is not published yet");
+      if (this.#serving.size >= MAX_SESSIONS)
+        throw new QuorateError("TooManyConnections", `${MAX_SESSIONS} sessions are open; end one of them`);
+      const { publicKey, secretWith } = sessionKey();
+      const secret = secretWith(session.spec.publicKey);
+      const { accepted } = await listenAtRelay({ client, relayNamespace, secret, signal });
+      await answer({ publicKey, relayNamespace }, "Accepted", "the agent has reached the relay");
+      return await accepted;
+    } catch (error) {
+      await answer({}, classify(error).reason, classify(error).message.slice(0, 4096));
+      await clock.sleep(LINGER_MS, signal).catch(() => {});
+      throw error;
+    }
+  }
+}

@@ -1,0 +1,107 @@
+/** Computes the conditions that a node's agent reports for a Guest. Pure. */
+import {
+  type Finding,
+  findCondition,
+  type Guest,
+  type GuestState,
+  type GuestStatus,
+  isHalted,
+} from "../../../crds/index.ts";
+import type { GuestFault } from "./driver.ts";
+import { HUNG, UNRESPONSIVE } from "./hangs.ts";
+import type { Health } from "./health.ts";
+import { CRASH_LOOP, ENABLED, UNIT_ENABLED, UNIT_FAILED, UNIT_IS_ALIAS } from "./unit-faults.ts";
+
+export interface GuestFacts extends Health {
+  readonly node: string;
+  readonly state: GuestState;
+  /** The driver's explanation of the state. */
+  readonly message?: string | undefined;
+  readonly fault?: GuestFault | undefined;
+  /** Why the guest can never run on this node: its systemd unit is taken. */
+  readonly conflict?: string | undefined;
+  readonly startProblem?: GuestFault | undefined;
+}
+
+const FAULTS: ReadonlySet<string> = new Set([
+  "WaitingForCopy",
+  ...["NoSpace", "IOError", "Panicked", "WatchdogFired", "EmulatorError", "NetworkLost", "TPMLost", "NotConfigured"],
+  ...[CRASH_LOOP, UNIT_IS_ALIAS, UNRESPONSIVE, HUNG],
+]);
+
+/** Returns a fault that the new status has and the Guest's current status lacks. */
+export function newFault(guest: Guest, { conditions }: GuestStatus): GuestFault | undefined {
+  const [before, now] = [findCondition(guest, "Ready"), conditions?.find(({ type }) => type === "Ready")];
+  if (now === undefined) return undefined;
+  const { reason, message } = now;
+  if (FAULTS.has(reason)) return reason === before?.reason ? undefined : { reason, message };
+  return message.includes(ENABLED) && !before?.message.includes(ENABLED)
+    ? { reason: UNIT_ENABLED, message }
+    : undefined;
+}
+
+/** Whether the guest has just halted. Copies age until then, so it is a transition even if Ready was False. */
+export function beginsHalt(guest: Guest, state: GuestStatus["state"], { type, reason }: Finding): boolean {
+  return (
+    type === "Ready" && isHalted(state, reason) && !isHalted(guest.status?.state, findCondition(guest, type)?.reason)
+  );
+}
+
+export function guestFindings(guest: Guest, facts: GuestFacts): Finding[] {
+  return [ready(guest, facts), ...restartRequired(guest, facts)];
+}
+
+function ready(guest: Guest, facts: GuestFacts): Finding {
+  const { node, state, conflict, details, notServing } = facts;
+  const not = (reason: string, message: string): Finding => ({ type: "Ready", status: "False", reason, message });
+  if (conflict !== undefined) return not("UnitTaken", conflict);
+  // These faults only extend the message: an enabled unit still works, and a failed one is simply stopped.
+  const isRemark = facts.fault?.reason === UNIT_ENABLED || facts.fault?.reason === UNIT_FAILED;
+  const [own, remark] = isRemark ? [undefined, `; ${facts.fault?.message}`] : [facts.fault, ""];
+  if (own?.reason === UNRESPONSIVE) return not(own.reason, `on ${node}, ${own.message}`);
+  if (state === "Running") {
+    // A volume that does not grow leaves the guest working.
+    const fault = own ?? (details?.fault?.reason === NOT_GROWN ? undefined : details?.fault);
+    if (fault !== undefined) return not(fault.reason, `on ${node}, ${fault.message}`);
+    if (notServing !== undefined) return not("ProbeFailed", `runs on ${node}, but ${notServing}`);
+    return { type: "Ready", status: "True", reason: state, message: `runs on ${node}${remark}${notReplicated(guest)}` };
+  }
+  if (state === "Stopped" && facts.startProblem !== undefined)
+    return not(facts.startProblem.reason, `could not start on ${node}: ${facts.startProblem.message}`);
+  const where = `${state === "Unknown" ? "has an unknown state" : `is ${state.toLowerCase()}`} on ${node}`;
+  // A failure counts only if it ended the guest's last run.
+  if (own !== undefined && guest.status?.lastNodeName === node) return not(own.reason, `${where}: ${own.message}`);
+  const more = state === "Unknown" && facts.message !== undefined ? `: ${facts.message}` : "";
+  return not(state, `${where}${more}${remark}`);
+}
+
+function notReplicated({ spec }: Guest): string {
+  const paths = (spec.container?.hostFolders ?? []).map(({ hostPath }) => hostPath);
+  return paths.length === 0 ? "" : `; not replicated: the host's ${paths.join(", ")}`;
+}
+
+const NOT_GROWN = "VolumeNotGrown";
+
+/** The condition is absent until first true. It then stays, because another node's agent cannot remove it. */
+function restartRequired(guest: Guest, { state, details }: GuestFacts): Finding[] {
+  const type = "RestartRequired";
+  const before = findCondition(guest, type);
+  if (state !== "Stopped" && details === undefined) return before === undefined ? [] : [before];
+  const { pendingChanges = [], fault, obstacle } = details ?? {};
+  if (fault?.reason === NOT_GROWN) return [{ type, status: "True", ...fault }];
+  if (obstacle !== undefined) return [{ type, status: "True", ...obstacle }];
+  if (pendingChanges.length > 0) {
+    const message = `changes of ${pendingChanges.join(", ")} take effect when the guest is stopped and started`;
+    return [{ type, status: "True", reason: "SpecChanged", message: message + hotPlugHint(guest, pendingChanges) }];
+  }
+  return before === undefined
+    ? []
+    : [{ type, status: "False", reason: "UpToDate", message: "no change waits for a restart" }];
+}
+
+function hotPlugHint({ spec: { machine } }: Guest, fields: readonly string[]): string {
+  const isOff = machine?.driver === "QEMU" && machine.hotPlug !== "Enabled";
+  return isOff && fields.some((field) => /(volumes|networks)$/.test(field))
+    ? ". A machine that was started with machine.hotPlug: Enabled gets and loses volumes and cards while it runs"
+    : "";
+}

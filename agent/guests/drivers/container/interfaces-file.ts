@@ -1,0 +1,70 @@
+/** A container's /etc/network/interfaces. Pure. */
+import type { GuestContainerNetwork } from "../../../../crds/index.ts";
+import { splitAtBlock, withBlock } from "./marked-block.ts";
+
+/** Matches the stanza options that Quorate derives from the Guest's spec. */
+const OF_THE_SPEC = /^(address|netmask|gateway|broadcast|network|hwaddress)\s|^pre-up ip .* 2>\/dev\/null \|\| :$/;
+
+/** The lines that the container's owner has added to stanzas, by `NAME FAMILY`. */
+type Options = Map<string, string[]>;
+
+export function asksDhcp({ address, dhcp = true }: GuestContainerNetwork): boolean {
+  return address === undefined && dhcp;
+}
+
+/** Rewrites the stanzas of these interfaces and of Quorate's block. Keeps added options and other stanzas. */
+export function interfacesFile(present: string, networks: readonly GuestContainerNetwork[]): string {
+  const text = present || "auto lo\niface lo inet loopback\n";
+  const options: Options = new Map();
+  const isManaged = (name: string) => networks.some((network) => network.name === name);
+  takeStanzas(splitAtBlock(text)?.[1] ?? "", () => true, options);
+  const kept = takeStanzas(withBlock(text, []), isManaged, options);
+  const unmanaged = [...options].filter(([key]) => !isManaged(key.split(" ")[0] ?? ""));
+  return withBlock(kept, [
+    ...networks.flatMap((network) => stanzasOf(network, options)),
+    ...unmanaged.flatMap(([key, lines]) => [`iface ${key} manual`, ...lines]),
+  ]);
+}
+
+/** Returns the text without the selected stanzas, and collects their user-added options in `options`. */
+function takeStanzas(text: string, isTaken: (name: string) => boolean, options: Options): string {
+  let stanza: string | undefined;
+  const kept = text.split("\n").flatMap((line) => {
+    const [word = "", ...rest] = line.trim().split(/\s+/);
+    if (/^(auto|allow-.*)$/.test(word)) {
+      stanza = undefined;
+      const others = rest.filter((name) => !isTaken(name));
+      return others.length === 0 ? [] : [word, ...others].join(" ");
+    }
+    if (/^(iface|mapping|source.*)$/.test(word))
+      stanza = word === "iface" && isTaken(rest[0] ?? "") ? `${rest[0]} ${rest[1] ?? "inet"}` : undefined;
+    else if (stanza !== undefined && /^[^#]/.test(word) && !OF_THE_SPEC.test(line.trim()))
+      options.set(stanza, [...(options.get(stanza) ?? []), `\t${line.trim()}`]);
+    return stanza === undefined ? line : [];
+  });
+  return kept.join("\n");
+}
+
+function stanzasOf(network: GuestContainerNetwork, options: Options): string[] {
+  const { name } = network;
+  const stanza = (family: "inet" | "inet6", method: string, address?: string, gateway?: string) => {
+    const own = options.get(`${name} ${family}`) ?? [];
+    if (address === undefined)
+      return family === "inet6" && own.length === 0 ? [] : [`iface ${name} ${family} ${method}`, ...own];
+    // LXC sets the address and route before the boot, and ifup fails if they already exist.
+    const clear = (what: string) => `\tpre-up ip -${family === "inet" ? 4 : 6} ${what} dev ${name} 2>/dev/null || :`;
+    const route = gateway === undefined ? [] : [`\tgateway ${gateway}`, clear("route del default")];
+    return [
+      `iface ${name} ${family} static`,
+      `\taddress ${address}`,
+      ...route,
+      clear(`address del ${address}`),
+      ...own,
+    ];
+  };
+  return [
+    `auto ${name}`,
+    ...stanza("inet", asksDhcp(network) ? "dhcp" : "manual", network.address, network.gateway),
+    ...stanza("inet6", "manual", network.ipv6Address, network.ipv6Gateway),
+  ];
+}

@@ -1,0 +1,61 @@
+import type { GuestContainer, GuestIdMapping } from "../../../../crds/index.ts";
+import { PATHS } from "../../../runtime/index.ts";
+import type { GuestDefinition, GuestKey, GuestProcess, GuestShape } from "../driver.ts";
+import { guestId } from "../names.ts";
+
+/** The lxcpath, with each container's config and logs. It is in memory, so nothing can start from it after a reset. */
+export const CONTAINERS = PATHS.containers;
+
+const DEFAULT_ID_MAP: readonly GuestIdMapping[] = [{ containerId: 0, hostId: 100_000, count: 65_536 }];
+
+export interface ContainerSpec extends GuestContainer {
+  /** Mount paths by volume name. The root volume has no entry. */
+  readonly mountPaths?: Readonly<Record<string, string>>;
+}
+
+export interface Container extends GuestDefinition<ContainerSpec> {
+  /** The index in each veth's name; by default its position in `networks`. Set only in the start record. */
+  readonly vethNumbers?: readonly number[];
+}
+
+/** The unit name has the same prefix as a machine's, so one drop-in orders both in the host's shutdown. */
+export function containerProcess({ namespace, name }: GuestKey): GuestProcess {
+  return { namespace, name, driver: "LXC", unit: `quorate-guest-${guestId({ namespace, name })}.container.service` };
+}
+
+/** Maps a Guest with `spec.container` to the LXC driver. */
+export const CONTAINER: GuestShape<ContainerSpec> = {
+  process: ({ metadata: { name }, spec: { container } }, namespace) =>
+    container && containerProcess({ namespace, name }),
+  spec: ({ spec: { container, volumes = [] } }) => ({
+    ...container,
+    mountPaths: Object.fromEntries(volumes.flatMap(({ name, mountPath }) => (mountPath ? [[name, mountPath]] : []))),
+  }),
+};
+
+export function folderOf(key: GuestKey): string {
+  return `${CONTAINERS}/${guestId(key)}`;
+}
+
+/** Undefined for a privileged container. */
+export function idMapOf({ privileged, idMap }: GuestContainer): readonly GuestIdMapping[] | undefined {
+  return privileged === true ? undefined : (idMap ?? DEFAULT_ID_MAP);
+}
+
+export function rangesOf(spec: GuestContainer, kind: "User" | "Group"): GuestIdMapping[] {
+  return (idMapOf(spec) ?? []).filter(({ type = kind }) => type === kind);
+}
+
+/** The ids that the container's root has on the host. */
+export function rootIdsOf(spec: GuestContainer): { uid: number; gid: number } {
+  const of = (kind: "User" | "Group") => rangesOf(spec, kind).find(({ containerId }) => containerId === 0)?.hostId ?? 0;
+  return { uid: of("User"), gid: of("Group") };
+}
+
+export function mountPathOf({ spec: { mountPaths = {} } }: Container, volume: string): string {
+  return Object.hasOwn(mountPaths, volume) ? (mountPaths[volume] ?? "/") : "/";
+}
+
+export function hostnameOf({ name, spec }: Container): string {
+  return spec.hostname ?? name;
+}

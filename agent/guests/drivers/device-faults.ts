@@ -1,0 +1,32 @@
+/** Why a device of a running guest differs from its spec. */
+import { classify, NO_SPACE } from "../../../lib/errors.ts";
+import type { GuestFault } from "./driver.ts";
+
+/** Matches the error reasons that a restart of the guest would not resolve. */
+const OUTLASTS_RESTART = /^(Storage|Image|BridgeMissing$|NoSpace$|StaleData$)/;
+
+export function notChanged(cause: string): GuestFault {
+  return { reason: "DeviceNotChanged", message: `${cause}. Correct that, or stop and start the guest`.slice(0, 2000) };
+}
+
+/** @param outcome such as "is not added" */
+export function failedChange(device: string, outcome: string, error: unknown): GuestFault {
+  const { reason, message } = classify(error);
+  const cause = `${device} ${outcome}: ${message.replace(`${device}: `, "")}`;
+  if (!OUTLASTS_RESTART.test(reason) && !NO_SPACE.test(message)) return notChanged(cause);
+  const warning = "A restart does not help, and the guest may not start again";
+  return { reason: "DeviceNotChanged", message: `${cause.slice(0, 1900)}. ${warning}` };
+}
+
+/** The fault shown until the guest releases an unplugged device, which usually takes seconds. */
+export function notReleased(device: string): GuestFault {
+  const remedy = "If this lasts for minutes, its system may lack ACPI hot-plug; then stop and start the guest";
+  return { reason: "DeviceNotReleased", message: `waiting for the guest to release ${device}. ${remedy}` };
+}
+
+/** The fault shown for a device that is kept after an etcd restore. See `GuestRecords.keepsDevices`. */
+export function keptAfterRestore(device: string): GuestFault {
+  return notChanged(
+    `${device} is not removed: etcd was restored, and the Guest's spec may be from before it was added`,
+  );
+}

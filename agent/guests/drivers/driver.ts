@@ -1,0 +1,272 @@
+import type { Guest, GuestHardware, GuestVolume } from "../../../crds/index.ts";
+import type { FileSystem, VolumeRef } from "../../storage/drivers/index.ts";
+import type { ConsoleAccess } from "./console-access.ts";
+import type { GuestKey } from "./names.ts";
+
+export type { GuestKey } from "./names.ts";
+
+/** The data needed to find a guest on a host. */
+export interface GuestProcess extends GuestKey {
+  /** The name of the guest's driver. */
+  readonly driver: string;
+  /** The systemd unit that contains the guest's processes. */
+  readonly unit: string;
+}
+
+export interface VolumeDefinition extends VolumeRef, Pick<GuestVolume, "bootOrder" | "bus" | "image" | "limits"> {
+  readonly sizeBytes: number;
+  /** The volume holds UEFI variables or TPM state. The guest sees no disk, and the content determines the size. */
+  readonly isState?: true;
+  /** The volume may be a clone of its image, because other guests probably use the same image. */
+  readonly mayClone?: true;
+  /** Set if the volume is a container's file system instead of a disk. */
+  readonly fileSystem?: FileSystem;
+}
+
+/** The full definition of a guest for its host. Only its driver reads `spec`. */
+export interface GuestDefinition<Spec = unknown> extends GuestProcess {
+  /** The uid of the Guest object. The guest's volumes carry it. */
+  readonly uid?: string;
+  readonly vmid: number;
+  readonly cpus: number;
+  readonly memoryBytes: number;
+  readonly cpuWeight?: number;
+  /** The guest has a limit or CPU weight. A start record keeps the flag, since a removed limit may still apply. */
+  readonly hasLimits?: true;
+  readonly volumes: readonly VolumeDefinition[];
+  readonly spec: Spec;
+}
+
+/** Maps Guest objects to the types of one driver. Pure. */
+export interface GuestShape<Spec = unknown> {
+  /** Undefined for guests of other drivers. */
+  process(guest: Guest, namespace: string): GuestProcess | undefined;
+  spec(guest: Guest): Spec;
+}
+
+/** Treat `Unknown` as running, to avoid a second start. An unresponsive guest is never assumed `Stopped`. */
+export type GuestState = "Running" | "Paused" | "Starting" | "Stopping" | "Stopped" | "Unknown";
+
+/** Why a guest does not work: a reason for its Ready condition, and a message with cause and remedy. */
+export interface GuestFault {
+  readonly reason: string;
+  readonly message: string;
+}
+
+export interface GuestStatus {
+  readonly state: GuestState;
+  readonly pid?: number;
+  /** RFC 3339, whole seconds. */
+  readonly startedAt?: string;
+  /** Details of the state: how the guest exited, or what did not respond. */
+  readonly message?: string;
+  /** With `Paused`, what the guest waits for or why it is about to be killed. With `Stopped`, why it failed. */
+  readonly fault?: GuestFault;
+  /** Set with `Unknown` if QEMU does not respond. `Waits` means a cause on the host, such as a freeze or slow disk. */
+  readonly unresponsive?: "Hangs" | "Waits";
+}
+
+/** The result of reconciling a running guest. */
+export interface GuestDetails {
+  /** Fields of the spec whose change waits for the next start. */
+  readonly pendingChanges: readonly string[];
+  /** The guest's IP addresses, IPv4 first. */
+  readonly addresses: readonly string[];
+  /** Whether the QEMU guest agent responds. Absent if none is configured. */
+  readonly agentAnswers?: boolean;
+  /** What is wrong on the host, and could not be repaired. */
+  readonly fault?: GuestFault;
+  /** Why a change that needs no restart is not in effect. The guest works. */
+  readonly obstacle?: GuestFault;
+  /** The virtual hardware, if it changed while the guest ran and is not recorded yet. */
+  readonly hardware?: GuestHardware;
+  /** Absent if the guest's volumes can only change at a start. */
+  readonly volumes?: VolumeChanges;
+}
+
+/** The names of a running guest's attached volumes, and of the volumes to hot-add and hot-remove. */
+export interface VolumeChanges {
+  readonly attached: readonly string[];
+  readonly add: readonly string[];
+  readonly remove: readonly string[];
+}
+
+/**
+ * Carries out `VolumeChanges`. Call it with the guest's lock held. A call does nothing during a snapshot, so repeat it
+ * while the change is listed.
+ */
+export interface HotPlug<Spec = unknown> {
+  attach(guest: GuestDefinition<Spec>, disk: Disk): Promise<void>;
+  /** @returns false until the guest has released the volume */
+  detach(guest: GuestDefinition<Spec>, volume: string): Promise<boolean>;
+}
+
+/** Mirrors of a running machine's disks to other disks of its host. */
+export interface DiskMirrors extends Disposable {
+  /** Begins to track which blocks the guest writes, so that `start` copies only these blocks. */
+  hold(volumes: readonly string[], signal: AbortSignal): Promise<void>;
+  start(disks: readonly Disk[]): Promise<void>;
+  /** Each volume's mirror progress. @throws QuorateError if a mirror has failed */
+  progress(): Promise<ReadonlyMap<string, { readonly leftBytes: number; readonly totalBytes: number }>>;
+  /** Resolves when the new disks equal the old ones. The machine must be paused. */
+  drain(signal: AbortSignal): Promise<void>;
+  /** Pauses the machine and switches all disks atomically. Even on failure, only `DiskSwitcher.resume` resumes it. */
+  switchOver(signal: AbortSignal): Promise<void>;
+}
+
+/** Switches a running machine to other disks. Call it with the guest's lock held. */
+export interface DiskSwitcher {
+  /** The volumes that the running machine can switch, with their present sizes in bytes. */
+  volumes(guest: GuestKey): Promise<ReadonlyMap<string, number>>;
+  /** @param id identifies this attempt: up to ten lower-case letters and digits */
+  open(guest: GuestKey, id: string): Promise<DiskMirrors>;
+  /** Removes the mirrors. Idempotent. @returns whether the machine uses the new disks of attempt `id` */
+  settle(guest: GuestKey, id: string): Promise<boolean>;
+  /** Resumes the machine if `switchOver` paused it. @param storages the new storage of each switched volume */
+  resume(guest: GuestKey, storages: Readonly<Record<string, string>>): Promise<void>;
+}
+
+export type DeviceNumber = readonly [major: number, minor: number];
+
+/** A volume that is active on this host. */
+export interface Disk {
+  readonly volume: string;
+  readonly path: string;
+  /** Whether to open the disk with O_DIRECT. */
+  readonly direct: boolean;
+  /** The block device's number. Absent for a regular file. */
+  readonly device?: DeviceNumber;
+}
+
+/** Read-only files of the host that a guest gets beside its disks. */
+export interface Media {
+  /** Image paths by CD drive name. A drive without an entry is empty. */
+  readonly cds?: Readonly<Record<string, string>>;
+  /** The seed disk of cloud-init. */
+  readonly seed?: string;
+}
+
+export interface StartOptions {
+  /** One for each volume of the definition. */
+  readonly disks: readonly Disk[];
+  readonly media?: Media;
+  readonly signal?: AbortSignal;
+  /** Called just before the process starts, with its virtual hardware. Throwing aborts the start. */
+  readonly launch?: (hardware?: GuestHardware) => Promise<void>;
+}
+
+export interface StopOptions {
+  /** How long the guest may take to shut down. With 0, it is killed at once. */
+  readonly timeoutSeconds: number;
+  readonly signal?: AbortSignal;
+}
+
+export interface ReconcileOptions {
+  /** Grows a volume on its storage to the defined size. */
+  readonly grow: (volume: VolumeDefinition) => Promise<void>;
+  /** The path of an image on this host. @throws while it is not ready */
+  readonly image: (name: string) => Promise<string>;
+  /** Reset a failed guest instead of killing it, because HA would not restart it. */
+  readonly resetsFailed: boolean;
+  /** Do not remove network cards or interfaces. See `GuestRecords.keepsDevices`. */
+  readonly keepsDevices?: boolean;
+}
+
+/** The guests that a driver finds, or expects, on this host. */
+export interface Suspects {
+  /** Guests whose state on this host must be checked. */
+  readonly ask: readonly GuestProcess[];
+  /** Names of running guests without a Guest object. */
+  readonly nameless: readonly string[];
+}
+
+/** The consistency that quiescing a guest achieved for a snapshot. */
+export interface QuiesceResult {
+  /** `Frozen`: its file systems are clean. `Crash`: the disks are as after a power cut. */
+  readonly consistency: "Frozen" | "Crash" | "Stopped";
+  /** A sentence for the log. */
+  readonly note?: string;
+}
+
+/** Resumes a guest that was quiesced for a snapshot. Errors: `NotResumed`, `SnapshotsTooSlow`. */
+export type ReleaseHold = () => Promise<QuiesceResult | undefined> | Promise<void>;
+
+/** Pauses or freezes running guests for snapshots. */
+export interface Quiescer<Spec> {
+  /**
+   * Blocks the guest's writes until the returned function is called, or for about a second. Waits for other holds of
+   * the guest. Does nothing for a stopped guest.
+   * @param level `Freeze` is best effort, to improve one atomic snapshot. `Pause` is guaranteed: otherwise this or the
+   * returned function throws.
+   */
+  hold(guest: GuestDefinition<Spec>, level: "Freeze" | "Pause"): Promise<ReleaseHold>;
+  /** Resumes the guest if a snapshot left it paused or frozen. Returns whether it did. */
+  resumeForgotten(guest: GuestKey): Promise<boolean>;
+}
+
+/** What a volume is filled with when it is made: an image by its name, or a file of the host. */
+export type VolumeContent = { readonly image: string } | { readonly file: string };
+
+/** Runs guests of one kind in systemd units, which outlive the agent. Optional members are extra capabilities. */
+export interface GuestDriver<Spec = unknown> {
+  readonly name: string;
+
+  /**
+   * All guests of this host, of all namespaces, that may have a process. Needs no knowledge of the cluster.
+   * @throws UnitUnknown
+   */
+  running(): Promise<GuestProcess[]>;
+
+  /**
+   * Finds the guests that may have a process here, whether or not they are bound to this node.
+   * @param guests the cluster's guests, except any that another driver has found here
+   * @throws QuorateError UnitUnknown if the host cannot be queried
+   */
+  suspects(guests: readonly Guest[], namespace: string, node: string): Promise<Suspects>;
+
+  /**
+   * The states of the guests, in their order, from a single query. Never throws: a state that can't be determined is
+   * `Unknown`.
+   */
+  states(guests: readonly GuestProcess[]): Promise<GuestStatus[]>;
+
+  /**
+   * Starts the guest and resolves when it runs. A running guest is left alone. Call it only on the node that owns the
+   * guest, with the guest's lock held. Errors: `ImageMissing`, `InvalidDefinition`, `Locked`, `StartFailed`.
+   */
+  start(guest: GuestDefinition<Spec>, options: StartOptions): Promise<void>;
+
+  /** Resolves only when the guest is certainly gone. Errors: `StopFailed`, `UnitUnknown`. */
+  stop(guest: GuestProcess, options: StopOptions): Promise<void>;
+
+  /** Absent if the driver cannot quiesce guests. Their volumes then need one atomic snapshot. */
+  readonly quiesce?: Quiescer<Spec>;
+
+  readonly console?: ConsoleAccess;
+
+  readonly hotPlug?: HotPlug<Spec>;
+
+  /** Absent if volumes can move to another storage only while the guest is stopped. */
+  readonly switcher?: DiskSwitcher;
+
+  /** Set if the host's normal shutdown already stops this driver's guests gracefully. */
+  readonly stopsWithHost?: true;
+
+  /** `problem` describes how the guests' sandbox is weaker than intended. It is absent with full confinement. */
+  readonly confinement?: { readonly problem?: string } | undefined;
+
+  /** The initial content of a new volume, or undefined for an empty one. */
+  content?(guest: GuestDefinition<Spec>, volume: string): Promise<VolumeContent | undefined>;
+
+  /** Applies definition changes that need no restart to a running guest, and repairs its host-side setup. */
+  reconcile?(guest: GuestDefinition<Spec>, options: ReconcileOptions): Promise<GuestDetails>;
+
+  /** Why the guest can never run on this host, whatever its unit's state. Undefined if it can. */
+  conflict?(guest: Guest): string | undefined;
+
+  /** Periodic maintenance, such as truncating large logs. */
+  upkeep?(): Promise<void>;
+
+  /** Closes the driver's connections to guests, which keep running. */
+  close?(): void;
+}

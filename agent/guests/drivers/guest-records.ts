@@ -1,0 +1,228 @@
+import {
+  type Cluster,
+  type DiskRemoval,
+  findCondition,
+  type Guest,
+  type GuestVolumeStatus,
+  MAX_UIDS,
+  STORE_WENT_BACK,
+  templateRecord,
+  volumesOf,
+} from "../../../crds/index.ts";
+import type { Host } from "../../host/index.ts";
+import { count, KeyedMutex, list, optional, PATHS, record, StateFile, text } from "../../runtime/index.ts";
+import { HardwareRecords } from "./hardware-records.ts";
+
+/**
+ * What a host remembers of a guest that ran on it. Disks are named after the vmid, not after the guest. If the objects
+ * are lost, this record is needed to find the guest's disks, and to know which of them there should be.
+ */
+export interface HostGuestRecord {
+  readonly guest: string;
+  readonly vmid: number;
+  /** The uids of the Guest objects that the guest has had, newest first. */
+  readonly uids: readonly string[];
+  /** `Guest.status.volumes` as of the last start, hot-plug or incoming migration here. Absent if unknown. */
+  readonly volumes?: readonly GuestVolumeStatus[];
+  /** See `templateRecord`. */
+  readonly template?: string;
+  /** The highest `metadata.generation` that the newest Guest object has had since the last start here. */
+  readonly generation?: number;
+}
+
+/** A damaged record is replaced from the Guest's status. The disks carry their guest's uid themselves. */
+const RECORD = new StateFile<HostGuestRecord>(record({ guest: text, vmid: count, uids: list(text) }), {
+  use: undefined,
+});
+const DETAILS = record({
+  volumes: optional(list(record({ name: text }))),
+  template: optional(text),
+  generation: optional(count),
+});
+
+/** The vmid is what finds the disks, so a record whose other fields are invalid still counts. */
+async function read(host: Host, path: string): Promise<HostGuestRecord | undefined> {
+  const stored = await RECORD.read(host, path);
+  if (stored === undefined || DETAILS.invalidField(stored) === undefined) return stored;
+  return { guest: stored.guest, vmid: stored.vmid, uids: stored.uids };
+}
+
+/** The file name is unambiguous, since guest and namespace names contain no dot. */
+function fileOf(namespace: string, guest: string): string {
+  return `${PATHS.guestRecords}/${namespace}.${guest}.json`;
+}
+
+/** The record to store on the host for a Guest. Undefined until it has a vmid. */
+export function recordOf(guest: Guest): HostGuestRecord | undefined {
+  const { metadata, status } = guest;
+  const template = templateRecord(guest);
+  const { vmid, adoptedFrom = [], volumes = [] } = status ?? {};
+  const { name, uid } = metadata;
+  if (vmid === undefined || uid === undefined) return undefined;
+  const before = adoptedFrom.filter((one) => one !== uid);
+  return { guest: name, vmid, uids: [uid, ...before].slice(0, MAX_UIDS), volumes, ...(template && { template }) };
+}
+
+export async function writeGuestRecord(host: Host, namespace: string, stored: HostGuestRecord): Promise<void> {
+  await RECORD.write(host, fileOf(namespace, stored.guest), stored);
+}
+
+/** Removes the record of a guest whose disks are destroyed, and whose name is not reused. */
+export function forgetGuest(host: Host, namespace: string, guest: string): Promise<void> {
+  return host.removeFile(fileOf(namespace, guest));
+}
+
+/** All guests of the namespace that ran on this host. Unreadable files are skipped. */
+export async function readGuestRecords(host: Host, namespace: string): Promise<HostGuestRecord[]> {
+  const names = await host.folders.list(PATHS.guestRecords);
+  const found: HostGuestRecord[] = [];
+  for (const name of names.sort()) {
+    if (!name.startsWith(`${namespace}.`) || !name.endsWith(".json")) continue;
+    const stored = await read(host, `${PATHS.guestRecords}/${name}`);
+    if (stored !== undefined && fileOf(namespace, stored.guest) === `${PATHS.guestRecords}/${name}`) found.push(stored);
+  }
+  return found;
+}
+
+const unedited = (volumes: readonly GuestVolumeStatus[]) => volumes;
+
+/** This host's persistent records of the guests that ran on it. Each file is read once, then cached. */
+export class GuestRecords {
+  readonly hardware: HardwareRecords;
+  readonly #host: Host;
+  readonly #namespace: string;
+  readonly #known = new Map<string, HostGuestRecord | undefined>();
+  /** The result of `keepRunning` for each Guest revision, to skip repeated work. */
+  readonly #kept = new WeakMap<Guest, HostGuestRecord | undefined>();
+  readonly #mutex = new KeyedMutex();
+
+  constructor(host: Host, namespace: string) {
+    this.#host = host;
+    this.#namespace = namespace;
+    this.hardware = new HardwareRecords(host, namespace);
+  }
+
+  /** Stores the Guest's ids, volumes and hardware on this host, if they have changed. */
+  keep(guest: Guest, { isStart = false } = {}): Promise<void> {
+    return this.#mutex.run(guest.metadata.name, () => this.#keep(guest, isStart));
+  }
+
+  async #keep(guest: Guest, isStart = false): Promise<void> {
+    await this.hardware.keep(guest);
+    const generation = Math.max(guest.metadata.generation ?? 0, isStart ? 0 : await this.#generation(guest));
+    const said = recordOf(guest);
+    const stored = said && { ...said, ...(generation > 0 && { generation }) };
+    if (stored === undefined || JSON.stringify(stored) === JSON.stringify(await this.#read(stored.guest))) return;
+    await writeGuestRecord(this.#host, this.#namespace, stored);
+    this.#known.set(stored.guest, stored);
+  }
+
+  /** Updates a running guest's record, from which its status derives. Calls are serialized, so no edit is lost. */
+  async keepRunning(guest: Guest, edit = unedited): Promise<void> {
+    const { name } = guest.metadata;
+    const isKept = this.#kept.has(guest) && this.#kept.get(guest) === this.#known.get(name);
+    if (isKept && edit === unedited && !this.#mutex.isTaken(name)) return;
+    return this.#mutex.run(name, async () => {
+      const known = await this.complete(guest, true);
+      await this.#keep({ ...known, status: { ...known.status, volumes: [...edit(known.status?.volumes ?? [])] } });
+      if (edit === unedited) this.#kept.set(guest, this.#known.get(name));
+    });
+  }
+
+  /** Records that volumes have moved to other storages. `complete` carries that into the Guest's status. */
+  moved(name: string, moved: readonly GuestVolumeStatus[]): Promise<void> {
+    return this.#mutex.run(name, async () => {
+      const before = await this.#read(name);
+      if (before?.volumes === undefined) return;
+      const volumes = before.volumes.map((each) => ({ ...each, ...moved.find((one) => one.name === each.name) }));
+      await writeGuestRecord(this.#host, this.#namespace, { ...before, volumes });
+      this.#known.set(name, { ...before, volumes });
+    });
+  }
+
+  /** Adds an adopting Guest's uid to the record. A later adoption needs it, even if the guest never runs here again. */
+  adopted(guest: Guest): Promise<void> {
+    const { name, uid } = guest.metadata;
+    return this.#mutex.run(name, async () => {
+      const before = await this.#of(guest);
+      if (before === undefined || uid === undefined || before.uids.includes(uid)) return;
+      const { generation: _, ...kept } = before;
+      const stored = { ...kept, uids: [uid, ...before.uids].slice(0, MAX_UIDS) };
+      await writeGuestRecord(this.#host, this.#namespace, stored);
+      this.#known.set(name, stored);
+    });
+  }
+
+  /** Updates the record of a guest that runs elsewhere from its status. Creates none if it never ran here. */
+  async update(guest: Guest): Promise<void> {
+    if ((await this.#of(guest)) !== undefined) await this.keep(await this.complete(guest, false));
+  }
+
+  /** Removes the records of a guest whose disks are removed. For disks without a uid, the vmid alone matches. */
+  async forget({ vmid, uid }: DiskRemoval): Promise<void> {
+    for (const known of await readGuestRecords(this.#host, this.#namespace)) {
+      if (known.vmid !== vmid || (uid !== undefined && !known.uids.includes(uid))) continue;
+      await this.hardware.forget(known.guest, vmid);
+      await this.#host.removeFile(fileOf(this.#namespace, known.guest));
+      this.#known.delete(known.guest);
+    }
+  }
+
+  /**
+   * Returns the Guest with the volumes and hardware from this host's records merged into its status, which may have
+   * been lost or restored from a backup.
+   * @param runs whether the guest runs on this host, whose record then takes precedence
+   */
+  async complete(guest: Guest, runs: boolean): Promise<Guest> {
+    const said = guest.status?.volumes ?? [];
+    const here = (await this.#of(guest))?.volumes ?? (runs && said.length === 0 ? presumed(guest) : []);
+    const [best, other] = runs ? [here, said] : [said, here];
+    // A volume never becomes unused again.
+    const isUsed = ({ name }: GuestVolumeStatus) => other.some((each) => each.name === name && each.unused === false);
+    const placed = runs ? best : said.map((volume) => withLaterMove(volume, here, guest.status?.run?.number ?? 0));
+    const volumes = [
+      ...placed.map((volume) => (isUsed(volume) ? { ...volume, unused: false } : volume)),
+      ...other.filter(({ name }) => !best.some((known) => known.name === name)),
+    ];
+    const known = volumes.length === 0 ? guest : { ...guest, status: { ...guest.status, volumes } };
+    const hardware = await this.hardware.of(known);
+    return hardware === undefined ? known : { ...known, status: { ...known.status, hardware } };
+  }
+
+  /** Whether hot-removal of devices is forbidden, because after an etcd restore the spec may predate a hot-plug. */
+  async keepsDevices(guest: Guest, cluster: Cluster | undefined): Promise<boolean> {
+    if (findCondition(cluster, STORE_WENT_BACK)?.status === "True") return true;
+    return (guest.metadata.generation ?? 0) < (await this.#generation(guest));
+  }
+
+  async #generation({ metadata: { name, uid } }: Guest): Promise<number> {
+    const stored = await this.#read(name);
+    return stored?.uids[0] === uid ? (stored?.generation ?? 0) : 0;
+  }
+
+  /** This Guest's record. Ignores the record of another guest of the same name, whose vmid or uid differs. */
+  async #of({ metadata, status }: Guest): Promise<HostGuestRecord | undefined> {
+    const stored = await this.#read(metadata.name);
+    const uids = [metadata.uid, ...(status?.adoptedFrom ?? [])];
+    return stored?.vmid === status?.vmid && stored?.uids.some((uid) => uids.includes(uid)) ? stored : undefined;
+  }
+
+  async #read(name: string): Promise<HostGuestRecord | undefined> {
+    if (!this.#known.has(name)) this.#known.set(name, await read(this.#host, fileOf(this.#namespace, name)));
+    return this.#known.get(name);
+  }
+}
+
+/**
+ * Applies a recorded volume move that the status lacks, unless the guest has since run elsewhere on the old storage.
+ */
+function withLaterMove(said: GuestVolumeStatus, here: readonly GuestVolumeStatus[], run: number): GuestVolumeStatus {
+  const { storageName, moveCount = 0, movedInRun = 0 } = here.find(({ name }) => name === said.name) ?? {};
+  const isLater = storageName !== undefined && moveCount > (said.moveCount ?? 0) && run <= movedInRun;
+  return isLater ? { ...said, storageName, moveCount, movedInRun } : said;
+}
+
+/** Assumes that a running guest without a record has all volumes of its spec, so that none is treated as new. */
+function presumed(guest: Guest): GuestVolumeStatus[] {
+  return volumesOf(guest).map(({ name }) => ({ name }));
+}

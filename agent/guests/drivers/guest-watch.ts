@@ -1,0 +1,473 @@
+import {
+  conditionOf,
+  currentRun,
+  type Finding,
+  findCondition,
+  GUESTS,
+  type Guest,
+  type GuestState,
+  type GuestStatus,
+  type GuestVolumeStatus,
+  NODE_CHANGED,
+  NOT_CONFIRMED,
+  type RunningGuests,
+  STABLE_AFTER_MS,
+  volumesOf,
+} from "../../../crds/index.ts";
+import type { Clock } from "../../../lib/clock.ts";
+import { classify, QuorateError } from "../../../lib/errors.ts";
+import { isEarlierVersion, type KubeClient, rfc3339 } from "../../../lib/kube/index.ts";
+import type { Logger } from "../../../lib/log.ts";
+import { hostClock } from "../../../lib/remote-clock.ts";
+import { KeyedMutex, patchStatus, sharedCall, writeStatus } from "../../runtime/index.ts";
+import { beginsHalt, guestFindings, newFault } from "./conditions.ts";
+import { guestProcess } from "./definition.ts";
+import type { GuestStatus as DriverStatus, GuestFault } from "./driver.ts";
+import type { GuestRecords } from "./guest-records.ts";
+import type { Guests } from "./guests.ts";
+import { Hangs } from "./hangs.ts";
+import type { GuestHealth } from "./health.ts";
+import { PendingStarts } from "./pending-starts.ts";
+import { StartRefused } from "./start-refused.ts";
+import { CRASH_LOOP } from "./unit-faults.ts";
+
+export interface GuestWatchOptions {
+  readonly node: string;
+  readonly namespace: string;
+  readonly client: KubeClient;
+  readonly clock: Clock;
+  readonly log: Logger;
+  readonly drivers: Guests;
+  readonly memory: GuestRecords;
+  readonly health?: Pick<GuestHealth, "of" | "startEnded" | "startProblem">;
+  readonly guests: () => readonly Guest[];
+  /** When this node's Lease was last renewed, on the clock's elapsedMs. Undefined while it is not held. */
+  readonly renewedAt: () => number | undefined;
+  /** Called when a guest on this host appears, disappears or changes state. */
+  readonly onChange: () => void;
+  /** The highest run number (count of starts) recorded on the guest's local disks. Default: 0. */
+  readonly runOnDisks?: (guest: Guest) => number;
+  /**
+   * A migrating guest (`has`) gets no new run number here, because the migration has reserved it. While `isUnsettled`,
+   * the local process does not indicate the guest's state.
+   */
+  readonly migrations?: { has(guest: string): boolean; isUnsettled(guest: string): boolean };
+  /** Why a hung guest must not be killed. By default, every hung guest of this node is. */
+  readonly whySpared?: (guest: Guest) => string | undefined;
+  /** Whether HA is about to start the guest, or keeps it running. Default: false. */
+  readonly isToStart?: (guest: string) => boolean;
+  /** Supplies the status fields and conditions of volume moves. */
+  readonly moveReports?: { of(guest: Guest): Pick<GuestStatus, "volumeMoves"> & { readonly findings: Finding[] } };
+  /** Called when a guest has a new fault. */
+  readonly onFault?: (guest: Guest, fault: GuestFault) => void;
+}
+
+/** Guest states from an older poll of the host count as unknown. */
+const FRESH_MS = 5_000;
+/** How long this agent's own write overrides an older cached Guest. The caches catch up well within this time. */
+const OWN_WRITE_MS = 60_000;
+/** A longer pause is reported as a fault, since no snapshot takes this long. */
+const PAUSED_MS = 30_000;
+const PAUSED: GuestFault = {
+  reason: "Paused",
+  message: "it was paused, or has suspended itself; resume it, or stop and start it",
+};
+
+/** Watches which guests run on this host. The LRM uses this, and Guest.status shows it. */
+export class GuestWatch {
+  readonly #options: GuestWatchOptions;
+  #states = new Map<string, GuestState>();
+  #statuses = new Map<string, DriverStatus>();
+  #pausedAt = new Map<string, number>();
+  #startedAt = new Map<string, string>();
+  #askedAt = Number.NEGATIVE_INFINITY;
+  #written = new Map<string, string>();
+  /** Guests that are being started. After `endedAt`, the next poll of the host removes the entry. */
+  readonly #expected = new Map<string, { since: string; endedAt?: number }>();
+  /** Guests whose start `intend` has already counted, so that their new process is not counted again. */
+  readonly #intended = new Set<string>();
+  /** The Guests as this agent wrote them last. */
+  readonly #own = new Map<string, { guest: Guest; at: number }>();
+  readonly #hangs = new Hangs();
+  readonly #killing = new Set<string>();
+  readonly #pending = new PendingStarts();
+  readonly #reporting = new KeyedMutex();
+  readonly #observe = sharedCall(() => this.#ask());
+
+  constructor(options: GuestWatchOptions) {
+    this.#options = options;
+  }
+
+  /** Whether the guest runs here; "unknown" if no recent poll of the host has succeeded. */
+  running(guest: string, isFresh = this.isFresh()): boolean | "unknown" {
+    if (!isFresh) return "unknown";
+    const state = this.#states.get(guest);
+    if (state === "Unknown") return "unknown";
+    return state !== undefined && state !== "Stopped";
+  }
+
+  /** Whether the guest failed or runs stably, for HA. Empty around a start, when the last poll may predate it. */
+  lastRun(guest: string, isFresh = this.isFresh()): { failure?: string; isStable?: boolean } {
+    const told = isFresh && !this.#expected.has(guest) ? this.#statuses.get(guest) : undefined;
+    if (told === undefined) return {};
+    const { state, fault, startedAt } = told;
+    if (fault !== undefined && (state === "Stopped" || fault.reason === CRASH_LOOP))
+      return { failure: `${fault.reason}: ${fault.message}`.slice(0, 1000) };
+    const ranMs =
+      state === "Running" && startedAt ? hostClock(this.#options.clock).wallMs() - Date.parse(startedAt) : 0;
+    return ranMs >= STABLE_AFTER_MS ? { isStable: true } : {};
+  }
+
+  /** Whether a recent poll of the host succeeded. Costs a system call, so call it once for many guests. */
+  isFresh(): boolean {
+    return this.#options.clock.elapsedMs() - this.#askedAt <= FRESH_MS;
+  }
+
+  /**
+   * The running guests for this node's Lease: all from the last poll, however old, plus any started since. No running
+   * guest may be missing.
+   */
+  listed(): RunningGuests {
+    const listed = new Map(this.here().map((name) => [name, this.#startedAt.get(name) ?? ""]));
+    for (const [name, { since }] of this.#expected) if (!listed.has(name)) listed.set(name, since);
+    return listed;
+  }
+
+  /** Lists a guest in the node's Lease ahead of its start. */
+  expect(guest: string): void {
+    this.#hangs.forget(guest);
+    this.#expected.set(guest, { since: rfc3339(this.#options.clock.wallMs()) });
+  }
+
+  /** Notes that a start attempt has ended. The Lease lists the guest at least until the next poll. */
+  settled(guest: string): void {
+    const expected = this.#expected.get(guest);
+    if (expected !== undefined) this.#expected.set(guest, { ...expected, endedAt: this.#options.clock.elapsedMs() });
+  }
+
+  /** Returns this agent's last write of the Guest if it is newer than the given one, since the caches lag. */
+  latest(guest: Guest): Guest {
+    const own = this.#own.get(guest.metadata.name);
+    if (own === undefined || own.guest.metadata.uid !== guest.metadata.uid) return guest;
+    const isNewer = isEarlierVersion(guest.metadata.resourceVersion, own.guest.metadata.resourceVersion);
+    return isNewer && this.#options.clock.elapsedMs() - own.at <= OWN_WRITE_MS ? own.guest : guest;
+  }
+
+  /** Call this after an etcd restore, which may have undone any write. */
+  forgetWrites(): void {
+    this.#own.clear();
+    this.#written.clear();
+  }
+
+  /**
+   * Records in the status, before a start, that the guest runs here and with which volumes. Fails if the Guest has
+   * changed.
+   * @returns the new run number; undefined for a guest without volumes
+   * @throws StartRefused IntentNotWritten
+   */
+  async intend(guest: Guest): Promise<number | undefined> {
+    const { node, clock, memory } = this.#options;
+    const { name } = guest.metadata;
+    const wall = rfc3339(clock.wallMs());
+    try {
+      const status: GuestStatus = {
+        ...(await this.#status(guest, this.#states.get(name), wall)),
+        lastNodeName: node,
+        startTime: wall,
+        ...((volumesOf(guest).length > 0 || guest.status?.reservedRun !== undefined) && {
+          run: { number: this.#nextRun(guest), startTime: wall },
+        }),
+        ...volumesAtStart(await memory.complete(guest, false)),
+      };
+      await this.#write(guest, status, { resourceVersion: guest.metadata.resourceVersion });
+      this.#intended.add(name);
+      await memory.keep({ ...guest, status: { ...guest.status, ...status } }, { isStart: true });
+      return status.run?.number;
+    } catch (error) {
+      const { message } = classify(error);
+      throw new StartRefused("IntentNotWritten", `Guest "${name}": its start can't be recorded: ${message}`, {
+        cause: error,
+      });
+    }
+  }
+
+  /**
+   * Updates this host's record of the guest's volumes before an incoming migration. The record is authoritative once
+   * the guest runs here, and no start will refresh it.
+   */
+  prepareArrival(guest: Guest): Promise<void> {
+    return this.#options.memory.update(guest);
+  }
+
+  /**
+   * Records in the status that this node has a stopped guest's newest data. Fails if the Guest has changed.
+   * @param changes whether the disks are about to be modified, which outdates the copies
+   * @returns the guest's run number
+   */
+  async holds(guest: Guest, changes: boolean): Promise<number | undefined> {
+    const { node, clock } = this.#options;
+    const before = await this.#status(guest, "Stopped", rfc3339(clock.wallMs()));
+    const run = changes ? { run: runOf(this.#nextRun(guest), before.startTime) } : {};
+    const status = { ...before, lastNodeName: node, ...run };
+    await this.#write(guest, status, { resourceVersion: guest.metadata.resourceVersion });
+    return status.run?.number;
+  }
+
+  #nextRun(guest: Guest): number {
+    const { name } = guest.metadata;
+    if (this.#options.migrations?.has(name))
+      throw new QuorateError("Locked", `Guest "${name}" is in a live migration; try again when that has ended`);
+    const { run, reservedRun = 0 } = guest.status ?? {};
+    return Math.max(run?.number ?? 0, reservedRun, this.#options.runOnDisks?.(guest) ?? 0) + 1;
+  }
+
+  /**
+   * Computes `status.run`. The number increases if the last start was not counted: it was manual, by an earlier
+   * release, or the status was lost.
+   */
+  #run(guest: Guest, running: boolean, startedAt: string | undefined): Pick<GuestStatus, "run"> {
+    const { node, runOnDisks } = this.#options;
+    const { run, lastNodeName, startTime, state, volumes = [] } = guest.status ?? {};
+    const isCounted = volumes.length > 0 && !this.#options.migrations?.has(guest.metadata.name);
+    if (!isCounted || (!running && lastNodeName !== node)) return run === undefined ? {} : { run };
+    const onDisks = runOnDisks?.(guest) ?? 0;
+    // The status was restored from a backup. A new run number would outrank newer disks on another node.
+    if (!running && run !== undefined && onDisks > run.number) return { run };
+    const number = currentRun(guest) ?? 0;
+    const hasBegun = state === "Stopped" || (state !== "Running" && startedAt !== startTime);
+    const isUncounted = running && hasBegun && !this.#intended.has(guest.metadata.name);
+    const isValid = number > 0 && number >= onDisks && lastNodeName === node && !isUncounted;
+    return { run: runOf(isValid ? number : this.#nextRun(guest), startedAt ?? startTime) };
+  }
+
+  /** Guests of this cluster that have a process on this host. */
+  here(): string[] {
+    return [...this.#states].filter(([, state]) => state !== "Stopped").map(([name]) => name);
+  }
+
+  /** The guests of this node that have a process, and are not being started. */
+  settledHere(): Guest[] {
+    const { guests, node } = this.#options;
+    const runs = (name: string) => this.#states.get(name) === "Running" && !this.#expected.has(name);
+    return guests()
+      .filter(({ metadata, status }) => status?.nodeName === node && runs(metadata.name))
+      .map((guest) => this.latest(guest));
+  }
+
+  /** Polls the host's guests. The result is never older than the call: calls during a poll share the next one. */
+  observe(): Promise<void> {
+    return this.#observe();
+  }
+
+  async #ask(): Promise<void> {
+    const { clock, drivers, namespace, guests, onChange } = this.#options;
+    const askedAt = clock.elapsedMs();
+    const states = new Map<string, GuestState>();
+    const started = new Map<string, string>();
+    const told = this.#killHung(await drivers.here(guests(), namespace, this.#options.node), askedAt);
+    const pausedAt = new Map<string, number>();
+    for (const [name, { state, startedAt }] of told) {
+      if (state === "Paused") pausedAt.set(name, this.#pausedAt.get(name) ?? askedAt);
+      states.set(name, state === "Paused" ? "Running" : state);
+      if (startedAt !== undefined) started.set(name, startedAt);
+    }
+    const before = [...this.#states].join();
+    this.#states = states;
+    this.#startedAt = started;
+    this.#statuses = told;
+    this.#pausedAt = pausedAt;
+    this.#askedAt = askedAt;
+    for (const [name, { endedAt }] of this.#expected)
+      if (endedAt !== undefined && endedAt <= askedAt) this.#expected.delete(name);
+    const listed = this.listed();
+    for (const name of this.#intended) if (!listed.has(name)) this.#intended.delete(name);
+    if ([...states].join() !== before) onChange();
+  }
+
+  /** Kills guests that have hung for too long, in the background. @returns the states, with their faults added */
+  #killHung(told: ReadonlyMap<string, DriverStatus>, now: number): Map<string, DriverStatus> {
+    const { guests, node, namespace, drivers, log, migrations, whySpared } = this.#options;
+    const own = (name: string) =>
+      guests().find((each) => each.metadata.name === name && each.status?.nodeName === node);
+    const { states, overdue } = this.#hangs.observe(told, now, (name) => {
+      const guest = own(name);
+      const spared = guest === undefined ? "it belongs to another node" : whySpared?.(guest);
+      return { spared, isMigrating: migrations?.has(name) === true };
+    });
+    for (const name of overdue) {
+      const guest = own(name);
+      const process = guest && guestProcess(guest, namespace);
+      if (process === undefined || this.#killing.has(name)) continue;
+      log.warn({ guest: name }, "its QEMU hangs, and is killed");
+      this.#killing.add(name);
+      drivers
+        .stop(process, { timeoutSeconds: 0 })
+        .catch((error: unknown) => log.warn({ guest: name }, `not killed: ${classify(error).message}`))
+        .finally(() => this.#killing.delete(name));
+    }
+    // A stop takes no lock, so its cleanup would remove the network and the TPM of a machine that is started meanwhile.
+    for (const name of this.#killing)
+      if (states.get(name)?.state === "Stopped") states.set(name, { state: "Stopping" });
+    return states;
+  }
+
+  /**
+   * Writes the changed statuses of this node's guests. If a slow API server lets the poll go stale meanwhile, the
+   * remaining guests wait for the next poll instead of being reported as unknown.
+   */
+  async report(): Promise<void> {
+    const { guests, node, clock } = this.#options;
+    const isAnswered = this.isFresh();
+    const now = clock.elapsedMs();
+    for (const [name, { at }] of this.#own) if (now - at > OWN_WRITE_MS) this.#own.delete(name);
+    for (const cached of guests()) {
+      const { name } = cached.metadata;
+      if (this.latest(cached).status?.nodeName === node) {
+        if (isAnswered && !this.isFresh()) return;
+        await this.#reporting.run(name, () => this.#report(this.latest(cached)));
+        continue;
+      }
+      this.#written.delete(name);
+      this.#pending.forget(name);
+      this.#hangs.forget(name);
+      this.#options.health?.startEnded(name);
+    }
+  }
+
+  /**
+   * Reports one guest at once. After a start, that precedes the command's result, so the CRM records both in one write.
+   */
+  async reportNow(name: string): Promise<void> {
+    const { guests, node } = this.#options;
+    await this.observe();
+    await this.#reporting.run(name, async () => {
+      const cached = guests().find(({ metadata }) => metadata.name === name);
+      const guest = cached && this.latest(cached);
+      if (guest?.status?.nodeName === node) await this.#report(guest);
+    });
+  }
+
+  async #report(guest: Guest): Promise<void> {
+    const { clock, log, migrations, isToStart } = this.#options;
+    const { name } = guest.metadata;
+    if (migrations?.isUnsettled(name)) return;
+    const status = await this.#status(guest, this.#states.get(name), rfc3339(clock.wallMs()));
+    const text = JSON.stringify(status);
+    // A condition that the controllers have overridden gets a new transition time in every report.
+    const comparable = findCondition(guest, "Ready")?.reason === NOT_CONFIRMED ? withoutTransitionTimes : String;
+    const isWritten = comparable(this.#written.get(name)) === comparable(text) && guest.status?.state !== undefined;
+    if (isWritten && !this.#wasWithdrawn(guest)) return;
+    if (isToStart?.(name) && this.#pending.defers(guest, status, clock.elapsedMs())) return;
+    try {
+      // The resourceVersion precondition ensures that a start is counted once, despite concurrent writers.
+      const isCounted = status.run?.number !== guest.status?.run?.number;
+      await this.#write(guest, status, isCounted ? { resourceVersion: guest.metadata.resourceVersion } : {});
+      this.#written.set(name, text);
+      this.#pending.forget(name);
+      const fault = newFault(guest, status);
+      if (fault !== undefined) this.#options.onFault?.(guest, fault);
+    } catch (error) {
+      log.warn({ guest: name, reason: classify(error).reason }, `Guest.status not written: ${classify(error).message}`);
+    }
+  }
+
+  /**
+   * Whether to rewrite a status that the controllers overrode, because they considered this host lost or rebound the
+   * guest. A lost host must renew its Lease first, or they would override it again.
+   */
+  #wasWithdrawn(guest: Guest): boolean {
+    const renewedAt = this.#options.renewedAt() ?? Number.NEGATIVE_INFINITY;
+    const isHeard = () => this.#options.clock.elapsedMs() - renewedAt < FRESH_MS;
+    const { reason } = findCondition(guest, "Ready") ?? {};
+    return reason === NODE_CHANGED || (reason === NOT_CONFIRMED && isHeard());
+  }
+
+  async #status(guest: Guest, seen: GuestState | undefined, wall: string): Promise<GuestStatus> {
+    const { node, drivers, health } = this.#options;
+    const { name, generation = 0 } = guest.metadata;
+    const isFresh = this.isFresh();
+    const state = isFresh ? (seen ?? "Stopped") : "Unknown";
+    const running = state === "Running";
+    const startedAt = (running ? this.#startedAt.get(name) : undefined) ?? guest.status?.startTime;
+    const told = isFresh ? this.#statuses.get(name) : undefined;
+    const isPaused = this.#askedAt - (this.#pausedAt.get(name) ?? Infinity) > PAUSED_MS;
+    const facts = {
+      node,
+      state,
+      message: told?.message,
+      fault: told?.fault ?? (running && isPaused ? PAUSED : undefined),
+      conflict: drivers.conflict(guest),
+      startProblem: health?.startProblem(name),
+      ...(running ? health?.of(guest) : {}),
+    };
+    // Each node has its own field manager, so an earlier node's addresses must be overwritten, not omitted.
+    const known = facts.details?.addresses ?? (state === "Stopped" ? [] : (guest.status?.addresses ?? []));
+    const addresses = known.length > 0 || guest.status?.addresses !== undefined ? { addresses: [...known] } : {};
+    // A volume that was added to the spec enters the status only once it has a disk.
+    const complete = await this.#options.memory.complete(guest, running);
+    const { volumes = [], hardware } = complete.status ?? {};
+    const { findings = [], ...moves } = this.#options.moveReports?.of(complete) ?? {};
+    return {
+      observedGeneration: generation,
+      kind: guest.spec.machine !== undefined ? "Machine" : guest.spec.container !== undefined ? "Container" : "Service",
+      state,
+      // Where the guest runs, or ran last. That node's disks hold the newest data.
+      lastNodeName: running ? this.#options.node : (guest.status?.lastNodeName ?? this.#options.node),
+      // A node that takes over the guest uses the start time to detect that it has run elsewhere meanwhile.
+      ...(startedAt === undefined ? {} : { startTime: startedAt }),
+      ...this.#run(guest, running, startedAt),
+      ...(volumes.length === 0 ? {} : { volumes }),
+      ...(hardware === undefined ? {} : { hardware }),
+      ...addresses,
+      ...moves,
+      conditions: [...guestFindings(guest, facts), ...findings].map((each) =>
+        conditionOf(each, beginsHalt(guest, state, each) ? [] : guest.status?.conditions, generation, wall),
+      ),
+    };
+  }
+
+  async #write(guest: Guest, status: GuestStatus, only: { resourceVersion?: string | undefined } = {}): Promise<void> {
+    const { clock } = this.#options;
+    const written = await writeStatus(this.#options, GUESTS, guest, status, only);
+    this.#own.set(guest.metadata.name, { guest: written, at: clock.elapsedMs() });
+    // Only a patch removes a field that the manager of another node has written too.
+    const isStale = ({ name, lastNodeName }: GuestVolumeStatus) =>
+      lastNodeName === undefined &&
+      volumesOf(written).some((volume) => volume.name === name) &&
+      written.status?.volumes?.some((volume) => volume.name === name && volume.lastNodeName !== undefined);
+    if (status.volumes?.some(isStale))
+      await patchStatus(this.#options, GUESTS, written, { volumes: status.volumes }, written.metadata);
+  }
+}
+
+function withoutTransitionTimes(json = ""): string {
+  return json.replaceAll(/"lastTransitionTime":"[^"]*"/g, "");
+}
+
+function runOf(number: number, startTime: string | undefined): NonNullable<GuestStatus["run"]> {
+  return { number, ...(startTime !== undefined && { startTime }) };
+}
+
+/**
+ * `status.volumes` at a start. Every volume of the spec is listed, so that none is ever created twice. A volume removed
+ * from the spec stays listed, since its disk remains, with the node on which the guest last used it.
+ */
+function volumesAtStart(guest: Guest): Pick<GuestStatus, "volumes"> {
+  const { volumes: known = [], lastNodeName } = guest.status ?? {};
+  const given = volumesOf(guest).map(({ name, storageName, size }): GuestVolumeStatus => {
+    const { lastNodeName: _, ...before } = known.find((volume) => volume.name === name) ?? { name };
+    // Write `false` explicitly: omitting the field would keep the value of another node's field manager.
+    return {
+      storageName,
+      size,
+      ...before,
+      ...(before.unused && { unused: false }),
+      ...(before.detached && { detached: false }),
+    };
+  });
+  const others = known
+    .filter(({ name }) => !given.some((volume) => volume.name === name))
+    .map((volume) => ({ ...(lastNodeName === undefined || volume.unused ? {} : { lastNodeName }), ...volume }));
+  const volumes = [...given, ...others];
+  return volumes.length === 0 ? {} : { volumes };
+}

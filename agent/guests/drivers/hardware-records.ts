@@ -1,0 +1,87 @@
+import { isDeepStrictEqual } from "node:util";
+import { DRILL_LABEL, type Guest, type GuestHardware } from "../../../crds/index.ts";
+import type { Host } from "../../host/index.ts";
+import { list, number, PATHS, record, StateFile, text } from "../../runtime/index.ts";
+import { legacyHardware } from "./qemu/index.ts";
+
+interface HardwareRecord {
+  readonly vmid: number;
+  /** The uid of the Guest object. */
+  readonly uid: string;
+  readonly hardware: GuestHardware;
+}
+
+/** A damaged record is replaced from the Guest's status. */
+export const RECORD = new StateFile<HardwareRecord>(
+  record({ vmid: number, uid: text, hardware: record({ devices: list(record({})) }) }),
+  { use: undefined },
+);
+
+/**
+ * This host's copies of `Guest.status.hardware`. Every host has one for every guest, so they survive the loss of the
+ * objects and of any host.
+ */
+export class HardwareRecords {
+  readonly #host: Host;
+  readonly #namespace: string;
+  readonly #known = new Map<string, HardwareRecord | undefined>();
+
+  constructor(host: Host, namespace: string) {
+    this.#host = host;
+    this.#namespace = namespace;
+  }
+
+  /**
+   * The newer of the hardware in the status, which may be lost or restored from a backup, and in this host's record.
+   * Undefined before a machine's first start, and for other guests.
+   */
+  async of(guest: Guest): Promise<GuestHardware | undefined> {
+    if (guest.spec.machine === undefined) return undefined;
+    const { vmid, adoptedFrom = [], hardware } = guest.status ?? {};
+    const record = await this.#read(guest.metadata.name);
+    const isOwn =
+      record !== undefined && record.vmid === vmid && [guest.metadata.uid, ...adoptedFrom].includes(record.uid);
+    if (isOwn && record.hardware.revision > (hardware?.revision ?? -1)) return record.hardware;
+    return hardware ?? legacyHardware(guest);
+  }
+
+  /** Saves `status.hardware` on this host, unless the host has a newer record. */
+  async keep(guest: Guest): Promise<void> {
+    if (guest.status?.hardware !== undefined) await this.#write(guest, await this.of(guest));
+  }
+
+  /** Gives the machine a new VM generation ID at its next start. Call it when its disks revert to other data. */
+  async endGeneration(guest: Guest): Promise<void> {
+    const known = await this.of(guest);
+    if (known?.generationId === undefined) return;
+    const { generationId: _, ...hardware } = known;
+    await this.#write(guest, { ...hardware, revision: hardware.revision + 1 });
+  }
+
+  async forget(name: string, vmid: number): Promise<void> {
+    if ((await this.#read(name))?.vmid !== vmid) return;
+    await this.#host.removeFile(this.#file(name));
+    this.#known.delete(name);
+  }
+
+  async #write({ metadata: { name, uid, labels }, status }: Guest, hardware: GuestHardware | undefined): Promise<void> {
+    // The clone of a drill starts only once, and nothing would remove its record.
+    if (labels?.[DRILL_LABEL] !== undefined) return;
+    if (uid === undefined || status?.vmid === undefined || hardware === undefined) return;
+    const record = { vmid: status.vmid, uid, hardware };
+    const before = await this.#read(name);
+    if (isDeepStrictEqual(record, before)) return;
+    // A recreated Guest has no `status.hardware` until it is adopted, so it cannot overwrite the record it needs.
+    await RECORD.write(this.#host, this.#file(name), record);
+    this.#known.set(name, record);
+  }
+
+  async #read(name: string): Promise<HardwareRecord | undefined> {
+    if (!this.#known.has(name)) this.#known.set(name, await RECORD.read(this.#host, this.#file(name)));
+    return this.#known.get(name);
+  }
+
+  #file(name: string): string {
+    return `${PATHS.hardware}/${this.#namespace}.${name}.json`;
+  }
+}

@@ -1,0 +1,70 @@
+import { classify, QuorateError } from "../../../lib/errors.ts";
+import type { Host } from "../../host/index.ts";
+import { PATHS } from "../../runtime/index.ts";
+
+const TIMEOUT_MS = 10_000;
+const UNIT = /^[A-Za-z0-9_][A-Za-z0-9:_.@\\-]{0,240}\.(service|scope)$/;
+
+/**
+ * Freezes the units of guests until it is certain that they may continue. A file lists the frozen units; it survives an
+ * agent restart, but not a reboot.
+ */
+export class UnitFreezer {
+  readonly #host: Host;
+  readonly #path: string;
+
+  constructor(host: Host, namespace: string) {
+    this.#host = host;
+    this.#path = `${PATHS.heldPrefix}${namespace}`;
+  }
+
+  /** The units that are, or may be, frozen. */
+  async held(): Promise<string[]> {
+    const names = (await this.#host.readFile(this.#path))?.toString().split("\n") ?? [];
+    return names.filter((name) => UNIT.test(name));
+  }
+
+  /** Freezes the units concurrently. @throws QuorateError NotHeld if some keep running; the others stay frozen */
+  async hold(units: readonly string[]): Promise<void> {
+    const all = [...new Set([...(await this.held()), ...units])].filter((unit) => UNIT.test(unit));
+    if (all.length === 0) return;
+    // Written before the freeze: a frozen guest that no file names would never be thawed.
+    await this.#host.writeFileAtomic(this.#path, all.join("\n"), { mode: 0o600 });
+    await this.#each("freeze", all);
+  }
+
+  /** Thaws the units. @throws QuorateError NotReleased: try again */
+  async release(): Promise<void> {
+    const units = await this.held();
+    if (units.length > 0) await this.#each("thaw", units);
+    await this.#host.removeFile(this.#path);
+  }
+
+  async #each(verb: "freeze" | "thaw", units: readonly string[]): Promise<void> {
+    const told = await Promise.allSettled(
+      units.map((unit) =>
+        this.#host.run("systemctl", ["--no-ask-password", verb, "--", unit], { timeoutMs: TIMEOUT_MS }),
+      ),
+    );
+    const failed = units.filter((_, i) => told[i]?.status === "rejected");
+    // A unit that has ended meanwhile needs no thaw.
+    const still = verb === "freeze" ? failed : await this.#stillFrozen(failed);
+    if (still.length === 0) return;
+    const why = told.find((one) => one.status === "rejected")?.reason;
+    throw new QuorateError(
+      verb === "freeze" ? "NotHeld" : "NotReleased",
+      `systemd did not ${verb} ${still.join(", ")}: ${classify(why).message}`,
+    );
+  }
+
+  async #stillFrozen(units: readonly string[]): Promise<string[]> {
+    const told = await Promise.all(
+      units.map((unit) =>
+        this.#host.run("systemctl", ["show", "--property=FreezerState", "--value", "--", unit], {
+          timeoutMs: TIMEOUT_MS,
+        }),
+      ),
+    );
+    return units.filter((_, i) => told[i]?.stdout.trim() !== "running");
+  }
+}

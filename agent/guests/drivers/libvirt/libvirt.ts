@@ -1,0 +1,182 @@
+import type { Guest } from "../../../../crds/index.ts";
+import { QuorateError } from "../../../../lib/errors.ts";
+import { connectNoFollow } from "../../../host/index.ts";
+import type { ConsoleAccess } from "../console-access.ts";
+import type { GuestDriver, GuestKey, GuestProcess, GuestStatus, StopOptions, Suspects } from "../driver.ts";
+import { processLoad, type UnitLoad } from "../load.ts";
+import {
+  type Inspection,
+  type LaunchOptions,
+  MachineLifecycle,
+  type MachineOptions,
+  type MigrationMonitor,
+  pendingChanges,
+  type RunningMachine,
+} from "../machine/index.ts";
+import { hasOtherXml, launchDomain } from "./launch.ts";
+import { Domain } from "./libvirtd.ts";
+import { type Block, describeDomain, nodesOf } from "./live.ts";
+import { DomainMonitors, folderOf } from "./monitors.ts";
+import { type DomainGuest, type DomainSpec, domainProcess, ofSpec } from "./shape.ts";
+import { permitOf, pidOf, readRecord, removeRecord, tracedGuests, unitOfProcess } from "./traces.ts";
+
+const TIMEOUT_MS = 15_000;
+
+/** Virtual machines as transient domains of the host's libvirtd. They outlive the agent, and libvirtd too. */
+export class LibvirtDriver extends MachineLifecycle<DomainSpec, DomainMonitors> implements GuestDriver<DomainSpec> {
+  readonly name = "Libvirt";
+
+  constructor(options: MachineOptions) {
+    super(options, DomainMonitors);
+    const serial = this.console;
+    this.console = {
+      ...serial,
+      connect: (key, kind) => (kind === "VNC" ? this.#screen(key) : serial.connect(key, kind)),
+    };
+  }
+
+  async running(): Promise<GuestProcess[]> {
+    const { host } = this;
+    const running: GuestProcess[] = [];
+    for (const key of await tracedGuests(host)) {
+      if (await this.isGone(key)) continue;
+      const pid = await pidOf(host, key);
+      const unit = pid && (await unitOfProcess(host, pid));
+      running.push({ ...domainProcess(key), ...(unit && { unit }) });
+    }
+    return running;
+  }
+
+  /**
+   * Lists running domains, even if their Guest has become another kind, and this node's failed ones, for their fault.
+   */
+  async suspects(guests: readonly Guest[], namespace: string, node: string): Promise<Suspects> {
+    const ofCluster = (keys: GuestKey[]) => keys.filter((key) => key.namespace === namespace).map(({ name }) => name);
+    const [started, running] = [ofCluster(await tracedGuests(this.host, "Records")), ofCluster(await this.running())];
+    const failed = await this.faults.failed(namespace);
+    // A domain's leftover files must not hide a guest that another driver runs under the same name.
+    const asked = guests.filter(
+      ({ metadata: { name }, spec, status }) =>
+        running.includes(name) ||
+        (spec.machine?.driver === "Libvirt" &&
+          (started.includes(name) || (status?.nodeName === node && failed.includes(name)))),
+    );
+    const ask = asked.map(({ metadata: { name } }) => domainProcess({ namespace, name }));
+    return { ask, nameless: running.filter((name) => !ask.some((each) => each.name === name)) };
+  }
+
+  states(guests: readonly GuestProcess[]): Promise<GuestStatus[]> {
+    return Promise.all(guests.map((guest) => this.state(guest)));
+  }
+
+  /** The resource usage of each running domain, by guest name. */
+  async loads(guests: readonly GuestProcess[]): Promise<[string, UnitLoad][]> {
+    const { host } = this;
+    const loads: [string, UnitLoad][] = [];
+    for (const guest of guests.filter(({ driver }) => driver === this.name)) {
+      const pid = await pidOf(host, guest);
+      const load = pid && (await processLoad(host, pid));
+      if (load) loads.push([guest.name, load]);
+    }
+    return loads;
+  }
+
+  /** Stops the domain, even if libvirtd is down. */
+  override async stop(guest: GuestProcess, options: StopOptions): Promise<void> {
+    await this.host.removeFile(permitOf(guest));
+    await super.stop(guest, options);
+  }
+
+  protected state(key: GuestKey): Promise<GuestStatus> {
+    const ask = () => this.#ask(key);
+    return this.runStates.bounded(key, ask, () => this.pidOf(key));
+  }
+
+  protected async isStarted(guest: DomainGuest, { replica }: LaunchOptions): Promise<boolean> {
+    if (await this.isGone(guest)) return false;
+    const { state, message = state } = await this.state(guest);
+    if (replica === undefined && (state === "Running" || state === "Paused")) return true;
+    throw new QuorateError("Locked", `guest "${guest.name}" has a process on this host: ${message}`);
+  }
+
+  protected launch(guest: DomainGuest, options: LaunchOptions): Promise<void> {
+    return launchDomain(guest, options, this.parts);
+  }
+
+  protected readonly permitOf = permitOf;
+
+  protected pidOf(key: GuestKey): Promise<number | undefined> {
+    return pidOf(this.host, key);
+  }
+
+  /** Checks the permit file before the process, because a start creates the process before removing the file. */
+  protected async isGone(key: GuestKey): Promise<boolean> {
+    return (await this.host.readFile(permitOf(key))) === undefined && (await this.pidOf(key)) === undefined;
+  }
+
+  protected async request(key: GuestKey, command: string): Promise<unknown> {
+    using domain = await Domain.connect(this.host, key);
+    return await (command === "quit" ? domain.destroy() : domain.command(command));
+  }
+
+  protected async kill(key: GuestKey): Promise<void> {
+    const pid = await this.pidOf(key);
+    if (pid) await this.host.run("kill", ["-KILL", String(pid)], { timeoutMs: TIMEOUT_MS, exitCodes: [0, 1] });
+  }
+
+  protected async recorded(): Promise<GuestProcess[]> {
+    return (await tracedGuests(this.host)).map(domainProcess);
+  }
+
+  protected async cleanUp(key: GuestKey): Promise<void> {
+    const started = await readRecord(this.host, key);
+    this.monitors.forget(key);
+    if (started === undefined) return;
+    if (started.guest.spec.tpm === "Enabled") await this.parts.tpms.stop(key);
+    await removeRecord(this.host, key);
+  }
+
+  protected async inspect(guest: DomainGuest): Promise<Inspection | undefined> {
+    const { host, monitors } = this;
+    const { guest: started, macAddresses = [] } = (await readRecord(host, guest)) ?? {};
+    if (started === undefined) return undefined;
+    await monitors.with(guest, (domain) => domain.makeTransient());
+    const xml = (await hasOtherXml(host, started)) ? ["machine.xml"] : [];
+    return {
+      started,
+      pendingChanges: [...pendingChanges(ofSpec(started), ofSpec(guest)), ...xml],
+      cards: macAddresses.map((macAddress) => ({ macAddress })),
+      blockNodes: async () => nodesOf(guest, (await monitors.command(guest, "query-block")) as Block[]),
+    };
+  }
+
+  protected describe(qmp: MigrationMonitor, key: GuestKey): Promise<RunningMachine> {
+    return describeDomain(this.host, qmp, key);
+  }
+
+  async #ask(key: GuestKey): Promise<GuestStatus> {
+    const { host } = this;
+    const started = await readRecord(host, key);
+    if (await this.isGone(key)) {
+      this.runStates.forget(key);
+      // Fail while libvirtd is down: the domain's devices are not released yet, and it could not be restarted.
+      if (started !== undefined) (await Domain.connect(host, key))[Symbol.dispose]();
+      const fault = await this.faults.last(key);
+      return { state: "Stopped", ...(fault && { fault }) };
+    }
+    const { pid, startedAt } = started ?? {};
+    if (pid === undefined && (await host.readFile(permitOf(key))) !== undefined) return { state: "Starting" };
+    return { ...(pid && { pid }), ...(startedAt && { startedAt }), ...(await this.runStates.status(key)) };
+  }
+
+  async #screen(key: GuestKey): ReturnType<ConsoleAccess["connect"]> {
+    if (await this.isGone(key))
+      throw new QuorateError("NotStarted", `guest "${key.name}" does not run; start it first`);
+    // Until the start has ended, libvirt may not know the domain, or QEMU has not opened the screen.
+    if ((await this.host.readFile(permitOf(key))) !== undefined)
+      throw new QuorateError("NotStarted", `guest "${key.name}" is starting, and has no screen yet`);
+    const socket = await connectNoFollow(this.host.path(await this.monitors.with(key, folderOf)), "vnc.sock");
+    if (socket !== undefined) return socket;
+    throw new QuorateError("NotSupported", `guest "${key.name}" has no screen; add a <video> to its XML`);
+  }
+}

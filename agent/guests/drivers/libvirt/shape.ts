@@ -1,0 +1,52 @@
+import type { Guest } from "../../../../crds/index.ts";
+import type { GuestDefinition, GuestKey, GuestProcess, GuestShape } from "../driver.ts";
+import type { MachineSpec } from "../machine/index.ts";
+import { guestId } from "../names.ts";
+
+export interface DomainSpec extends MachineSpec {
+  /** A clone shares its original's XML file, but must get its own UUID and MAC addresses. */
+  readonly isClone?: true;
+  /** The guest may use host devices, because `machine.nodeNames` lists its node. */
+  readonly mayUseHost?: true;
+  /** What a running domain was started with. A migration's target must match it. */
+  readonly started?: { readonly xmlDigest: string; readonly machineType?: string };
+}
+
+export type DomainGuest = GuestDefinition<DomainSpec>;
+
+export function domainName(key: GuestKey): string {
+  return `quorate-${guestId(key)}`;
+}
+
+/** `unit` is a placeholder, since libvirt names the scope at the start. The driver's `running` has the real name. */
+export function domainProcess({ namespace, name }: GuestKey): GuestProcess {
+  return { namespace, name, driver: "Libvirt", unit: `${domainName({ namespace, name })}.scope` };
+}
+
+/** Maps a Guest whose `machine.driver` is Libvirt to that driver. */
+export const DOMAIN: GuestShape<DomainSpec> = {
+  process: ({ metadata: { name }, spec: { machine } }, namespace) =>
+    machine?.driver === "Libvirt" ? domainProcess({ namespace, name }) : undefined,
+  spec: (guest) => ({
+    ...guest.spec.machine,
+    ...(isClone(guest) && { isClone: true }),
+    ...(guest.spec.machine?.nodeNames?.includes(guest.status?.nodeName ?? "") && { mayUseHost: true }),
+  }),
+};
+
+function isClone({ metadata: { name }, spec: { source = {} } }: Guest): boolean {
+  return (source.snapshotName ?? source.copyOf) !== undefined || (source.backup?.guestName ?? name) !== name;
+}
+
+/** Strips the fields that the driver added, and the fields whose change needs no restart. */
+export function ofSpec(guest: DomainGuest): DomainGuest {
+  const {
+    isClone: _clone,
+    mayUseHost: _host,
+    started: _started,
+    hardware: _hardware,
+    nodeNames: _nodes,
+    ...spec
+  } = guest.spec;
+  return { ...guest, spec };
+}

@@ -1,0 +1,36 @@
+import { QuorateError } from "../../../../lib/errors.ts";
+import { connectNoFollow, type Host, readEndNoFollow } from "../../../host/index.ts";
+import type { ConsoleAccess } from "../console-access.ts";
+import { runtimeFolder } from "../names.ts";
+
+/** Reads are capped at the size of the runtime folder, since a sparse log file can appear larger. */
+const LOG_BYTES = 1024 * 1024;
+
+/**
+ * The serial console, the screen and the console's log of QEMU machines. Their folder belongs to QEMU's user, so no
+ * link in it is followed.
+ */
+export function machineConsole(host: Host): ConsoleAccess {
+  return {
+    async connect(guest, kind) {
+      const folder = host.path(runtimeFolder(guest));
+      const socket = await connectNoFollow(folder, kind === "VNC" ? "vnc.sock" : "console.sock");
+      if (socket !== undefined) return socket;
+      const names = await host.folders.list(runtimeFolder(guest));
+      // QEMU opens the screen after the serial console, so the caller may retry.
+      if (kind === "VNC" && names.includes("console.sock") && !names.includes("vnc.sock"))
+        throw new QuorateError(
+          "NotStarted",
+          `guest "${guest.name}" has no screen yet; if an older release of Quorate started it, stop and start it, or use its serial console`,
+        );
+      throw new QuorateError("NotStarted", `guest "${guest.name}" does not run; start it first`);
+    },
+
+    async log(guest) {
+      const folder = host.path(runtimeFolder(guest));
+      const older = await readEndNoFollow(folder, "console.log.1", LOG_BYTES);
+      const newer = await readEndNoFollow(folder, "console.log", LOG_BYTES);
+      return Buffer.concat([older, newer].filter((part) => part !== undefined));
+    },
+  };
+}

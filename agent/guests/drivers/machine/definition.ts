@@ -1,0 +1,75 @@
+/** Checks and comparisons of machines' definitions. Pure. */
+import { isDeepStrictEqual } from "node:util";
+import type { GuestHardware, MachineAccelerator } from "../../../../crds/index.ts";
+import { invalid } from "../names.ts";
+import { diskVolumes, type Machine } from "./shape.ts";
+
+const MIB = 1024 * 1024;
+
+/** @throws QuorateError InvalidDefinition */
+export function checkDefinition({ cpus, memoryBytes, spec }: Machine): void {
+  if (!Number.isInteger(cpus) || cpus < 1 || cpus > 1024) throw invalid(`${cpus} CPUs: a machine has 1 to 1024`);
+  if (!(memoryBytes >= 16 * MIB)) throw invalid(`${memoryBytes} bytes of memory: a machine needs at least 16Mi`);
+  for (const { name, bridge, macAddress } of spec.networks ?? []) {
+    if (!/^[a-zA-Z0-9][a-zA-Z0-9_.-]{0,14}$/.test(bridge))
+      throw invalid(`network "${name}": ${JSON.stringify(bridge)} is no bridge`);
+    if (macAddress !== undefined && !/^[0-9a-fA-F][02468aceACE](:[0-9a-fA-F]{2}){5}$/.test(macAddress)) {
+      throw invalid(`network "${name}": ${JSON.stringify(macAddress)} is no hardware address of one interface`);
+    }
+  }
+}
+
+/**
+ * Under emulation, QEMU before 9.0 misses writes during a migration if the size of the memory is a multiple of 256 KiB
+ * (upstream's 03bfc2188f).
+ */
+export function losesPages(accelerator: MachineAccelerator, majorVersion: number, memoryBytes: number): boolean {
+  return accelerator === "TCG" && majorVersion < 9 && memoryBytes % (256 * 1024) === 0;
+}
+
+/** A slightly larger memory size that avoids QEMU's migration bug (`losesPages`). Undefined if not needed. */
+export function paddedMemory(guest: Machine, accelerator: MachineAccelerator, version: string): number | undefined {
+  const bytes = Math.floor(guest.memoryBytes / MIB) * MIB;
+  return losesPages(accelerator, Number.parseInt(version, 10), bytes) ? bytes + 8192 : undefined;
+}
+
+/** The fields of the Guest's spec whose change takes effect at the next start. */
+export function pendingChanges(started: Machine, wanted: Machine): string[] {
+  const [before, after] = [started, wanted].map((guest) => fieldsOf(guest, started.spec.hardware)) as [Fields, Fields];
+  const names = new Set([...before.keys(), ...after.keys()]);
+  return [...names].filter((name) => !isDeepStrictEqual(before.get(name), after.get(name))).sort();
+}
+
+/** Default values, which compare equal to an omitted field. */
+const DEFAULTS = new Set<unknown>(["BIOS", "Disabled", "Linux", "VirtIO"]);
+
+type Fields = Map<string, unknown>;
+
+function fieldsOf(guest: Machine, hardware: GuestHardware | undefined): Fields {
+  const {
+    hardware: _hardware,
+    image: _image,
+    freeze: _freeze,
+    freezeTimeoutSeconds: _timeout,
+    ...machine
+  } = guest.spec;
+  const { cpuModel = hardware?.cpuModel, machineType = hardware?.machineType } = machine;
+  const volumes = diskVolumes(guest).map(({ volume, bus, bootOrder }) => ({ volume, bus, bootOrder }));
+  // An empty list equals an absent one.
+  if (machine.networks?.length === 0) delete machine.networks;
+  const fields = {
+    "resources.cpu": guest.cpus,
+    "resources.memory": guest.memoryBytes,
+    volumes,
+    ...Object.fromEntries(
+      Object.entries({ ...machine, cpuModel, machineType }).map(([name, value]) => [`machine.${name}`, value]),
+    ),
+  };
+  const text = JSON.stringify(fields, (key, value) =>
+    key === "limits" ||
+    (/(firmware|secureBoot|tpm|agent|hotPlug|operatingSystem|bus|model)$/.test(key) && DEFAULTS.has(value))
+      ? undefined
+      : value,
+  );
+  return new Map(Object.entries(JSON.parse(text) as object));
+}

@@ -1,0 +1,98 @@
+import { randomInt } from "node:crypto";
+import { once } from "node:events";
+import { connect, type Socket } from "node:net";
+import { QuorateError } from "../../../../lib/errors.ts";
+import { withShortPath } from "../../../host/index.ts";
+
+/** The guest agent's socket in the machine's runtime folder. */
+export const AGENT_SOCKET = "agent.sock";
+/** The read limit per connection. The longest legitimate response is the interface list of a container host. */
+const MOST_BYTES = 256 * 1024;
+/** A byte that is invalid in JSON. It makes the peer drop a partial message from an earlier connection. */
+const RESET = "\xff";
+
+/**
+ * One connection to the QEMU guest agent in a machine. The guest is not trusted: it may send anything, or never answer.
+ * So the caller limits the time. Errors: `NoAnswer`, `QmpRefused`.
+ */
+export class GuestAgent implements Disposable {
+  readonly #socket: Socket;
+  /** Answers come in the order of the commands. */
+  readonly #waiting: PromiseWithResolvers<unknown>[] = [];
+  /** Until the guest echoes this number, its responses belong to an earlier connection. */
+  #greeting: number | undefined = randomInt(2 ** 16, 2 ** 31);
+  #unfinished = "";
+
+  private constructor(socket: Socket) {
+    this.#socket = socket;
+    socket.setEncoding("latin1").on("data", (text: string) => this.#received(text));
+    socket.on("error", (error) => this.#fail(error.message));
+    socket.on("close", () => this.#fail("the connection was closed"));
+    socket.write(RESET, "latin1");
+    this.#send({ execute: "guest-sync-delimited", arguments: { id: this.#greeting } });
+  }
+
+  /** Connects without waiting for the guest, since QEMU accepts the connection. */
+  static async connect(folder: string): Promise<GuestAgent> {
+    return withShortPath(folder, AGENT_SOCKET, async (path) => {
+      const agent = new GuestAgent(connect({ path }));
+      await once(agent.#socket, "connect");
+      return agent;
+    }).catch(({ code }: NodeJS.ErrnoException) => {
+      const remedy = "a machine gets it at its first start with machine.agent: Enabled";
+      throw new QuorateError("NoAnswer", `no channel to the guest agent (${code}); ${remedy}`);
+    });
+  }
+
+  /** Sends the command at once, even if an earlier one has no answer yet. */
+  async command(execute: string, args?: object): Promise<unknown> {
+    if (this.#socket.destroyed) throw new QuorateError("NoAnswer", "the guest agent: the connection is closed");
+    const answer = Promise.withResolvers<unknown>();
+    this.#waiting.push(answer);
+    this.#send({ execute, arguments: args });
+    return answer.promise;
+  }
+
+  [Symbol.dispose](): void {
+    this.#socket.destroy();
+  }
+
+  #send(message: object): void {
+    this.#socket.write(`${JSON.stringify(message)}\n`);
+  }
+
+  #received(text: string): void {
+    if (this.#socket.bytesRead > MOST_BYTES) {
+      this.#fail("it sends too much");
+      return;
+    }
+    const lines = (this.#unfinished + text).split("\n");
+    this.#unfinished = lines.pop() ?? "";
+    for (const line of lines) {
+      const answer = parsed(line.slice(line.lastIndexOf(RESET) + 1));
+      if (this.#greeting !== undefined) {
+        if (answer?.return === this.#greeting) this.#greeting = undefined;
+      } else if (answer?.return !== undefined) this.#waiting.shift()?.resolve(answer.return);
+      else this.#waiting.shift()?.reject(refused(answer?.error?.desc));
+    }
+  }
+
+  #fail(why: string): void {
+    for (const { reject } of this.#waiting.splice(0)) reject(new QuorateError("NoAnswer", `the guest agent: ${why}`));
+    this.#socket.destroy();
+  }
+}
+
+function parsed(line: string): { return?: unknown; error?: { desc?: unknown } } | undefined {
+  try {
+    return JSON.parse(line);
+  } catch {
+    return undefined;
+  }
+}
+
+/** Sanitizes the guest's error text, which ends up in logs and on terminals. */
+function refused(why: unknown): QuorateError {
+  const words = typeof why === "string" ? why.slice(0, 120).replaceAll(/[^ -~]/g, "?") : "";
+  return new QuorateError("QmpRefused", `the guest agent refused: ${JSON.stringify(words)}`);
+}

@@ -1,0 +1,51 @@
+import type { Clock } from "../../../../lib/clock.ts";
+import { classify } from "../../../../lib/errors.ts";
+import type { GuestKey } from "../driver.ts";
+import { guestId } from "../names.ts";
+import { answerWithin } from "./answer-within.ts";
+import type { AgentConnection } from "./freezes.ts";
+
+const ANSWER_WITHIN_MS = 3_000;
+/** A smaller lag is left to the guest's time service, which corrects it without a step. */
+const TOLERATED_LAG_MS = 1_000;
+const NS_PER_MS = 1_000_000;
+
+/**
+ * A machine's clock stops while it is paused. Each clock is checked once after a pause, and at the first contact, which
+ * may follow a migration or a pause under an earlier agent. Checking more often would fight the guest's time service.
+ */
+export class GuestClocks {
+  readonly #clock: Clock;
+  readonly #checked = new Set<string>();
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  isDue(key: GuestKey): boolean {
+    return !this.#checked.has(guestId(key));
+  }
+
+  /** Makes the machine's clock due for a check. Call it when the machine has resumed or exited. */
+  forget(key: GuestKey): void {
+    this.#checked.delete(guestId(key));
+  }
+
+  /** If a check is due, advances a guest clock that lags behind the host's. Never throws. */
+  async catchUp(key: GuestKey, agent: AgentConnection): Promise<void> {
+    if (!this.isDue(key)) return;
+    const clock = this.#clock;
+    const ask = (name: string, args?: object) =>
+      answerWithin(clock, ANSWER_WITHIN_MS, "the guest agent", agent.command(name, args));
+    // Recorded first, so that a pause during the check causes another.
+    this.#checked.add(guestId(key));
+    try {
+      // The host's time is read first, so that a slow answer does not count as lag.
+      const lagMs = clock.wallMs() - Number(await ask("guest-get-time")) / NS_PER_MS;
+      if (lagMs > TOLERATED_LAG_MS) await ask("guest-set-time", { time: clock.wallMs() * NS_PER_MS });
+    } catch (error) {
+      // A guest may block these commands.
+      if (classify(error).reason === "NoAnswer") this.forget(key);
+    }
+  }
+}

@@ -1,0 +1,192 @@
+import { dirname } from "node:path";
+import { classify } from "../../../../lib/errors.ts";
+import type { Host } from "../../../host/index.ts";
+import { mapSettled } from "../../../runtime/index.ts";
+import type { GuestKey } from "../driver.ts";
+import { guestId, invalid } from "../names.ts";
+
+const TIMEOUT_MS = 15_000;
+/**
+ * A guest's uid and gid are this number plus its vmid. Neither systemd nor directory services (SSSD, FreeIPA: up to 2
+ * 000 200 000) assign ids from here to 2^31. vmids above 137 483 647 map beyond 2^31, which is unused too.
+ */
+const FIRST = 2_010_000_000;
+const LAST_VMID = 999_999_999;
+const TOLD = 5;
+
+/** The working folder, files and devices that a guest's process must be able to open. */
+export interface Opens {
+  readonly folder: string;
+  readonly disks: readonly string[];
+  /** Host files that the process only reads. */
+  readonly reads: readonly string[];
+  readonly devices: readonly string[];
+  /** Creates a private node for a device that the user cannot open. Absent if the unit has no mount namespace. */
+  readonly ownNode?: ((device: string) => Promise<string>) | undefined;
+}
+
+/** The user of a guest's process. */
+export interface GuestUser {
+  /** The uid. Absent if the process runs as root. */
+  readonly user?: number;
+  /** The command prefix that switches to the user. */
+  readonly prefix: readonly string[];
+  /** The nodes that `ownNode` made, by device. */
+  readonly nodes?: ReadonlyMap<string, string>;
+  /** Why the process must run as root. */
+  readonly problem?: string;
+}
+
+/**
+ * The user and group id of a guest's process, the same on every host. No account has this id. It owns the guest's disks
+ * and sockets, and nothing else.
+ * @throws QuorateError InvalidDefinition
+ */
+export function userOf(vmid: number): number {
+  if (Number.isInteger(vmid) && vmid >= 1 && vmid <= LAST_VMID) return FIRST + vmid;
+  throw invalid(`${vmid} is no vmid; it is 1 to ${LAST_VMID}`);
+}
+
+/**
+ * The prefix of a command that makes it run as this user, without any capability of root and without a way to regain
+ * one.
+ */
+export function asUser(user: number, groups: readonly number[] = []): string[] {
+  return [
+    ...["setpriv", `--reuid=${user}`, `--regid=${user}`],
+    groups.length === 0 ? "--clear-groups" : `--groups=${groups.join(",")}`,
+    ...["--inh-caps=-all", "--bounding-set=-all", "--no-new-privs", "--"],
+  ];
+}
+
+/** Knows which guests of this host run as their own user, and which as root. */
+export class GuestUsers {
+  readonly #host: Host;
+  /** The guests that run as root, each with the reason. */
+  readonly #roots = new Map<string, string>();
+  readonly #seen = new Map<string, number>();
+
+  constructor(host: Host) {
+    this.#host = host;
+  }
+
+  /** Which guests run as root, and why. */
+  get problem(): string | undefined {
+    const roots = [...this.#roots].map(([id, why]) => `${id} runs as root: ${why}`);
+    if (roots.length === 0) return undefined;
+    const more = roots.length > TOLD ? [`and ${roots.length - TOLD} more`] : [];
+    return [...roots.slice(0, TOLD), ...more].join("; ");
+  }
+
+  /**
+   * Gives the guest's files to its user and checks that this user can open all of them. If not (a share that does not
+   * let root change owners, a device that only root can open), the guest runs as root. That is better than a guest that
+   * does not start.
+   */
+  async of(vmid: number, opens: Opens): Promise<GuestUser> {
+    try {
+      const user = userOf(vmid);
+      await this.#chown(user, opens);
+      const prefix = asUser(user, await this.#groups(opens.devices));
+      const nodes = new Map<string, string>();
+      for (const device of await this.#closedOf(prefix, "write", opens.devices)) {
+        const node = await opens.ownNode?.(device);
+        if (node === undefined) throw closed("write", device);
+        await this.#chownFiles(user, [node]);
+        nodes.set(device, node);
+      }
+      const paths = { write: [...opens.disks, ...nodes.values()], read: opens.reads };
+      await mapSettled(["write", "read"] as const, async (how) => {
+        const [refused] = await this.#closedOf(prefix, how, paths[how]);
+        if (refused !== undefined) throw closed(how, refused);
+      });
+      return { user, prefix, ...(nodes.size === 0 ? {} : { nodes }) };
+    } catch (error) {
+      return { prefix: [], problem: classify(error).message.slice(0, 300) };
+    }
+  }
+
+  /** Records the user with which a guest's process was started. */
+  started(key: GuestKey, { problem }: GuestUser): void {
+    const id = guestId(key);
+    this.#seen.delete(id);
+    if (problem === undefined) this.#roots.delete(id);
+    else this.#roots.set(id, problem);
+  }
+
+  /** Finds out once which user the guest's process has, whoever started it. */
+  async identify(key: GuestKey, pid: number): Promise<void> {
+    const id = guestId(key);
+    if (this.#seen.get(id) === pid) return;
+    const status = (await this.#host.readFile(`/proc/${pid}/status`).catch(() => undefined))?.toString() ?? "";
+    const uid = /^Uid:\t([0-9]+)/m.exec(status)?.[1];
+    if (uid === undefined) return;
+    this.#seen.set(id, pid);
+    if (uid !== "0") this.#roots.delete(id);
+    else if (!this.#roots.has(id))
+      this.#roots.set(id, "an earlier agent started it so; it is tried again at its next start");
+  }
+
+  /** Forgets all guests except these, which still run here. */
+  keep(guests: readonly GuestKey[]): void {
+    const here = new Set(guests.map(guestId));
+    for (const known of [this.#roots, this.#seen]) for (const id of known.keys()) if (!here.has(id)) known.delete(id);
+  }
+
+  /** Gives the user the guest's folder with its contents, exclusive access to the disks, and a path to them. */
+  async #chown(user: number, { folder, disks: files }: Opens): Promise<void> {
+    await this.#run("chown", "-R", "-h", "-P", "--", `${user}:${user}`, folder);
+    if (files.length > 0) await this.#chownFiles(user, files);
+  }
+
+  async #chownFiles(user: number, files: readonly string[]): Promise<void> {
+    await this.#requireNoAccountOwns(files);
+    await this.#run("chown", "-h", "--", `${user}:${user}`, ...files);
+    await this.#run("chmod", "0600", "--", ...files);
+    const folders = files.map((path) => dirname(path));
+    await this.#run("chgrp", "-h", "--", String(user), ...folders);
+    await this.#run("chmod", "g+x", "--", ...folders);
+  }
+
+  /**
+   * Throws if a file belongs to a real account. It may be the only one that can open the file from another host, such
+   * as `nobody` on a share with root_squash.
+   */
+  async #requireNoAccountOwns(files: readonly string[]): Promise<void> {
+    const owners = (await this.#run("stat", "-c", "%u", "--", ...files)).trim().split("\n").map(Number);
+    const at = owners.findIndex((owner) => owner !== 0 && !(owner > FIRST && owner <= FIRST + LAST_VMID));
+    if (at >= 0) throw invalid(`${files[at]} is user ${owners[at]}'s and is left to it; give it to root, with chown`);
+  }
+
+  /** The groups that own the devices. Root's own group is never given. */
+  async #groups(devices: readonly string[]): Promise<number[]> {
+    if (devices.length === 0) return [];
+    const groups = (await this.#run("stat", "-L", "-c", "%g", "--", ...devices)).trim().split("\n").map(Number);
+    return [...new Set(groups)].filter((group) => group > 0);
+  }
+
+  /** The paths that the user cannot open. Tests them all in one process first, since usually all can be opened. */
+  async #closedOf(prefix: readonly string[], how: "read" | "write", paths: readonly string[]): Promise<string[]> {
+    if (paths.length > 1 && (await this.#canOpen(prefix, how, paths))) return [];
+    const areOpen = await mapSettled(paths, (path) => this.#canOpen(prefix, how, [path]));
+    return paths.filter((_, i) => !areOpen[i]);
+  }
+
+  /**
+   * Tests access by opening the paths, without changing them. Some implementations of `test -w` only compare mode bits,
+   * and some of `dd` seek in a device.
+   */
+  async #canOpen(prefix: readonly string[], how: "read" | "write", paths: readonly string[]): Promise<boolean> {
+    const script = `for f; do test -e "$f" && (true ${how === "read" ? "<" : "<>"}"$f") || exit 1; done`;
+    const [command = "", ...args] = [...prefix, "sh", "-c", script, "sh", ...paths];
+    return (await this.#host.run(command, args, { timeoutMs: TIMEOUT_MS, exitCodes: [0, 1] })).exitCode === 0;
+  }
+
+  async #run(command: string, ...args: string[]): Promise<string> {
+    return (await this.#host.run(command, args, { timeoutMs: TIMEOUT_MS })).stdout;
+  }
+}
+
+function closed(how: "read" | "write", path: string): Error {
+  return invalid(`a user of its own cannot ${how} ${path}; check its mode and that of its parent folders`);
+}

@@ -1,0 +1,169 @@
+import type { Clock } from "../../../../../lib/clock.ts";
+import type { Host } from "../../../../host/index.ts";
+import type { VolumeId, VolumeRef } from "../../../../storage/drivers/index.ts";
+import type { GuestKey, GuestProcess, GuestStatus, ReleaseHold } from "../../driver.ts";
+import { guestId } from "../../names.ts";
+import { markMigration, migrationEnd } from "../migration-marks.ts";
+import type { OpenLine } from "../monitors.ts";
+import { type LaunchOptions, type Machine, machineProcess } from "../shape.ts";
+import type { SnapshotHolds } from "../snapshot-holds.ts";
+import { requireFreeOfSync } from "../sync/marks.ts";
+import { acceptReturningConnections } from "./connection-tracking.ts";
+import { holdMirrors } from "./mirrors.ts";
+import { MigrationMonitor } from "./monitor.ts";
+import { diskNodes, type RunningMachine } from "./running.ts";
+import { MigrationSource, requireRunning, undoMigration } from "./source.ts";
+import { MigrationTarget } from "./target.ts";
+
+export interface LiveMachinesParts {
+  readonly host: Host;
+  readonly clock: Clock;
+  readonly holds: SnapshotHolds;
+  readonly start: (guest: Machine, options: LaunchOptions) => Promise<void>;
+  readonly stop: (guest: GuestProcess) => Promise<void>;
+  readonly state: (guest: GuestProcess) => Promise<GuestStatus>;
+  readonly open: OpenLine;
+  readonly describe: (qmp: MigrationMonitor, key: GuestKey) => Promise<RunningMachine>;
+}
+
+/** The machine's volumes that a migration must transfer, because they are not on shared storage. */
+export interface LocalVolumes {
+  /** Volumes that a replication run sends first. QEMU then mirrors only the later writes. */
+  readonly copied: readonly VolumeRef[];
+  /** Unreplicated volumes, which QEMU mirrors in full to an empty disk. */
+  readonly whole: readonly VolumeRef[];
+}
+
+/**
+ * QEMU's part of live migrations, at both ends. It does not know whether a machine may run: its caller decides that.
+ */
+export class LiveMachines {
+  readonly #parts: LiveMachinesParts;
+  readonly #sending = new Set<string>();
+
+  constructor(parts: LiveMachinesParts) {
+    this.#parts = parts;
+  }
+
+  /** Whether the machine is a migration's source. Its devices must not change, since the target is built from them. */
+  isSending(key: GuestKey): boolean {
+    return this.#sending.has(guestId(key));
+  }
+
+  /** @throws QuorateError LiveUnavailable */
+  async describe(key: GuestKey): Promise<RunningMachine> {
+    const { holds } = this.#parts;
+    using qmp = await this.#connect(key);
+    await holds.afterHolds(key, () => requireRunning(qmp));
+    return await this.#parts.describe(qmp, key);
+  }
+
+  /**
+   * Starts to track disk writes, ahead of the migration's snapshots. Call `abort` after any failure.
+   * @param carried selects the volumes to transfer
+   */
+  async begin(
+    key: GuestKey,
+    carried: (machine: RunningMachine) => LocalVolumes,
+    signal: AbortSignal,
+  ): Promise<MigrationSource> {
+    const { host, clock, holds } = this.#parts;
+    const qmp = await this.#connect(key);
+    this.#sending.add(guestId(key));
+    try {
+      await requireFreeOfSync(host, key);
+      await holds.afterHolds(key, () => requireRunning(qmp));
+      await undoMigration(qmp, false);
+      const machine = await this.#parts.describe(qmp, key);
+      const { copied, whole } = carried(machine);
+      const disks = { held: diskNodes(machine, copied), whole: diskNodes(machine, whole) };
+      await holdMirrors(qmp, disks.held, signal);
+      return new MigrationSource(host, clock, qmp, machine, disks);
+    } catch (error) {
+      qmp[Symbol.dispose]();
+      throw error;
+    }
+  }
+
+  /** Undoes `begin`. Waits for snapshots in progress, because it would release the writes that they block. */
+  stopTracking(key: GuestKey): Promise<void> {
+    return this.#parts.holds.afterHolds(key, () => this.abort(key));
+  }
+
+  /** See `SnapshotHolds.holdWrites`. */
+  holdWrites(key: GuestKey): Promise<ReleaseHold> {
+    return this.#parts.holds.holdWrites(key);
+  }
+
+  /** Marks the machine as a migration's source. From then on, only `abort` resumes it on this host. */
+  async reserve(key: GuestKey): Promise<void> {
+    await this.#parts.holds.afterHolds(key, () => markMigration(this.#parts.host, key, "Source"));
+  }
+
+  /** Cancels the migration and resumes the machine. Dispose of its `MigrationSource` first. Never after a handover. */
+  async abort(key: GuestKey): Promise<void> {
+    const { host } = this.#parts;
+    this.#sending.delete(guestId(key));
+    const end = await migrationEnd(host, key);
+    if (end === "Target") return;
+    if (!(await this.#isStopped(key))) {
+      using qmp = await this.#connect(key);
+      await undoMigration(qmp, end === "Source");
+    }
+    await markMigration(host, key);
+  }
+
+  /** Kills the source's machine after the handover, then calls `then`. Does nothing if it was restarted since. */
+  async finish(key: GuestKey, then: () => Promise<void>): Promise<void> {
+    const { host, stop } = this.#parts;
+    this.#sending.delete(guestId(key));
+    if ((await migrationEnd(host, key)) !== "Source") return;
+    await stop(machineProcess(key));
+    await then();
+    await markMigration(host, key);
+  }
+
+  /**
+   * Starts a machine that waits for the migration of `machine`. Call `discard` after any failure.
+   * @param local the volumes that are not on shared storage
+   */
+  async receive(machine: RunningMachine, local: readonly VolumeId[], options: LaunchOptions): Promise<MigrationTarget> {
+    const { host, start } = this.#parts;
+    await acceptReturningConnections(host);
+    await start(machine.definition, { ...options, replica: machine });
+    const target = new MigrationTarget(host, await this.#connect(machine.definition), machine);
+    await target.listen(local).catch((error: unknown) => {
+      target[Symbol.dispose]();
+      throw error;
+    });
+    return target;
+  }
+
+  /** Resumes the machine if it is a migration's target. @param target its connection, if still open; this closes it */
+  async resume(key: GuestKey, target?: MigrationTarget): Promise<void> {
+    const { host } = this.#parts;
+    if (target === undefined && ((await migrationEnd(host, key)) !== "Target" || (await this.#isStopped(key)))) return;
+    using qmp = target?.qmp ?? (await this.#connect(key));
+    // A machine that has panicked meanwhile is left to `Faults`.
+    if (["paused", "io-error"].includes(await qmp.runState())) await qmp.run("cont");
+    await Promise.all([qmp.announce(), markMigration(host, key)]);
+  }
+
+  /** Kills a migration's target that was never resumed. @returns false if the guest has another process here */
+  async discard(key: GuestKey): Promise<boolean> {
+    const { host, stop } = this.#parts;
+    if ((await migrationEnd(host, key)) !== "Target") return this.#isStopped(key);
+    await stop(machineProcess(key));
+    await markMigration(host, key);
+    return true;
+  }
+
+  #connect(key: GuestKey): Promise<MigrationMonitor> {
+    const { clock, open } = this.#parts;
+    return MigrationMonitor.connect(clock, key, open);
+  }
+
+  async #isStopped(key: GuestKey): Promise<boolean> {
+    return (await this.#parts.state(machineProcess(key))).state === "Stopped";
+  }
+}

@@ -1,0 +1,78 @@
+/**
+ * A machine as it runs. The target of a migration is built from this: the spec, the bridges and the images may have
+ * changed since the start.
+ */
+import { stateVolumes } from "../../../../../crds/index.ts";
+import type { VolumeId } from "../../../../storage/drivers/index.ts";
+import { losesPages } from "../definition.ts";
+import { type BlockNodes, type Machine, nodeName, type Replica, UEFI_VARIABLES_NODE } from "../shape.ts";
+import type { MigrationMonitor } from "./monitor.ts";
+
+export interface RunningMachine extends Replica {
+  readonly definition: Machine;
+  /** The version of the running QEMU, which may be older than the installed one. */
+  readonly version: string;
+  /** The sizes of the disks and of the loaded CDs, by device: `volume/root`, `cd/installer`. */
+  readonly sizes: Readonly<Record<string, number>>;
+  /** Block node names by device. By default, they are derived from the machine's hardware. */
+  readonly nodes?: Readonly<Record<string, string>>;
+}
+
+type WithNodes = Pick<RunningMachine, "definition" | "nodes">;
+
+/** Queries a running QEMU's accelerator, memory size, version and machine type. */
+export async function processFacts(qmp: MigrationMonitor) {
+  const accelerator = (await qmp.run<{ enabled: boolean }>("query-kvm")).enabled ? "KVM" : "TCG";
+  const memoryBytes = (await qmp.run<{ "base-memory": number }>("query-memory-size-summary"))["base-memory"];
+  const { qemu } = await qmp.run<{ qemu: { major: number; minor: number; micro: number } }>("query-version");
+  const type = await qmp.run<string>("qom-get", { path: "/machine", property: "type" });
+  return {
+    accelerator,
+    memoryBytes,
+    version: `${qemu.major}.${qemu.minor}.${qemu.micro}`,
+    machineType: type.replace(/-machine$/, ""),
+    losesPages: losesPages(accelerator, qemu.major, memoryBytes),
+  } as const;
+}
+
+/** The machine's block nodes that currently exist in QEMU, with their sizes. */
+export async function presentNodes(
+  run: (command: string, args: Readonly<Record<string, unknown>>) => Promise<unknown>,
+  machine: WithNodes,
+): Promise<BlockNodes> {
+  type Node = { "node-name": string; image: { "virtual-size": number } };
+  const nodes = (await run("query-named-block-nodes", { flat: true })) as Node[];
+  return new Map(
+    blockNodes(machine).flatMap(({ name, node }) => {
+      const size = nodes.find((each) => each["node-name"] === node)?.image["virtual-size"];
+      return size === undefined ? [] : [[name, { node, size }] as const];
+    }),
+  );
+}
+
+export function sizesOf(nodes: BlockNodes): Record<string, number> {
+  return Object.fromEntries([...nodes].map(([device, { size }]) => [device, size]));
+}
+
+/** The block nodes of these volumes. The TPM state has none, and is sent in the memory stream. */
+export function diskNodes(machine: RunningMachine, volumes: readonly VolumeId[]): DiskNode[] {
+  return blockNodes(machine)
+    .filter(({ name }) => volumes.some(({ volume }) => name === `volume/${volume}`))
+    .map(({ name, node }) => ({ node, size: machine.sizes[name] ?? 0 }));
+}
+
+/**
+ * The node name of each device, including the UEFI variables. The memory stream has them too, but the target stores
+ * them only when it resumes, and it may have to boot instead.
+ */
+function blockNodes({ definition: { spec }, nodes }: WithNodes): { name: string; node: string }[] {
+  if (nodes !== undefined) return Object.entries(nodes).map(([name, node]) => ({ name, node }));
+  const { uefi } = stateVolumes(spec);
+  const devices = (spec.hardware?.devices ?? []).map((device) => ({ name: device.name, node: nodeName(device) }));
+  return uefi === undefined ? devices : [...devices, { name: `volume/${uefi}`, node: UEFI_VARIABLES_NODE }];
+}
+
+export interface DiskNode {
+  readonly node: string;
+  readonly size: number;
+}

@@ -1,0 +1,182 @@
+import type { Socket } from "node:net";
+import type { Clock } from "../../../../../lib/clock.ts";
+import { classify, QuorateError } from "../../../../../lib/errors.ts";
+import { acceptNoFollow, type Host } from "../../../../host/index.ts";
+import { mapSettled } from "../../../../runtime/index.ts";
+import { areWritesLimited, limitWrites } from "../write-limits.ts";
+import { allAre, bytesLeft, connectMirror, dropMirrors, finishMirrors } from "./mirrors.ts";
+import type { MigrationInfo, MigrationMonitor } from "./monitor.ts";
+import type { DiskNode, RunningMachine } from "./running.ts";
+import {
+  type Convergence,
+  DIVERGES_MS,
+  firstCourse,
+  memoryDowntimeMs,
+  STALL_MS,
+  updateConvergence,
+} from "./steering.ts";
+
+/** The relay enforces the bandwidth limit instead of QEMU, which ignores limits for a ready mirror. */
+const UNLIMITED = 2 ** 40;
+const CLEAN_UP_MS = 60_000;
+
+/** Forwards the source QEMU's streams to the target's QEMU. */
+export interface Relay {
+  /** Opens the stream `memory` or a disk node's. @returns a function that attaches the source QEMU's socket */
+  open(stream: string): Promise<(socket: Socket) => void>;
+  sentBytes(): number;
+}
+
+export interface CopyOptions {
+  readonly relay: Relay;
+  readonly downtimeMs: number;
+  readonly longestPauseMs: number;
+  readonly onProgress: (phase: "Disks" | "Memory", remainingBytes: number) => void;
+  /** Called when QEMU pauses the guest for the switchover. */
+  readonly onStop: () => void;
+  readonly signal: AbortSignal;
+}
+
+/** The disks to mirror: `held` ones have a paused job that tracks writes, `whole` ones are sent in full. */
+type Disks = Readonly<Record<"held" | "whole", readonly DiskNode[]>>;
+
+/** The source machine of a migration, whose disk writes are being tracked. */
+export class MigrationSource implements Disposable {
+  readonly machine: RunningMachine;
+  readonly #host: Host;
+  readonly #clock: Clock;
+  readonly #qmp: MigrationMonitor;
+  readonly #disks: Disks;
+  #course: Convergence | undefined;
+
+  constructor(host: Host, clock: Clock, qmp: MigrationMonitor, machine: RunningMachine, disks: Disks) {
+    this.#host = host;
+    this.#clock = clock;
+    this.#qmp = qmp;
+    this.machine = machine;
+    this.#disks = disks;
+  }
+
+  /** Resolves when the machine is paused, and has sent all disks and memory. */
+  async copy(options: CopyOptions): Promise<void> {
+    // If the target stops responding, QEMU can block with the guest halted, before it emits STOP. Only closing the
+    // sockets unblocks it.
+    this.#qmp.timeoutMs = options.longestPauseMs;
+    try {
+      await this.#copy(options);
+    } catch (cause) {
+      const { reason, message } = classify(cause);
+      if (reason !== "NoAnswer" || !message.includes("no answer to")) throw cause;
+      throw new QuorateError("Stalled", `${message}; check the migration network and the target's storage`, { cause });
+    }
+  }
+
+  async #copy(options: CopyOptions): Promise<void> {
+    const { relay, downtimeMs, onStop, signal } = options;
+    const qmp = this.#qmp;
+    const { held, whole } = this.#disks;
+    const disks = [...held, ...whole];
+    // Open the target's ends first, because QEMU blocks during the NBD handshake.
+    for (const [disk, carry] of await mapSettled(disks, async (each) => [each, await relay.open(each.node)] as const))
+      await this.#through(carry, (socket) => connectMirror(qmp, disk.node, socket, held.includes(disk)));
+    const { memoryBytes } = this.machine;
+    await qmp.until(async () => (await this.#steer("Disks", memoryBytes, options)) && allAre(qmp, "ready"), signal);
+
+    await requireRunning(qmp);
+    let isPaused = false;
+    qmp.onEvent = ({ event }) => {
+      if (event !== "STOP") return;
+      isPaused = true;
+      onStop();
+    };
+    await qmp.enable("events", "pause-before-switchover", "auto-converge");
+    let limit = memoryDowntimeMs(downtimeMs, 0);
+    await qmp.run("migrate-set-parameters", { "downtime-limit": limit, "max-bandwidth": UNLIMITED });
+    await this.#through(await relay.open("memory"), (socket) => {
+      // Report the phase at once: a small memory may be sent before the first poll.
+      options.onProgress("Memory", memoryBytes);
+      return qmp.run("migrate", { uri: `unix:${socket}` });
+    });
+    await qmp.until(async () => {
+      const { status, ram } = await this.#migration();
+      if (status === "pre-switchover") return true;
+      // Further queries would add to the downtime.
+      if (isPaused) return false;
+      const before = limit;
+      limit = memoryDowntimeMs(downtimeMs, ram?.["dirty-sync-count"] ?? 0);
+      if (limit !== before) await qmp.run("migrate-set-parameters", { "downtime-limit": limit });
+      await this.#steer("Memory", ram?.remaining ?? memoryBytes, options);
+      return false;
+    }, signal);
+
+    await finishMirrors(qmp, disks, signal);
+    await qmp.run("migrate-continue", { state: "pre-switchover" });
+    await qmp.until(async () => (await this.#migration()).status === "completed", signal);
+  }
+
+  [Symbol.dispose](): void {
+    this.#qmp[Symbol.dispose]();
+  }
+
+  async #through(carry: (socket: Socket) => void, connect: (socket: string) => Promise<unknown>): Promise<void> {
+    const invite = (name: string) => connect(this.#qmp.pathOf(name));
+    await acceptNoFollow(this.#host.path(this.#qmp.folder), invite, carry);
+  }
+
+  /** Checks progress and throttles writes. @returns whether the disk backlog is small enough for the switchover */
+  async #steer(phase: "Disks" | "Memory", memoryBytesLeft: number, options: CopyOptions): Promise<boolean> {
+    const diskBytesLeft = await bytesLeft(this.#qmp);
+    const now = { atMs: this.#clock.elapsedMs(), sentBytes: options.relay.sentBytes(), diskBytesLeft, memoryBytesLeft };
+    const before = this.#course ?? firstCourse(now);
+    const course = updateConvergence(before, now, options.downtimeMs / 4);
+    this.#course = course;
+    if (course.failure === "Stalled")
+      throw new QuorateError(
+        "Stalled",
+        `nothing reached the target for ${STALL_MS / 1000} s; check the migration network`,
+      );
+    if (course.failure === "NotConverging")
+      throw new QuorateError(
+        "NotConverging",
+        `for ${DIVERGES_MS / 1000} s the guest changed its data faster than they were sent; allow more bandwidth or downtime`,
+      );
+    // A replication job's snapshots remove the write limit, so it may need to be set again.
+    const isLifted = course.writeLimit > 0 && !(await areWritesLimited(this.#qmp.run));
+    if (course.writeLimit !== before.writeLimit || isLifted) await limitWrites(this.#qmp.run, course.writeLimit);
+    options.onProgress(phase, diskBytesLeft + memoryBytesLeft);
+    return course.disksAreClose;
+  }
+
+  async #migration(): Promise<MigrationInfo> {
+    const info = await this.#qmp.run<MigrationInfo>("query-migrate");
+    if (info.status !== "failed" && info.status !== "cancelled") return info;
+    throw new QuorateError("StreamBroken", `the memory could not be copied: ${info["error-desc"] ?? info.status}`);
+  }
+}
+
+/** Refuses a machine that a person or a fault has paused, because the target would resume it. */
+export async function requireRunning(qmp: MigrationMonitor): Promise<void> {
+  const state = await qmp.runState();
+  if (state !== "running")
+    throw new QuorateError(
+      "LiveUnavailable",
+      `the machine is not running (${state}); resume it, or move it with a restart`,
+    );
+}
+
+/** Cancels a migration, its mirrors and its write limit. @param resumes whether to also undo the migration's pause */
+export async function undoMigration(qmp: MigrationMonitor, resumes: boolean): Promise<void> {
+  const signal = AbortSignal.timeout(CLEAN_UP_MS);
+  await qmp.run("migrate_cancel");
+  await qmp.until(async () => {
+    const { status = "none" } = await qmp.run<MigrationInfo>("query-migrate");
+    return ["none", "cancelled", "failed", "completed"].includes(status) && (await qmp.runState()) !== "finish-migrate";
+  }, signal);
+  if (resumes) {
+    if ((await qmp.runState()) === "postmigrate") await qmp.run("cont");
+    // The target's QEMU may have announced the guest already.
+    await qmp.announce();
+  }
+  await limitWrites(qmp.run, 0);
+  await dropMirrors(qmp, signal);
+}

@@ -1,0 +1,23 @@
+import { dirname } from "node:path";
+import type { Host } from "../../../host/index.ts";
+
+/**
+ * Whether the host explains why a process does nothing: a thread waits for a disk or for memory (`D`) or is held by a
+ * debugger (`t`), the main thread gets too little CPU (`R`), or its cgroup is frozen. A deadlock (`S`) and SIGSTOP
+ * (`T`) are no such explanation.
+ */
+export async function waitsForHost(host: Host, pid: number): Promise<boolean> {
+  const read = async (path: string) => String((await host.readFile(path)) ?? "");
+  for (const thread of await host.folders.list(`/proc/${pid}/task`)) {
+    const [, state] = /^.*\) (\S)/s.exec(await read(`/proc/${pid}/task/${thread}/stat`)) ?? [];
+    if (state === "D" || state === "t" || (state === "R" && thread === String(pid))) return true;
+  }
+  // From a pod's cgroup namespace, the path first leads up to the root.
+  const [, cgroup] = /^0::(?:\/\.\.)*(\/.*)$/m.exec(await read(`/proc/${pid}/cgroup`)) ?? [];
+  if (cgroup === undefined) return false;
+  // On Linux 6.1, KVM has a kernel thread in the group, which keeps cgroup.events from ever showing "frozen 1".
+  for (let group = cgroup; group !== "/"; group = dirname(group))
+    for (const root of ["/sys/fs/cgroup", "/sys/fs/cgroup/unified"])
+      if ((await read(`${root}${group}/cgroup.freeze`)).trim() === "1") return true;
+  return false;
+}

@@ -1,0 +1,242 @@
+import type { Clock } from "../../../../lib/clock.ts";
+import { classify, QuorateError } from "../../../../lib/errors.ts";
+import { KeyedMutex } from "../../../runtime/index.ts";
+import type { GuestKey, QuiesceResult, Quiescer, ReleaseHold } from "../driver.ts";
+import { guestId } from "../names.ts";
+import { type ConnectAgent, Freezes } from "./freezes.ts";
+import { migrationEnd } from "./migration-marks.ts";
+import { Pauses, type PausesOptions } from "./pauses.ts";
+import type { Machine, MachineSpec } from "./shape.ts";
+
+const LIMIT_MS = 1_000;
+/** How long writes may be blocked. Well below the 30 s after which guests reset a disk. */
+const WRITES_LIMIT_MS = 10_000;
+
+interface Hold {
+  sinceMs?: number;
+  /** Set if the machine was already stopped or paused. */
+  atRest?: "Stopped" | "Paused" | undefined;
+  frozen: boolean;
+  paused: boolean;
+  /** Remarks for the log of the operation that takes the snapshots. */
+  readonly notes: string[];
+}
+
+/** Freezes or pauses machines for snapshots. A machine has one such "hold" at a time, with a time limit. */
+export class SnapshotHolds implements Quiescer<MachineSpec> {
+  readonly #clock: Clock;
+  readonly #isMigrating: (key: GuestKey) => Promise<boolean>;
+  readonly #pauses: Pauses;
+  readonly #freezes: Freezes;
+  readonly #mutex = new KeyedMutex();
+  /**
+   * Each machine's time limit for its next `Pause`, in ms. It adapts to the duration of snapshots, so that replication
+   * also succeeds on a slow pool.
+   */
+  readonly #limits = new Map<string, number>();
+
+  constructor(options: PausesOptions, connectAgent: ConnectAgent) {
+    this.#clock = options.clock;
+    this.#isMigrating = async (key) => (await migrationEnd(options.host, key)) !== undefined;
+    this.#pauses = new Pauses(options);
+    this.#freezes = new Freezes(options.host, options.clock, connectAgent);
+  }
+
+  async hold(guest: Machine, level: "Freeze" | "Pause"): Promise<ReleaseHold> {
+    const unlock = await this.#mutex.take(guestId(guest));
+    const hold: Hold = { frozen: false, paused: false, notes: [] };
+    const release = () => this.#release(guest, hold).finally(unlock);
+    try {
+      await this.#begin(guest, level, hold);
+    } catch (error) {
+      await release().catch(() => {});
+      if (level === "Pause") throw error;
+      return async () =>
+        ({ consistency: "Crash", note: `the guest was not held: ${classify(error).message}` }) as const;
+    }
+    if (hold.atRest === undefined && !hold.frozen && !hold.paused) {
+      unlock();
+      return async (): Promise<QuiesceResult> => ({
+        consistency: "Crash",
+        note: ["the guest kept running", ...hold.notes].join("; "),
+      });
+    }
+    const { sinceMs } = hold;
+    if (sinceMs === undefined) {
+      // Keep the mutex of a machine that a failed write has paused, so that it is not resumed between snapshots.
+      if (hold.atRest === "Stopped") unlock();
+      return async (): Promise<QuiesceResult> => {
+        const after = await this.#pauses
+          .atRest(guest)
+          .catch(() => undefined)
+          .finally(unlock);
+        if (level === "Pause" && after === undefined)
+          throw new QuorateError(
+            "Locked",
+            `guest "${guest.name}" began to run between its snapshots; they are taken again`,
+          );
+        return { consistency: hold.atRest === "Stopped" && after === "Stopped" ? "Stopped" : "Crash" };
+      };
+    }
+    const limitMs = level === "Pause" ? (this.#limits.get(guestId(guest)) ?? LIMIT_MS) : LIMIT_MS;
+    const heldMs = () => this.#clock.elapsedMs() - sinceMs;
+    // Time spent under an extended freeze timeout does not count against the snapshots.
+    const grantedMs = Math.min(heldMs(), freezeTimeoutMs(guest) - LIMIT_MS);
+    const done = new AbortController();
+    // The snapshots get at least half the limit, however slowly the guest froze.
+    const ended = this.#clock
+      .sleep(Math.max(limitMs + grantedMs - heldMs(), limitMs / 2), done.signal)
+      .catch(() => {})
+      .then(async () => {
+        const early = !done.signal.aborted;
+        const afterMs = heldMs();
+        await release();
+        return { early, afterMs };
+      });
+    // A failed resume is thrown when the caller releases the hold.
+    ended.catch(() => {});
+    return async (): Promise<QuiesceResult> => {
+      done.abort();
+      const neededMs = heldMs();
+      const nextMs = Math.round(Math.max(LIMIT_MS, 0.9 * limitMs, Math.min(2 * neededMs, 4 * limitMs)));
+      if (level === "Pause") this.#limits.set(guestId(guest), nextMs);
+      const { early, afterMs } = await ended;
+      if (early && level === "Pause") throw tooSlow(guest, afterMs, neededMs, nextMs);
+      if (early) hold.notes.push("it resumed before the snapshot was done, which is like a disk after a power cut");
+      const how = [...(hold.frozen ? ["frozen"] : []), ...(hold.paused ? ["paused"] : [])].join(" and ");
+      const note = [`the guest was ${how} for ${afterMs} ms`, ...hold.notes].join("; ");
+      return { consistency: hold.frozen && !early ? "Frozen" : "Crash", note };
+    };
+  }
+
+  /** Blocks only the machine's disk writes for snapshots. It keeps running, and responds on the network. */
+  async holdWrites(guest: GuestKey): Promise<ReleaseHold> {
+    const unlock = await this.#mutex.take(guestId(guest));
+    const sinceMs = this.#clock.elapsedMs();
+    const done = new AbortController();
+    let isStill: () => Promise<boolean>;
+    try {
+      await this.#pauses.resumeForgotten(guest);
+      isStill = await this.#pauses.holdWrites(guest);
+    } catch (error) {
+      await this.#pauses.resumeForgotten(guest).finally(unlock);
+      throw error;
+    }
+    const ended = this.#clock
+      .sleep(WRITES_LIMIT_MS, done.signal)
+      .catch(() => {})
+      .then(() => this.#pauses.resume(guest))
+      .finally(unlock);
+    // A failed resume is thrown when the caller releases the hold.
+    ended.catch(() => {});
+    return async (): Promise<QuiesceResult> => {
+      const wasStill = await isStill().catch(() => false);
+      done.abort();
+      await ended;
+      if (wasStill) return { consistency: "Crash", note: `writes waited for ${this.#clock.elapsedMs() - sinceMs} ms` };
+      throw new QuorateError(
+        "SnapshotsTooSlow",
+        `guest "${guest.name}" wrote between its snapshots; they are taken again`,
+      );
+    };
+  }
+
+  /** Undoes a pause or freeze left by an agent crash or a lost command. Returns whether there was one. */
+  async resumeForgotten(key: GuestKey): Promise<boolean> {
+    if (this.#mutex.isTaken(guestId(key))) return false;
+    return this.#mutex.run(guestId(key), async () => {
+      const resumed = await this.#pauses.resumeForgotten(key).catch(() => false);
+      return (await this.#freezes.thaw(key)) || resumed;
+    });
+  }
+
+  /** Runs `work` between snapshots, after undoing any leftover pause or freeze, which a migration must not inherit. */
+  async afterHolds(key: GuestKey, work: () => Promise<void>): Promise<void> {
+    await this.#mutex.run(guestId(key), async () => {
+      await this.#pauses.resumeForgotten(key);
+      await this.#freezes.thaw(key);
+      await work();
+    });
+  }
+
+  /** Like `afterHolds`, but does not thaw: a guest whose writes are blocked cannot respond. */
+  betweenHolds<T>(key: GuestKey, work: () => Promise<T>): Promise<T> {
+    return this.#mutex.run(guestId(key), async () => {
+      await this.#pauses.resumeForgotten(key);
+      return work();
+    });
+  }
+
+  /** Runs work that uses the guest agent or resumes the machine. Skips it during a snapshot or a migration. */
+  async whenFree(key: GuestKey, work: () => Promise<void>): Promise<void> {
+    if (this.#mutex.isTaken(guestId(key)) || this.#freezes.isThawing(key)) return;
+    await this.#mutex.run(guestId(key), async () => {
+      if (!(await this.#isMigrating(key))) await work();
+    });
+  }
+
+  /** Clears the pause and freeze markers of an earlier process, before a new start. */
+  async forget(key: GuestKey): Promise<void> {
+    await this.#pauses.forget(key);
+    await this.#freezes.forget(key);
+  }
+
+  async #begin(guest: Machine, level: "Freeze" | "Pause", hold: Hold): Promise<void> {
+    hold.atRest = await this.#pauses.atRest(guest);
+    if (hold.atRest !== undefined) return;
+    if (await this.#isMigrating(guest))
+      throw new QuorateError("Locked", `guest "${guest.name}" is being migrated; try again afterwards`);
+    const begins = () => {
+      hold.sinceMs ??= this.#clock.elapsedMs();
+    };
+    if (guest.spec.agent === "Enabled" && guest.spec.freeze !== "Disabled") {
+      try {
+        await this.#freezes.freeze(guest, freezeTimeoutMs(guest), begins);
+        hold.frozen = true;
+      } catch (error) {
+        hold.notes.push(`not frozen: ${classify(error).message}`);
+      }
+    }
+    // An atomic snapshot is crash-consistent without a pause, which would only set the guest's clock back.
+    if (level === "Freeze") return;
+    // A frozen guest still writes to disks without a mounted file system. Only a pause makes several snapshots mutually
+    // consistent.
+    begins();
+    // Set first, because a command that times out may still have taken effect.
+    hold.paused = true;
+    const answered = new AbortController();
+    // A monitor that does not answer must not keep the guest frozen.
+    if (hold.frozen)
+      this.#clock.sleep(LIMIT_MS, answered.signal).then(
+        () => this.#thaw(guest, hold),
+        () => {},
+      );
+    await this.#pauses.pause(guest).finally(() => answered.abort());
+  }
+
+  /** Resumes, then thaws, because a paused guest cannot thaw. `resumeForgotten` retries failures. */
+  async #release(key: GuestKey, hold: Hold): Promise<void> {
+    try {
+      if (hold.paused) await this.#pauses.resume(key);
+    } finally {
+      if (hold.frozen) await this.#thaw(key, hold);
+    }
+  }
+
+  async #thaw(key: GuestKey, { notes }: Hold): Promise<void> {
+    await this.#freezes.thaw(key).catch((error: unknown) => {
+      notes.push(`the thaw is repeated until it is confirmed: ${classify(error).message}`);
+    });
+  }
+}
+
+function freezeTimeoutMs({ spec }: Machine): number {
+  return (spec.freezeTimeoutSeconds ?? (spec.operatingSystem === "Windows" ? 10 : 1)) * 1000;
+}
+
+function tooSlow({ name }: GuestKey, afterMs: number, neededMs: number, nextMs: number): QuorateError {
+  return new QuorateError(
+    "SnapshotsTooSlow",
+    `guest "${name}" resumed after ${afterMs} ms, but its snapshots took ${neededMs} ms and may show different moments. The next try may pause it for ${nextMs} ms`,
+  );
+}

@@ -1,0 +1,102 @@
+/**
+ * The block graph of a synchronously replicated disk: disk -> both -> (here -> file, link). `link` is the NBD client.
+ * `both` is a quorum node that fails a write unless both children have it, and the device then pauses the machine. A
+ * write-blocking mirror would hide that error.
+ */
+import { QuorateError } from "../../../../../lib/errors.ts";
+import { diskNode, filesBelow } from "../block-nodes.ts";
+import type { MigrationMonitor } from "../migration/monitor.ts";
+import type { DiskNode } from "../migration/running.ts";
+
+/** The roles of the block nodes, in the order in which they can be deleted. */
+const ROLES = ["root", "both", "here", "null", "link"] as const;
+
+const named = (role: (typeof ROLES)[number] | "job", node: string) => `sync-${role}-${node}`;
+const here = (node: string, file: string | undefined) => ({
+  driver: "raw",
+  "node-name": named("here", node),
+  discard: "unmap",
+  file,
+});
+
+export function syncLinkOf(node: string): string {
+  return named("link", node);
+}
+
+/** Sends each disk's writes to its NBD link too, and flushes the link. Requires equal content and a paused machine. */
+export async function insertQuorums(qmp: MigrationMonitor, disks: readonly DiskNode[]): Promise<void> {
+  const files = await filesBelow(qmp);
+  for (const { node } of disks) {
+    // A quorum shares its children with no writer, so `here` gets the file only when the disk releases it. It keeps the
+    // abilities of its first child: over a null node, zeros would free no space.
+    await qmp.run("blockdev-add", here(node, syncLinkOf(node)));
+    await qmp.run("blockdev-add", {
+      driver: "quorum",
+      "node-name": named("both", node),
+      children: [named("here", node), syncLinkOf(node)],
+      "vote-threshold": 2,
+      "read-pattern": "fifo",
+      discard: "unmap",
+    });
+    await qmp.run("blockdev-reopen", { options: [here(node, files.get(node)), diskNode(node, named("both", node))] });
+  }
+}
+
+export async function hasQuorums(qmp: MigrationMonitor, disks: readonly DiskNode[]): Promise<boolean> {
+  const files = await filesBelow(qmp);
+  return disks.some(({ node }) => files.has(named("here", node)));
+}
+
+/** Removes the quorums and links, from any intermediate state. With `hasQuorums`, the machine must be paused. */
+export async function removeQuorums(
+  qmp: MigrationMonitor,
+  disks: readonly DiskNode[],
+  signal: AbortSignal,
+): Promise<void> {
+  const files = await filesBelow(qmp);
+  for (const { node, size } of disks.filter(({ node }) => files.get(node) === named("both", node))) {
+    const standIn = named("null", node);
+    if (!files.has(standIn)) await qmp.run("blockdev-add", { driver: "null-co", "node-name": standIn, size });
+    // A mirror begins at a root node, and replaces only what is below filters.
+    const root = { driver: "copy-on-read", "node-name": named("root", node), file: syncLinkOf(node) };
+    if (!files.has(root["node-name"])) await qmp.run("blockdev-add", root);
+    await replaceLink(qmp, node, signal);
+    const file = files.get(named("here", node)) ?? "";
+    await qmp.run("blockdev-reopen", { options: [diskNode(node, file), here(node, standIn)] });
+  }
+  const left = await filesBelow(qmp);
+  for (const { node } of disks) {
+    if ((await jobOf(qmp, node)) !== undefined) await qmp.run("job-dismiss", { id: named("job", node) });
+    for (const name of ROLES.map((role) => named(role, node)))
+      if (left.has(name)) await qmp.run("blockdev-del", { "node-name": name });
+  }
+}
+
+/**
+ * Replaces the NBD link with a null node, by a mirror job that copies nothing and stays concluded as a record. A reopen
+ * would flush, which fails on a dead link. `x-blockdev-change` aborts QEMU 7.2 if the disk has an I/O thread.
+ */
+async function replaceLink(qmp: MigrationMonitor, node: string, signal: AbortSignal): Promise<void> {
+  const id = named("job", node);
+  const mirror = { "job-id": id, device: named("root", node), target: named("null", node), replaces: syncLinkOf(node) };
+  if ((await jobOf(qmp, node)) === undefined)
+    await qmp.run("blockdev-mirror", { ...mirror, sync: "none", "auto-dismiss": false });
+  let isCompleting = false;
+  await qmp.until(async () => {
+    const { status, error } = (await jobOf(qmp, node)) ?? {};
+    if (error !== undefined) {
+      await qmp.run("job-dismiss", { id });
+      throw new QuorateError("QmpRefused", `QEMU does not release the link of ${node}: ${error}`);
+    }
+    if (status === "ready" && !isCompleting) {
+      isCompleting = true;
+      await qmp.run("job-complete", { id });
+    }
+    return status === "concluded";
+  }, signal);
+}
+
+async function jobOf(qmp: MigrationMonitor, node: string) {
+  const jobs = await qmp.run<{ id: string; status: string; error?: string }[]>("query-jobs");
+  return jobs.find(({ id }) => id === named("job", node));
+}

@@ -1,0 +1,64 @@
+/** Shared code of the socat relays and NBD servers. Both run in their own systemd units, and outlive the agent. */
+import type { Clock } from "../../../../../lib/clock.ts";
+import { QuorateError } from "../../../../../lib/errors.ts";
+import type { Host } from "../../../../host/index.ts";
+import { PSK_USER } from "../../../../peer/index.ts";
+import type { GuestKey } from "../../driver.ts";
+import { guestId, runtimeFolder } from "../../names.ts";
+import { HostUnits, type UnitStatus } from "../../units.ts";
+import { pollUntil } from "../answer-within.ts";
+import type { HostConfinement } from "../confinement.ts";
+import { asUser } from "../guest-user.ts";
+
+export const TIMEOUT_MS = 30_000;
+export const CREDENTIALS = "sync-tls";
+
+export interface HelperParts {
+  readonly host: Host;
+  readonly clock: Clock;
+  readonly confinement: HostConfinement;
+}
+
+/** Starts a unit in the guest's folder, as confined as a machine. It cannot be restarted. */
+export async function startHelper(
+  { host, confinement }: HelperParts,
+  key: GuestKey,
+  unit: { name: string; user: number; command: readonly string[]; properties?: readonly string[] },
+): Promise<void> {
+  const folder = runtimeFolder(key);
+  const { properties } = await confinement.of({ writes: [folder], root: false });
+  // No log file: systemd would follow a link that a running machine has put there.
+  await new HostUnits(host).start({
+    name: unit.name,
+    description: `Synchronous replication of Quorate guest ${guestId(key)}`,
+    folder,
+    properties: [...properties, "CollectMode=inactive-or-failed", "RefuseManualStop=yes", ...(unit.properties ?? [])],
+    command: [...asUser(unit.user), ...unit.command],
+  });
+}
+
+export async function killHelpers({ host, clock }: HelperParts, names: readonly string[]): Promise<void> {
+  const units = new HostUnits(host);
+  const haveEnded = async () => {
+    const states = await units.statuses(names);
+    const left = names.filter((name) => !hasEnded(states.get(name)));
+    await Promise.all(left.map((name) => units.kill(name, "SIGKILL")));
+    return left.length === 0;
+  };
+  if (!(await pollUntil(clock, haveEnded, TIMEOUT_MS)))
+    throw new QuorateError("StopFailed", `${names.join(", ")} does not end; it may wait for a disk`);
+}
+
+export function hasEnded(status: UnitStatus | undefined): boolean {
+  return status?.active === "inactive" || status?.active === "failed";
+}
+
+/**
+ * Writes a session's key into the guest's folder, as its user. No QEMU gets the node's own key.
+ * @returns the arguments of `object-add`, without the endpoint
+ */
+export async function writeKey(host: Host, key: GuestKey, user: number, secret: string) {
+  const [command = "", ...args] = [...asUser(user), "dd", "status=none", `of=${runtimeFolder(key)}/keys.psk`];
+  await host.run(command, args, { timeoutMs: TIMEOUT_MS, input: `${PSK_USER}:${secret}\n` });
+  return { "qom-type": "tls-creds-psk", id: CREDENTIALS, dir: "." };
+}

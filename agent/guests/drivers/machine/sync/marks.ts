@@ -1,0 +1,66 @@
+/** Which machines have a session of synchronous replication. */
+
+import { QuorateError } from "../../../../../lib/errors.ts";
+import type { Host } from "../../../../host/index.ts";
+import type { NbdEndpoint } from "../../../../peer/index.ts";
+import { count, list, PATHS, record, StateFile, text } from "../../../../runtime/index.ts";
+import type { GuestKey } from "../../driver.ts";
+import { guestId, unitOf } from "../../names.ts";
+import { HostUnits } from "../../units.ts";
+import type { DiskNode } from "../migration/running.ts";
+
+export interface SyncDisk extends DiskNode {
+  readonly volume: string;
+}
+
+export interface SyncMark extends GuestKey {
+  readonly id: string;
+  /** The pid of the machine's QEMU. The session does not apply to a later process. */
+  readonly pid: number;
+  readonly disks: readonly SyncDisk[];
+  readonly phase: "Joining" | "Joined" | "Leaving";
+  readonly endpoint?: NbdEndpoint;
+  /** The session may have paused the machine, and must resume it. */
+  readonly resumes?: boolean;
+}
+
+export const SYNC_MARK = new StateFile<SyncMark>(
+  record({ id: text, pid: count, phase: text, disks: list(record({ volume: text, node: text })) }),
+  { remedy: "Stop the guest, then remove the file" },
+);
+
+export function syncMarkFile(key: GuestKey): string {
+  return `${PATHS.syncSources}/${guestId(key)}.json`;
+}
+
+/** Records a QEMU process that must stay paused until its synchronous copy is in sync. */
+export const SYNC_PAUSE = new StateFile<GuestKey & { readonly pid: number }>(record({ name: text, pid: count }), {
+  remedy: "Stop the guest, then remove the file",
+});
+
+export function syncPauseFile(key: GuestKey): string {
+  return `${PATHS.syncPauses}/${guestId(key)}.json`;
+}
+
+/** Whether the machine has a synchronous replication session, during which its disks must not be reconfigured. */
+export async function hasSyncSession(host: Host, key: GuestKey): Promise<boolean> {
+  return (await host.readFile(syncMarkFile(key))) !== undefined;
+}
+
+/** @throws QuorateError Locked */
+export async function requireNoSyncSession(host: Host, key: GuestKey): Promise<void> {
+  if (await hasSyncSession(host, key))
+    throw new QuorateError("Locked", `guest "${key.name}" is still joined to its synchronous copy; try again`);
+}
+
+/** Refuses a move during a synchronous session or its pause: a move needs the disks, and may resume the machine. */
+export async function requireFreeOfSync(host: Host, key: GuestKey): Promise<void> {
+  await requireNoSyncSession(host, key);
+  if (await isHeldForSync(host, key))
+    throw new QuorateError("Locked", `guest "${key.name}" is paused until its synchronous copy is in sync`);
+}
+
+export async function isHeldForSync(host: Host, key: GuestKey): Promise<boolean> {
+  const pause = await SYNC_PAUSE.read(host, syncPauseFile(key));
+  return pause !== undefined && pause.pid === (await new HostUnits(host).status(unitOf(key))).mainPid;
+}

@@ -1,0 +1,357 @@
+import { classify, QuorateError } from "../../../../../lib/errors.ts";
+import type { NbdEndpoint } from "../../../../peer/index.ts";
+import { KeyedMutex, PATHS } from "../../../../runtime/index.ts";
+import type { VolumeRef } from "../../../../storage/drivers/index.ts";
+import type { GuestKey } from "../../driver.ts";
+import { guestId, unitOf } from "../../names.ts";
+import { HostUnits } from "../../units.ts";
+import { dropMirrors, finishMirrors, holdMirrors } from "../migration/mirrors.ts";
+import { MigrationMonitor } from "../migration/monitor.ts";
+import type { DiskNode } from "../migration/running.ts";
+import { migrationEnd } from "../migration-marks.ts";
+import type { MonitorAccess } from "../monitors.ts";
+import type { QmpEvent } from "../qmp.ts";
+import type { SnapshotHolds } from "../snapshot-holds.ts";
+import type { MachineSupport } from "../support.ts";
+import { limitWrites } from "../write-limits.ts";
+import { catchUp } from "./catch-up.ts";
+import { SyncExports } from "./exports.ts";
+import { hasQuorums, insertQuorums, removeQuorums, syncLinkOf } from "./graph.ts";
+import { CREDENTIALS, type HelperParts, TIMEOUT_MS } from "./helpers.ts";
+import { cutLinks, type LinkProblem, Links } from "./links.ts";
+import {
+  isHeldForSync,
+  requireNoSyncSession,
+  SYNC_MARK,
+  SYNC_PAUSE,
+  type SyncMark,
+  syncMarkFile,
+  syncPauseFile,
+} from "./marks.ts";
+import { Trims } from "./trims.ts";
+
+const PROBE_EVERY_MS = 500;
+
+interface Parts extends HelperParts {
+  readonly support: MachineSupport;
+  readonly monitors: MonitorAccess;
+  readonly holds: SnapshotHolds;
+  /** The disks of a running machine, by volume. */
+  readonly disksOf: (key: GuestKey) => Promise<ReadonlyMap<string, DiskNode>>;
+  readonly stateVolumesOf: (key: GuestKey) => Promise<readonly VolumeRef[]>;
+}
+
+interface Join {
+  readonly id: string;
+  readonly volumes: readonly string[];
+  /** Called once writes are tracked. The exports must have snapshots that were taken after the call. */
+  readonly prepare: () => Promise<NbdEndpoint>;
+  readonly signal: AbortSignal;
+}
+
+type Health = (LinkProblem & { readonly hasEnded?: true }) | { readonly state: "Joining" | "Joined" };
+
+/** QEMU's part of synchronous replication. Its caller decides when a machine may continue alone. */
+export class SyncMachines {
+  readonly exports: SyncExports;
+  readonly #parts: Parts;
+  readonly #trims: Trims;
+  readonly #mutex = new KeyedMutex();
+  /** This map and the following ones are keyed by guest id. */
+  readonly #joins = new Map<string, { readonly id: string; readonly ended: AbortController }>();
+  readonly #links = new Map<string, { readonly id: string; readonly links: Links }>();
+  readonly #writeErrors = new Map<string, string>();
+  /** Machines that are shutting down. QEMU closes its NBD links first, which must not count as a link failure. */
+  readonly #exiting = new Set<string>();
+
+  constructor(parts: Parts) {
+    this.#parts = parts;
+    this.#trims = new Trims(parts.clock);
+    this.exports = new SyncExports(parts);
+  }
+
+  async whyUnsupported(key: GuestKey): Promise<string | undefined> {
+    const { host, support, disksOf } = this.#parts;
+    if ((await disksOf(key)).size === 0) return "it does not run as a machine of the driver QEMU with disks";
+    const { offer } = await support.require(key.name, {});
+    const { stdout } = await host.run(offer.emulator, ["-drive", "format=help"], { timeoutMs: TIMEOUT_MS });
+    // Only the first line counts: the second lists read-only formats.
+    const allowed = stdout.split("\n")[0]?.split(" ") ?? [];
+    const lacking = ["quorum", "nbd", "null-co", "copy-on-read"].find((driver) => !allowed.includes(driver));
+    return lacking && `the QEMU of this host lacks the block driver ${lacking}`;
+  }
+
+  /** Starts a session in which every write also goes to the target. Call `leave` after any failure. */
+  async join(key: GuestKey, { id, volumes, prepare, signal: outer }: Join): Promise<void> {
+    if (this.#mutex.isTaken(guestId(key))) throw new QuorateError("Locked", `guest "${key.name}" joins or leaves`);
+    const ended = new AbortController();
+    const signal = AbortSignal.any([outer, ended.signal]);
+    this.#joins.set(guestId(key), { id, ended });
+    await this.#mutex.run(guestId(key), async () => {
+      try {
+        using qmp = await this.#connect(key);
+        const mark = await this.#begin(qmp, key, id, volumes);
+        await this.#trimIfDue(key, mark.pid, signal);
+        await holdMirrors(qmp, mark.disks, signal);
+        const endpoint = await unlessAborted(prepare, signal);
+        const links = this.#linksOf(mark, endpoint);
+        await links.start(qmp);
+        await this.#whileHealthy(mark, links, signal, async (healthy) => {
+          await links.connect(qmp, healthy);
+          await catchUp(qmp, this.#parts.clock, mark.disks, healthy);
+          await this.#parts.holds.betweenHolds(key, () => this.#switchOver(qmp, mark, healthy));
+        });
+        await this.#save({ ...mark, endpoint, phase: "Joined" });
+      } finally {
+        this.#joins.delete(guestId(key));
+      }
+    });
+  }
+
+  /** Ends the synchronous session `id`. @param hold whether the machine stays paused until `release` */
+  async leave(key: GuestKey, id: string, hold: boolean): Promise<void> {
+    const { host, holds } = this.#parts;
+    const join = this.#joins.get(guestId(key));
+    if (join?.id === id) join.ended.abort(new QuorateError("Aborted", "the join was cancelled"));
+    else if ((await this.#read(key))?.id !== id) return;
+    await this.#mutex.run(guestId(key), async () => {
+      const found = await this.#read(key);
+      if (found?.id !== id) return;
+      const isSame = (await this.#pidOf(key)) === found.pid;
+      if (hold && isSame) await SYNC_PAUSE.write(host, syncPauseFile(key), { ...key, pid: found.pid });
+      const mark = await this.#save({ ...found, phase: "Leaving" });
+      // Cut the links first, because a snapshot's hold and the monitor may be blocked on the target.
+      await cutLinks(this.#parts, mark);
+      if (isSame) await holds.betweenHolds(key, () => this.#switchBack(mark));
+      await host.removeFile(syncMarkFile(key));
+      this.#links.get(guestId(key))?.links.close();
+      this.#links.delete(guestId(key));
+    });
+  }
+
+  /** Pauses a machine until `release`. */
+  hold(key: GuestKey): Promise<void> {
+    const { host, holds } = this.#parts;
+    return holds.betweenHolds(key, async () => {
+      const pid = await this.#pidOf(key);
+      if (pid === 0) return;
+      if ((await migrationEnd(host, key)) !== undefined)
+        throw new QuorateError("Locked", `guest "${key.name}" is being migrated`);
+      await SYNC_PAUSE.write(host, syncPauseFile(key), { ...key, pid });
+      await this.#parts.monitors.command(key, "stop");
+    });
+  }
+
+  /** Pauses a running machine that is recorded as paused, which completes an interrupted `hold`. */
+  async pauseIfHeld(key: GuestKey): Promise<void> {
+    const { holds, monitors } = this.#parts;
+    if (!(await this.#isHeld(key))) return;
+    await holds.whenFree(key, async () => {
+      if (await this.#isHeld(key)) await monitors.command(key, "stop");
+    });
+  }
+
+  async held(namespace: string): Promise<string[]> {
+    const held: string[] = [];
+    for (const pause of await SYNC_PAUSE.readAll(this.#parts.host, PATHS.syncPauses, namespace))
+      if (await this.#isHeld(pause)) held.push(pause.name);
+    return held;
+  }
+
+  release(key: GuestKey): Promise<void> {
+    const { host, holds, monitors } = this.#parts;
+    return holds.betweenHolds(key, async () => {
+      if (!(await this.#isHeld(key))) return;
+      // While leaving, the block graph may still contain a placeholder null node.
+      if ((await this.#read(key))?.phase === "Leaving")
+        throw new QuorateError("Locked", `guest "${key.name}" has not left its copy yet`);
+      await monitors.command(key, "cont");
+      await host.removeFile(syncPauseFile(key));
+    });
+  }
+
+  /** The volumes with UEFI variables and TPM state, if the running machine has a synchronous session. */
+  async stateVolumes(key: GuestKey): Promise<{ id: string; volumes: readonly VolumeRef[] } | undefined> {
+    const mark = await this.#read(key);
+    if (mark === undefined || (await this.#pidOf(key)) !== mark.pid) return undefined;
+    return { id: mark.id, volumes: await this.#parts.stateVolumesOf(key) };
+  }
+
+  async observe(namespace: string): Promise<(Health & { readonly mark: SyncMark })[]> {
+    // A join may end while its mark is read.
+    const joins = new Map(this.#joins);
+    const marks = await SYNC_MARK.readAll(this.#parts.host, PATHS.syncSources, namespace);
+    return Promise.all(marks.map(async (mark) => ({ mark, ...(await this.#health(mark, joins.has(guestId(mark)))) })));
+  }
+
+  /** Why synchronous replication blocks the machine. If it does, nothing else may resume it or treat it as hung. */
+  async whyHeld(key: GuestKey): Promise<string | undefined> {
+    if (await this.#isHeld(key)) return "its copy is not in sync";
+    const wasJoining = this.#joins.has(guestId(key));
+    const mark = await this.#read(key);
+    if (mark === undefined || (await this.#pidOf(key)) !== mark.pid) return undefined;
+    const health = await this.#health(mark, wasJoining);
+    return "message" in health && !health.hasEnded ? health.message : undefined;
+  }
+
+  /** Notes shutdowns and failed remote writes. If the agent misses a failure, the write fails again after a resume. */
+  heard(key: GuestKey, { event, data }: QmpEvent): void {
+    if (event === "SHUTDOWN") this.#exiting.add(guestId(key));
+    if (event !== "QUORUM_REPORT_BAD") return;
+    const { "node-name": node, error } = (data ?? {}) as Record<string, unknown>;
+    if (String(node).startsWith(syncLinkOf(""))) this.#writeErrors.set(guestId(key), String(error).slice(0, 100));
+  }
+
+  close(): void {
+    for (const { links } of this.#links.values()) links.close();
+    this.#links.clear();
+  }
+
+  async #health(mark: SyncMark, wasJoining: boolean): Promise<Health> {
+    const { phase, endpoint } = mark;
+    if (phase === "Joining" && (wasJoining || this.#joins.has(guestId(mark)))) return { state: "Joining" };
+    if (phase !== "Joined" || endpoint === undefined)
+      return { state: "Broken", message: `${phase.toLowerCase()} has not finished` };
+    const problem = await this.#linksOf(mark, endpoint).problem();
+    // Check for an exit after the links, because an exit also breaks them.
+    if ((await this.#pidOf(mark)) !== mark.pid || this.#exiting.has(guestId(mark)))
+      return { state: "Broken", message: "the machine has ended", hasEnded: true };
+    const error = this.#writeErrors.get(guestId(mark));
+    if (error !== undefined) return { state: "Broken", message: `a write to the target failed: ${error}` };
+    return problem ?? { state: "Joined" };
+  }
+
+  /** Records a new session. Shares a mutex with hot-plug, so the disks cannot change before the record exists. */
+  #begin(qmp: MigrationMonitor, key: GuestKey, id: string, volumes: readonly string[]): Promise<SyncMark> {
+    const { host, holds, disksOf } = this.#parts;
+    return holds.betweenHolds(key, async () => {
+      await requireNoSyncSession(host, key);
+      this.#exiting.delete(guestId(key));
+      if ((await migrationEnd(host, key)) !== undefined || (await qmp.run<unknown[]>("query-jobs")).length > 0)
+        throw new QuorateError("Locked", `guest "${key.name}" or one of its volumes is being moved`);
+      const present = await disksOf(key);
+      const disks = volumes.map((volume) => {
+        const disk = present.get(volume);
+        if (disk?.node.startsWith("disk-")) return { ...disk, volume };
+        throw new QuorateError("NotStarted", `guest "${key.name}" runs without a disk "${volume}"; restart it`);
+      });
+      return this.#save({ ...key, id, pid: await this.#pidOf(key), disks, phase: "Joining" });
+    });
+  }
+
+  /** Runs the daily fstrim. It must precede the mirror jobs, which would copy each discarded range. */
+  async #trimIfDue(key: GuestKey, pid: number, signal: AbortSignal): Promise<void> {
+    const { holds, monitors } = this.#parts;
+    if ((await this.#isHeld(key)) || !this.#trims.takeTurn(key, pid)) return;
+    const work = async () => {
+      using agent = await monitors.agent(key);
+      await unlessAborted(() => this.#trims.trim(agent), signal);
+    };
+    // Errors are ignored, since the join does not require a guest agent.
+    await holds.afterHolds(key, work).catch(() => {});
+  }
+
+  /** Cuts the links if the target fails or the signal aborts. Nothing else ends a command that waits for them. */
+  async #whileHealthy(mark: SyncMark, links: Links, outer: AbortSignal, work: (signal: AbortSignal) => Promise<void>) {
+    const [failed, done] = [new AbortController(), new AbortController()];
+    const watch = async () => {
+      const signal = AbortSignal.any([outer, done.signal]);
+      for (; ; await this.#parts.clock.sleep(PROBE_EVERY_MS, signal)) {
+        const problem = await links.problem();
+        if (problem !== undefined) throw new QuorateError("StreamBroken", problem.message);
+      }
+    };
+    const watched = watch().catch(async (error: unknown) => {
+      if (done.signal.aborted) return;
+      failed.abort(outer.reason ?? error);
+      // If this fails, `leave` cuts the links again.
+      await cutLinks(this.#parts, mark).catch(() => {});
+    });
+    await work(failed.signal).catch((error: unknown) => failed.abort(error));
+    done.abort();
+    await watched;
+    failed.signal.throwIfAborted();
+  }
+
+  async #switchOver(qmp: MigrationMonitor, mark: SyncMark, signal: AbortSignal): Promise<void> {
+    const resumes = await this.#pause(qmp, mark);
+    let wasResumed = false;
+    qmp.onEvent = ({ event }) => {
+      wasResumed ||= event === "RESUME";
+    };
+    const wasRunning = (await qmp.runState()) === "running";
+    await limitWrites(qmp.run, 0);
+    await finishMirrors(qmp, mark.disks, signal);
+    await dropMirrors(qmp, signal);
+    this.#writeErrors.delete(guestId(mark));
+    await insertQuorums(qmp, mark.disks);
+    // A write between the mirror and the quorum would reach only the local disk.
+    if (wasRunning || wasResumed) throw new QuorateError("Aborted", `guest "${mark.name}" was resumed while it joined`);
+    if (resumes && !(await this.#isHeld(mark))) await qmp.run("cont");
+  }
+
+  async #switchBack(mark: SyncMark): Promise<void> {
+    const signal = AbortSignal.timeout(TIMEOUT_MS);
+    using qmp = await this.#connect(mark);
+    const isHeld = await this.#isHeld(mark);
+    const resumes = isHeld || (await hasQuorums(qmp, mark.disks)) ? await this.#pause(qmp, mark) : mark.resumes;
+    await limitWrites(qmp.run, 0);
+    await dropMirrors(qmp, signal);
+    await removeQuorums(qmp, mark.disks, signal);
+    if (resumes && !isHeld && ["paused", "io-error"].includes(await qmp.runState())) await qmp.run("cont");
+    await qmp.run("object-del", { id: CREDENTIALS }).catch((error: unknown) => {
+      if (classify(error).reason !== "QmpRefused") throw error;
+    });
+  }
+
+  /** Pauses the machine. @returns whether to resume it afterwards: not if a person had paused it */
+  async #pause(qmp: MigrationMonitor, mark: SyncMark): Promise<boolean> {
+    const resumes = mark.resumes === true || ["running", "io-error"].includes(await qmp.runState());
+    await this.#save({ ...mark, resumes });
+    await qmp.run("stop");
+    return resumes;
+  }
+
+  #linksOf(mark: SyncMark, endpoint: NbdEndpoint): Links {
+    const known = this.#links.get(guestId(mark));
+    if (known?.id === mark.id) return known.links;
+    known?.links.close();
+    const links = new Links(this.#parts, mark, endpoint);
+    this.#links.set(guestId(mark), { id: mark.id, links });
+    return links;
+  }
+
+  #isHeld(key: GuestKey): Promise<boolean> {
+    return isHeldForSync(this.#parts.host, key);
+  }
+
+  #read(key: GuestKey): Promise<SyncMark | undefined> {
+    return SYNC_MARK.read(this.#parts.host, syncMarkFile(key));
+  }
+
+  async #save(mark: SyncMark): Promise<SyncMark> {
+    await SYNC_MARK.write(this.#parts.host, syncMarkFile(mark), mark);
+    return mark;
+  }
+
+  async #pidOf(key: GuestKey): Promise<number> {
+    return (await new HostUnits(this.#parts.host).status(unitOf(key))).mainPid;
+  }
+
+  #connect(key: GuestKey): Promise<MigrationMonitor> {
+    const { clock, monitors } = this.#parts;
+    return MigrationMonitor.connect(clock, key, (...line) => monitors.open(...line));
+  }
+}
+
+/** Rejects when the signal aborts, without cancelling the work. */
+function unlessAborted<T>(work: () => Promise<T>, signal: AbortSignal): Promise<T> {
+  return new Promise((resolve, reject) => {
+    signal.throwIfAborted();
+    const abort = () => reject(signal.reason);
+    signal.addEventListener("abort", abort);
+    void work()
+      .then(resolve, reject)
+      .finally(() => signal.removeEventListener("abort", abort));
+  });
+}

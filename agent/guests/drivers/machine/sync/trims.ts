@@ -1,0 +1,43 @@
+import type { Clock } from "../../../../../lib/clock.ts";
+import type { GuestKey } from "../../driver.ts";
+import { guestId } from "../../names.ts";
+import { answerWithin } from "../answer-within.ts";
+import type { AgentConnection } from "../freezes.ts";
+
+const EVERY_MS = 86_400_000;
+const ANSWER_WITHIN_MS = 3_000;
+/** Trimming is time-limited, because the guest has no synchronous copy meanwhile. */
+const TRIM_WITHIN_MS = 30_000;
+/** Two fstrim passes: ext4 skips what it considers trimmed, unless the minimum is lower than last time. */
+const MINIMUM_BYTES = [4 * 1024 * 1024, 0];
+
+/**
+ * QEMU's quorum node drops discards, so each guest runs fstrim once a day, between two sessions. This is unconditional:
+ * a dirty bitmap would miss discards of ranges that are also written, and is lost when QEMU exits.
+ */
+export class Trims {
+  readonly #clock: Clock;
+  /** By guest: the pid at its last join, and the start of its current trim interval. */
+  readonly #known = new Map<string, { readonly pid: number; readonly since: number }>();
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  /** Whether to trim at this join. Never at the first join of a process, whose guest may still be booting. */
+  takeTurn(key: GuestKey, pid: number): boolean {
+    const now = this.#clock.elapsedMs();
+    const last = this.#known.get(guestId(key)) ?? { pid, since: now };
+    const isDue = last.pid === pid && now - last.since >= EVERY_MS;
+    this.#known.set(guestId(key), { pid, since: isDue ? now : last.since });
+    return isDue;
+  }
+
+  async trim(agent: AgentConnection): Promise<void> {
+    const passes = async () => {
+      for (const minimum of MINIMUM_BYTES) await agent.command("guest-fstrim", { minimum });
+    };
+    await answerWithin(this.#clock, ANSWER_WITHIN_MS, "the guest agent", agent.command("guest-ping"));
+    await answerWithin(this.#clock, TRIM_WITHIN_MS, "the guest agent", passes());
+  }
+}

@@ -1,0 +1,171 @@
+/** QEMU's arguments for the devices of a machine, each at the address that its hardware record gives. Pure. */
+import type { GuestDevice, GuestHardware, MachineAccelerator } from "../../../../crds/index.ts";
+import type { Disk, Media } from "../driver.ts";
+import type { Tap } from "../machine/index.ts";
+import { AGENT_SOCKET, bootVolumes, diskNode, fileNode, type Machine, nodeName } from "../machine/index.ts";
+import { invalid } from "../names.ts";
+import { SATA_PORTS } from "./hardware.ts";
+
+/** What a machine's devices are connected to on this host. */
+export interface Backends {
+  readonly accelerator: MachineAccelerator;
+  readonly hardware: GuestHardware;
+  readonly disks: readonly Disk[];
+  readonly media: Media;
+  readonly taps: readonly (Tap & { readonly mtu: number })[];
+  readonly ioUring: boolean;
+  /** See `mayUseIoThreads`. */
+  readonly ioThreads: boolean;
+  readonly vhostNet: boolean;
+}
+
+/** The PCI bridge uses a free function of the chipset's slot, so it takes no slot and displaces no device. */
+const BRIDGE = { driver: "pci-bridge", id: "bridge", chassis_nr: 1, shpc: false, bus: "pcie.0", addr: "1f.7" };
+
+/** Address space reserved for hot-plug. Otherwise the firmware sizes the bridge for the devices present at boot. */
+const FOR_NEW_CARDS = { "io-reserve": 4096, "mem-reserve": 2 ** 25, "pref64-reserve": 2 ** 25 };
+
+/** Devices that need nothing of the host, and controllers. */
+const CARDS: Readonly<Record<string, object>> = {
+  // Boot loaders with a graphical terminal hang without a VGA device.
+  screen: { driver: "VGA" },
+  rng: { driver: "virtio-rng-pci" },
+  balloon: { driver: "virtio-balloon-pci", "free-page-reporting": true },
+  watchdog: { driver: "i6300esb" },
+  agent: { driver: "virtio-serial-pci" },
+  usb: { driver: "qemu-xhci" },
+  scsi: { driver: "virtio-scsi-pci" },
+  sata: { driver: "ich9-ahci" },
+};
+
+export function deviceArguments(guest: Machine, backends: Backends): string[] {
+  const { devices } = backends.hardware;
+  const has = (name: string) => devices.some((each) => each.name === name);
+  const boots = bootOrder(guest);
+  // An earlier release ignores hotPlug, and the target of a migration must have the devices of its source.
+  const reserve = guest.followsSpec && guest.spec.hotPlug === "Enabled" && FOR_NEW_CARDS;
+  return [
+    ...["-object", "iothread,id=io"],
+    ...(reserve || devices.some(({ bus }) => bus === "PCIBridge") ? json("-device", { ...BRIDGE, ...reserve }) : []),
+    // The record has controllers before their disks.
+    ...devices.flatMap((device) => {
+      const { before = [], settings } = describe(guest, device, backends);
+      const index = boots.indexOf(device.name) + 1;
+      const boot = index === 0 ? {} : { bootindex: index };
+      return [...before, ...json("-device", { ...settings, id: idOf(device), ...addressOf(device), ...boot })];
+    }),
+    ...(has("usb") ? json("-device", { driver: "usb-tablet", bus: "usb.0" }) : []),
+    ...(has("agent") ? ["-chardev", `socket,id=channel,path=${AGENT_SOCKET},server=on,wait=off`] : []),
+    ...(has("agent")
+      ? json("-device", { driver: "virtserialport", chardev: "channel", name: "org.qemu.guest_agent.0" })
+      : []),
+  ];
+}
+
+export function json(option: string, value: object): string[] {
+  return [option, JSON.stringify(value)];
+}
+
+export function readOnlyNode(name: string, filename: string): string[] {
+  return json("-blockdev", imageNode(name, filename));
+}
+
+export function imageNode(name: string, filename: string): Record<string, unknown> {
+  return { driver: "raw", "node-name": name, "read-only": true, file: { driver: "file", filename, "read-only": true } };
+}
+
+/** A network card, and whether its tap uses vhost-net. */
+export function cardOf(
+  guest: Machine,
+  tap: Backends["taps"][number],
+  vhostNet: boolean,
+): { settings: object; vhost: boolean } {
+  const { name, device: netdev, macAddress: mac, mtu } = tap;
+  const isVirtio = guest.spec.networks?.find((each) => each.name === name)?.model !== "E1000e";
+  const model = isVirtio
+    ? { driver: "virtio-net-pci", ...(mtu === 1500 ? {} : { host_mtu: mtu }) }
+    : { driver: "e1000e" };
+  return { settings: { ...model, netdev, mac }, vhost: isVirtio && vhostNet };
+}
+
+type DiskBackends = Pick<Backends, "accelerator" | "hardware" | "ioUring" | "ioThreads">;
+
+/** The block node of a volume, and its device. */
+export function diskOf(
+  device: GuestDevice,
+  disk: Disk,
+  backends: DiskBackends,
+): { node: Record<string, unknown>; settings: object } {
+  const [drive, file] = [nodeName(device), fileNode(disk, backends.ioUring)];
+  const node = diskNode(drive, file);
+  // A failed write pauses the machine and is repeated, so a full pool damages no file system.
+  const common = { drive, serial: disk.volume.slice(0, 20), "write-cache": "on", werror: "stop" };
+  return { node, settings: { ...diskModel(device, backends), ...common } };
+}
+
+function describe(guest: Machine, device: GuestDevice, backends: Backends): { before?: string[]; settings: object } {
+  const [kind = "", name = ""] = device.name.split("/");
+  const drive = nodeName(device);
+  const required = <T>(value: T | undefined): T => {
+    if (value === undefined) throw invalid(`guest "${guest.name}": ${device.name} has nothing on the host`);
+    return value;
+  };
+  if (kind === "volume") {
+    const { node, settings } = diskOf(device, required(backends.disks.find(({ volume }) => volume === name)), backends);
+    return { before: json("-blockdev", node), settings };
+  }
+  if (kind === "cd") {
+    const image = backends.media.cds?.[name];
+    if (image === undefined) return { settings: { driver: "ide-cd" } };
+    return { before: readOnlyNode(drive, image), settings: { driver: "ide-cd", drive } };
+  }
+  // The cloud-init seed is a virtio disk, not a CD, because the kernels of cloud images have no SATA driver.
+  if (kind === "seed")
+    return {
+      before: readOnlyNode(drive, required(backends.media.seed)),
+      settings: { driver: "virtio-blk-pci", drive, serial: "cloud-init" },
+    };
+  if (kind === "scsi" && backends.ioThreads) return { settings: { ...CARDS.scsi, iothread: "io" } };
+  if (kind !== "network") return { settings: required(CARDS[kind]) };
+  const tap = required(backends.taps.find((each) => each.name === name));
+  const { settings, vhost } = cardOf(guest, tap, backends.vhostNet);
+  const netdev = `tap,id=${tap.device},ifname=${tap.device},script=no,downscript=no,vhost=${vhost ? "on" : "off"}`;
+  return { before: ["-netdev", netdev], settings };
+}
+
+function diskModel({ bus }: GuestDevice, backends: DiskBackends): object {
+  if (bus === "SCSI") return { driver: "scsi-hd" };
+  return bus === "SATA" ? { driver: "ide-hd" } : { driver: "virtio-blk-pci", ...ioThread(backends) };
+}
+
+/**
+ * Under emulation, QEMU 7.2 can deadlock at boot with five or more virtio disks on an I/O thread, so these are served
+ * by the main loop. The guest does not see the difference, and the migration stream does not have it.
+ */
+function ioThread({ accelerator, hardware, ioThreads }: DiskBackends): object {
+  const disks = hardware.devices.filter(({ name, bus }) => name.startsWith("volume/") && bus.startsWith("PCI"));
+  return !ioThreads || (accelerator === "TCG" && disks.length >= 5) ? {} : { iothread: "io" };
+}
+
+export function addressOf({ bus, slot }: GuestDevice): object {
+  if (bus === "SCSI") return { bus: "scsi.0", "scsi-id": slot, lun: 0 };
+  if (bus === "SATA") return { bus: `sata-${Math.floor(slot / SATA_PORTS)}.${slot % SATA_PORTS}` };
+  // The chipset's own SATA controller.
+  if (bus === "CD") return { bus: `ide.${slot}` };
+  return { bus: bus === "PCI" ? "pcie.0" : BRIDGE.id, addr: slot.toString(16) };
+}
+
+export function idOf({ name }: Pick<GuestDevice, "name">): string {
+  return name.replace("/", "-");
+}
+
+/** The boot devices: first any with a `bootOrder`, then the first volume if no volume has one, then other CDs. */
+function bootOrder(guest: Machine): string[] {
+  const [unordered, last] = [101, 102];
+  const volumes = bootVolumes(guest).map(({ volume, bootOrder = unordered }) => ({
+    name: `volume/${volume}`,
+    bootOrder,
+  }));
+  const cds = (guest.spec.cdDrives ?? []).map(({ name, bootOrder = last }) => ({ name: `cd/${name}`, bootOrder }));
+  return [...volumes, ...cds].sort((a, b) => a.bootOrder - b.bootOrder).map(({ name }) => name);
+}

@@ -1,0 +1,35 @@
+import type { Host } from "../../../host/index.ts";
+import type { DeviceNumber } from "../driver.ts";
+import { userOf } from "../machine/index.ts";
+
+const TIMEOUT_MS = 15_000;
+
+/**
+ * Makes a second node of a device, which can be given to the machine's user. The host's own node cannot: udev resets
+ * its owner, and the number of a block device may be another guest's volume later.
+ * @returns its path
+ */
+export async function makeDeviceNode(
+  host: Host,
+  vmid: number,
+  type: "b" | "c",
+  [major, minor]: DeviceNumber,
+): Promise<string> {
+  const path = `${folderOf(vmid)}/${type === "c" ? "c" : ""}${major}-${minor}`;
+  await host.folders.make(folderOf(vmid), 0o700);
+  await host.run("mknod", ["-m", "0600", "--", path, type, String(major), String(minor)], { timeoutMs: TIMEOUT_MS });
+  return path;
+}
+
+/** Removes the machine's private device nodes, except `kept`. QEMU keeps the devices that it has already opened. */
+export async function removeDeviceNodes(host: Host, vmid: number, kept?: string): Promise<void> {
+  const folder = folderOf(vmid);
+  if (kept === undefined) return host.folders.remove(folder);
+  for (const name of await host.folders.list(folder))
+    if (`${folder}/${name}` !== kept) await host.removeFile(`${folder}/${name}`);
+}
+
+/** The folder for a machine's private device nodes. It cannot be in /run, which is mounted nodev. */
+function folderOf(vmid: number): string {
+  return `/dev/quorate-${userOf(vmid)}`;
+}

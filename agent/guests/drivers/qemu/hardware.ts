@@ -1,0 +1,229 @@
+/** The virtual hardware of a machine: chosen once, and changed only where its definition changes. Pure. */
+import { isDeepStrictEqual } from "node:util";
+import {
+  type Guest,
+  type GuestDevice,
+  type GuestHardware,
+  hadDisks,
+  type NodeMachines,
+  newVolumes,
+} from "../../../../crds/index.ts";
+import { bootVolumes, diskVolumes, type Machine, mitigationsIn } from "../machine/index.ts";
+import { invalid } from "../names.ts";
+
+/** A machine type without a version: the next start chooses one. */
+const ANY_Q35 = "q35";
+export const SATA_PORTS = 6;
+
+/** The families of CPU models that are chosen by default, the best first. */
+const CPU_FAMILIES = [
+  ...["GraniteRapids", "EPYC-Turin", "SapphireRapids", "EPYC-Genoa", "Icelake-Server", "EPYC-Milan"],
+  ...["Cascadelake-Server", "EPYC-Rome", "Skylake-Server", "EPYC", "Skylake-Client", "Broadwell", "Haswell"],
+  ...["IvyBridge", "SandyBridge", "Westmere", "Nehalem", "qemu64"],
+];
+
+type Address = Pick<GuestDevice, "bus" | "slot">;
+
+/** Devices of one kind take addresses from one list, in its order. */
+const ADDRESSES = {
+  PCI: [...slots("PCI", 1, 30), ...slots("PCIBridge", 1, 31)],
+  SCSI: slots("SCSI", 0, 15),
+  SATA: slots("SATA", 0, 15),
+  CD: slots("CD", 0, 3),
+};
+
+interface Wanted {
+  readonly name: string;
+  readonly kind: keyof typeof ADDRESSES;
+}
+
+export interface HardwareFacts {
+  /** What this host offers. */
+  readonly own: NodeMachines;
+  /** What the other nodes offer. Undefined for one that does not report it. */
+  readonly others: readonly (NodeMachines | undefined)[];
+  /** The size of the UEFI variable store that the machine gets on this host. */
+  readonly uefiVariablesBytes?: number | undefined;
+  readonly newUuid: () => string;
+}
+
+/** The hardware for the machine's next start. Recorded choices and addresses are kept while they still apply. */
+export function planHardware(guest: Machine, facts: HardwareFacts): GuestHardware {
+  const { hardware: before, machineType, cpuModel } = guest.spec;
+  const uuid = guest.spec.uuid?.toLowerCase() ?? (before === undefined ? facts.newUuid() : before.uuid);
+  const uefiVariablesBytes = facts.uefiVariablesBytes ?? before?.uefiVariablesBytes;
+  // A machine that any node could run must not get a type that one of them may lack.
+  const canChoose = before?.machineType === ANY_Q35 && !facts.others.includes(undefined);
+  const recordedType = canChoose ? undefined : before?.machineType;
+  const model = cpuModel ?? before?.cpuModel ?? shared(facts, (node) => cpuModelsOf(node, facts.own)) ?? "host";
+  const cpuFlags = model === before?.cpuModel ? (before.cpuFlags ?? []) : sharedFlags(model, facts);
+  const hardware: GuestHardware = {
+    revision: before?.revision ?? 0,
+    machineType: machineType ?? recordedType ?? shared(facts, (node) => node.machineTypes) ?? ANY_Q35,
+    cpuModel: model,
+    ...(cpuFlags.length === 0 ? {} : { cpuFlags }),
+    ...(uuid === undefined ? {} : { uuid }),
+    generationId: before?.generationId ?? facts.newUuid(),
+    ...(uefiVariablesBytes === undefined ? {} : { uefiVariablesBytes }),
+    devices: placeDevices(guest, before?.devices ?? []),
+  };
+  return isDeepStrictEqual(hardware, before) ? hardware : { ...hardware, revision: hardware.revision + 1 };
+}
+
+/**
+ * Reconstructs the hardware of a machine that ran under a release without hardware records. QEMU then filled the PCI
+ * slots in this order, and there was no UUID. Undefined for a machine that never ran.
+ */
+export function legacyHardware(guest: Guest): GuestHardware | undefined {
+  const { machine, source, volumes = [] } = guest.spec;
+  // A clone has disks before its first start.
+  const hasRun = guest.status?.startTime !== undefined || (hadDisks(guest) && source === undefined);
+  if (machine === undefined || !hasRun) return undefined;
+  const fresh = newVolumes(guest);
+  const names = [
+    "rng",
+    ...(machine.agent === "Enabled" ? ["agent"] : []),
+    ...volumes.filter(({ name }) => !fresh.has(name)).map(({ name }) => `volume/${name}`),
+    ...(machine.networks ?? []).map(({ name }) => `network/${name}`),
+  ];
+  const devices = ADDRESSES.PCI.flatMap((address, i) => (names[i] === undefined ? [] : { name: names[i], ...address }));
+  return { revision: 0, machineType: ANY_Q35, cpuModel: "host", devices };
+}
+
+/**
+ * Assigns addresses to a running machine's hot-plugged cards and volumes, without moving other devices.
+ * @throws QuorateError InvalidDefinition
+ */
+export function withHotDevices(record: Machine): Machine {
+  const { hardware } = record.spec;
+  if (hardware === undefined) throw invalid("its hardware is not on record");
+  const placeOf = ({ name }: GuestDevice) => hardware.devices.find((old) => old.name === name);
+  const devices = placeDevices(record, hardware.devices).filter(
+    (device) => placeOf(device) !== undefined || /^(network|volume)\//.test(device.name),
+  );
+  const moved = devices.find((device) => !isAt(device, placeOf(device) ?? device));
+  if (moved !== undefined) throw invalid(`${moved.name} is in its slot`);
+  return { ...record, spec: { ...record.spec, hardware: { ...hardware, devices, revision: hardware.revision + 1 } } };
+}
+
+/** Assigns a bus address to each device of the machine, keeping previous addresses where possible. */
+function placeDevices(guest: Machine, before: readonly GuestDevice[]): GuestDevice[] {
+  const { networks = [], cdDrives = [], agent, cloudInit, operatingSystem, hotPlug } = guest.spec;
+  const disks = diskVolumes(guest).map(
+    ({ volume, bus = "VirtIO" }): Wanted => ({ name: `volume/${volume}`, kind: bus === "VirtIO" ? "PCI" : bus }),
+  );
+  const cds = cdDrives.map(({ name }): Wanted => ({ name: `cd/${name}`, kind: "CD" }));
+  // The BIOS has memory for only the first twelve SATA disks.
+  const boots = bootVolumes(guest).map(({ volume }) => `volume/${volume}`);
+  const rank = ({ name, kind }: Wanted) => Number(kind === "SATA" && !boots.includes(name));
+  const behindControllers = disks.filter(({ kind }) => kind !== "PCI").sort((a, b) => rank(a) - rank(b));
+  const onControllers = place([...behindControllers, ...cds], before);
+  const controllers = onControllers.flatMap(({ bus, slot }) => {
+    if (bus === "SATA") return `sata/${Math.floor(slot / SATA_PORTS)}`;
+    return bus === "SCSI" ? "scsi" : [];
+  });
+  const cards = [
+    ...["screen", "rng", "balloon", "watchdog"],
+    ...(agent === "Enabled" ? ["agent"] : []),
+    ...(operatingSystem === "Windows" ? ["usb"] : []),
+    ...networks.map(({ name }) => `network/${name}`),
+    ...new Set([...controllers, ...(hotPlug === "Enabled" ? ["scsi"] : [])]),
+    ...disks.filter(({ kind }) => kind === "PCI").map(({ name }) => name),
+    ...(cloudInit === undefined ? [] : ["seed"]),
+  ];
+  const wanted = cards.map((name): Wanted => ({ name, kind: "PCI" }));
+  const fixed = onBridge(guest, before);
+  const others = before.filter((device) => !fixed.some((address) => isAt(device, address)));
+  return [...place(wanted, [...fixed, ...others], fixed), ...onControllers];
+}
+
+/**
+ * The devices to put on the PCI bridge, which alone has numbered slots and hot-plug. A card with an explicit `slot`
+ * displaces any device there. Boot disks stay off the bridge, so that Linux finds them first.
+ */
+function onBridge(guest: Machine, before: readonly GuestDevice[]): GuestDevice[] {
+  const { networks = [], hotPlug } = guest.spec;
+  const cards = networks.flatMap(({ name, slot }): GuestDevice[] =>
+    slot === undefined ? [] : [{ name: `network/${name}`, bus: "PCIBridge", slot }],
+  );
+  const isFree = (address: Address, of: readonly GuestDevice[]) => !of.some((device) => isAt(device, address));
+  const disks = diskVolumes(guest).filter(
+    (disk) => (disk.bus ?? "VirtIO") === "VirtIO" && !bootVolumes(guest).includes(disk),
+  );
+  const names = [
+    ...networks.flatMap(({ name, slot }) => (slot === undefined ? `network/${name}` : [])),
+    ...disks.map(({ volume }) => `volume/${volume}`),
+  ];
+  for (const name of hotPlug === "Enabled" ? names : []) {
+    const known = before.find((old) => old.name === name && old.bus.startsWith("PCI") && isFree(old, cards));
+    const taken = [...before, ...cards];
+    const free = slots("PCIBridge", 1, 31).filter((each) => isFree(each, taken));
+    // Linux numbers disks in the order of their addresses.
+    const others = taken.filter((each) => each.bus === "PCIBridge" && isVolume(each.name) && isVolume(name));
+    const address = known ?? free.find(({ slot }) => others.every((other) => other.slot < slot)) ?? free[0];
+    if (address?.bus === "PCIBridge") cards.push({ name, bus: address.bus, slot: address.slot });
+  }
+  return cards;
+}
+
+/**
+ * Keeps known devices at their addresses, and puts new ones after them if possible, ignoring `fixed` addresses. Linux
+ * numbers disks in the order of their addresses.
+ */
+function place(
+  wanted: readonly Wanted[],
+  before: readonly GuestDevice[],
+  fixed: readonly Address[] = [],
+): GuestDevice[] {
+  const placed = wanted.map(({ name, kind }) =>
+    before.find((device) => device.name === name && ADDRESSES[kind].some((address) => isAt(device, address))),
+  );
+  for (const [i, { name, kind }] of wanted.entries()) {
+    if (placed[i] !== undefined) continue;
+    const isTaken = (address: Address) => placed.some((device) => device !== undefined && isAt(device, address));
+    const all = ADDRESSES[kind].filter((address) => !fixed.some((each) => isAt(each, address)));
+    const address = all[all.findLastIndex(isTaken) + 1] ?? all.find((each) => !isTaken(each));
+    if (address === undefined) throw invalid(`no address is left for ${name}; remove another device`);
+    placed[i] = { name, ...address };
+  }
+  return placed.filter((device) => device !== undefined);
+}
+
+function isVolume(device: string): boolean {
+  return device.startsWith("volume/");
+}
+
+function isAt(device: Address, { bus, slot }: Address): boolean {
+  return device.bus === bus && device.slot === slot;
+}
+
+function slots(bus: Address["bus"], first: number, last: number): Address[] {
+  return Array.from({ length: last - first + 1 }, (_, i) => ({ bus, slot: first + i }));
+}
+
+/** The first of this host's choices that all nodes share, or else its own first. */
+function shared({ own, others }: HardwareFacts, of: (node: NodeMachines) => string[] | undefined): string | undefined {
+  const offers = others.map((node) => node && of(node)).filter((offer) => offer !== undefined && offer.length > 0);
+  const choices = of(own) ?? [];
+  return choices.find((choice) => offers.every((offer) => offer?.includes(choice))) ?? choices[0];
+}
+
+/** The mitigation flags that all KVM nodes report; an older agent would ignore them. Model `host` needs none. */
+function sharedFlags(model: string, { own, others }: HardwareFacts): string[] {
+  const withKvm = others.filter((node) => node === undefined || node.accelerator === "KVM");
+  return model === "host" ? [] : mitigationsIn(own.cpuFlags, ...withKvm.map((node) => node?.cpuFlags));
+}
+
+/** A node's CPU models. A KVM host ignores emulating nodes, which would force an old model on all machines. */
+function cpuModelsOf({ accelerator, cpuModels }: NodeMachines, own: NodeMachines): string[] {
+  return own.accelerator === "KVM" && accelerator === "TCG" ? [] : bestFirst(cpuModels);
+}
+
+/** Sorts the versioned CPU models by preference. Drops aliases, whose meaning can differ between QEMU releases. */
+function bestFirst(models: readonly string[] = []): string[] {
+  return CPU_FAMILIES.flatMap((family) =>
+    models
+      .filter((model) => model.replace(/-v\d+$/, "") === family && model !== family)
+      .sort((a, b) => b.localeCompare(a, "en", { numeric: true })),
+  );
+}

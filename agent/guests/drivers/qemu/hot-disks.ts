@@ -1,0 +1,102 @@
+/**
+ * Hot-plugs disks. The machine's record lists a volume from before QEMU opens it until after QEMU closes it, so each
+ * step is repeatable.
+ */
+import type { GuestDevice } from "../../../../crds/index.ts";
+import { classify } from "../../../../lib/errors.ts";
+import type { Disk, VolumeChanges, VolumeDefinition } from "../driver.ts";
+import { bootVolumes, diskVolumes, type Machine, nodeName, presentNodes } from "../machine/index.ts";
+import { invalid } from "../names.ts";
+import { addressOf, diskOf, idOf } from "./device-args.ts";
+import { withHotDevices } from "./hardware.ts";
+import { presentDevices, type Running, unlessRefused } from "./hot-cards.ts";
+
+/**
+ * The volumes to hot-add and hot-remove, and the reason for each add that is refused. Pure.
+ * @param attached the volumes that QEMU has
+ */
+export function planVolumes(
+  record: Machine,
+  guest: Machine,
+  attached: readonly string[],
+): { changes: VolumeChanges; refusals: string[] } {
+  const [add, refusals]: [string[], string[]] = [[], []];
+  let next = record;
+  for (const wanted of diskVolumes(guest).filter(({ volume }) => !attached.includes(volume))) {
+    if (wanted.bus === "SATA" || bootVolumes(guest).includes(wanted)) continue;
+    try {
+      next = withVolume(next, guest, wanted);
+      add.push(wanted.volume);
+    } catch (error) {
+      refusals.push(`volume "${wanted.volume}" is not added: ${classify(error).message}`);
+    }
+  }
+  const remove = diskVolumes(record)
+    .filter((had) => !bootVolumes(record).includes(had) && isPluggable(deviceOf(record, had.volume)))
+    .map(({ volume }) => volume)
+    .filter((volume) => !guest.volumes.some((wanted) => wanted.volume === volume));
+  return { changes: { attached, add, remove }, refusals };
+}
+
+/** Hot-adds a disk, or completes an interrupted add. Rolls back on failure. */
+export async function attachDisk(machine: Running, guest: Machine, disk: Disk): Promise<void> {
+  const { qmp, record } = machine;
+  const wanted = guest.volumes.find(({ volume }) => volume === disk.volume);
+  if (wanted === undefined || (await presentDevices(qmp, "volume")).includes(disk.volume)) return;
+  const next = withVolume(record, guest, wanted);
+  const [device, { hardware }] = [deviceOf(next, disk.volume), next.spec];
+  if (device === undefined || hardware === undefined) throw invalid("it is not on record");
+  const backends = { ...(await machine.process()), hardware };
+  const describe = (path: string) => diskOf(device, { ...disk, path }, backends);
+  await machine.save(next);
+  try {
+    await unlessRefused(qmp("blockdev-del", { "node-name": nodeName(device) }));
+    await machine.addNode(disk, (path) => describe(path).node);
+    await qmp("device_add", { ...describe(disk.path).settings, id: idOf(device), ...addressOf(device) });
+  } catch (error) {
+    // A command that timed out may still have taken effect.
+    if (classify(error).reason !== "NoAnswer") await dropDisk(machine, device, disk.volume);
+    throw error;
+  }
+}
+
+/** Asks the guest to release a virtio disk. A SCSI disk is removed at once. @returns whether QEMU has closed it */
+export async function detachDisk(machine: Running, volume: string): Promise<boolean> {
+  const { qmp, record } = machine;
+  const device = deviceOf(record, volume);
+  if (device === undefined) return true;
+  const isPresent = async () => (await presentDevices(qmp, "volume")).includes(volume);
+  // QEMU may refuse while an earlier request is open.
+  if (await isPresent()) await unlessRefused(qmp("device_del", { id: idOf(device) }));
+  return !(await isPresent()) && (await dropDisk(machine, device, volume));
+}
+
+/** Removes a disk's block node and record. False while QEMU still holds the node, just after the device's removal. */
+async function dropDisk(machine: Running, device: GuestDevice, volume: string): Promise<boolean> {
+  const { qmp, record } = machine;
+  await unlessRefused(qmp("blockdev-del", { "node-name": nodeName(device) }));
+  if ((await presentNodes(qmp, { definition: record })).has(device.name)) return false;
+  await machine.save(withHotDevices({ ...record, volumes: record.volumes.filter((each) => each.volume !== volume) }));
+  return true;
+}
+
+/** Adds a volume to the record after its predecessors in the spec, but never first. @throws InvalidDefinition */
+function withVolume(record: Machine, guest: Machine, wanted: VolumeDefinition): Machine {
+  if (deviceOf(record, wanted.volume) !== undefined) return record;
+  const earlier = guest.volumes.slice(0, guest.volumes.indexOf(wanted)).map(({ volume }) => volume);
+  const place = record.volumes.findLastIndex(({ volume }) => earlier.includes(volume)) + 1 || 1;
+  const next = withHotDevices({ ...record, volumes: record.volumes.toSpliced(place, 0, wanted) });
+  const device = deviceOf(next, wanted.volume);
+  if (!isPluggable(device)) throw invalid("the machine's PCI bridge has no free slot");
+  if (device?.bus === "SCSI" && !next.spec.hardware?.devices.some(({ name }) => name === "scsi"))
+    throw invalid("the machine has no SCSI controller");
+  return next;
+}
+
+function deviceOf({ spec }: Machine, volume: string): GuestDevice | undefined {
+  return spec.hardware?.devices.find(({ name }) => name === `volume/${volume}`);
+}
+
+function isPluggable(device: GuestDevice | undefined): boolean {
+  return device?.bus === "PCIBridge" || device?.bus === "SCSI";
+}

@@ -1,0 +1,67 @@
+import { classify } from "../../../../lib/errors.ts";
+import type { GuestKey } from "../driver.ts";
+import { GuestAgent, MonitorAccess, QmpClient, type QmpConnection, type QmpEvent } from "../machine/index.ts";
+import { guestId, runtimeFolder } from "../names.ts";
+
+/** The socket to which the node's agent stays connected. */
+export const HELD_MONITOR = "agent-qmp.sock";
+/**
+ * The QMP socket for short connections, by administrators or by a host shutdown while the agent hangs. Machines of
+ * earlier releases have only this one.
+ */
+export const SHARED_MONITOR = "qmp.sock";
+/** The socket of a live migration, whose commands may take long. */
+export const MIGRATION_MONITOR = "migration-qmp.sock";
+
+const MIGRATION_CONNECT_MS = 60_000;
+
+/** The QMP connections to this host's machines: persistent with `onEvent`, otherwise one per operation. */
+export class Monitors extends MonitorAccess<QmpClient> {
+  protected async connected<T>(key: GuestKey, work: (qmp: QmpClient) => Promise<T>): Promise<T> {
+    const held = await this.#hold(key);
+    if (held === undefined) {
+      using qmp = await QmpClient.connect(this.host.path(runtimeFolder(key)), SHARED_MONITOR);
+      return await work(qmp);
+    }
+    return work(held).catch((error: unknown) => {
+      // Drop the connection, or commands would pile up behind the one that hangs.
+      if (classify(error).reason === "NoAnswer") this.forget(key);
+      throw error;
+    });
+  }
+
+  async open(key: GuestKey, onEvent: (event: QmpEvent) => void): Promise<QmpConnection> {
+    const name = (await this.#has(key, MIGRATION_MONITOR)) ? MIGRATION_MONITOR : SHARED_MONITOR;
+    const options = { timeoutMs: MIGRATION_CONNECT_MS, onEvent };
+    return { qmp: await QmpClient.connect(this.host.path(runtimeFolder(key)), name, options) };
+  }
+
+  agent(key: GuestKey): Promise<GuestAgent> {
+    return GuestAgent.connect(this.host.path(runtimeFolder(key)));
+  }
+
+  /** Whether the agent's own QMP socket exists. The shared socket may be silent because a person occupies it. */
+  isReachable(key: GuestKey): Promise<boolean> {
+    return this.#has(key, HELD_MONITOR);
+  }
+
+  async #has(key: GuestKey, socket: string): Promise<boolean> {
+    return (await this.host.folders.list(runtimeFolder(key))).includes(socket);
+  }
+
+  async #hold(key: GuestKey): Promise<QmpClient | undefined> {
+    const { onEvent } = this;
+    if (onEvent === undefined || this.isClosed) return undefined;
+    const known = this.held.get(guestId(key));
+    if (known?.isClosed === false) return known;
+    this.held.delete(guestId(key));
+    const qmp = await QmpClient.connect(this.host.path(runtimeFolder(key)), HELD_MONITOR, {
+      onEvent: (event) => onEvent(key, event),
+    }).catch(() => undefined);
+    if (qmp === undefined) return undefined;
+    qmp.unref();
+    if (this.isClosed) qmp[Symbol.dispose]();
+    else this.held.set(guestId(key), qmp);
+    return qmp;
+  }
+}

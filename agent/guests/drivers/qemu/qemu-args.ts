@@ -1,0 +1,123 @@
+import { stateVolumes } from "../../../../crds/index.ts";
+import type { Uefi } from "../machine/index.ts";
+import {
+  checkDefinition,
+  fileNode,
+  type Machine,
+  type MachineSpec,
+  mitigationsIn,
+  TPM_SOCKET,
+  UEFI_VARIABLES_NODE,
+} from "../machine/index.ts";
+import { guestId, imageFile, invalid } from "../names.ts";
+import { type Backends, deviceArguments, json, readOnlyNode } from "./device-args.ts";
+import { HELD_MONITOR, MIGRATION_MONITOR, SHARED_MONITOR } from "./monitors.ts";
+
+/** All that a machine is started with beside its definition. */
+export interface Setup extends Backends {
+  /** MiB for translated code; TCG only. */
+  readonly translationBufferMiB?: number | undefined;
+  readonly uefi?: Uefi | undefined;
+  /** The exact memory size, overriding the definition's size in whole MiB. */
+  readonly memoryBytes?: number | undefined;
+  /** The machine waits for an incoming migration, and then for `cont`. */
+  readonly isIncoming?: boolean;
+}
+
+const MIB = 1024 * 1024;
+const COMMAND_LINE = "console=ttyS0";
+/** The Hyper-V enlightenments that every x86 KVM host offers, so a machine can start on any node. */
+const HYPER_V =
+  "hv-relaxed,hv-vapic,hv-spinlocks=0x1fff,hv-vpindex,hv-runtime,hv-time,hv-synic,hv-stimer,hv-reset,hv-ipi";
+
+/**
+ * QEMU's arguments for a machine. Sockets and logs are named relative to the folder it is started in. What a user wrote
+ * only ever becomes an argument of its own or a value in JSON: it cannot add an option.
+ */
+export function qemuArguments(guest: Machine, setup: Setup): string[] {
+  const { uuid, generationId } = setup.hardware;
+  const memory = setup.memoryBytes
+    ? `${Math.floor(setup.memoryBytes / 1024)}k`
+    : `${Math.floor(guest.memoryBytes / MIB)}M`;
+  checkDefinition(guest);
+  return [
+    ...["-name", `guest=${guestId(guest)},debug-threads=on`],
+    ...["-nodefaults", "-no-user-config", "-display", "none", "-msg", "timestamp=on"],
+    ...["-sandbox", "on,obsolete=deny,elevateprivileges=deny,spawn=deny,resourcecontrol=deny"],
+    ...boardArguments(guest, setup),
+    // A guest in S3 ignores the power button, and can lose its ACPI registers when it is woken. This changes only what
+    // the next boot sees, so machines migrate between processes with and without it.
+    ...["-global", "ICH9-LPC.disable_s3=1"],
+    ...["-smp", String(guest.cpus), "-m", memory],
+    ...(setup.isIncoming ? ["-incoming", "defer", "-S"] : []),
+    ...(uuid === undefined ? [] : ["-uuid", uuid]),
+    ...(generationId === undefined ? [] : json("-device", { driver: "vmgenid", guid: generationId })),
+    ...[SHARED_MONITOR, HELD_MONITOR, MIGRATION_MONITOR].flatMap((socket) => [
+      "-qmp",
+      `unix:${socket},server=on,wait=off`,
+    ]),
+    ...["-chardev", "socket,id=console,path=console.sock,server=on,wait=off,logfile=console.log,logappend=on"],
+    ...["-serial", "chardev:console", "-vnc", "unix:vnc.sock"],
+    // Pause on a panic or watchdog, so that the agent can read the cause even if it is down at that moment.
+    ...["-action", "panic=pause,watchdog=pause", ...json("-device", { driver: "pvpanic" })],
+    ...deviceArguments(guest, setup),
+    ...tpmArguments(guest.spec),
+    ...kernelArguments(guest.spec),
+  ];
+}
+
+function boardArguments({ spec, memoryBytes }: Machine, setup: Setup): string[] {
+  const { hardware, accelerator, translationBufferMiB = memoryBytes / MIB / 2, uefi, disks } = setup;
+  const isWindows = spec.operatingSystem === "Windows";
+  const model = hardware.cpuModel === "host" && accelerator === "TCG" ? "max" : checked(hardware.cpuModel, "CPU model");
+  const flags = [...mitigationsIn(hardware.cpuFlags).map((flag) => `${flag}=on`), ...(isWindows ? [HYPER_V] : [])];
+  const buffer = Math.min(512, Math.max(32, Math.floor(translationBufferMiB)));
+  const type = checked(hardware.machineType, "machine type");
+  const common = [
+    ...["-accel", accelerator === "KVM" ? "kvm" : `tcg,thread=multi,tb-size=${buffer}`],
+    ...["-cpu", [model, ...(accelerator === "KVM" ? flags : [])].join()],
+    ...(isWindows ? ["-rtc", "base=localtime,driftfix=slew"] : []),
+  ];
+  if (uefi === undefined) return ["-machine", type, ...common];
+  const variables = disks.find(({ volume }) => volume === stateVolumes(spec).uefi);
+  if (variables === undefined) throw invalid("a machine with UEFI needs a volume beside which its variables are kept");
+  const file = fileNode({ ...variables, direct: false }, false);
+  return [
+    ...readOnlyNode("uefi-code", uefi.code),
+    ...json("-blockdev", { driver: "raw", "node-name": UEFI_VARIABLES_NODE, size: uefi.variablesBytes, file }),
+    ...["-machine", `${type},pflash0=uefi-code,pflash1=${UEFI_VARIABLES_NODE}${uefi.needsSmm ? ",smm=on" : ""}`],
+    ...(uefi.needsSmm ? ["-global", "driver=cfi.pflash01,property=secure,value=on"] : []),
+    ...common,
+  ];
+}
+
+function tpmArguments({ tpm }: MachineSpec): string[] {
+  if (tpm !== "Enabled") return [];
+  return [
+    ...["-chardev", `socket,id=swtpm,path=${TPM_SOCKET}`, "-tpmdev", "emulator,id=tpm,chardev=swtpm"],
+    ...json("-device", { driver: "tpm-tis", tpmdev: "tpm" }),
+  ];
+}
+
+function kernelArguments({ kernel, initrd, commandLine }: MachineSpec): string[] {
+  if (kernel === undefined) {
+    if (initrd !== undefined || commandLine !== undefined)
+      throw invalid("initrd and commandLine have an effect with a kernel only");
+    return [];
+  }
+  const line = commandLine ?? COMMAND_LINE;
+  if (!/^[ -~]{0,1024}$/.test(line))
+    throw invalid("a kernel command line is one line of at most 1024 printable ASCII characters");
+  return [
+    "-kernel",
+    imageFile(kernel),
+    ...(initrd === undefined ? [] : ["-initrd", imageFile(initrd)]),
+    "-append",
+    line,
+  ];
+}
+
+function checked(name: string, what: string): string {
+  if (!/^[A-Za-z0-9][A-Za-z0-9_.-]*$/.test(name)) throw invalid(`${JSON.stringify(name)} is no ${what} of QEMU`);
+  return name;
+}

@@ -1,0 +1,35 @@
+/** What each running machine was started with. Its definition may have changed since. */
+import type { Host } from "../../../host/index.ts";
+import { PATHS, record, StateFile } from "../../../runtime/index.ts";
+import type { GuestKey } from "../driver.ts";
+import type { Machine } from "../machine/index.ts";
+import { guestId } from "../names.ts";
+
+const STARTED = new StateFile<Machine>(record({ spec: record({}) }), {
+  remedy: "Stop the machine's unit on this host, then remove the file",
+});
+
+export async function writeStarted(host: Host, guest: Machine): Promise<void> {
+  await STARTED.write(host, fileOf(guest), guest);
+}
+
+/** Undefined for a machine that an older release started. */
+export async function readStarted(host: Host, key: GuestKey): Promise<Machine | undefined> {
+  return STARTED.read(host, fileOf(key));
+}
+
+/** The machines with a record. They may have ended since. */
+export async function startedMachines(host: Host): Promise<GuestKey[]> {
+  return (await host.folders.list(PATHS.started)).flatMap((file) => {
+    const [, namespace, name] = /^([a-z0-9-]+)\.([a-z0-9-]+)\.json$/.exec(file) ?? [];
+    return namespace === undefined || name === undefined ? [] : { namespace, name };
+  });
+}
+
+export async function removeStarted(host: Host, key: GuestKey): Promise<void> {
+  await host.removeFile(fileOf(key));
+}
+
+function fileOf(key: GuestKey): string {
+  return `${PATHS.started}/${guestId(key)}.json`;
+}

@@ -1,0 +1,225 @@
+import type { Guest } from "../../../../crds/index.ts";
+import { type Clock, systemClock } from "../../../../lib/clock.ts";
+import { classify, QuorateError } from "../../../../lib/errors.ts";
+import type { Host } from "../../../host/index.ts";
+import { PATHS } from "../../../runtime/index.ts";
+import type {
+  GuestDriver,
+  GuestFault,
+  GuestProcess,
+  GuestStatus,
+  StartOptions,
+  StopOptions,
+  Suspects,
+} from "../driver.ts";
+import { invalid } from "../names.ts";
+import { UNIT_FAILED, UNIT_IS_ALIAS, unitEnabled } from "../unit-faults.ts";
+import { HostUnits, type UnitStatus } from "../units.ts";
+import { CrashLoops } from "./crash-loops.ts";
+import { serviceProcess, UNIT } from "./shape.ts";
+
+const START_WITHIN_MS = 120_000;
+const KILL_WITHIN_MS = 15_000;
+const OTHER_STATES = { activating: "Starting", deactivating: "Stopping", other: "Unknown" } as const;
+
+export interface ServiceOptions {
+  readonly host: Host;
+  readonly clock?: Clock;
+  /** The name of the Guest that owns this unit. Undefined when no other Guest claims it. */
+  readonly ownerOfUnit?: (unit: string) => string | undefined;
+}
+
+/** Runs services of the host as guests. Their units are installed on every node, and not enabled in systemd. */
+export class ServiceDriver implements GuestDriver {
+  readonly #host: Host;
+  readonly #units: HostUnits;
+  readonly #loops: CrashLoops;
+  readonly #ownerOfUnit: (unit: string) => string | undefined;
+  /** The content of the marker files that this agent wrote, by unit. */
+  readonly #marked = new Map<string, string>();
+
+  readonly name = "Service";
+  readonly stopsWithHost = true;
+
+  constructor({ host, ownerOfUnit, clock = systemClock }: ServiceOptions) {
+    this.#loops = new CrashLoops(clock);
+    this.#host = host;
+    this.#ownerOfUnit = ownerOfUnit ?? (() => undefined);
+    this.#units = new HostUnits(host);
+  }
+
+  /** If several Guests name one unit, only the oldest runs. */
+  conflict({ metadata: { name }, spec: { service } }: Guest): string | undefined {
+    const owner = service === undefined ? undefined : this.#ownerOfUnit(service.unit);
+    return service === undefined || owner === undefined || owner === name
+      ? undefined
+      : unitTaken(service.unit, owner, name);
+  }
+
+  /** Lists this node's services, and strays: units that ran here although their Guest is now elsewhere or deleted. */
+  async suspects(guests: readonly Guest[], namespace: string, node: string): Promise<Suspects> {
+    const marked = await markedServices(this.#host);
+    const known = new Set(marked);
+    const ask = guests.flatMap(({ metadata: { name }, spec: { service }, status }): GuestProcess[] => {
+      const isOurs = service !== undefined && (status?.nodeName === node || known.has(service.unit));
+      return isOurs ? [serviceProcess({ namespace, name }, service.unit)] : [];
+    });
+    const claimed = new Set(guests.map(({ spec }) => spec.service?.unit));
+    const unclaimed = marked.filter((unit) => !claimed.has(unit));
+    const strays = unclaimed.length === 0 ? [] : await this.#running(unclaimed);
+    return { ask, nameless: strays.filter((guest) => guest.namespace === namespace).map(({ name }) => name) };
+  }
+
+  async running(): Promise<GuestProcess[]> {
+    return this.#running(await markedServices(this.#host));
+  }
+
+  /** The guests whose units still run, according to the marker files. An empty marker gives empty names. */
+  async #running(units: readonly string[]): Promise<GuestProcess[]> {
+    const told = await this.#units.statuses(units);
+    const running: GuestProcess[] = [];
+    for (const unit of units.filter((each) => !hasEnded(told.get(each)))) {
+      const [namespace = "", name = ""] = String((await this.#host.readFile(`${PATHS.services}/${unit}`)) ?? "").split(
+        "/",
+      );
+      running.push(serviceProcess({ namespace, name }, unit));
+    }
+    return running;
+  }
+
+  async states(guests: readonly GuestProcess[]): Promise<GuestStatus[]> {
+    const units = guests.map(({ unit }) => unit);
+    try {
+      const told = await this.#units.statuses(units.filter((unit) => UNIT.test(unit)));
+      return await Promise.all(
+        guests.map((guest, i) => this.#ofAnother(guest) ?? this.#state(guest, told.get(units[i] ?? ""))),
+      );
+    } catch (error) {
+      return units.map(() => ({ state: "Unknown", message: classify(error).message }));
+    }
+  }
+
+  async start(guest: GuestProcess, { disks, launch }: StartOptions): Promise<void> {
+    // A block device is not mounted, so the service would write to the host's own, unreplicated disk.
+    const block = disks.find(({ device }) => device !== undefined);
+    if (block !== undefined)
+      throw invalid(
+        `guest "${guest.name}" is a service, and its volume "${block.volume}" is a block device; give it a volume on a storage with volumeFormat: File`,
+      );
+    const unit = serviceUnit(guest);
+    const owner = this.#owner(guest);
+    if (owner !== undefined) throw new QuorateError("UnitTaken", unitTaken(unit, owner, guest.name));
+    const { loaded, aliasOf } = await this.#units.status(unit);
+    if (aliasOf !== undefined) throw new QuorateError("StartFailed", isAlias(unit, aliasOf).message);
+    if (!loaded) {
+      throw new QuorateError(
+        "StartFailed",
+        `unit ${unit} of guest "${guest.name}" is not on this host; install it on every node`,
+      );
+    }
+    await launch?.();
+    this.#loops.forget(unit);
+    await this.#mark(guest);
+    await this.#units.change("start", unit, START_WITHIN_MS).catch((error: unknown) => {
+      throw new QuorateError("StartFailed", classify(error).message, { cause: error });
+    });
+  }
+
+  async stop(guest: GuestProcess, { timeoutSeconds }: StopOptions): Promise<void> {
+    // The unit belongs to another Guest, and must not be stopped on behalf of this one.
+    if (this.#owner(guest) !== undefined) return;
+    const unit = serviceUnit(guest);
+    const gone = async () => hasEnded(await this.#units.status(unit));
+    if (timeoutSeconds > 0) await this.#units.change("stop", unit, timeoutSeconds * 1000).catch(() => {});
+    if (await gone()) return;
+    await this.#units.kill(unit, "SIGKILL");
+    await this.#units.change("stop", unit, KILL_WITHIN_MS).catch(() => {});
+    if (!(await gone()))
+      throw new QuorateError("StopFailed", `unit ${unit} does not stop; see systemctl status ${unit}`);
+  }
+
+  /**
+   * The older Guest that owns this unit, if there is one. Then the state of the unit is that Guest's, and this one
+   * never runs.
+   */
+  #owner(guest: GuestProcess): string | undefined {
+    const owner = this.#ownerOfUnit(guest.unit);
+    return owner === guest.name ? undefined : owner;
+  }
+
+  #ofAnother(guest: GuestProcess): GuestStatus | undefined {
+    const owner = this.#owner(guest);
+    if (owner === undefined) return undefined;
+    return { state: "Stopped", message: unitTaken(guest.unit, owner, guest.name) };
+  }
+
+  async #state(guest: GuestProcess, told: UnitStatus | undefined): Promise<GuestStatus> {
+    const unit = guest.unit;
+    if (told === undefined)
+      return { state: "Unknown", message: `systemd of this host does not report the state of ${unit}` };
+    const fault = this.#loops.see(unit, told) ?? faultOf(unit, told);
+    return { ...(await this.#plainState(guest, told)), ...(fault && { fault }) };
+  }
+
+  async #plainState(guest: GuestProcess, told: UnitStatus): Promise<GuestStatus> {
+    const { unit } = guest;
+    const { active, loaded, result, mainPid, startedAt } = told;
+    if (!loaded) return { state: "Stopped", message: `unit ${unit} is not on this host` };
+    if (active === "failed") return { state: "Stopped", message: `${unit} ended: ${result}` };
+    if (active === "inactive") return { state: "Stopped" };
+    await this.#mark(guest);
+    if (active !== "active") return { state: OTHER_STATES[active] };
+    return {
+      state: "Running",
+      ...(mainPid > 0 ? { pid: mainPid } : {}),
+      ...(startedAt === undefined ? {} : { startedAt }),
+    };
+  }
+
+  /**
+   * Writes a marker file, named after the unit and containing the Guest's `namespace/name`. It precedes the start and
+   * lasts until a reboot, so that the unit is found at a shutdown without an agent, or after its Guest is deleted.
+   */
+  async #mark(guest: GuestProcess): Promise<void> {
+    const unit = serviceUnit(guest);
+    const whose = `${guest.namespace}/${guest.name}`;
+    if (this.#marked.get(unit) === whose) return;
+    await this.#host.writeFileAtomic(`${PATHS.services}/${unit}`, whose, { mode: 0o600, untilReset: true });
+    this.#marked.set(unit, whose);
+  }
+}
+
+function faultOf(unit: string, { active, aliasOf, isEnabled, result }: UnitStatus): GuestFault | undefined {
+  if (active === "failed")
+    return { reason: UNIT_FAILED, message: `${unit} ended with ${result}; see journalctl -u ${unit}` };
+  if (active !== "active") return undefined;
+  if (aliasOf !== undefined) return isAlias(unit, aliasOf);
+  return isEnabled ? unitEnabled(unit) : undefined;
+}
+
+/** The fault for a unit alias, which is refused because two Guests could then control one unit. */
+function isAlias(unit: string, real: string): GuestFault {
+  return { reason: UNIT_IS_ALIAS, message: `${unit} is an alias of ${real}; set spec.service.unit to ${real}` };
+}
+
+/** A unit that systemd does not report may still run. */
+function hasEnded(told: UnitStatus | undefined): boolean {
+  return told?.active === "inactive" || told?.active === "failed";
+}
+
+/** Units that ran on this host as guests in this boot. They may have ended since. */
+async function markedServices(host: Host): Promise<string[]> {
+  const names = await host.folders.list(PATHS.services);
+  return names.filter((name) => UNIT.test(name)).sort();
+}
+
+/** The message for a Guest whose unit belongs to an older Guest. */
+function unitTaken(unit: string, owner: string, guest: string): string {
+  return `unit ${unit} is that of Guest "${owner}", which is older than "${guest}"; two Guests of one unit would start it twice. Delete one of them`;
+}
+
+/** @throws QuorateError InvalidDefinition */
+function serviceUnit({ unit, name }: GuestProcess): string {
+  if (UNIT.test(unit)) return unit;
+  throw invalid(`guest "${name}": ${JSON.stringify(unit)} is not a service name; expected e.g. web.service`);
+}

@@ -1,0 +1,73 @@
+import { type Host, installDropIn } from "../../../host/index.ts";
+import { mapSettled, PATHS } from "../../../runtime/index.ts";
+import { UNIT } from "./shape.ts";
+
+/** Lists the units that must wait for the agent after a boot. Without this file, none is blocked. */
+const FILE = PATHS.startBar;
+/** A file that unblocks the units. It exists from the agent's return until the host shuts down or resets. */
+const LIFTED = PATHS.startBarLifted;
+const WRITES_AT_ONCE = 16;
+const DROP_IN_NAME = "quorate-waiting-for-agent";
+const DROP_IN = `# Written by Quorate. After a reboot this guest may run on another host, until the agent is back.
+[Unit]
+AssertPathExists=|${LIFTED}
+AssertPathExists=|!${FILE}
+`;
+
+/**
+ * Keeps a person or systemd from starting the units of guests after a reboot, until the agent is back. The drop-ins are
+ * in place beforehand, because a host may crash. They need no daemon-reload: systemd reads them at the next boot, and
+ * checks the paths at each start.
+ */
+export class StartBar {
+  readonly #host: Host;
+  /** The units that `lift` has last written. */
+  #lifted: readonly string[] | undefined;
+
+  constructor(host: Host) {
+    this.#host = host;
+  }
+
+  /** Blocks the start of these units, and of the ones already listed, with immediate effect. */
+  async set(units: readonly string[]): Promise<void> {
+    this.#lifted = undefined;
+    await this.#cover([...(await this.#covered()), ...units]);
+    await this.#host.removeFile(LIFTED);
+  }
+
+  /** Lets all units start in this boot, and blocks the given ones after the next. */
+  async lift(units: readonly string[]): Promise<void> {
+    if (this.#lifted?.join() === units.join()) return;
+    const inPlace = this.#lifted;
+    this.#lifted = undefined;
+    if (units.length > 0) await this.#host.writeFileAtomic(LIFTED, "", { mode: 0o644, untilReset: true });
+    await this.#cover(units, inPlace);
+    this.#lifted = units;
+  }
+
+  async #cover(given: readonly string[], inPlace: readonly string[] = []): Promise<void> {
+    const host = this.#host;
+    const units = [...new Set(given)].filter((unit) => UNIT.test(unit));
+    for (const unit of await this.#covered()) if (!units.includes(unit)) await host.removeFile(dropInOf(unit));
+    if (units.length === 0) return host.removeFile(FILE);
+    await host.writeFileAtomic(FILE, `${units.join("\n")}\n`, { mode: 0o644 });
+    const install = async (unit: string) => {
+      const present = (await host.readFile(dropInOf(unit)))?.toString();
+      if (present === undefined) await host.writeFileAtomic(dropInOf(unit), DROP_IN, { mode: 0o644 });
+      // Reload systemd: an earlier release's drop-in blocks the unit for as long as the list exists.
+      else if (present !== DROP_IN) await installDropIn(host, unit, DROP_IN_NAME, DROP_IN);
+    };
+    // Write concurrently, because the LRM's round waits for this and each file takes two syncs.
+    const added = units.filter((unit) => !inPlace.includes(unit));
+    while (added.length > 0) await mapSettled(added.splice(0, WRITES_AT_ONCE), install);
+  }
+
+  async #covered(): Promise<string[]> {
+    const lines = String((await this.#host.readFile(FILE)) ?? "").split("\n");
+    return lines.filter((unit) => UNIT.test(unit));
+  }
+}
+
+function dropInOf(unit: string): string {
+  return `/etc/systemd/system/${unit}.d/${DROP_IN_NAME}.conf`;
+}

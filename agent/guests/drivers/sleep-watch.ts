@@ -1,0 +1,64 @@
+import type { Clock } from "../../../lib/clock.ts";
+import type { Logger } from "../../../lib/log.ts";
+import type { UnitFreezer } from "./hold.ts";
+
+export interface SleepWatchOptions {
+  readonly clock: Clock;
+  /** Milliseconds that this host was awake (CLOCK_MONOTONIC), from some fixed point. */
+  readonly awakeMs: () => number;
+  readonly hold: Pick<UnitFreezer, "hold" | "release" | "held">;
+  /** Units of this cluster's guests that may run here. */
+  readonly units: () => Promise<readonly string[]>;
+  /** When the newest successful renewal of the node's Lease was sent. Undefined before the first. */
+  readonly renewedAt: () => number | undefined;
+  readonly log: Logger;
+}
+
+/** The host was suspended if elapsed time gains this much on awake time. Otherwise they differ only by rounding. */
+const SLEPT_MS = 1_000;
+
+/**
+ * Freezes the guests of a host that wakes from suspend. Its watchdog was suspended too, so it may count as fenced. The
+ * guests resume only after the API server accepts a Lease renewal sent after the wake-up, which rules that out.
+ */
+export class SleepWatch {
+  readonly #options: SleepWatchOptions;
+  #sleptMs: number | undefined;
+  #heldAt: number | undefined;
+  #isHeld = false;
+
+  constructor(options: SleepWatchOptions) {
+    this.#options = options;
+  }
+
+  /** Detects a suspend of the host, and freezes or thaws its guests. @throws QuorateError NotHeld, NotReleased */
+  async check(): Promise<void> {
+    const { clock, awakeMs, hold, units, renewedAt, log } = this.#options;
+    const sleptMs = clock.elapsedMs() - awakeMs();
+    const before = this.#sleptMs;
+    this.#sleptMs = sleptMs;
+    if (before === undefined) {
+      // An earlier agent may have ended while the guests were frozen.
+      if ((await hold.held()).length > 0) this.#heldAt = clock.elapsedMs();
+      this.#isHeld = this.#heldAt !== undefined;
+    } else if (sleptMs - before > SLEPT_MS) {
+      this.#heldAt = clock.elapsedMs();
+      this.#isHeld = false;
+      log.warn(
+        { sleptMs: Math.round(sleptMs - before) },
+        "this host slept: its guests are frozen until its Lease is confirmed",
+      );
+    }
+    if (this.#heldAt === undefined) return;
+    const renewed = renewedAt();
+    if (renewed !== undefined && renewed > this.#heldAt) {
+      await hold.release();
+      this.#heldAt = undefined;
+      log.warn("the Lease is still this host's: its guests resume");
+      return;
+    }
+    if (this.#isHeld) return;
+    await hold.hold(await units());
+    this.#isHeld = true;
+  }
+}

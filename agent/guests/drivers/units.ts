@@ -1,0 +1,222 @@
+import { classify, QuorateError } from "../../../lib/errors.ts";
+import { type Host, unitBlocks } from "../../host/index.ts";
+import type { GuestKey, GuestProcess, GuestStatus } from "./driver.ts";
+import { guestOfUnit } from "./names.ts";
+
+const TIMEOUT_MS = 30_000;
+const PROPERTIES = [
+  "Id",
+  "LoadState",
+  "ActiveState",
+  "MainPID",
+  "Result",
+  "ExecMainStatus",
+  "ActiveEnterTimestamp",
+  "Names",
+  "SubState",
+  "NRestarts",
+  "UnitFileState",
+];
+const CONTAINER = /^([^.]+\.[^.]+)\.container\.service$/;
+const KNOWN = ["active", "inactive", "failed", "activating", "deactivating"] as const;
+
+/** Maps the systemd states other than active, inactive and failed to guest states. */
+export const UNIT_STATES = { activating: "Starting", deactivating: "Stopping", other: "Unknown" } as const;
+
+/** A unit's state as reported by systemd. */
+export interface UnitStatus {
+  readonly active: (typeof KNOWN)[number] | "other";
+  /** False when systemd has no such unit. */
+  readonly loaded: boolean;
+  readonly mainPid: number;
+  /** How the unit ended, such as `exit-code 1` or `signal 9`. */
+  readonly result: string;
+  /** When the unit became active; RFC 3339, whole seconds. */
+  readonly startedAt?: string;
+  /** The unit's real name, if it was asked for by an alias. */
+  readonly aliasOf?: string;
+  /** The unit starts at boot. */
+  readonly isEnabled?: true;
+  /** Set while systemd waits to restart the failed unit. It is the restart count, and so identifies the failure. */
+  readonly failedRun?: number;
+}
+
+export interface TransientUnit {
+  readonly name: string;
+  readonly description: string;
+  readonly folder: string;
+  /** A file in `folder` for the unit's stderr. Default: the journal. */
+  readonly log?: string;
+  /** Further settings of the unit, as systemd names them. */
+  readonly properties: readonly string[];
+  readonly command: readonly string[];
+}
+
+/** Units of the host's systemd. A failed query throws `UnitUnknown`, and never counts as a stopped unit. */
+export class HostUnits {
+  readonly #host: Host;
+
+  constructor(host: Host) {
+    this.#host = host;
+  }
+
+  async status(unit: string): Promise<UnitStatus> {
+    const status = (await this.statuses([unit])).get(unit);
+    if (status === undefined) throw unknown(unit, new Error("systemctl show did not report its state"));
+    return status;
+  }
+
+  /** The states by name, from a single command. Units without an answer are left out. */
+  async statuses(units: readonly string[]): Promise<Map<string, UnitStatus>> {
+    const asked = [...new Set(units)];
+    if (asked.length === 0) return new Map();
+    const told = await this.#host.systemd?.watch(asked, PROPERTIES);
+    const blocks = told ?? (await this.#show(asked));
+    if (blocks.length !== asked.length)
+      throw unknown(asked.join(", "), new Error(`systemctl show reported ${blocks.length} units`));
+    return new Map(
+      asked.flatMap((unit, i) => {
+        const block = blocks[i];
+        // D-Bus is queried per unit, so only the output of systemctl needs its name checked.
+        const isOfUnit = told || block?.get("Id") === unit || block?.get("Names")?.split(" ").includes(unit);
+        if (block === undefined || !isOfUnit) return [];
+        const status = parsed.get(block) ?? statusOf(block, unit);
+        parsed.set(block, status);
+        return status === undefined ? [] : [[unit, status] as const];
+      }),
+    );
+  }
+
+  /** The states of guests, from a single query. Never throws: a state that cannot be determined is `Unknown`. */
+  async guestStates(
+    guests: readonly GuestProcess[],
+    stateOf: (guest: GuestProcess, told: UnitStatus) => Promise<GuestStatus>,
+  ): Promise<GuestStatus[]> {
+    try {
+      const statuses = await this.statuses(guests.map(({ unit }) => unit));
+      const one = (guest: GuestProcess): Promise<GuestStatus> | GuestStatus => {
+        const told = statuses.get(guest.unit);
+        if (told !== undefined) return stateOf(guest, told);
+        return { state: "Unknown", message: `systemd of this host does not report the state of ${guest.unit}` };
+      };
+      return await Promise.all(guests.map(one));
+    } catch (error) {
+      return guests.map(() => ({ state: "Unknown", message: classify(error).message }));
+    }
+  }
+
+  async #show(units: readonly string[]): Promise<Map<string, string>[]> {
+    const properties = `--property=${PROPERTIES.join()}`;
+    return unitBlocks((await this.#systemctl("show", "--timestamp=unix", properties, "--", ...units)).stdout);
+  }
+
+  /** Starts a transient unit. Its parent is systemd, so it outlives this process. */
+  async start({ name, description, folder, log, properties, command }: TransientUnit): Promise<void> {
+    await this.resetFailed(name);
+    await this.#host.run(
+      "systemd-run",
+      [
+        ...["--quiet", "--no-ask-password", `--unit=${name}`, `--description=${description}`, "--service-type=exec"],
+        ...["--slice=quorate-guests.slice", `--working-directory=${folder}`, "--property=KillMode=mixed"],
+        ...[
+          "--property=StandardInput=null",
+          "--property=StandardOutput=null",
+          `--property=StandardError=${log === undefined ? "journal" : `append:${folder}/${log}`}`,
+        ],
+        ...properties.map((property) => `--property=${property}`),
+        "--",
+        // systemd replaces `$NAME` by variables of its environment, also in arguments.
+        ...command.map((word) => word.replaceAll("$", "$$$$")),
+      ],
+      { timeoutMs: TIMEOUT_MS },
+    );
+  }
+
+  /** A failed transient unit stays loaded, and leaves the host degraded. */
+  async resetFailed(unit: string): Promise<void> {
+    if ((await this.#host.systemd?.list(unit))?.length === 0) return;
+    await this.#host.run("systemctl", ["reset-failed", "--", unit], { timeoutMs: TIMEOUT_MS, exitCodes: [0, 1, 5] });
+  }
+
+  /** Sets the CPU weight until the unit stops. Undefined restores the default. */
+  async setCpuWeight(unit: string, weight: number | undefined): Promise<void> {
+    const args = ["--no-ask-password", "set-property", "--runtime", "--", unit, `CPUWeight=${weight ?? ""}`];
+    await this.#host.run("systemctl", args, { timeoutMs: TIMEOUT_MS });
+  }
+
+  /** Starts or stops a unit the host has. */
+  async change(verb: "start" | "stop", unit: string, timeoutMs: number): Promise<void> {
+    const result = verb === "start" ? await this.#host.systemd?.start(unit, timeoutMs) : undefined;
+    if (result === undefined) await this.#host.run("systemctl", ["--no-ask-password", verb, "--", unit], { timeoutMs });
+    else if (result !== "done" && result !== "skipped")
+      throw new QuorateError("StartFailed", `the start of ${unit} ended with "${result}"; see journalctl -u ${unit}`);
+  }
+
+  async kill(unit: string, signal: "SIGTERM" | "SIGKILL"): Promise<void> {
+    // A unit that has already ended cannot be killed. That is fine.
+    await this.#host.run("systemctl", ["kill", `--signal=${signal}`, "--", unit], {
+      timeoutMs: TIMEOUT_MS,
+      exitCodes: [0, 1],
+    });
+  }
+
+  /** Units of guests, of this or of all namespaces, that have not certainly ended. */
+  async guests(namespace?: string): Promise<GuestKey[]> {
+    const pattern = namespace === undefined ? "quorate-guest-*.service" : `quorate-guest-${namespace}.*.service`;
+    return (await this.#notEnded(pattern)).flatMap((unit) => guestOfUnit(unit) ?? []);
+  }
+
+  /** The containers of all namespaces whose units have not certainly ended. */
+  async containers(): Promise<GuestKey[]> {
+    const units = (await this.#notEnded("quorate-guest-*.service")).filter((unit) => CONTAINER.test(unit));
+    return units.flatMap((unit) => guestOfUnit(unit.replace(CONTAINER, "$1.service")) ?? []);
+  }
+
+  async #notEnded(pattern: string): Promise<string[]> {
+    const units = (await this.#host.systemd?.list(pattern)) ?? (await this.#list(pattern));
+    return units.flatMap(({ name, active }) => (active === "inactive" || active === "failed" ? [] : name));
+  }
+
+  async #list(pattern: string): Promise<{ name: string; active: string }[]> {
+    const { stdout } = await this.#systemctl("list-units", "--all", "--plain", "--full", "--no-legend", "--", pattern);
+    return stdout.split("\n").map((line) => {
+      const [name = "", , active = ""] = line.trim().split(/\s+/);
+      return { name, active };
+    });
+  }
+
+  async #systemctl(...args: string[]) {
+    return this.#host.run("systemctl", args, { timeoutMs: TIMEOUT_MS }).catch((error: unknown) => {
+      throw unknown(args.at(-1) ?? "", error);
+    });
+  }
+}
+
+/** Caches parsed statuses. The D-Bus client returns the same object while a unit is unchanged. */
+const parsed = new WeakMap<object, UnitStatus | undefined>();
+
+function statusOf(value: ReadonlyMap<string, string>, unit: string): UnitStatus | undefined {
+  const active = value.get("ActiveState");
+  const id = value.get("Id");
+  if (active === undefined || id === undefined) return undefined;
+  const hasFailed = value.get("SubState") === "auto-restart" && value.get("Result") !== "success";
+  const since = /^@([0-9]+)/.exec(value.get("ActiveEnterTimestamp") ?? "")?.[1];
+  return {
+    active: KNOWN.find((known) => known === active) ?? "other",
+    loaded: value.get("LoadState") !== "not-found",
+    mainPid: Number(value.get("MainPID") ?? 0),
+    result: `${value.get("Result") ?? "success"} ${value.get("ExecMainStatus") ?? 0}`,
+    ...(id === unit ? {} : { aliasOf: id }),
+    ...(value.get("UnitFileState") === "enabled" ? { isEnabled: true } : {}),
+    ...(hasFailed ? { failedRun: Number(value.get("NRestarts") ?? 0) } : {}),
+    ...(since === undefined ? {} : { startedAt: new Date(Number(since) * 1000).toISOString().replace(".000Z", "Z") }),
+  };
+}
+
+function unknown(unit: string, cause: unknown): QuorateError {
+  return new QuorateError(
+    "UnitUnknown",
+    `systemd of this host does not report the state of ${unit}: ${classify(cause).message}`,
+    { cause },
+  );
+}

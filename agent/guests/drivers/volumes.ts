@@ -1,0 +1,45 @@
+import { QuorateError } from "../../../lib/errors.ts";
+import type { Host } from "../../host/index.ts";
+import { mapSettled } from "../../runtime/index.ts";
+import type { ActiveVolume, StorageDriver, VolumeRef } from "../../storage/drivers/index.ts";
+import type { DeviceNumber, Disk, GuestDefinition } from "./driver.ts";
+import { invalid } from "./names.ts";
+
+type FindStorage = (name: string) => StorageDriver | undefined;
+
+/** The storage of one of the guest's volumes on this host. @throws QuorateError StorageMissing */
+export function storageOf(guest: GuestDefinition, ref: VolumeRef, find: FindStorage): StorageDriver {
+  const storage = find(ref.storage);
+  if (storage !== undefined) return storage;
+  throw new QuorateError("StorageMissing", `storage "${ref.storage}" of guest "${guest.name}" is not on this node`);
+}
+
+/**
+ * Makes the guest's volumes writable on this node, and grows them to their defined size. Only the guest's node may call
+ * it. Throws `StorageMissing`, and the errors of `StorageDriver.activate`.
+ */
+export async function activateVolumes(host: Host, guest: GuestDefinition, find: FindStorage): Promise<Disk[]> {
+  return mapSettled(guest.volumes, async (ref) => {
+    const storage = storageOf(guest, ref, find);
+    const active = await storage.activate(ref, guest.uid, ref.fileSystem);
+    if (active.isFileSystem === true && ref.fileSystem === undefined)
+      throw invalid(
+        `volume "${ref.volume}" of guest "${guest.name}" holds the files of a container; make the Guest a container, or give it another volume`,
+      );
+    // A volume that cannot grow must not keep its guest from starting; the driver reports it.
+    if (ref.isState !== true) await storage.grow(ref, ref.sizeBytes).catch(() => false);
+    return diskAt(host, ref.volume, active);
+  });
+}
+
+export async function diskAt(host: Host, volume: string, { path, direct }: ActiveVolume): Promise<Disk> {
+  const device = path.startsWith("/dev/") ? await deviceNumber(host, path) : undefined;
+  return { volume, path, direct, ...(device === undefined ? {} : { device }) };
+}
+
+/** The device number that a path currently resolves to. Undefined if it is not a device. */
+export async function deviceNumber(host: Host, path: string): Promise<DeviceNumber | undefined> {
+  const { stdout } = await host.run("stat", ["-L", "-c", "%F:%t:%T", "--", path], { timeoutMs: 15_000 });
+  const [type = "", major = "", minor = ""] = stdout.split(":");
+  return type.endsWith("special file") ? [Number.parseInt(major, 16), Number.parseInt(minor, 16)] : undefined;
+}

@@ -1,0 +1,59 @@
+import type { Clock } from "../../../lib/clock.ts";
+import type { QuorateError } from "../../../lib/errors.ts";
+import { TaskRunner } from "../../../lib/kube/index.ts";
+import type { Logger } from "../../../lib/log.ts";
+import type { Import, Progress } from "./imports.ts";
+
+const AT_A_TIME = 3;
+
+/** A failed download is retried soon, as it resumes. After other failures, a retry repeats the whole download. */
+function backoff(error: QuorateError) {
+  const baseMs = error.reason === "DownloadFailed" ? 5_000 : error.class === "user" ? 300_000 : 30_000;
+  return { baseMs, maxMs: 64 * baseMs };
+}
+
+/** The state of an image's latest import. */
+export interface Job {
+  /** Set while the import runs. */
+  readonly progress: Progress | undefined;
+  readonly failure: QuorateError | undefined;
+}
+
+/** Imports that run in the background, one for each key. A task's fingerprint is the source of its import. */
+export class Jobs {
+  readonly tasks: TaskRunner;
+  readonly #progress = new Map<string, Progress>();
+
+  constructor(clock: Clock, log: Logger) {
+    this.tasks = new TaskRunner({
+      name: "images",
+      clock,
+      backoff,
+      onEnd: (key, { error, abort }) => {
+        this.#progress.delete(key);
+        if (error && !abort.signal.aborted) log.warn({ image: key, reason: error.reason }, error.message);
+      },
+    });
+  }
+
+  get(key: string): Job {
+    return { progress: this.#progress.get(key), failure: this.tasks.get(key)?.error };
+  }
+
+  /** Starts the import, unless it runs, backs off after a failure, or must wait for others. */
+  want(key: string, source: string, first: Progress, work: (job: Import) => Promise<void>): Job {
+    const { tasks } = this;
+    // The caller still lacks the image, so forget an earlier success, or a failure with another source.
+    const last = tasks.get(key);
+    if (last?.isRunning === false && (last.error === undefined || last.fingerprint !== source)) void tasks.cancel(key);
+    if (tasks.isDue(key, source) && tasks.running < AT_A_TIME) this.start(key, source, first, work);
+    return this.get(key);
+  }
+
+  /** Starts the import at once. No other import of this key may be running. */
+  start(key: string, source: string, first: Progress, work: (job: Import) => Promise<void>) {
+    const onProgress = (progress: Progress) => this.tasks.isRunning(key) && this.#progress.set(key, progress);
+    this.#progress.set(key, first);
+    return this.tasks.start(key, source, (signal) => work({ key, signal, onProgress }));
+  }
+}

@@ -1,0 +1,103 @@
+/** Implements `Records` with the API server and the agent's caches. */
+import {
+  bytesOf,
+  GUESTS,
+  type Guest,
+  HA_RESOURCES,
+  implicitResource,
+  isAgentOf,
+  MIGRATIONS,
+  type Migration,
+  MOVES_ANNOTATION,
+  nodeLeaseName,
+  parseMoves,
+} from "../../../crds/index.ts";
+import { QuorateError } from "../../../lib/errors.ts";
+import { LEASES, leaseHolder } from "../../../lib/kube/index.ts";
+import type { NodeCaches } from "../../caches.ts";
+import type { NodeAgentOptions } from "../../options.ts";
+import { patchStatus } from "../../runtime/index.ts";
+import type { GuestWatch } from "../drivers/index.ts";
+import type { Records } from "./parts.ts";
+import type { Limits, Move } from "./types.ts";
+
+export interface ClusterRecordsOptions
+  extends Pick<NodeAgentOptions, "node" | "namespace" | "client" | "clock">,
+    Pick<Records, "announce"> {
+  readonly guests: Pick<GuestWatch, "observe" | "running" | "prepareArrival">;
+  readonly caches: Pick<NodeCaches, "continues" | "guest">;
+  /** Finds a Migration in the cache. */
+  readonly migration: (uid: string) => Migration | undefined;
+  readonly isArmed: () => boolean;
+  readonly goesDown: () => boolean;
+  /** The other members of this host's corosync, if that is quorate. */
+  readonly members: () => readonly string[];
+}
+
+const DOWNTIME_MS = 100;
+const ARMING_MS = 10_000;
+
+export function clusterRecords(options: ClusterRecordsOptions): Records {
+  const { namespace, client, caches, announce, guests } = options;
+  return {
+    announce,
+    refresh: () => guests.observe(),
+    hasProcess: (name) => guests.running(name) !== false,
+    prepareArrival: (guest) => guests.prepareArrival(guest),
+    guest: (name) => caches.guest(name),
+    whyCannotReceive: (move) => whyCannotReceive(move, options),
+    readGuest: (name) => client.get(GUESTS, { namespace, name }),
+    reserve: (guest, reservedRun) =>
+      patchStatus(options, GUESTS, guest, { reservedRun }, { resourceVersion: guest.metadata.resourceVersion }),
+    readLease: async (of) => {
+      const lease = await client.get(LEASES, { namespace, name: nodeLeaseName(of) });
+      const isHeld = lease !== undefined && isAgentOf(of, leaseHolder(lease));
+      return { isHeld, moves: parseMoves(lease?.metadata.annotations?.[MOVES_ANNOTATION]) };
+    },
+    limits: (migrationUid) => limitsOf(migrationUid, options),
+    admit: (move) => admit(move, options),
+  };
+}
+
+/** A Migration's spec is immutable, so the cache suffices, unless the command arrives before the Migration does. */
+async function limitsOf(uid: string | undefined, options: ClusterRecordsOptions): Promise<Limits> {
+  if (uid === undefined) return { downtimeMs: DOWNTIME_MS };
+  const { client, namespace, migration } = options;
+  const listed = async () => (await client.list(MIGRATIONS, { namespace })).items;
+  const { spec } = migration(uid) ?? (await listed()).find(({ metadata }) => metadata.uid === uid) ?? {};
+  if (spec === undefined) throw new QuorateError("Aborted", "its Migration was deleted");
+  const { type, network, bandwidth, maxDowntimeMilliseconds: downtimeMs = DOWNTIME_MS } = spec;
+  const rate = bandwidth === undefined ? {} : { bytesPerSecond: bytesOf(bandwidth) };
+  return { downtimeMs, ...rate, ...(type && { type }), ...(network && { network }) };
+}
+
+function whyCannotReceive({ source }: Move, { caches, goesDown, members }: ClusterRecordsOptions): string | undefined {
+  if (goesDown()) return "the host is shutting down";
+  if (!members().includes(source)) return `the host has no quorum together with ${source}`;
+  return caches.continues() ? undefined : "its Cluster has not adopted the host";
+}
+
+/**
+ * Checks that the target may receive the guest, which requires the CRM's command. Unlike a start, this need not read
+ * other nodes' Leases: the guest only resumes here after the source has handed it over.
+ */
+async function admit(move: Move, options: ClusterRecordsOptions): Promise<Guest> {
+  const { node, namespace, client, clock, isArmed } = options;
+  const key = { namespace, name: move.guest };
+  const [guest, resource] = await Promise.all([client.get(GUESTS, key), client.get(HA_RESOURCES, key)]);
+  const refused = (why: string) => new QuorateError("Aborted", `${node} does not take Guest "${move.guest}": ${why}`);
+  if (guest?.status?.nodeName !== move.source || guest.status.reservedRun !== move.run)
+    throw refused("it has changed since the migration began");
+  const { state, nodeName, targetNodeName, command } = (resource ?? implicitResource(guest)).status ?? {};
+  if (state !== "Migrate" || command?.uid !== move.uid || nodeName !== move.source || targetNodeName !== node)
+    throw refused("no command asks for this migration");
+  const hindered = whyCannotReceive(move, options);
+  if (hindered !== undefined) throw refused(hindered);
+  // The LRM arms the watchdog when it sees the command.
+  const until = clock.elapsedMs() + ARMING_MS;
+  while (resource !== undefined && !isArmed()) {
+    if (clock.elapsedMs() > until) throw refused(`its watchdog is not armed; see ClusterNode "${node}"`);
+    await clock.sleep(100);
+  }
+  return guest;
+}

@@ -1,0 +1,142 @@
+import type { MoveReport, MoveReports } from "../../../crds/index.ts";
+import { classify, QuorateError } from "../../../lib/errors.ts";
+import type { GuestLocks } from "../../runtime/index.ts";
+import { StartRefused } from "../drivers/index.ts";
+import type { MigrationMark } from "./marks.ts";
+import { isHandoverRecorded, type MoveParts } from "./parts.ts";
+import { requestIn } from "./requests.ts";
+import { Source } from "./source.ts";
+import { Target } from "./target.ts";
+
+export interface LiveMovesOptions extends MoveParts {
+  readonly locks: GuestLocks;
+}
+
+/** The interval between attempts to finish a migration doubles from `FIRST_POLL_MS` to `LAST_POLL_MS`. */
+const FIRST_POLL_MS = 125;
+const LAST_POLL_MS = 1_000;
+
+/** The live migrations from and to this node. */
+export class LiveMoves {
+  readonly #parts: MoveParts;
+  readonly #source: Source;
+  readonly #target: Target;
+  /** Aborted when a migration's handover is recorded in the Guest, to wake its polling loop. */
+  readonly #recorded = new WeakMap<MigrationMark, AbortController>();
+  #signal: AbortSignal | undefined;
+  #loaded: Promise<void> | undefined;
+
+  constructor({ locks, ...options }: LiveMovesOptions) {
+    const { marks } = options;
+    marks.subscribe((mark) => {
+      if (mark !== undefined) void this.#retryUntilFinished(mark);
+      locks.refresh();
+      // Later phases are written while the guest is paused, and a report must not prolong the downtime.
+      if (mark === undefined || mark.phase === "Sending" || mark.phase === "Incoming") options.onChange();
+    });
+    this.#parts = options;
+    this.#source = new Source(this.#parts);
+    this.#target = new Target(this.#parts);
+    options.mechanics.serve((from, request) => this.#answer(from, request));
+    locks.addState((guest) => {
+      const { source, target } = marks.get(guest)?.move ?? {};
+      if (!this.isUnsettled(guest)) return undefined;
+      if (target === options.node) return { operation: "Arrival", name: `from ${source}` };
+      return { operation: "Departure", name: `to ${target}` };
+    });
+  }
+
+  /**
+   * Loads the stored migration state, without the API server. Call it before any guest is reported or started. A second
+   * call only replaces the signal.
+   */
+  async begin(signal: AbortSignal): Promise<void> {
+    this.#signal = signal;
+    this.#loaded ??= this.#parts.marks.load();
+    await this.#loaded;
+  }
+
+  /** Retries the work that a migration's stored phase requires, until that mark is replaced or removed. */
+  async #retryUntilFinished(mark: MigrationMark): Promise<void> {
+    const { node, clock, log, marks } = this.#parts;
+    const { guest, source } = mark.move;
+    const recorded = new AbortController();
+    this.#recorded.set(mark, recorded);
+    let [said, isWoken] = ["", false];
+    for (let pause = FIRST_POLL_MS; ; pause = Math.min(2 * pause, LAST_POLL_MS)) {
+      const signals = [this.#signal, isWoken ? undefined : recorded.signal].filter((signal) => signal !== undefined);
+      await clock.sleep(pause, AbortSignal.any(signals)).catch(() => undefined);
+      isWoken = recorded.signal.aborted;
+      if (this.#signal?.aborted || marks.get(guest) !== mark) return;
+      try {
+        await (source === node ? this.#source : this.#target).settle(mark);
+      } catch (error) {
+        const { reason, message } = classify(error);
+        if (message !== said) log.warn({ guest, reason }, `the live migration is not settled yet: ${message}`);
+        said = message;
+      }
+    }
+  }
+
+  /** Call when an object changes. Wakes the polling loop of each migration whose handover is recorded. */
+  poke(): void {
+    const { marks, records } = this.#parts;
+    for (const mark of marks.all())
+      if (isHandoverRecorded(mark, records.guest(mark.move.guest))) this.#recorded.get(mark)?.abort("recorded");
+  }
+
+  /** See `Source.send`. */
+  send(...asked: Parameters<Source["send"]>): Promise<void> {
+    return this.#source.send(...asked);
+  }
+
+  /** Waits until this host has no unfinished migration of the guest. */
+  async settled(guest: string, signal: AbortSignal): Promise<void> {
+    while (this.has(guest)) await this.#parts.clock.sleep(FIRST_POLL_MS, signal);
+  }
+
+  async #answer(from: string, message: unknown): Promise<void> {
+    const { node } = this.#parts;
+    const request = requestIn(message);
+    const { source, target } = request.move;
+    if (source !== from || target !== node || from === node)
+      throw new QuorateError("Aborted", `${from} sent a request that is of no live migration from it to ${node}`);
+    await this.#target.answer(request);
+  }
+
+  has(guest: string): boolean {
+    return this.#parts.marks.has(guest);
+  }
+
+  isUnsettled(guest: string): boolean {
+    return this.#parts.marks.isUnsettled(guest);
+  }
+
+  /** @throws StartRefused while the guest's migration is unfinished here; WrongData if a storage error blocks it */
+  requireStartable(guest: string): void {
+    const { node, marks } = this.#parts;
+    const mark = marks.get(guest);
+    if (mark === undefined) return;
+    const what = `a live migration of Guest "${guest}" is not settled on ${node}`;
+    if (!marks.stuck.has(mark)) throw new StartRefused("Locked", `${what} yet`);
+    throw new QuorateError("WrongData", `${what}, because its storage fails; see the agent's log`);
+  }
+
+  /** Arriving guests that this node may have to resume, or has just resumed. */
+  incoming(): string[] {
+    return this.#incoming().flatMap(({ move }) => (this.isUnsettled(move.guest) ? [move.guest] : []));
+  }
+
+  /** The migration reports for the node's Lease. @param isGuarded whether an armed watchdog guards the guest */
+  reports(isGuarded: (guest: string) => boolean): MoveReports {
+    const told = this.#incoming().filter((mark) => mark.phase === "Resumed" || !this.#parts.marks.stuck.has(mark));
+    const here = told.map(({ move: { guest, ...move }, guestUid, phase }) => {
+      return [guest, { phase, ...move, guestUid, armed: isGuarded(guest) } as MoveReport] as const;
+    });
+    return new Map([...this.#source.reports(), ...here]);
+  }
+
+  #incoming(): MigrationMark[] {
+    return this.#parts.marks.all().filter(({ move }) => move.target === this.#parts.node);
+  }
+}

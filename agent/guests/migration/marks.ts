@@ -1,0 +1,112 @@
+/** The durable state of this host's live migrations: one file ("mark") per guest, which survives a power cut. */
+
+import type { Host } from "../../host/index.ts";
+import { number, PATHS, record, StateFile, text } from "../../runtime/index.ts";
+import type { Move } from "./types.ts";
+
+export interface MigrationMark {
+  readonly move: Move;
+  readonly guestUid: string;
+  /** The source stores `Sending` and `HandedOver`; the target stores the other phases. */
+  readonly phase: "Sending" | "HandedOver" | "Incoming" | "Complete" | "Resumed";
+  /** The target's addresses, so that the handover needs no API server. Absent in files of earlier releases. */
+  readonly addresses?: readonly string[];
+  /** Set from phase `Complete` on: the target's disks contain all writes up to this time. */
+  readonly dataTime?: string;
+  /** The time from the migration's last snapshot until the guest was paused. */
+  readonly seconds?: number | undefined;
+}
+
+export const MARK = new StateFile<MigrationMark>(
+  record({
+    move: record({ guest: text, uid: text, source: text, target: text, run: number }),
+    guestUid: text,
+    phase: text,
+  }),
+  {
+    reason: "MigrationStateBroken",
+    remedy: "If the guest runs on another host, end its process here. Then remove the file",
+  },
+);
+
+export type MarkHost = Pick<Host, "folders" | "readFile" | "removeFile" | "writeFileAtomic">;
+
+/** The cluster in which this host has an unfinished live migration. A host serves one cluster at a time. */
+export async function namespaceWithMoves(host: MarkHost): Promise<string | undefined> {
+  return (await host.folders.list(PATHS.migrations)).find((file) => file.endsWith(".json"))?.split(".")[0];
+}
+
+/** The stored state of each guest's live migration. Readers see a change only after it is on disk. */
+export class MigrationMarks {
+  readonly #host: MarkHost;
+  readonly #namespace: string;
+  readonly #listeners: ((mark?: MigrationMark) => void)[] = [];
+  readonly #marks = new Map<string, MigrationMark>();
+  /** Guests whose state file could not be written. The write may have reached the disk regardless. */
+  readonly #failedWrites = new Set<string>();
+  /** Migrations with no process left here, but a disk error. They must not block the guest's start elsewhere. */
+  readonly stuck = new WeakSet<MigrationMark>();
+
+  constructor(host: MarkHost, namespace: string) {
+    this.#host = host;
+    this.#namespace = namespace;
+  }
+
+  /** @param onChange called with each stored mark, and without an argument after a removal */
+  subscribe(onChange: (mark?: MigrationMark) => void): void {
+    this.#listeners.push(onChange);
+  }
+
+  /** Whether the guest is migrating from or to this node. It cannot be started here meanwhile. */
+  has(guest: string): boolean {
+    return this.#marks.has(guest);
+  }
+
+  /** Whether a migration keeps the guest from counting as running here, whatever the state of its process. */
+  isUnsettled(guest: string): boolean {
+    const mark = this.#marks.get(guest);
+    return mark !== undefined && mark.phase !== "Sending" && !this.stuck.has(mark);
+  }
+
+  /** Throws if a state file is unreadable: without it, a guest that was handed over could run twice. */
+  async load(): Promise<void> {
+    for (const mark of await MARK.readAll(this.#host, PATHS.migrations, this.#namespace)) this.#keep(mark);
+  }
+
+  get(guest: string): MigrationMark | undefined {
+    return this.#marks.get(guest);
+  }
+
+  all(): MigrationMark[] {
+    return [...this.#marks.values()];
+  }
+
+  async set(mark: MigrationMark): Promise<void> {
+    const { guest } = mark.move;
+    this.#failedWrites.add(guest);
+    await MARK.write(this.#host, this.#file(guest), mark);
+    this.#failedWrites.delete(guest);
+    this.#keep(mark);
+  }
+
+  /** Rewrites `mark` if a later write failed, because that write may have reached the disk. */
+  async confirm(mark: MigrationMark): Promise<void> {
+    if (this.#failedWrites.has(mark.move.guest)) await this.set(mark);
+  }
+
+  async remove(guest: string): Promise<void> {
+    await this.#host.removeFile(this.#file(guest));
+    this.#marks.delete(guest);
+    for (const listener of this.#listeners) listener();
+  }
+
+  #keep(mark: MigrationMark): void {
+    if (this.#marks.get(mark.move.guest) === mark) return;
+    this.#marks.set(mark.move.guest, mark);
+    for (const listener of this.#listeners) listener(mark);
+  }
+
+  #file(guest: string): string {
+    return `${PATHS.migrations}/${this.#namespace}.${guest}.json`;
+  }
+}

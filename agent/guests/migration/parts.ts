@@ -1,0 +1,51 @@
+/** What both ends of a live migration need of their agent and of the cluster. */
+import type { Guest, MoveReports } from "../../../crds/index.ts";
+import type { Clock } from "../../../lib/clock.ts";
+import type { Logger } from "../../../lib/log.ts";
+import type { MigrationMark, MigrationMarks } from "./marks.ts";
+import type { Limits, Mechanics, Move } from "./types.ts";
+
+export interface Records {
+  /** Finds the Guest in the cache. */
+  guest(name: string): Guest | undefined;
+  /** Why this host must stop receiving the guest, if it must. Does not contact the API server. */
+  whyCannotReceive(move: Move): string | undefined;
+  /** Polls the state of the guests on this host. */
+  refresh(): Promise<void>;
+  /** Whether the guest had a process at the last poll. True if unknown. */
+  hasProcess(guest: string): boolean;
+  /** See `GuestWatch.prepareArrival`. */
+  prepareArrival(guest: Guest): Promise<void>;
+  /** Reads the Guest from the API server with a quorum read, bypassing the cache. */
+  readGuest(name: string): Promise<Guest | undefined>;
+  /** Sets `status.reservedRun`. Fails if the Guest has changed since it was read. */
+  reserve(guest: Guest, run: number): Promise<void>;
+  /** Reads a node's Lease with a quorum read. `isHeld` means that the node's own agent holds it. */
+  readLease(node: string): Promise<{ readonly isHeld: boolean; readonly moves: MoveReports | undefined }>;
+  limits(migrationUid: string | undefined): Promise<Limits>;
+  /** Renews this node's Lease with the present reports. Throws unless this agent holds it, and is quorate. */
+  announce(signal: AbortSignal): Promise<void>;
+  /** Returns the current Guest if this node may receive it, and throws otherwise. */
+  admit(move: Move): Promise<Guest>;
+}
+
+export interface MoveParts {
+  readonly node: string;
+  readonly namespace: string;
+  readonly clock: Clock;
+  readonly log: Logger;
+  readonly marks: MigrationMarks;
+  readonly mechanics: Mechanics;
+  readonly records: Records;
+  /** Called when a migration report for the Lease has changed. */
+  readonly onChange: () => void;
+}
+
+export function runOf(guest: Guest | undefined): number {
+  return guest?.status?.run?.number ?? 0;
+}
+
+/** Whether the CRM has recorded the handover, or never will because the Guest was deleted, moved or restarted. */
+export function isHandoverRecorded({ move, guestUid }: MigrationMark, guest: Guest | undefined): boolean {
+  return guest?.metadata.uid !== guestUid || guest.status?.nodeName !== move.source || runOf(guest) >= move.run;
+}

@@ -1,0 +1,39 @@
+/** Validates the requests that a migration's source sends to its target. */
+import { count, list, number, optional, record, text, textThat } from "../../runtime/index.ts";
+import type { Request } from "./types.ts";
+
+const OPS: readonly string[] = ["check", "prepare", "complete", "handOver", "abort"] satisfies Request["op"][];
+
+const head = record({
+  op: textThat((op) => OPS.includes(op)),
+  move: record({
+    // The guest's name becomes part of file paths.
+    guest: textThat((name) => /^[a-z0-9-]{1,63}$/.test(name)),
+    uid: text,
+    source: text,
+    target: text,
+    run: count,
+  }),
+});
+const complete = record({ seconds: optional(count) });
+const check = record({
+  needs: record({
+    machineType: text,
+    qemuVersion: text,
+    accelerator: text,
+    cpuFeatures: list(text),
+    cpuVendor: optional(text),
+    bridges: list(text),
+    memoryBytes: number,
+    volumes: list(record({ name: text, storageName: text, bytes: number })),
+  }),
+});
+
+/** Validates a request, except for `setup`, which `Mechanics.receive` checks. @throws QuorateError ProtocolError */
+export function requestIn(message: unknown): Request {
+  const { op, move } = head(message, "request");
+  if (op === "check") return { op, move, ...check(message, "request") };
+  if (op === "prepare") return { op, move, setup: (message as { setup?: unknown }).setup };
+  if (op === "complete") return { op, move, ...complete(message, "request") };
+  return { op, move } as Request;
+}

@@ -1,0 +1,230 @@
+/**
+ * The source of a live migration, which alone decides the outcome. It may resume the guest until it has stored the
+ * phase `HandedOver`, and never afterwards.
+ */
+import { type Guest, isSameMove, type MoveFigures, type MoveReport, type SourcePhase } from "../../../crds/index.ts";
+import { classify, QuorateError } from "../../../lib/errors.ts";
+import { KeyedMutex } from "../../runtime/index.ts";
+import type { MigrationMark } from "./marks.ts";
+import { setRateMetrics } from "./metrics.ts";
+import { isHandoverRecorded, type MoveParts, runOf } from "./parts.ts";
+import type { Limits, Move, Progress, Request, Route } from "./types.ts";
+
+/** The timeout of the requests during which the guest is paused. */
+const IN_PAUSE_MS = 5_000;
+const TIMEOUT_MS: Readonly<Record<Request["op"], number>> = {
+  check: 30_000,
+  prepare: 300_000,
+  complete: IN_PAUSE_MS,
+  handOver: IN_PAUSE_MS,
+  abort: IN_PAUSE_MS,
+};
+/** The figures of a finished migration are reported for this long. */
+const ENDED_MS = 30_000;
+/** The rate is measured over at least this time, and figures are reported no more often. */
+const RATE_MS = 900;
+
+/** The in-memory state of an outgoing migration. It is lost when the agent restarts. */
+interface Attempt extends Pick<MigrationMark, "move" | "guestUid"> {
+  phase: SourcePhase;
+  figures: MoveFigures;
+  /** Cancels the transfer. Set only while the transfer runs. */
+  transfer?: AbortController | undefined;
+  sample?: { readonly at: number; readonly bytes: number };
+  pausedAt?: number;
+  isNotified?: true;
+  hasLeft?: true;
+  endedAt?: number;
+}
+
+export class Source {
+  readonly #parts: MoveParts;
+  readonly #attempts = new Map<string, Attempt>();
+  readonly #mutex = new KeyedMutex();
+
+  constructor(parts: MoveParts) {
+    this.#parts = parts;
+  }
+
+  /**
+   * Migrates a guest that has no unfinished migration here. Resolves after the handover. On rejection, the guest is
+   * unharmed on this host.
+   * @throws QuorateError LiveUnavailable if it cannot move live
+   */
+  async send(
+    name: string,
+    target: string,
+    { uid, migrationUid }: { readonly uid: string; readonly migrationUid?: string },
+    signal: AbortSignal,
+  ): Promise<void> {
+    const { node, marks, mechanics, records } = this.#parts;
+    const [guest, limits] = await Promise.all([records.readGuest(name), records.limits(migrationUid)]);
+    if (guest?.status?.nodeName !== node)
+      throw new QuorateError("WrongNode", `Guest "${name}" is not bound to ${node}, which therefore cannot move it`);
+    const move = {
+      guest: name,
+      uid,
+      source: node,
+      target,
+      run: Math.max(runOf(guest), guest.status.reservedRun ?? 0) + 1,
+    };
+    const transfer = new AbortController();
+    const guestUid = guest.metadata.uid ?? "";
+    const attempt: Attempt = { move, guestUid, phase: "Preparing", figures: {}, transfer };
+    await this.#ask({ op: "check", move, needs: await mechanics.needs(guest) }, limits, signal);
+    this.#attempts.set(name, attempt);
+    try {
+      await this.#transfer(guest, attempt, limits, AbortSignal.any([signal, transfer.signal]));
+    } finally {
+      attempt.transfer = undefined;
+      // End the downtime at once, by handover or local resume. Failures are retried while the mark exists.
+      const mark = marks.get(name);
+      if (mark !== undefined) await this.settle(mark).catch(() => undefined);
+      setRateMetrics(this.#parts.namespace, name, {});
+    }
+  }
+
+  async #transfer(guest: Guest, attempt: Attempt, limits: Limits, signal: AbortSignal): Promise<void> {
+    const { marks, mechanics, records } = this.#parts;
+    const { move, guestUid } = attempt;
+    const mark: MigrationMark = { move, guestUid, phase: "Sending", addresses: mechanics.addressesOf(move.target) };
+    await marks.set(mark);
+    // Report before reserving: a target that sees the reservation without the report infers an abort.
+    await records.announce(signal);
+    await records.reserve(guest, move.run);
+    const { snapshotAt, pausedAt } = await mechanics.send(move, guest, {
+      limits,
+      signal,
+      onProgress: (progress) => this.#note(attempt, progress),
+      prepare: (setup) => this.#ask({ op: "prepare", move, setup }, limits, signal),
+    });
+    attempt.pausedAt = pausedAt;
+    await this.#ask({ op: "complete", move, seconds: Math.floor((pausedAt - snapshotAt) / 1000) }, limits, signal);
+    signal.throwIfAborted();
+    await marks.set({ ...mark, phase: "HandedOver" });
+  }
+
+  /** Completes the handover or resumes the guest here, as the stored phase requires. Removes the mark last. */
+  settle(mark: MigrationMark): Promise<void> {
+    const { marks, records } = this.#parts;
+    const { move, guestUid } = mark;
+    return this.#mutex.run(move.guest, async () => {
+      if (marks.get(move.guest) !== mark) return;
+      const attempt = this.#attempts.get(move.guest) ?? { move, guestUid, phase: "Preparing", figures: {} };
+      this.#attempts.set(move.guest, attempt);
+      if (attempt.transfer === undefined)
+        return mark.phase === "HandedOver" ? this.#handOver(mark, attempt) : this.#resumeHere(mark);
+      // The handover of a deleted Guest could not be recorded.
+      const { uid, deletionTimestamp } = records.guest(move.guest)?.metadata ?? {};
+      if (uid !== guestUid || deletionTimestamp !== undefined)
+        attempt.transfer.abort(new QuorateError("GuestNotFound", `Guest "${move.guest}" was deleted while it moved`));
+    });
+  }
+
+  async #resumeHere(mark: MigrationMark): Promise<void> {
+    const { marks, mechanics } = this.#parts;
+    const { move } = mark;
+    await marks.confirm(mark);
+    await mechanics.resumeOnSource(move);
+    await marks.remove(move.guest);
+    this.#attempts.delete(move.guest);
+    // If this request is lost, the target learns of the abort from this node's Lease.
+    void this.#ask({ op: "abort", move }, { addresses: mark.addresses }).catch(() => undefined);
+  }
+
+  async #handOver(mark: MigrationMark, attempt: Attempt): Promise<void> {
+    const { clock, marks, mechanics, records } = this.#parts;
+    if (!attempt.isNotified) await this.#notifyTarget(mark, attempt);
+    if (!attempt.hasLeft) {
+      await mechanics.leave(mark.move);
+      await records.refresh();
+      attempt.hasLeft = true;
+    }
+    const guest = await records.readGuest(mark.move.guest);
+    if (!isHandoverRecorded(mark, guest) || (!attempt.isNotified && (await this.#isAwaited(mark.move, guest)))) return;
+    attempt.endedAt = clock.elapsedMs();
+    await marks.remove(mark.move.guest);
+  }
+
+  /** Whether the guest is still paused on the target, which depends on this agent if it has lost the API server. */
+  async #isAwaited(move: Move, guest: Guest | undefined): Promise<boolean> {
+    if (guest?.status?.nodeName !== move.target || runOf(guest) !== move.run) return false;
+    const { isHeld, moves } = await this.#parts.records.readLease(move.target);
+    const report = moves?.get(move.guest);
+    return isHeld && isSameMove(move, report) && report?.phase !== "Resumed";
+  }
+
+  /** Notifies the target of the handover. If that fails, the target learns of it from this node's Lease. */
+  async #notifyTarget({ addresses }: MigrationMark, attempt: Attempt): Promise<void> {
+    const { clock, log, onChange } = this.#parts;
+    const { move, pausedAt } = attempt;
+    try {
+      await this.#ask({ op: "handOver", move }, { addresses });
+      attempt.isNotified = true;
+      if (pausedAt !== undefined)
+        attempt.figures = { ...attempt.figures, downtimeMilliseconds: Math.round(clock.elapsedMs() - pausedAt) };
+    } catch (error) {
+      log.warn({ guest: move.guest }, `${move.target} has not confirmed the handover: ${classify(error).message}`);
+      // The target may resume the guest at any time from now on, so the downtime is not known.
+      delete attempt.pausedAt;
+    }
+    onChange();
+  }
+
+  async #ask(request: Request, route: Route, signal?: AbortSignal): Promise<void> {
+    const { clock, mechanics } = this.#parts;
+    const [late, done] = [new AbortController(), new AbortController()];
+    const ms = TIMEOUT_MS[request.op];
+    const silence = `${request.move.target} has not answered within ${ms / 1000} s; check its agent and the network`;
+    clock.sleep(ms, done.signal).then(
+      () => late.abort(new QuorateError("Stalled", silence)),
+      () => undefined,
+    );
+    const limit = AbortSignal.any([late.signal, ...(signal ? [signal] : [])]);
+    try {
+      await mechanics.ask(request, route, limit);
+    } catch (error) {
+      throw limit.aborted ? limit.reason : error;
+    } finally {
+      done.abort("answered");
+    }
+  }
+
+  #note(attempt: Attempt, { phase, bytes, total }: Progress): void {
+    const at = this.#parts.clock.elapsedMs();
+    attempt.sample ??= { at, bytes };
+    const ms = at - attempt.sample.at;
+    if (ms < RATE_MS && phase === attempt.phase && phase !== "Switchover") return;
+    const rate = ms >= RATE_MS && { bytesPerSecond: whole(((bytes - attempt.sample.bytes) * 1000) / ms) };
+    if (rate) attempt.sample = { at, bytes };
+    attempt.phase = phase;
+    attempt.figures = { ...attempt.figures, bytes: whole(bytes), total: whole(total), ...rate };
+    // The last bytes of a failed transfer may be counted after its end.
+    if (attempt.transfer !== undefined) setRateMetrics(this.#parts.namespace, attempt.move.guest, attempt.figures);
+  }
+
+  /** The Lease reports of all unfinished outgoing migrations, and of recently ended ones. */
+  reports(): [string, MoveReport][] {
+    const { node, clock, marks } = this.#parts;
+    const reportOf = (
+      { move: { guest, ...move }, guestUid }: Pick<MigrationMark, "move" | "guestUid">,
+      phase: SourcePhase,
+    ) => [guest, { phase, ...move, guestUid, ...this.#attempts.get(guest)?.figures }] satisfies [string, MoveReport];
+    const reports: [string, MoveReport][] = [];
+    for (const [name, attempt] of this.#attempts) {
+      if (attempt.endedAt === undefined) continue;
+      if (clock.elapsedMs() - attempt.endedAt <= ENDED_MS) reports.push(reportOf(attempt, "Ended"));
+      else if (marks.get(name) === undefined) this.#attempts.delete(name);
+    }
+    for (const mark of marks.all().filter(({ move }) => move.source === node)) {
+      const phase = mark.phase === "HandedOver" ? mark.phase : this.#attempts.get(mark.move.guest)?.phase;
+      reports.push(reportOf(mark, phase ?? "Preparing"));
+    }
+    return reports;
+  }
+}
+
+/** Rounds to a non-negative integer. Any other number would make the whole Lease report unparsable. */
+function whole(figure: number): number {
+  return Number.isFinite(figure) ? Math.max(0, Math.round(figure)) : 0;
+}

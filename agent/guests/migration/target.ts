@@ -1,0 +1,196 @@
+/**
+ * The target of a live migration. It may abort on its own until it has confirmed `Complete`. From then on it must wait
+ * until the source hands over, aborts or is fenced.
+ */
+import { isSameMove } from "../../../crds/index.ts";
+import { QuorateError } from "../../../lib/errors.ts";
+import { rfc3339 } from "../../../lib/kube/index.ts";
+import { KeyedMutex } from "../../runtime/index.ts";
+import { obstacles } from "./check.ts";
+import type { MigrationMark } from "./marks.ts";
+import { isHandoverRecorded, type MoveParts, runOf } from "./parts.ts";
+import type { Move, Needs, Request } from "./types.ts";
+
+/** The source's decision. `Unknown`: none will arrive, and the source may have handed the guest over. */
+type Verdict = "HandedOver" | "Aborted" | "Unknown";
+
+export class Target {
+  readonly #parts: MoveParts;
+  readonly #mutex = new KeyedMutex();
+  /** `Incoming` migrations whose machine this agent process started. Others failed, or predate its restart. */
+  readonly #receiving = new WeakSet<MigrationMark>();
+  /** `Resumed` migrations whose disks this agent process has taken over. */
+  readonly #taken = new WeakSet<MigrationMark>();
+  /** `Incoming` migrations that await `receive` or `complete`. Removing an entry flags it as interrupted. */
+  readonly #waiting = new WeakSet<MigrationMark>();
+
+  constructor(parts: MoveParts) {
+    this.#parts = parts;
+  }
+
+  /** Handles a source's request. `complete`, `handOver` and `abort` avoid the API server: the guest is paused. */
+  async answer(request: Request): Promise<void> {
+    const { move } = request;
+    if (request.op === "check") return this.#check(move, request.needs);
+    if (request.op === "prepare") return this.#mutex.run(move.guest, () => this.#prepare(move, request.setup));
+    if (request.op === "complete") return this.#mutex.run(move.guest, () => this.#complete(move, request.seconds));
+    if (request.op === "abort") {
+      this.#interrupt(this.#markOf(move));
+      return this.#follow(move, "Aborted");
+    }
+    const running = Promise.withResolvers<void>();
+    this.#follow(move, "HandedOver", running.resolve).then(running.resolve, running.reject);
+    return running.promise;
+  }
+
+  async #check(move: Move, needs: Needs): Promise<void> {
+    const { node, mechanics, records } = this.#parts;
+    const guest = records.guest(move.guest);
+    if (guest === undefined)
+      throw new QuorateError("GuestNotFound", `Guest "${move.guest}" is not known on ${node} yet`);
+    this.#requireSettled(move);
+    const causes = obstacles(needs, await mechanics.offer(guest));
+    if (causes.length > 0)
+      throw new QuorateError("LiveUnavailable", `"${move.guest}" cannot move live to ${node}: ${causes.join("; ")}`);
+  }
+
+  async #prepare(move: Move, setup: unknown): Promise<void> {
+    const { marks, mechanics, records } = this.#parts;
+    this.#requireSettled(move);
+    const { metadata } = await records.admit(move);
+    const addresses = mechanics.addressesOf(move.target);
+    const mark: MigrationMark = { move, guestUid: metadata.uid ?? "", phase: "Incoming", addresses };
+    await marks.set(mark);
+    // Announce, then read: whoever starts the guest later sees this node's Lease.
+    await records.announce(new AbortController().signal);
+    const admitted = await records.admit(move);
+    await records.prepareArrival(admitted);
+    await this.#waitFor(mark, mechanics.receive(move, admitted, setup));
+    await records.refresh();
+    this.#receiving.add(mark);
+  }
+
+  async #complete(move: Move, seconds: number | undefined): Promise<void> {
+    const { clock, marks, mechanics, records } = this.#parts;
+    const mark = this.#markOf(move);
+    if (mark === undefined || !this.#receiving.has(mark) || records.whyCannotReceive(move))
+      throw this.#abortedError(move);
+    await this.#waitFor(mark, mechanics.complete(move));
+    await marks.set({ ...mark, phase: "Complete", dataTime: rfc3339(clock.wallMs()), seconds });
+  }
+
+  /** @throws if the work was interrupted, even if it has succeeded: its disks are being discarded */
+  async #waitFor(mark: MigrationMark, work: Promise<void>): Promise<void> {
+    this.#waiting.add(mark);
+    const [result] = await Promise.allSettled([work]);
+    if (!this.#waiting.delete(mark)) throw this.#abortedError(mark.move);
+    if (result.status === "rejected") throw result.reason;
+  }
+
+  /** Cancels a wait for an image or for a dead source's memory, which would block the guest's start elsewhere. */
+  #interrupt(mark: MigrationMark | undefined): void {
+    if (mark === undefined || !this.#waiting.delete(mark)) return;
+    this.#receiving.delete(mark);
+    // `#carryOut` discards again, and reports a failure.
+    this.#parts.mechanics.discard(mark.move).catch(() => undefined);
+  }
+
+  #follow(move: Move, verdict: Verdict, onRunning?: () => void): Promise<void> {
+    return this.#mutex.run(move.guest, () => this.#carryOut(move, verdict, onRunning));
+  }
+
+  /** Resumes, salvages or discards the guest. @param onRunning set if the source waits for the guest to run */
+  async #carryOut(move: Move, verdict: Verdict, onRunning?: () => void): Promise<void> {
+    const { marks, mechanics, records } = this.#parts;
+    let mark = this.#markOf(move);
+    if (onRunning !== undefined && (mark === undefined || mark.phase === "Incoming")) throw this.#abortedError(move);
+    if (mark?.phase === "Complete" && verdict === "HandedOver") {
+      mark = { ...mark, phase: "Resumed" };
+      await marks.set(mark);
+    }
+    if (mark === undefined || this.#taken.has(mark)) return;
+    try {
+      if (mark.phase === "Resumed") await mechanics.resume(move, onRunning);
+      // Complete disks may be the only ones with the guest's last writes.
+      else if (mark.dataTime !== undefined && verdict === "Unknown")
+        await mechanics.salvage(move, mark.dataTime, mark.seconds);
+      else await mechanics.discard(move);
+    } catch (error) {
+      await records.refresh();
+      if (!records.hasProcess(move.guest)) this.#parts.marks.stuck.add(mark);
+      throw error;
+    }
+    this.#parts.marks.stuck.delete(mark);
+    await records.refresh();
+    if (mark.phase === "Resumed") this.#taken.add(mark);
+    else await marks.remove(move.guest);
+  }
+
+  /** Advances a migration when no request arrives from the source. Removes the mark last. */
+  async settle(mark: MigrationMark): Promise<void> {
+    const { marks, mechanics, records } = this.#parts;
+    const { move, phase, addresses = [] } = mark;
+    const isWaiting = this.#waiting.has(mark);
+    if (phase === "Resumed") return this.#arrive(mark);
+    if (this.#mutex.isTaken(move.guest) && !isWaiting) return;
+    // The source's decision arrives as a request or through its Lease. Neither path may block the other.
+    if (phase === "Complete") mechanics.listen(move, addresses).catch(() => undefined);
+    const isOrphan = !isWaiting && !this.#receiving.has(mark);
+    const givesUp = phase === "Incoming" && (isOrphan || records.whyCannotReceive(move) !== undefined);
+    const verdict = givesUp ? "Aborted" : await this.#verdict(mark);
+    if (verdict === undefined) return;
+    this.#interrupt(mark);
+    await this.#mutex.run(move.guest, async () => {
+      // The phase may have changed during the wait for the mutex.
+      if (marks.get(move.guest) === mark) await this.#carryOut(move, verdict);
+    });
+  }
+
+  /**
+   * Infers the source's decision from the API server. Reads the Lease before the Guest, because the source removes its
+   * report only after an abort, or once the Guest records the handover.
+   */
+  async #verdict({ move, guestUid }: MigrationMark): Promise<Verdict | undefined> {
+    const { node, records } = this.#parts;
+    const { isHeld, moves } = await records.readLease(move.source);
+    const report = moves?.get(move.guest);
+    const isReported = isSameMove(move, report);
+    if (isReported && report?.phase !== "HandedOver" && report?.phase !== "Ended")
+      return isHeld ? undefined : "Unknown";
+    const guest = await records.readGuest(move.guest);
+    if (guest?.metadata.uid !== guestUid || moves === undefined) return "Unknown";
+    const { nodeName, lastNodeName, reservedRun = 0 } = guest.status ?? {};
+    if (runOf(guest) === move.run && nodeName === node && lastNodeName === node) return "HandedOver";
+    // The guest was restarted or moved since, or Kubernetes was restored to a state before the migration.
+    if (runOf(guest) >= move.run || nodeName !== move.source || reservedRun < move.run) return "Unknown";
+    return isReported ? "HandedOver" : "Aborted";
+  }
+
+  /** Reports `Resumed` until the handover is recorded, or the source's report, which the CRM also needs, is gone. */
+  async #arrive(mark: MigrationMark): Promise<void> {
+    const { marks, records } = this.#parts;
+    const { move } = mark;
+    await this.#follow(move, "HandedOver");
+    const isOver =
+      isHandoverRecorded(mark, await records.readGuest(move.guest)) ||
+      !isSameMove(move, (await records.readLease(move.source)).moves?.get(move.guest));
+    if (isOver) await marks.remove(move.guest);
+  }
+
+  #markOf(move: Move): MigrationMark | undefined {
+    const mark = this.#parts.marks.get(move.guest);
+    return isSameMove(move, mark?.move) && mark?.move.source === move.source ? mark : undefined;
+  }
+
+  #requireSettled({ guest }: Move): void {
+    const { node, marks } = this.#parts;
+    if (marks.get(guest) !== undefined)
+      throw new QuorateError("Locked", `an earlier migration of Guest "${guest}" is not settled on ${node} yet`);
+  }
+
+  #abortedError(move: Move): QuorateError {
+    const { node, records } = this.#parts;
+    const why = records.whyCannotReceive(move) ?? "see its agent's log";
+    return new QuorateError("Aborted", `${node} has aborted the migration of Guest "${move.guest}": ${why}`);
+  }
+}

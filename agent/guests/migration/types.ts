@@ -1,0 +1,143 @@
+/**
+ * What the live migration protocol (source.ts, target.ts) needs from a host. The protocol decides and stores its phase.
+ * `Mechanics` only handles data and processes, and never resumes a guest on its own.
+ */
+import type { Guest } from "../../../crds/index.ts";
+
+/** One attempt to migrate one guest. A retry is a new `Move`. */
+export interface Move {
+  readonly guest: string;
+  /** The uid of the CRM command that requests the migration. */
+  readonly uid: string;
+  readonly source: string;
+  readonly target: string;
+  /** The guest's run number (its count of starts) on the target. Higher than on the source. */
+  readonly run: number;
+}
+
+/** What the running guest needs of its next host. */
+export interface Needs {
+  /** Versioned, such as pc-q35-7.2. */
+  readonly machineType: string;
+  /** Such as 7.2.22. */
+  readonly qemuVersion: string;
+  readonly accelerator: string;
+  /** The CPU features that the guest sees, or its named CPU model and flags. */
+  readonly cpuFeatures: readonly string[];
+  /** Absent if any CPU vendor is acceptable. */
+  readonly cpuVendor?: string | undefined;
+  readonly bridges: readonly string[];
+  readonly memoryBytes: number;
+  /** The guest's local volumes, with their used bytes. */
+  readonly volumes: readonly { readonly name: string; readonly storageName: string; readonly bytes: number }[];
+}
+
+/** What a host can give to one guest. */
+export interface Offer {
+  readonly machineTypes: readonly string[];
+  readonly qemuVersion: string;
+  readonly accelerator: string;
+  readonly cpuFeatures: readonly string[];
+  readonly cpuVendor?: string | undefined;
+  readonly bridges: readonly string[];
+  readonly freeMemoryBytes: number;
+  /** Free space by storage name; null if unknown. Storages that this host lacks are omitted. */
+  readonly freeBytes: Readonly<Record<string, number | null>>;
+  /** The guest's volumes that have a copy here. */
+  readonly copies: readonly string[];
+}
+
+export interface Limits {
+  /** If absent, only the bandwidth limits of the host and its links apply. */
+  readonly bytesPerSecond?: number;
+  readonly downtimeMs: number;
+  /** Defaults to the transport type of replication to the target. */
+  readonly type?: "Secure" | "Insecure";
+  readonly network?: string;
+}
+
+/** How to reach the target. */
+export interface Route extends Pick<Limits, "network"> {
+  /** The target's stored addresses. With them, connecting needs no Kubernetes object. */
+  readonly addresses?: readonly string[] | undefined;
+}
+
+export interface Progress {
+  /** `Switchover`: the guest is paused. */
+  readonly phase: "Disks" | "Memory" | "Switchover";
+  /** Bytes of disks and memory sent since the migration began. */
+  readonly bytes: number;
+  /** Bytes sent plus the estimated remainder. */
+  readonly total: number;
+}
+
+/** From the source to the target. Plain JSON, which the target's protocol validates. */
+export type Request =
+  | { readonly op: "check"; readonly move: Move; readonly needs: Needs }
+  /** `setup` is what `SendOptions.prepare` was given. */
+  | { readonly op: "prepare"; readonly move: Move; readonly setup: unknown }
+  /** `seconds` is the time from the last snapshot until the guest paused. Earlier releases omit it. */
+  | { readonly op: "complete"; readonly move: Move; readonly seconds?: number | undefined }
+  | { readonly op: "handOver" | "abort"; readonly move: Move };
+
+export interface SendOptions {
+  readonly limits: Limits;
+  /** Aborted on cancellation or a stall. `send` must then reject promptly, even if the target is unresponsive. */
+  readonly signal: AbortSignal;
+  /** Call it at each change of phase, and about once a second. */
+  readonly onProgress: (progress: Progress) => void;
+  /** Call once, after replication. The target admits the guest, and calls `Mechanics.receive` with `setup`. */
+  readonly prepare: (setup: unknown) => Promise<void>;
+}
+
+/** Handles a request from a migration's source. @param from the node named in the peer's certificate */
+export type Answer = (from: string, request: unknown) => Promise<void>;
+
+/** When the last snapshot began and when the guest was paused, as `Clock.elapsedMs`. */
+export interface Sent {
+  readonly snapshotAt: number;
+  readonly pausedAt: number;
+}
+
+/** All methods but `send` and `receive` are idempotent, and work after a restart or reboot without the API server. */
+export interface Mechanics {
+  /** Registers the handler for requests from source nodes. Called once, before any other method. */
+  serve(answer: Answer): void;
+  /** @throws QuorateError LiveUnavailable with the cause, if this guest cannot move live at all */
+  needs(guest: Guest): Promise<Needs>;
+  offer(guest: Guest): Promise<Offer>;
+
+  /** Sends a request to the target's `LiveMoves`, authenticated as this node. Rejects with the target's error. */
+  ask(request: Request, route: Route, signal: AbortSignal): Promise<void>;
+  /** The addresses at which a node accepts requests, according to the cached objects. */
+  addressesOf(node: string): readonly string[];
+  /** Target: accepts the source's requests at these addresses until the migration ends, even with empty caches. */
+  listen(move: Move, addresses: readonly string[]): Promise<void>;
+
+  /**
+   * Source: sends disks and memory, and resolves with the guest paused. The guest's volumes stay locked until
+   * `resumeOnSource` or `leave`, so no snapshot resumes the guest meanwhile.
+   */
+  send(move: Move, guest: Guest, options: SendOptions): Promise<Sent>;
+  /** Source, before `HandedOver`: ends the transfer and resumes the guest's process. Nothing else resumes it. */
+  resumeOnSource(move: Move): Promise<void>;
+  /** Source, after `HandedOver`: ends the process. The disks keep all writes until a newer copy replaces them. */
+  leave(move: Move): Promise<void>;
+
+  /**
+   * Target: starts a paused process that waits for the memory. Until `resume` or `salvage`, each copy is treated as
+   * containing only its last snapshot.
+   */
+  receive(move: Move, guest: Guest, setup: unknown): Promise<void>;
+  /** Target, during the downtime: resolves when the memory has arrived and the disks are durable and idle. */
+  complete(move: Move): Promise<void>;
+  /** Target, after `Resumed`: resumes the process, if any, then takes over the disks as data of `move.run`. */
+  resume(move: Move, onRunning?: () => void): Promise<void>;
+  /** Target, after an abort: ends the process, cancels `receive` or `complete`, and rolls the copies back. */
+  discard(move: Move): Promise<void>;
+  /**
+   * Target, after `complete`, if the source is lost before its decision is known: ends the process and keeps the disks.
+   * They are stamped as non-final data of the source's run, with all writes up to `dataTime`.
+   */
+  salvage(move: Move, dataTime: string, seconds?: number): Promise<void>;
+}

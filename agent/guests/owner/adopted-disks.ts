@@ -1,0 +1,32 @@
+import { type Guest, volumesOf } from "../../../crds/index.ts";
+import type { StorageDriver } from "../../storage/drivers/index.ts";
+
+/**
+ * Gives the guest its disks and copies on this host after an adoption. They still name the uid of an earlier Guest
+ * object (`Guest.status.adoptedFrom`), and get the present uid. Disks with any other uid stay as they are, and are
+ * refused later.
+ * @returns the names of the volumes that were given
+ */
+export async function reassignAdoptedDisks(
+  guest: Guest,
+  storage: (name: string) => StorageDriver | undefined,
+): Promise<string[]> {
+  const { adoptedFrom = [], vmid } = guest.status ?? {};
+  const { uid } = guest.metadata;
+  if (adoptedFrom.length === 0 || vmid === undefined || uid === undefined) return [];
+  const given: string[] = [];
+  for (const volume of volumesOf(guest)) {
+    const id = { vmid, volume: volume.name };
+    if ((await storage(volume.storageName)?.changeOwner(id, adoptedFrom, uid)) === true) given.push(volume.name);
+  }
+  return given;
+}
+
+/**
+ * Changes when `reassignAdoptedDisks` may have new work. An outdated manifest may lack a volume, or name a former
+ * storage.
+ */
+export function adoptionFingerprint(guest: Guest): string {
+  const places = volumesOf(guest).map(({ name, storageName }) => [name, storageName]);
+  return JSON.stringify([guest.metadata.uid, guest.status?.adoptedFrom, places]);
+}

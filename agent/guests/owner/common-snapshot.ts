@@ -1,0 +1,75 @@
+/** An interrupted run leaves a guest's copies at different moments. Together they are a state that never existed. */
+import { type FoundDisk, type Guest, rankOf, volumesOf } from "../../../crds/index.ts";
+import type { Clock } from "../../../lib/clock.ts";
+import type { Logger } from "../../../lib/log.ts";
+import { newestCompleteSet } from "../../replication/jobs/index.ts";
+import {
+  discardDuplicates,
+  type JobId,
+  ownerId,
+  type StorageDriver,
+  seemsDuplicated,
+  type VolumeState,
+} from "../../storage/drivers/index.ts";
+
+interface Parts {
+  readonly clock: Clock;
+  readonly log: Logger;
+}
+
+/** Rolls the copies that are ahead back to the set. Their newer data are kept as recovery points. */
+export async function rollBackCopies(
+  set: { readonly name: string; readonly ahead: readonly VolumeState[] },
+  job: JobId,
+  storageOf: (state: VolumeState) => StorageDriver | undefined,
+  { clock, log, guest }: Parts & { readonly guest: string },
+): Promise<void> {
+  for (const state of set.ahead) {
+    const snapshot = state.versions.find((each) => each.name === set.name);
+    const replication = storageOf(state)?.replication;
+    if (snapshot === undefined || replication === undefined) continue;
+    if (seemsDuplicated(state, snapshot) && (await discardDuplicates(replication, state, job, snapshot))) continue;
+    // The disk is kept: it may hold the newest remaining data of this volume.
+    const kept = await replication.rollBackWithRecoveryPoint(state.id, job, snapshot, clock.wallMs());
+    log.warn(
+      { guest, volume: state.id.volume, kept },
+      `rolled back to ${set.name}; newer data are kept as a recovery point`,
+    );
+  }
+}
+
+/**
+ * Rolls back the copies that an administrator chose for a guest without a node, as a failover would. The controllers
+ * bind it only to copies of one moment, so nothing can use them earlier. It can be interrupted and repeated.
+ * @param found what this host has of the guest
+ * @returns whether the disks have changed
+ */
+export async function alignChosenCopies(
+  guest: Guest,
+  found: readonly FoundDisk[],
+  parts: Parts & { readonly storage: (name: string) => StorageDriver | undefined },
+): Promise<boolean> {
+  const volumes = volumesOf(guest).filter(({ ifMissing }) => ifMissing !== "CreateEmpty");
+  const disks = found.filter(
+    (disk) =>
+      !disk.shared && volumes.some(({ name, storageName }) => name === disk.volume && storageName === disk.storageName),
+  );
+  const { vmid, uid, replicaOf: job } = disks[0] ?? {};
+  if (vmid === undefined || job === undefined) return false;
+  // A mirror decides itself from which data its standby starts.
+  const isCopy = ({ replicaOf }: FoundDisk) => replicaOf !== undefined && replicaOf !== ownerId(vmid, "mirror");
+  if (!disks.every((disk) => disk.vmid === vmid && disk.uid === uid && isCopy(disk))) return false;
+  // An agent may have died while it rolled a volume back. Then the volume has lost its name.
+  for (const { name: volume, storageName } of volumes)
+    if (await parts.storage(storageName)?.replication?.finishRecoveryPoint({ vmid, volume })) return true;
+  if (new Set(disks.map(rankOf)).size === 1) return false;
+  const drivers = new Map<VolumeState, StorageDriver | undefined>();
+  for (const { volume, storageName } of disks) {
+    const driver = parts.storage(storageName);
+    for (const state of (await driver?.inspect([{ vmid, volume }])) ?? []) drivers.set(state, driver);
+  }
+  const set = newestCompleteSet([...drivers.keys()]);
+  if (set === undefined || set.ahead.length === 0) return false;
+  await rollBackCopies(set, job, (state) => drivers.get(state), { ...parts, guest: guest.metadata.name });
+  return true;
+}

@@ -1,0 +1,388 @@
+import {
+  type ChosenData,
+  currentRun,
+  type Guest,
+  type GuestHardware,
+  isNewestOn,
+  newVolumes,
+  type VmidTwins,
+  vmidNotUnique,
+} from "../../../crds/index.ts";
+import { classify, QuorateError } from "../../../lib/errors.ts";
+import { ConflictError, TaskRunner } from "../../../lib/kube/index.ts";
+import type { GuestVolume } from "../../storage/drivers/index.ts";
+import { activateVolumes, type Guests, guestDefinition, type Media, StartRefused, vmidOf } from "../drivers/index.ts";
+import { adoptionFingerprint, reassignAdoptedDisks } from "./adopted-disks.ts";
+import type { Departures } from "./departures.ts";
+import { stampRun, unstamped } from "./lineage.ts";
+import { activateAll, prepareDisks, type StartDisksOptions, takeOver } from "./start-disks.ts";
+import { CHANGING, knownGuest, runsHere, type StoppedGuestsOptions } from "./stopped-guests.ts";
+import { isAfterLastRun, readTakeOver, removeTakeOver, takenOver } from "./take-over.ts";
+import { withoutUnusedGaps } from "./unused-volumes.ts";
+import { dataHere, type LocalInventory, requireChosen } from "./wrong-data.ts";
+
+/** Short, because copies refuse transfers until they have the new uid. */
+const REASSIGN_BACKOFF = { baseMs: 2_000, maxMs: 15_000 };
+
+export interface GuestOwnerOptions extends StartDisksOptions, StoppedGuestsOptions {
+  readonly drivers: Pick<Guests, "canPause" | "provision" | "start" | "states" | "stop">;
+  readonly departures: Departures;
+  /** Absent: no start is checked, and no disk is taken over without one. */
+  readonly inventory?: LocalInventory;
+  /** @throws StartRefused while the guest's disks are being filled or restored */
+  readonly requireDisks?: (guest: Guest) => Promise<void>;
+  /** The guest's CDs and seed disk [none]. @throws StartRefused while one is not ready */
+  readonly media?: (guest: Guest, signal: AbortSignal) => Promise<Media>;
+  /** A start has ended, with its error if it failed, or the guest was stopped. */
+  readonly onOutcome?: (name: string, error?: unknown) => void;
+  /**
+   * Whether the present Cluster object has taken over this host. A restored object has not, until a person consents
+   * [true].
+   */
+  readonly isAdopted?: () => boolean;
+  /** Other Guests with the same vmid [none]. */
+  readonly twinsOf?: (name: string) => VmidTwins | undefined;
+  /** Ends all transfers that still write to this guest's volumes on this host. */
+  readonly abortReceives: (vmid: number) => Promise<void>;
+  /** Makes a synchronous copy on this host the guest's disks, if there is one. */
+  readonly promote?: (name: string) => Promise<void>;
+  /** Sends the volumes to the target, with the last difference. The guest does not run. */
+  readonly sendVolumes: (guest: Guest, target: string, signal: AbortSignal) => Promise<void>;
+  /** Sends the last difference to each node that has a copy and is reached. Never throws. */
+  readonly finalSync: (guest: Guest, signal: AbortSignal) => Promise<void>;
+  readonly permit: () => StartPermit;
+}
+
+/**
+ * The checks and announcements that each start needs. Each one throws StartRefused when the guest may not be started
+ * now.
+ */
+export interface StartPermit {
+  /**
+   * Reads the present state with quorum.
+   * @param before as returned earlier in this start.
+   * @param assumed replaces the read of the Guest. Only for a call that `intend` follows.
+   * @returns the Guest as it is
+   */
+  confirm(guest: string, command: string, before?: Guest, assumed?: Guest): Promise<Guest>;
+  /** This node's Lease names the guest from now on. */
+  announce(guest: string, signal: AbortSignal): Promise<void>;
+  /**
+   * Writes into Guest.status that the guest runs here, since when and with which volumes. Fails if the Guest object has
+   * changed.
+   * @returns the number of the run
+   */
+  intend(guest: Guest): Promise<number | undefined>;
+  /** The start is over, with any result. From now on the state on the host counts again. */
+  ended(guest: string): void;
+}
+
+/**
+ * The operations of a node on the guests that it owns: find or make the disks, start, stop, move. A node owns a guest
+ * that is bound to it (`status.nodeName`). A guest that is bound elsewhere is never started.
+ */
+export class GuestOwner {
+  readonly #options: GuestOwnerOptions;
+  readonly #adoptions: TaskRunner;
+  /** The result of `adoptionFingerprint` for each revision of a Guest. */
+  readonly #fingerprints = new WeakMap<Guest, string>();
+
+  constructor(options: GuestOwnerOptions) {
+    this.#options = options;
+    this.#adoptions = new TaskRunner({ name: "adopted-disks", clock: options.clock, backoff: () => REASSIGN_BACKOFF });
+  }
+
+  /**
+   * Starts the guest from the right disks. The start is announced first, in this node's Lease and in the Guest. So a
+   * node that takes the guest over later knows where the newest data are. Everything that the start depends on is read
+   * with quorum before the disks are touched, and again right before the guest starts. A running guest is left alone.
+   * @param command uid of the command that asks for it
+   * @param chosen the data that the command names
+   * @throws StartRefused when it may not start at present; QuorateError WrongData
+   */
+  async start(name: string, command: string, signal: AbortSignal, chosen?: ChosenData): Promise<void> {
+    using _lock = await this.#options.locks.acquire(name, { operation: "Start" }, signal).catch((error: unknown) => {
+      throw new StartRefused("Locked", classify(error).message);
+    });
+    try {
+      await this.#start(name, command, signal, chosen);
+      this.#options.onOutcome?.(name);
+    } catch (error) {
+      this.#options.onOutcome?.(name, error);
+      throw error;
+    }
+  }
+
+  /** Guests that are being started, or whose disks are being changed. */
+  busy(): string[] {
+    const { locks } = this.#options;
+    return locks.guests().filter((name) => locks.isHeld(name, ...CHANGING));
+  }
+
+  async #start(name: string, command: string, signal: AbortSignal, chosen: ChosenData | undefined): Promise<void> {
+    const { host, namespace, memory, storages, drivers, inventory } = this.#options;
+    const permit = this.#options.permit();
+    this.#requireAdopted(name);
+    const guest = await permit.confirm(name, command);
+    if (await runsHere(drivers, guestDefinition(guest, namespace))) return;
+    this.#requireOwnVmid(name);
+    const known = await memory.complete(guest, false);
+    await this.#options.requireDisks?.(known);
+    const media = (await this.#options.media?.(known, signal)) ?? {};
+    const storage = (of: string) => storages.of(of);
+    await this.#options.abortReceives(vmidOf(guest));
+    await reassignAdoptedDisks(known, storage);
+    const data = chosen && { verify: async () => inventory && requireChosen(known, chosen, inventory, storages) };
+    await this.#options.promote?.(name).catch(async (error: unknown) => {
+      // A storage that is full or has failed refuses the start, and the guest is placed again.
+      if (data && classify(error).reason === "NoSpace") throw new QuorateError("WrongData", classify(error).message);
+      await data?.verify();
+      throw error;
+    });
+    await data?.verify();
+    if (await prepareDisks(known, this.#options, data)) await memory.hardware.endGeneration(guest);
+    const definition = guestDefinition(await memory.complete(guest, false), namespace);
+    let lastRead = guest;
+    const intend = async (hardware?: GuestHardware, assumed?: Guest) => {
+      const now = await permit.confirm(name, command, guest, assumed);
+      // A volume that was added to the spec meanwhile has no disk yet.
+      return permit.intend({ ...now, spec: guest.spec, status: { ...now.status, ...(hardware && { hardware }) } });
+    };
+    // The guest counts as having run here only once it has a process. If the process can't be started, the newest data
+    // are still on the previous node.
+    const launch = async (hardware?: GuestHardware) => {
+      // The write is a compare-and-swap, so the Guest is read again only if it has changed.
+      const run = await intend(hardware, lastRead).catch((error: unknown) => {
+        if (error instanceof StartRefused && error.cause instanceof ConflictError) return intend(hardware);
+        throw error;
+      });
+      await stampRun(storages.localVolumes(this.#options.guest(name) ?? known), run, this.#options);
+      this.#requireAdopted(name);
+      this.#requireOwnVmid(name);
+    };
+    try {
+      await permit.announce(name, signal);
+      if (definition.volumes.length > 0) lastRead = await permit.confirm(name, command, guest);
+      const disks = await activateVolumes(host, definition, storage);
+      await drivers.start(definition, { disks, media, signal, launch });
+    } finally {
+      permit.ended(name);
+    }
+    await removeTakeOver(host, namespace, name);
+  }
+
+  /**
+   * @returns once the guest is gone from this host for certain, and the copies that are reached have all that it wrote.
+   */
+  async stop(name: string, options: { timeoutSeconds?: number }, signal: AbortSignal): Promise<void> {
+    await this.#end(name, options, signal);
+    const { node, guest: guestOf, finalSync } = this.#options;
+    const guest = guestOf(name);
+    const isNewest = guest?.status?.nodeName === node && guest.status.lastNodeName === node;
+    if (isNewest && this.#newestHere(guest).length > 0) await finalSync(guest, signal);
+  }
+
+  async #end(name: string, options: { timeoutSeconds?: number }, signal: AbortSignal): Promise<void> {
+    const guest = this.#options.guest(name);
+    if (guest === undefined) {
+      throw new QuorateError(
+        "GuestNotFound",
+        `cannot stop Guest "${name}": ${this.#options.node} has no definition for it`,
+      );
+    }
+    const definition = guestDefinition(guest, this.#options.namespace);
+    await this.#options.drivers.stop(definition, { timeoutSeconds: options.timeoutSeconds ?? 60, signal });
+    this.#options.onOutcome?.(name);
+  }
+
+  /**
+   * Moves a guest: sends its data while it runs, stops it, sends the rest, and releases its disks here. Then the new
+   * owner starts it. Steps that may fail or take hours come before the stop.
+   * @param signal gives the move up. The guest still belongs to this node then, and is started here again if it was
+   * stopped already.
+   * @param beforeStop awaited right before the guest is stopped
+   */
+  async move(
+    name: string,
+    target: string,
+    _mode: "live" | "restart",
+    signal: AbortSignal,
+    beforeStop?: () => Promise<void>,
+  ): Promise<void> {
+    const { node, namespace, departures, drivers, sendVolumes, locks } = this.#options;
+    // These would refuse the update of the lineage, but a migration waits for them.
+    if (locks.isHeld(name, "Restore", "Promotion"))
+      (await locks.acquire(name, { operation: "MigrationTransfer", name: `to ${target}` }, signal)).release();
+    await this.#settle(this.#owned(name));
+    const guest = this.#owned(name);
+    // If the guest last ran on another node, this node's data may be older than the target's copy. Then nothing is sent
+    // from here.
+    const lastOn = guest.status?.lastNodeName;
+    if (lastOn !== undefined && lastOn !== node) {
+      await beforeStop?.();
+      return this.#end(name, {}, signal);
+    }
+    // If the guest can't be paused, snapshots of several volumes may show different moments while it runs. So it is
+    // stopped first.
+    const sendsRunning = this.#newestHere(guest).length === 1 || drivers.canPause(guestDefinition(guest, namespace));
+    const bulk = sendsRunning ? (stop: AbortSignal) => sendVolumes(this.#owned(name), target, stop) : undefined;
+    using cutover = await departures.begin(name, target, signal, bulk);
+    this.#owned(name);
+    signal.throwIfAborted();
+    await beforeStop?.();
+    await departures.shareDuringShutdown(cutover, target, () => this.#end(name, {}, signal));
+    // A volume may have moved to another storage before the lock was granted.
+    const stopped = this.#owned(name);
+    await sendVolumes(stopped, target, signal);
+    await this.#release(stopped, this.#newestHere(stopped));
+    departures.complete(name);
+  }
+
+  /**
+   * Ends the guest at once, for it is about to start on another node, and this host can't be asked later. What the
+   * copies lack is sent to the nodes that are reached. @returns once the guest is gone for certain, and nothing is sent
+   * any more
+   */
+  async handOver(name: string, signal: AbortSignal): Promise<void> {
+    await this.stop(name, { timeoutSeconds: 0 }, signal);
+  }
+
+  /**
+   * Keeps the lineage on the disks of this node's guests true. Called about once a second.
+   * @param isStopped HA has decided that it does not run
+   */
+  async keepLineage(guests: readonly Guest[], isStopped: (name: string) => boolean): Promise<void> {
+    const { node, inventory, locks, guest: latest } = this.#options;
+    for (const { metadata, status } of guests) {
+      const guest = status?.nodeName === node ? latest(metadata.name) : undefined;
+      if (guest === undefined || inventory === undefined) continue;
+      if (locks.whyBusy(metadata.name, { operation: "Lineage" }) !== undefined) continue;
+      const disks = inventory.disksOf(guest);
+      const hasFinal = disks.some(
+        ({ final, syncId, run }) => (final === true || syncId !== undefined) && run === currentRun(guest),
+      );
+      const hasArrived = guest.status?.lastNodeName !== node && hasFinal && isStopped(metadata.name);
+      if (hasArrived || unstamped(guest, disks, this.#options).length > 0) await this.#settle(guest);
+    }
+  }
+
+  /**
+   * Stamps the guest's disks where that is missing. If it ended elsewhere and all its data are here, they become its
+   * own, as in a start.
+   */
+  async #settle(guest: Guest): Promise<void> {
+    const { node, host, namespace, inventory, holds, locks, storages } = this.#options;
+    const { name } = guest.metadata;
+    if (inventory === undefined || holds === undefined || storages.localVolumes(guest).length === 0) return;
+    using _lock = await locks.acquire(name, { operation: "Lineage" });
+    if (guest.status?.lastNodeName === node) {
+      const behind = unstamped(guest, inventory.disksOf(guest), this.#options);
+      await stampRun(behind, currentRun(guest), this.#options);
+      if (behind.length > 0) await inventory.flush();
+    } else if ((await dataHere(guest, inventory)).is === "Newest" && currentRun(guest) !== undefined) {
+      await this.#options.abortReceives(vmidOf(guest));
+      await this.#options.promote?.(name);
+      // The promotion has read the record afresh.
+      if (guest.status?.synchronous && (await dataHere(guest, inventory)).is !== "Newest") return;
+      const present = await withoutUnusedGaps(guest, this.#options);
+      await takeOver(present, this.#options, true);
+      const gaps = new Set([...newVolumes(present)].filter((volume) => !newVolumes(guest).has(volume)));
+      if (gaps.size > 0) await this.#options.drivers.provision(guestDefinition(guest, namespace), gaps);
+      await activateAll(storages.localVolumes(guest), guest, this.#options);
+      await holds(guest, false);
+      await removeTakeOver(host, namespace, name);
+    }
+  }
+
+  /** The guest's local volumes whose newest data are on this host. */
+  #newestHere(guest: Guest): GuestVolume[] {
+    const { node, storages } = this.#options;
+    return storages.localVolumes(guest).filter(({ volume }) => isNewestOn(node, guest, volume));
+  }
+
+  /** From now on, the disks here are copies: another node has all that is on them. */
+  async #release(guest: Guest, volumes: readonly GuestVolume[]): Promise<void> {
+    const vmid = vmidOf(guest);
+    for (const { storage, volume } of volumes) await this.#options.storages.of(storage)?.deactivate({ vmid, volume });
+  }
+
+  /**
+   * Removes the take-over marks of guests that have run on another node since, or may have. Called about once a second.
+   */
+  async forgetTakeOvers(): Promise<void> {
+    const { host, namespace, node } = this.#options;
+    for (const name of await takenOver(host, namespace)) {
+      const guest = this.#options.guest(name);
+      const mark = await readTakeOver(host, namespace, name);
+      const counts = guest !== undefined && mark !== undefined && isAfterLastRun(mark, guest);
+      // A guest that is bound to another node need not have run there, so these disks may still be needed. Without a
+      // start time in the status, assume that it has run there.
+      if (!counts || (guest.status?.nodeName !== node && mark.startedAt === undefined))
+        await removeTakeOver(host, namespace, name);
+    }
+  }
+
+  /**
+   * Stores on the host what is needed to recognise its guests if all objects are lost, and updates the uids on their
+   * disks. Called about once a second, and only while the present Cluster object has this host.
+   * @param here guests that have a process on this host
+   */
+  async recognise(guests: readonly Guest[], here: readonly string[]): Promise<void> {
+    const { node, memory } = this.#options;
+    for (const guest of guests) {
+      if (guest.status?.adoptedFrom?.length) await this.#reassignDisks(guest);
+      if (guest.status?.nodeName === node && here.includes(guest.metadata.name)) await memory.keepRunning(guest);
+    }
+  }
+
+  async #reassignDisks(guest: Guest): Promise<void> {
+    const { log, memory, storages } = this.#options;
+    const { name } = guest.metadata;
+    const fingerprint = this.#fingerprints.get(guest) ?? adoptionFingerprint(guest);
+    this.#fingerprints.set(guest, fingerprint);
+    if (!this.#adoptions.isDue(name, fingerprint)) return;
+    const task = this.#adoptions.start(name, fingerprint, async () => {
+      await memory.adopted(guest);
+      const volumes = await reassignAdoptedDisks(guest, (storage) => storages.of(storage));
+      if (volumes.length > 0)
+        log.info({ guest: name, volumes }, "disks were given to the Guest object that was adopted");
+    });
+    await task.done;
+    // A missing storage must not hold up other guests.
+    if (task.error !== undefined && task.error.reason !== "StorageMissing") throw task.error;
+  }
+
+  /** Stores the virtual hardware of all these guests on this host, wherever they run. */
+  async keepHardware(guests: readonly Guest[]): Promise<void> {
+    for (const guest of guests) if (guest.status?.hardware) await this.#options.memory.hardware.keep(guest);
+  }
+
+  #requireAdopted(name: string): void {
+    if (this.#options.isAdopted?.() !== false) return;
+    throw new StartRefused(
+      "NotAdopted",
+      `Guest "${name}" is not started: its Cluster object has not taken over what the hosts run; see its condition Adopted, and kubectl quorate adopt`,
+    );
+  }
+
+  /**
+   * If several Guests have the same vmid, only the oldest one starts. Disks are named after the vmid, so the others
+   * would use its disks.
+   */
+  #requireOwnVmid(name: string): void {
+    const twins = this.#options.twinsOf?.(name);
+    if (twins === undefined || twins.oldest === name) return;
+    throw new StartRefused("VmidNotUnique", vmidNotUnique(name, twins));
+  }
+
+  #owned(name: string): Guest {
+    const guest = knownGuest(this.#options, name);
+    if (guest.status?.nodeName !== this.#options.node) {
+      throw new QuorateError(
+        "WrongNode",
+        `Guest "${name}" is bound to ${guest.status?.nodeName ?? "no node"}, not to ${this.#options.node}`,
+      );
+    }
+    return guest;
+  }
+}

@@ -1,0 +1,306 @@
+/**
+ * Adds volumes to running guests, and removes them. Each call takes the steps that are possible, and all state is in
+ * the Guest's status and the host's record.
+ *
+ * A new volume is first recorded as `unused`. Jobs replicate it then, and a failover creates it where it is missing.
+ * The guest gets it only when all copies have it and the status says so. The same holds for a `detached` volume that is
+ * added again, but a failover leaves that one behind.
+ */
+import {
+  type Cluster,
+  currentRun,
+  detachedOn,
+  type Guest,
+  type GuestVolumeStatus,
+  type HAResource,
+  isDetachedElsewhere,
+  isNewestOn,
+  nodeOfDisk,
+  type ReplicationJob,
+  unusedVolumes,
+  volumesOf,
+} from "../../../crds/index.ts";
+import { QuorateError } from "../../../lib/errors.ts";
+import { copyOnTarget, targetOf } from "../../replication/jobs/index.ts";
+import type { GuestLocks } from "../../runtime/index.ts";
+import type { Storages } from "../../storage/drivers/index.ts";
+import {
+  activateVolumes,
+  failedChange,
+  type GuestFault,
+  type GuestRecords,
+  type Guests,
+  guestDefinition,
+  keptAfterRestore,
+  notReleased,
+  storageOf,
+  type VolumeChanges,
+} from "../drivers/index.ts";
+import { stampRun } from "./lineage.ts";
+import { activateAll, type StartDisksOptions } from "./start-disks.ts";
+
+/** A change that has failed is retried after this long, or when the spec changes. */
+const RETRY_MS = 20_000;
+/** A change that makes no progress ends a synchronous session only this often. */
+const LEAVE_AGAIN_MS = 600_000;
+
+export interface HotVolumesOptions extends StartDisksOptions {
+  readonly drivers: Pick<Guests, "hotPlug" | "provision">;
+  readonly storages: Pick<Storages, "of" | "localVolumes" | "replicatedVolumes">;
+  readonly locks: GuestLocks;
+  readonly memory: GuestRecords;
+  readonly caches: {
+    cluster(): Cluster | undefined;
+    guest(name: string): Guest | undefined;
+    record(name: string): HAResource["status"];
+    jobs(): readonly ReplicationJob[];
+  };
+}
+
+export class HotVolumes {
+  readonly #options: HotVolumesOptions;
+  /** By guest, generation and volume. */
+  readonly #failed = new Map<string, { readonly until: number; readonly fault: GuestFault }>();
+  /** By guest: its last attempt, if that was incomplete. */
+  readonly #stuck = new Map<string, { readonly state: string; readonly until: number; readonly fault: GuestFault }>();
+
+  constructor(options: HotVolumesOptions) {
+    this.#options = options;
+  }
+
+  /** Call it every few seconds for a guest that runs here. @returns why a change is not in effect */
+  async change(name: string, changes: VolumeChanges): Promise<GuestFault | undefined> {
+    const { node, caches, clock, locks, memory, storages } = this.#options;
+    const shown = caches.guest(name);
+    if (shown?.status?.nodeName !== node) return undefined;
+    const inSpec = volumesOf(shown).map((volume) => volume.name);
+    const known = await memory.complete(shown, true);
+    // A live migration may have brought an unused volume that its machine cannot get.
+    const add = inSpec.filter((volume) => changes.add.includes(volume) || unusedVolumes(known).has(volume));
+    const kept = (await memory.keepsDevices(shown, caches.cluster())) ? changes.attached : [];
+    const wanted = [...inSpec, ...kept];
+    const remove = changes.remove.filter((volume) => !wanted.includes(volume));
+    const held = changes.remove.find((volume) => kept.includes(volume) && !inSpec.includes(volume));
+    const place = (volume: GuestVolumeStatus) =>
+      withLastNode(
+        volume,
+        { node, inSpec: wanted, isLocal: storages.of(volume.storageName ?? "")?.shared !== true },
+        changes,
+      );
+    if (add.length + remove.length === 0 && (known.status?.volumes ?? []).every((each) => place(each) === each))
+      return held === undefined ? leftBehind(known) : keptAfterRestore(`volume "${held}"`);
+    // A migration checks the machine and chooses its volumes before it takes the lock.
+    if ((caches.record(name)?.targetNodeName ?? node) !== node) return preparing(`${name} is being migrated`);
+    const stuck = this.#stuck.get(name);
+    const awaited = add.map((volume) => this.#jobWithout(known, volume)?.metadata.name);
+    const state = JSON.stringify([shown.metadata.generation, shown.status.volumes, changes, awaited]);
+    if (stuck?.state === state && clock.elapsedMs() < stuck.until && locks.isHeld(name, "Synchronous"))
+      return stuck.fault;
+    const request = { operation: "VolumeChange" } as const;
+    using lock = locks.tryAcquire(name, request);
+    if (lock === undefined) return preparing(locks.whyBusy(name, request));
+    await memory.keepRunning(shown, (volumes) => volumes.map(place));
+    const faults: (GuestFault | undefined)[] = [];
+    for (const volume of remove)
+      faults.push(await this.#attempt(shown, volume, "removed", () => this.#remove(shown, volume)));
+    for (const volume of add)
+      faults.push(await this.#attempt(shown, volume, "added", () => this.#add(shown, volume, changes)));
+    const fault = faults.find((each) => each !== undefined);
+    const awaitsCopies = faults.every((each) => each === undefined || each.reason === "WaitingForCopy");
+    if (fault === undefined) this.#stuck.delete(name);
+    else this.#stuck.set(name, { state, until: awaitsCopies ? Infinity : clock.elapsedMs() + LEAVE_AGAIN_MS, fault });
+    return fault;
+  }
+
+  async #attempt(
+    { metadata }: Guest,
+    volume: string,
+    verb: "added" | "removed",
+    step: () => Promise<GuestFault | undefined>,
+  ): Promise<GuestFault | undefined> {
+    const { clock } = this.#options;
+    for (const [key, { until }] of this.#failed) if (until <= clock.elapsedMs()) this.#failed.delete(key);
+    const key = `${metadata.uid} ${metadata.generation} ${volume}`;
+    try {
+      return this.#failed.get(key)?.fault ?? (await step());
+    } catch (error) {
+      const fault = failedChange(`volume "${volume}"`, `is not ${verb}`, error);
+      this.#failed.set(key, { until: clock.elapsedMs() + RETRY_MS, fault });
+      return fault;
+    }
+  }
+
+  /**
+   * The disk stays on this node. The status says so first, because the guest may migrate as soon as it has lost the
+   * volume.
+   */
+  async #remove(shown: Guest, volume: string): Promise<GuestFault | undefined> {
+    const { drivers, namespace } = this.#options;
+    if (entryOf(shown, volume)?.lastNodeName === undefined) return preparing();
+    const definition = guestDefinition(shown, namespace);
+    return (await drivers.hotPlug(definition).detach(definition, volume))
+      ? undefined
+      : notReleased(`volume "${volume}"`);
+  }
+
+  /** @param shown as the API server has it */
+  async #add(shown: Guest, volume: string, { add }: VolumeChanges): Promise<GuestFault | undefined> {
+    const { host, namespace, node, drivers, memory, storages } = this.#options;
+    let known = await memory.complete(shown, true);
+    if (entryOf(known, volume) === undefined || unusedVolumes(known).has(volume)) {
+      known = await this.#prepare(known, volume);
+      if (!add.includes(volume)) return undefined;
+      const job = this.#jobWithout(known, volume);
+      if (job !== undefined) return waitsFor(job, volume);
+      await memory.keepRunning(shown, (all) => all.map((it) => (it.name === volume ? { ...it, unused: false } : it)));
+    }
+    if (detachedOn(known, volume) === node) {
+      // Snapshots have a lineage only if all their volumes record the same run.
+      await this.#stamp(known, volume);
+      const job = this.#jobWithout(known, volume);
+      if (job !== undefined) return waitsFor(job, volume);
+      await memory.keepRunning(shown, (all) => all.map((it) => (it.name === volume ? following(it) : it)));
+    }
+    const isLocal = storages.of(entryOf(known, volume)?.storageName ?? "")?.shared !== true;
+    const elsewhere = [known, shown].find((guest) => isLocal && !isNewestOn(node, guest, volume));
+    if (elsewhere !== undefined) throw new QuorateError("StaleData", describeDataLocation(elsewhere, volume));
+    const entry = entryOf(shown, volume);
+    if (entry === undefined || entry.unused === true || entry.lastNodeName === node) return preparing();
+    const definition = guestDefinition(known, namespace);
+    const only = { ...definition, volumes: definition.volumes.filter((ref) => ref.volume === volume) };
+    await this.#stamp(known, volume);
+    for (const disk of await activateVolumes(host, only, (name) => storages.of(name)))
+      await drivers.hotPlug(definition).attach(definition, disk);
+    return undefined;
+  }
+
+  /** Gives a volume that the guest never had a disk of this node's own, and records it. @returns the Guest with it */
+  async #prepare(guest: Guest, volume: string): Promise<Guest> {
+    const { namespace, caches, memory, storages } = this.#options;
+    const definition = guestDefinition(guest, namespace);
+    const ref = definition.volumes.find((each) => each.volume === volume);
+    const spec = volumesOf(guest).find(({ name }) => name === volume);
+    if (ref === undefined || spec === undefined) return guest;
+    if (caches.cluster()?.spec.storages?.some(({ name }) => name === ref.storage) === false)
+      throw new QuorateError("StorageMissing", `the Cluster has no storage "${ref.storage}"; correct storageName`);
+    const [state] = await storageOf(definition, ref, (name) => storages.of(name)).inspect([ref]);
+    const isRecorded = entryOf(guest, volume) !== undefined;
+    if (isRecorded && state?.exists && state.replicaOf === undefined) return guest;
+    const entry = { name: volume, storageName: spec.storageName, size: spec.size, unused: true };
+    const withEntry = (all: readonly GuestVolumeStatus[]) =>
+      all.some(({ name }) => name === volume) ? all : [...all, entry];
+    const next = { ...guest, status: { ...guest.status, volumes: [...withEntry(guest.status?.volumes ?? [])] } };
+    // A live migration has brought it as a copy.
+    if (isRecorded && state?.exists)
+      await activateAll([{ ...ref, guest: guest.metadata.uid ?? "" }], guest, this.#options);
+    else await this.#create(next, volume, state?.exists === true);
+    await this.#stamp(next, volume);
+    await memory.keepRunning(guest, withEntry);
+    return next;
+  }
+
+  /** A failure leaves no disk, unless one `existed`. */
+  async #create(guest: Guest, volume: string, existed: boolean): Promise<void> {
+    const { namespace, drivers, log, storages } = this.#options;
+    const definition = guestDefinition(guest, namespace);
+    for (const ref of definition.volumes.filter((each) => each.volume === volume)) {
+      const storage = storageOf(definition, ref, (name) => storages.of(name));
+      // A sparse disk would fit, and its first write would pause the guest.
+      const health = (await storage.health?.()) ?? "Available";
+      if (health !== "Available")
+        throw new QuorateError("NoSpace", `storage "${ref.storage}" is ${health.toLowerCase()} on this node`);
+      // Each run would fail, also for the other volumes.
+      if (storage.replication === undefined && this.#jobsFor(guest, volume).length > 0)
+        throw new QuorateError(
+          "StorageNotReplicable",
+          `storage "${ref.storage}" cannot replicate; set replicate: false`,
+        );
+      await drivers.provision(definition, new Set([volume])).catch(async (error: unknown) => {
+        if (!existed)
+          await storage
+            .requireGuest(ref, definition.uid)
+            .then(() => storage.destroy?.(ref))
+            .catch(() => {});
+        throw error;
+      });
+      log.info({ guest: guest.metadata.name, volumes: [volume] }, "new volumes have their disks");
+    }
+  }
+
+  async #stamp(guest: Guest, volume: string): Promise<void> {
+    const { storages } = this.#options;
+    const run = currentRun(guest);
+    for (const ref of storages.localVolumes(guest).filter((each) => each.volume === volume)) {
+      const [{ stamp = undefined } = {}] = (await storages.of(ref.storage)?.inspect([ref])) ?? [];
+      if (stamp?.run !== run || stamp?.sequence !== 0) await stampRun([ref], run, this.#options);
+    }
+  }
+
+  /** A job whose copy lacks this volume. */
+  #jobWithout(guest: Guest, volume: string): ReplicationJob | undefined {
+    return this.#jobsFor(guest, volume).find((job) => !copyOnTarget(job)?.volumeNames?.includes(volume));
+  }
+
+  /** The jobs that replicate this volume. */
+  #jobsFor(guest: Guest, volume: string): ReplicationJob[] {
+    const { node, caches, storages } = this.#options;
+    if (!storages.replicatedVolumes(guest).some((ref) => ref.volume === volume)) return [];
+    return caches
+      .jobs()
+      .filter(({ spec }) => spec.guestName === guest.metadata.name && !spec.suspend)
+      .filter(({ metadata }) => metadata.deletionTimestamp === undefined)
+      .filter((job) => job.status?.sourceNodeName !== node || targetOf(job) !== node);
+  }
+}
+
+/**
+ * A volume that has left the spec stays on this node, and one that the guest has follows it.
+ * @returns the same object if nothing changes
+ */
+function withLastNode(
+  volume: GuestVolumeStatus,
+  { node, inSpec, isLocal }: { node: string; inSpec: readonly string[]; isLocal: boolean },
+  { attached, add, remove }: VolumeChanges,
+): GuestVolumeStatus {
+  const { name, lastNodeName } = volume;
+  // An agent that does not know the field has started the guest with it.
+  if (volume.unused === true && attached.includes(name)) return { ...volume, unused: false };
+  if (!inSpec.includes(name)) {
+    if (lastNodeName !== undefined || !attached.includes(name)) return volume;
+    return { ...volume, lastNodeName: node, ...(isLocal && remove.includes(name) && { detached: true }) };
+  }
+  if (lastNodeName !== node || ![...attached, ...add].includes(name)) return volume;
+  if (attached.includes(name) || !isLocal) return following(volume);
+  return volume.detached === true ? volume : { ...volume, detached: true };
+}
+
+/** Left out, the `detached` of another node's field manager would stay. */
+function following({ lastNodeName: _, ...volume }: GuestVolumeStatus): GuestVolumeStatus {
+  return { ...volume, ...(volume.detached && { detached: false }) };
+}
+
+function leftBehind(guest: Guest): GuestFault | undefined {
+  const { name } = guest.spec.volumes?.find((volume) => isDetachedElsewhere(guest, volume.name)) ?? {};
+  if (name === undefined) return undefined;
+  return { reason: "DeviceNotChanged", message: `volume "${name}" is not added: ${describeDataLocation(guest, name)}` };
+}
+
+function describeDataLocation(guest: Guest, volume: string): string {
+  return `its newest data are on ${nodeOfDisk(guest, volume)}; move the guest there, or remove the volume from the spec`;
+}
+
+function entryOf({ status }: Guest, volume: string): GuestVolumeStatus | undefined {
+  return status?.volumes?.find(({ name }) => name === volume);
+}
+
+function waitsFor(job: ReplicationJob, volume: string): GuestFault {
+  const when = `when ReplicationJob "${job.metadata.name}" has copied it to ${targetOf(job)}`;
+  return {
+    reason: "WaitingForCopy",
+    message: `volume "${volume}" is added ${when}. If this lasts, repair or suspend that job`,
+  };
+}
+
+function preparing(why?: string): GuestFault {
+  return { reason: "Preparing", message: `its volumes are about to change without a restart${why ? `; ${why}` : ""}` };
+}

@@ -1,0 +1,48 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { pino } from "pino";
+import type { Guest } from "../../../crds/index.ts";
+import { systemClock } from "../../../lib/clock.ts";
+import { FakeHost } from "../../host/testing/fake-host.ts";
+import type { GuestOwnerOptions } from "./guest-owner.ts";
+import { OwnerWithFakeDisks } from "./testing/owner.ts";
+
+/** The owner on n2 of a stopped guest that is bound there. */
+function owner(host: FakeHost, lastNodeName: string, states = async () => [{ state: "Stopped" }]) {
+  const guest = {
+    metadata: { name: "web1", namespace: "lab", uid: "u1" },
+    spec: { resources: { cpu: 1, memory: "96Mi" }, machine: { driver: "QEMU" } },
+    status: { nodeName: "n2", vmid: 100, lastNodeName },
+  } as Guest;
+  const runs: boolean[] = [];
+  const options = {
+    host,
+    clock: systemClock,
+    log: pino({ level: "silent" }),
+    node: "n2",
+    namespace: "lab",
+    drivers: { states },
+    guest: () => guest,
+    holds: async (_: Guest, changes: boolean) => runs.push(changes),
+  };
+  return { guest, runs, made: new OwnerWithFakeDisks(options as unknown as GuestOwnerOptions) };
+}
+
+test("a change of a stopped guest's disks begins a run only where its newest data are", async () => {
+  using host = new FakeHost();
+  const [here, elsewhere] = [owner(host, "n2"), owner(host, "n1")];
+  for (const { made } of [here, elsewhere]) await made.stopped.whileStopped("web1", { name: "monday" }, async () => {});
+  assert.deepEqual([here.runs, elsewhere.runs], [[true], []]);
+});
+
+test("a guest is not at rest if work on it ends while the host is asked", async () => {
+  using host = new FakeHost();
+  const { guest, made } = owner(host, "n2", async () => {
+    start?.release();
+    return [{ state: "Stopped" }];
+  });
+  const start = made.locks.tryAcquire("web1", { operation: "Start" });
+  assert.equal(await made.stopped.isAtRest(guest), false);
+  start?.release();
+  assert.equal(await made.stopped.isAtRest(guest), true);
+});

@@ -1,0 +1,84 @@
+/** Records on a guest's own disks which run they belong to. */
+import { currentRun, type DiskReport, type Guest, isNewestOn } from "../../../crds/index.ts";
+import type { Clock } from "../../../lib/clock.ts";
+import { QuorateError } from "../../../lib/errors.ts";
+import { mapSettled } from "../../runtime/index.ts";
+import {
+  type GuestVolume,
+  type JobId,
+  nextStamp,
+  type Storages,
+  snapshotName,
+  stampOfRun,
+  type VolumeState,
+} from "../../storage/drivers/index.ts";
+
+interface Parts {
+  readonly clock: Clock;
+  readonly node: string;
+  readonly storages: Pick<Storages, "of" | "localVolumes">;
+}
+
+/** Call it when the Guest has the run, and before its disks change. */
+export async function stampRun(
+  volumes: readonly GuestVolume[],
+  run: number | undefined,
+  { clock, storages }: Parts,
+): Promise<void> {
+  if (run === undefined) return;
+  const stamp = stampOfRun(run, clock.wallMs());
+  await mapSettled(volumes, async (volume) => {
+    await storages.of(volume.storage)?.replication?.stamp(volume, stamp);
+  });
+}
+
+/**
+ * The newest disks of a guest that lack the stamp of its run: nobody had counted its start, or an agent died in
+ * between.
+ */
+export function unstamped(guest: Guest, disks: readonly DiskReport[], { node, storages }: Parts): GuestVolume[] {
+  const run = currentRun(guest);
+  const behind = disks.filter((disk) => disk.role === "Own" && run !== undefined && (disk.run ?? 0) < run);
+  if (behind.length === 0) return [];
+  return storages
+    .localVolumes(guest)
+    .filter(({ volume }) => isNewestOn(node, guest, volume))
+    .filter(({ volume, storage }) => behind.some((disk) => disk.volume === volume && disk.storageName === storage))
+    .filter(({ storage }) => storages.of(storage)?.replication !== undefined);
+}
+
+/**
+ * Turns disks that the guest left here in an earlier run into a copy of their last state. So the guest restarts from
+ * them as from any copy, and what other nodes have of later runs becomes a recovery point. It can be interrupted and
+ * repeated.
+ * @param copyOf whose copy they become [that of a move without a job]
+ */
+export async function turnIntoCopy(
+  disks: readonly (readonly [GuestVolume, VolumeState])[],
+  { clock, storages }: Parts,
+  copyOf?: JobId,
+): Promise<void> {
+  const states = disks.map(([, state]) => state);
+  const job = `${disks[0]?.[0].vmid}-0`;
+  const taken = new Set(states.flatMap(({ versions }) => versions.map(({ name }) => name)));
+  const name = snapshotName(job, clock.wallMs(), taken);
+  const made = nextStamp(states, { atRest: true, wallMs: clock.wallMs() });
+  // The time of the last write is not known.
+  const last = states[0]?.versions.at(-1)?.stamp;
+  const known = last?.run === made?.run ? last : states[0]?.stamp;
+  const stamp = made && { ...made, dataTime: known?.dataTime ?? made.dataTime };
+  const driverOf = ({ storage }: GuestVolume) => {
+    const driver = storages.of(storage);
+    if (driver?.replication !== undefined) return { driver, replication: driver.replication };
+    throw new QuorateError(
+      "StorageNotReplicable",
+      `storage "${storage}" has no snapshots, so its old disks are not used`,
+    );
+  };
+  for (const [volume] of disks) await driverOf(volume).replication.snapshot([volume], name, job, stamp);
+  for (const [volume] of disks) {
+    const { driver, replication } = driverOf(volume);
+    const newest = (await driver.inspect([volume]))[0]?.versions.at(-1);
+    if (newest?.name === name) await replication.becomeCopy(volume, copyOf ?? job, newest);
+  }
+}

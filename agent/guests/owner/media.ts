@@ -1,0 +1,85 @@
+import type { Guest, GuestCDDrive } from "../../../crds/index.ts";
+import { classify } from "../../../lib/errors.ts";
+import type { EventRecorder } from "../../../lib/kube/index.ts";
+import type { Seeds } from "../cloud-init/index.ts";
+import { type GuestWatch, type Media, StartRefused } from "../drivers/index.ts";
+import type { Images } from "../images/index.ts";
+
+const RESOLVE_WITHIN_MS = 30_000;
+
+export interface MediaParts {
+  readonly node: string;
+  readonly images: Pick<Images, "close" | "reconcile" | "resolve">;
+  readonly seeds: Pick<Seeds, "make" | "put" | "read" | "remove">;
+  readonly events: Pick<EventRecorder, "event">;
+}
+
+/** Tell which guests are being started, arrive by a live migration, or have a process here. */
+interface SeedUsers {
+  readonly owner: { busy(): readonly string[] };
+  readonly moves?: { incoming(): readonly string[] } | undefined;
+  readonly guests: Pick<GuestWatch, "listed">;
+}
+
+/** The images, CDs and seed disks of this node's guests. */
+export class GuestMedia {
+  readonly #parts: MediaParts;
+  /** Guests that may have a seed on this host. A seed may hold secrets, so it goes with the guest's process. */
+  readonly #seeded = new Set<string>();
+
+  constructor(parts: MediaParts) {
+    this.#parts = parts;
+  }
+
+  get seeds(): MediaParts["seeds"] {
+    return this.#parts.seeds;
+  }
+
+  /** @throws StartRefused while it is not ready */
+  image(name: string, kind?: "Disk" | "Archive"): Promise<string> {
+    return this.#parts.images.resolve(name, AbortSignal.timeout(RESOLVE_WITHIN_MS), kind);
+  }
+
+  /** What the guest needs at each start. @throws StartRefused while something is not ready */
+  async of(guest: Guest, signal: AbortSignal): Promise<Media> {
+    const cds: Record<string, string> = {};
+    for (const drive of guest.spec.machine?.cdDrives ?? []) {
+      const path = await this.#cd(guest, drive, signal);
+      if (path !== undefined) cds[drive.name] = path;
+    }
+    const seed = await this.#parts.seeds.make(guest);
+    if (seed === undefined) return { cds };
+    this.#seeded.add(guest.metadata.name);
+    return { cds, seed };
+  }
+
+  /** Fetches and removes images, and removes unused seeds. */
+  async reconcile({ guests, owner, moves }: SeedUsers, signal: AbortSignal): Promise<void> {
+    // A start ends before the host reports its process. `listed` covers that time.
+    const active = () => [...owner.busy(), ...(moves?.incoming() ?? []), ...guests.listed().keys()];
+    for (const name of active()) this.#seeded.add(name);
+    for (const name of [...this.#seeded])
+      if (!active().includes(name) && this.#seeded.delete(name)) await this.#parts.seeds.remove(name);
+    await this.#parts.images.reconcile(signal);
+  }
+
+  close(): Promise<void> {
+    return this.#parts.images.close();
+  }
+
+  /** An installer that was left in its drive must not keep a guest down. Undefined: the drive stays empty. */
+  async #cd(guest: Guest, { name, image }: GuestCDDrive, signal: AbortSignal): Promise<string | undefined> {
+    const { node, images, events } = this.#parts;
+    try {
+      return await images.resolve(image, signal);
+    } catch (error) {
+      const hadDrive = guest.status?.hardware?.devices.some((device) => device.name === `cd/${name}`) === true;
+      const isOnItsWay = error instanceof StartRefused && error.cause === undefined;
+      if (!hadDrive || signal.aborted || (isOnItsWay && guest.status?.lastNodeName === node)) throw error;
+      const { reason, message } = classify(error);
+      const note = `${message}. The guest starts with its CD drive "${name}" empty`;
+      events.event({ regarding: guest, type: "Warning", reason, action: "Start", note });
+      return undefined;
+    }
+  }
+}

@@ -1,0 +1,224 @@
+/**
+ * The disks with which a guest starts on this node: its own, copies that it restarts from, and empty ones for new
+ * volumes.
+ */
+
+import {
+  type Guest,
+  type GuestVolumeStatus,
+  hadDisks,
+  isNewestOn,
+  newVolumes,
+  nodeOfDisk,
+  PROVISIONED_ANNOTATION,
+  stateVolumes,
+  volumesOf,
+} from "../../../crds/index.ts";
+import type { Clock } from "../../../lib/clock.ts";
+import { QuorateError } from "../../../lib/errors.ts";
+import type { Logger } from "../../../lib/log.ts";
+import type { Host } from "../../host/index.ts";
+import { newestCompleteSet, recoverHandover } from "../../replication/jobs/index.ts";
+import { mapSettled } from "../../runtime/index.ts";
+import type { GuestVolume, Storages, VolumeState } from "../../storage/drivers/index.ts";
+import { type Guests, guestDefinition, vmidOf } from "../drivers/index.ts";
+import { rollBackCopies } from "./common-snapshot.ts";
+import { turnIntoCopy } from "./lineage.ts";
+import { isTakenOver, markReplaced, readTakeOver, takeOverOf, writeTakeOver } from "./take-over.ts";
+import { withoutUnusedGaps } from "./unused-volumes.ts";
+
+export interface StartDisksOptions {
+  readonly clock: Clock;
+  readonly log: Logger;
+  readonly host: Host;
+  readonly node: string;
+  readonly namespace: string;
+  readonly drivers: Pick<Guests, "provision">;
+  readonly storages: Pick<Storages, "of" | "localVolumes">;
+}
+
+/**
+ * Makes an empty disk for each volume that never had one. For any other volume, a missing disk is a loss, and is
+ * reported.
+ * @param told with all volumes in its status that the guest is known to have run with
+ * @param chosen given if the disks here are the data that the start was chosen for, even if they are from an earlier
+ * run
+ * @returns whether the guest goes on from copies
+ * @throws QuorateError DataMissing, StaleData, StorageMissing, OtherGuest, and those of `StorageDriver.ensureVolume`
+ */
+export async function prepareDisks(
+  told: Guest,
+  options: StartDisksOptions,
+  chosen?: { readonly verify: () => Promise<void> },
+): Promise<boolean> {
+  const guest = await withoutUnusedGaps(await withCopies(told, options), options);
+  const fresh = new Set(newVolumes(guest));
+  let isFromCopies = false;
+  // The disks that there must be come first. If one is missing, nothing is made.
+  if (fresh.size < volumesOf(guest).length) {
+    await requireOwn(guest, options);
+    isFromCopies = await takeOver(guest, options, chosen !== undefined);
+    const keepMark = () => markReplaced(options.host, options.namespace, guest.metadata.name);
+    const outcome = isFromCopies && (await recoverHandover(options, vmidOf(guest), guest.metadata.uid, keepMark));
+    if (outcome === "Lost") await chosen?.verify();
+  }
+  for (const name of await emptied(guest, options)) fresh.add(name);
+  if (fresh.size === 0) return isFromCopies;
+  await options.drivers.provision(guestDefinition(guest, options.namespace), fresh);
+  options.log.info({ guest: guest.metadata.name, volumes: [...fresh] }, "new volumes have their disks");
+  return isFromCopies;
+}
+
+/**
+ * The Guest with all volumes in its status that have a copy here. A copy proves that there were data, also if the
+ * status came from a backup and does not know the volume.
+ */
+async function withCopies(guest: Guest, { storages }: StartDisksOptions): Promise<Guest> {
+  if (!hadDisks(guest)) return guest;
+  const fresh = newVolumes(guest);
+  const copied: GuestVolumeStatus[] = [];
+  for (const { name, storageName } of volumesOf(guest)) {
+    if (!fresh.has(name)) continue;
+    const states = await storages.of(storageName)?.inspect([{ vmid: vmidOf(guest), volume: name }]);
+    if (states?.[0]?.replicaOf !== undefined) copied.push({ name });
+  }
+  const { volumes = [] } = guest.status ?? {};
+  return copied.length === 0 ? guest : { ...guest, status: { ...guest.status, volumes: [...volumes, ...copied] } };
+}
+
+/**
+ * The volumes that may begin empty. What is here of them from an earlier stay of the guest does not fit its other data,
+ * and is removed.
+ */
+async function emptied(guest: Guest, { node, storages }: StartDisksOptions): Promise<string[]> {
+  const volumes = volumesOf(guest).filter(({ ifMissing }) => ifMissing === "CreateEmpty");
+  for (const { name, storageName } of volumes) {
+    const storage = storages.of(storageName);
+    if (!isNewestOn(node, guest, name) && storage?.shared === false)
+      await storage.destroy?.({ vmid: vmidOf(guest), volume: name });
+  }
+  return volumes.map(({ name }) => name);
+}
+
+/** Another guest may have had this vmid. Its disks are never used for this guest. */
+async function requireOwn(guest: Guest, { storages }: StartDisksOptions): Promise<void> {
+  const vmid = vmidOf(guest);
+  for (const { name, storageName } of volumesOf(guest))
+    await storages.of(storageName)?.requireGuest({ vmid, volume: name }, guest.metadata.uid);
+}
+
+/**
+ * Volumes with which the guest last ran on another node start only from replicated copies, all from the same run. An
+ * old disk that it left here lacks everything that it wrote since. And volumes of two runs would be a mixture that
+ * never existed.
+ * @returns whether there are such volumes
+ */
+export async function takeOver(guest: Guest, options: StartDisksOptions, isChosen: boolean): Promise<boolean> {
+  const { node, host, namespace, clock, log, storages } = options;
+  let replicas = await fromElsewhere(guest, options);
+  if (replicas.length === 0) return false;
+  // The disks were taken over before, but the start failed. They are this node's own now.
+  const { name } = guest.metadata;
+  if (isTakenOver(await readTakeOver(host, namespace, name), guest, replicas)) return true;
+  const refOf = ({ id }: VolumeState) => storages.localVolumes(guest).filter(({ volume }) => volume === id.volume);
+  if (isChosen && replicas.some(({ replicaOf }) => replicaOf === undefined)) {
+    const own = replicas.filter(({ replicaOf }) => replicaOf === undefined);
+    // All get one snapshot, so a copy among them becomes a disk for a moment.
+    if (own.length < replicas.length) await activateAll(replicas.flatMap(refOf), guest, options);
+    const disks = (await fromElsewhere(guest, options)).flatMap((state) =>
+      refOf(state).map((ref) => [ref, state] as const),
+    );
+    await turnIntoCopy(disks, options);
+    replicas = await fromElsewhere(guest, options);
+  }
+  const own = replicas.find(({ replicaOf }) => replicaOf === undefined);
+  if (own !== undefined) {
+    const { volume } = own.id;
+    const lastOn = nodeOfDisk(guest, volume);
+    throw new QuorateError(
+      "StaleData",
+      `Guest "${name}" last ran on ${lastOn}; volume "${volume}" on ${node} is an old disk of its own, not a copy of what it wrote there. It is not started from that. Replicate to ${node} first (set the old disk aside), or bring ${lastOn} back`,
+    );
+  }
+  const job = replicas.at(-1)?.replicaOf;
+  if (job === undefined) return true;
+  const set = newestCompleteSet(replicas);
+  if (set === undefined) {
+    throw new QuorateError(
+      "DataMissing",
+      `the copies of Guest "${name}" on ${node} are of different runs of job ${job}, and none is complete; it can't start here`,
+    );
+  }
+  const storageOf = (state: VolumeState) => storages.of(refOf(state)[0]?.storage ?? "");
+  await rollBackCopies(set, job, storageOf, { clock, log, guest: name });
+  const taken = set.ahead.length === 0 ? replicas : await fromElsewhere(guest, options);
+  await mapSettled(taken, async (state) => {
+    for (const ref of refOf(state))
+      await storages.of(ref.storage)?.replication?.stamp(ref, state.versions.at(-1)?.stamp);
+  });
+  await writeTakeOver(host, namespace, takeOverOf(guest, set.name, taken));
+  return true;
+}
+
+/** Makes copies the guest's own disks, each with the lineage of its newest snapshot. */
+export async function activateAll(
+  volumes: readonly GuestVolume[],
+  guest: Guest,
+  { storages }: StartDisksOptions,
+): Promise<void> {
+  for (const volume of volumes) {
+    const storage = storages.of(volume.storage);
+    const [state] = (await storage?.inspect([volume])) ?? [];
+    if (state?.replicaOf === undefined) continue;
+    await storage?.replication?.stamp(volume, state.versions.at(-1)?.stamp);
+    await storage?.activate(volume, guest.metadata.uid);
+  }
+}
+
+/** The volumes here with which the guest last ran on another node. @throws QuorateError as `volumesHere` */
+async function fromElsewhere(guest: Guest, options: StartDisksOptions): Promise<VolumeState[]> {
+  const { node } = options;
+  return (await volumesHere(guest, options)).filter(({ id }) => !isNewestOn(node, guest, id.volume));
+}
+
+/**
+ * The guest's local volumes that had a disk before. All of them must be on this node. If one is missing, this fails
+ * before anything is done to the others.
+ * @throws QuorateError StorageMissing, DataMissing
+ */
+async function volumesHere(guest: Guest, { node, storages }: StartDisksOptions): Promise<VolumeState[]> {
+  const states: VolumeState[] = [];
+  const cannot = `Guest "${guest.metadata.name}" can't start on ${node}`;
+  for (const ref of storages.localVolumes(guest)) {
+    const storage = storages.of(ref.storage);
+    if (storage === undefined)
+      throw new QuorateError("StorageMissing", `${cannot}: storage "${ref.storage}" is not on this node`);
+    let [state] = await storage.inspect([ref]);
+    // An agent may have died while it rolled the volume back. Then the volume has lost its name.
+    if (state?.exists !== true && (await storage.replication?.finishRecoveryPoint(ref)) === true)
+      [state] = await storage.inspect([ref]);
+    if (state?.exists !== true)
+      throw new QuorateError("DataMissing", `${cannot}: ${missingDisk(guest, ref.volume, node)}`);
+    states.push(state);
+  }
+  return states;
+}
+
+/** Why no empty disk is made in its place, and what to do. */
+function missingDisk(guest: Guest, volume: string, node: string): string {
+  const { name, namespace } = guest.metadata;
+  const lost = `volume "${volume}" is not there`;
+  if ((guest.status?.volumes ?? []).length === 0) {
+    const annotate = `kubectl annotate guest ${name} -n ${namespace} --overwrite ${PROVISIONED_ANNOTATION}`;
+    return `${lost}, and it is not known whether it ever had a disk. If it is new, name the volumes that had one: ${annotate}=<name>,<name>`;
+  }
+  const lastOn = nodeOfDisk(guest, volume) ?? node;
+  const why =
+    lastOn === node
+      ? "the guest last ran with it here. Was it renamed?"
+      : `it was not completely replicated yet, or was renamed. Its data are on ${lastOn}.`;
+  const remedy = Object.values(stateVolumes(guest.spec.machine)).includes(volume)
+    ? "raise machine.stateGeneration, which gives it new UEFI variables and a new TPM"
+    : "put a volume with another name in its place, which gets an empty disk";
+  return `${lost}; ${why} If they are permanently lost, ${remedy}`;
+}

@@ -1,0 +1,34 @@
+import { type Guest, isNewestOn, placedSpec, unusedVolumes } from "../../../crds/index.ts";
+import type { Clock } from "../../../lib/clock.ts";
+import { newestCompleteSet } from "../../replication/jobs/index.ts";
+import type { GuestVolume, Storages, VolumeState } from "../../storage/drivers/index.ts";
+
+interface Parts {
+  readonly node: string;
+  readonly clock: Clock;
+  readonly storages: Pick<Storages, "of" | "localVolumes">;
+}
+
+/**
+ * The Guest with those `unused` volumes as new ones whose disk here does not belong with its other disks. The guest has
+ * never written to them, so it loses nothing. A copy that is in the way of the new disk becomes a recovery point.
+ */
+export async function withoutUnusedGaps(guest: Guest, { node, clock, storages }: Parts): Promise<Guest> {
+  const unused = unusedVolumes(guest);
+  if (unused.size === 0) return guest;
+  const disks: { ref: GuestVolume; state: VolumeState }[] = [];
+  for (const ref of storages.localVolumes(guest))
+    for (const state of (await storages.of(ref.storage)?.inspect([ref])) ?? []) disks.push({ ref, state });
+  const set = newestCompleteSet(disks.flatMap(({ ref, state }) => (unused.has(ref.volume) ? [] : state)));
+  const gaps = new Set<string>();
+  for (const { ref, state } of disks.filter(({ ref }) => unused.has(ref.volume))) {
+    const fits = set === undefined || state.versions.some(({ name }) => name === set.name);
+    if (state.exists && (fits || isNewestOn(node, guest, ref.volume))) continue;
+    gaps.add(ref.volume);
+    if (state.replicaOf !== undefined && state.guest === guest.metadata.uid)
+      await storages.of(ref.storage)?.replication?.setAside(ref, clock.wallMs());
+  }
+  const volumes = (guest.status?.volumes ?? []).filter(({ name }) => !gaps.has(name));
+  // The new disk is created where the status had the old one.
+  return { ...guest, spec: placedSpec(guest), status: { ...guest.status, volumes } };
+}

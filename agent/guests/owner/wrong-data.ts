@@ -1,0 +1,55 @@
+/** The check before a start: the disks here must be the data that the command names. */
+import { type ChosenData, type Guest, isChosenData, type NodeData, volumesOf } from "../../../crds/index.ts";
+import { QuorateError } from "../../../lib/errors.ts";
+import type { Storages } from "../../storage/drivers/index.ts";
+import type { Inventory } from "../../storage/inventory/index.ts";
+import { StartRefused } from "../drivers/index.ts";
+
+export type LocalInventory = Pick<Inventory, "dataOf" | "disksOf" | "flush">;
+
+/**
+ * What the guest would start from on this node.
+ * @throws StartRefused while a storage does not work, and may still come back
+ */
+export async function dataHere(guest: Guest, inventory: LocalInventory): Promise<NodeData> {
+  const names = volumesOf(guest).map(({ storageName }) => storageName);
+  const data = await inventory.dataOf(guest, names);
+  if (data !== undefined) return data;
+  throw new StartRefused(
+    "StorageNotReady",
+    `Guest "${guest.metadata.name}" waits up to a minute for its storage on this node`,
+  );
+}
+
+/** @throws QuorateError WrongData, after the node has reported what it has; StartRefused */
+export async function requireChosen(
+  guest: Guest,
+  chosen: ChosenData,
+  inventory: LocalInventory,
+  storages: Pick<Storages, "of" | "localVolumes">,
+): Promise<void> {
+  let data = await dataHere(guest, inventory);
+  if (data.is === "NoCopy") {
+    // An agent may have died while it rolled a volume back. Then the volume has lost its name.
+    for (const volume of storages.localVolumes(guest))
+      await storages
+        .of(volume.storage)
+        ?.replication?.finishRecoveryPoint(volume)
+        .catch(() => false);
+    data = await dataHere(guest, inventory);
+  }
+  if (isChosenData(data, chosen)) return;
+  await inventory.flush();
+  throw new QuorateError(
+    "WrongData",
+    `Guest "${guest.metadata.name}" is not started here: ${describeMissingData(data)}`,
+  );
+}
+
+function describeMissingData(data: NodeData): string {
+  if (!("volume" in data)) return `its data here are of ${data.chosen.dataTime}, and newer ones were chosen`;
+  const { name, storageName } = data.volume;
+  return data.is === "NoCopy"
+    ? `volume "${name}" has no disk or complete copy`
+    : `storage "${storageName}" cannot be used; check that storage, and the storageName of volume "${name}"`;
+}

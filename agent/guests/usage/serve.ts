@@ -1,0 +1,28 @@
+import type { Duplex } from "node:stream";
+import { readFrame, sendFrame, type UsageRequest } from "../../../controllers/relay/index.ts";
+import { QuorateError } from "../../../lib/errors.ts";
+import type { NodeHistory } from "./node-history.ts";
+import type { Pools } from "./pools.ts";
+
+export interface UsageSources {
+  readonly history: Pick<NodeHistory, "read">;
+  readonly pools: Pick<Pools, "read">;
+}
+
+/** Answers the requests of a Usage session until the tunnel ends, which throws. */
+export async function serveUsage(tunnel: Duplex, { history, pools }: UsageSources): Promise<never> {
+  for (;;) {
+    const request = requestOf((await readFrame(tunnel)).data);
+    const answer = request.ask === "Pools" ? await pools.read() : history.read(request.range, request.guestUid);
+    await sendFrame(tunnel, "Output", JSON.stringify(answer));
+  }
+}
+
+function requestOf(data: Buffer): UsageRequest {
+  try {
+    const request = JSON.parse(data.toString()) as UsageRequest;
+    if (request.ask === "Pools" || (request.ask === "History" && ["Hour", "Day"].includes(request.range)))
+      return request;
+  } catch {}
+  throw new QuorateError("ProtocolError", "the agent does not know this request; use the plugin of its release");
+}

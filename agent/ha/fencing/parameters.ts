@@ -1,0 +1,76 @@
+/** The parameters of a fence device, as its fence agent reads them from standard input. */
+import { FENCE_DEVICES_SECRET, type FenceDevice } from "../../../crds/index.ts";
+import { QuorateError } from "../../../lib/errors.ts";
+import type { Secret } from "../../../lib/kube/index.ts";
+
+export interface DeviceParameters {
+  readonly values: ReadonlyMap<string, string>;
+  /** The values that must never appear in logs or messages. */
+  readonly secrets: readonly string[];
+}
+
+/**
+ * Parameter names allowed in the Secret. Write access to Secrets must not allow redirecting a fence to another device,
+ * which could confirm anything, or choosing a program that runs as root.
+ */
+const CREDENTIAL =
+  /^(username|login|password|passwd|community|snmp[-_]priv[-_]passwd|hexadecimal[-_]kg|(api|auth|access|secret)?[-_]?(token|key))$/;
+/** Parameters that the CRD schema forbids. Checked again here, because an object may predate that rule. */
+const FORBIDDEN =
+  /^(action|option|missing[-_]as[-_]off|verbose.*|debug.*|ssh[-_]options|.*[-_](script|path)|passwd|password)$/;
+const MAX_DELAY_SECONDS = 7;
+const NAME = /^[a-z][a-z0-9_-]{0,62}$/;
+/** A line break would begin another parameter. */
+const ONE_LINE = /^[^\p{Cc}\u2028\u2029]*$/u;
+
+/**
+ * Merges a fence device's parameters with its credentials from the Secret, if that exists.
+ * @param node the node that the device powers off
+ * @throws QuorateError InvalidDevice, which names the parameter but never its value
+ */
+export function deviceParameters(node: string, device: FenceDevice, secret: Secret | undefined): DeviceParameters {
+  const values = new Map(Object.entries(device.parameters ?? {}));
+  for (const [name, value] of values)
+    if (!NAME.test(name) || FORBIDDEN.test(name) || !ONE_LINE.test(value))
+      throw new QuorateError(
+        "InvalidDevice",
+        `fence device ${device.name} of ${node}: parameter ${name.slice(0, 63)} cannot be set like this; correct spec.fencing.devices`,
+      );
+  // A long delay would make every fence time out, unnoticed by the periodic check, which is not delayed.
+  if (Number(values.get("delay")) > MAX_DELAY_SECONDS)
+    throw new QuorateError(
+      "InvalidDevice",
+      `fence device ${device.name} of ${node}: parameter delay is above ${MAX_DELAY_SECONDS} s; remove it, because hosts never fence each other at the same time`,
+    );
+  // The ClusterNode may contain credentials too, although that is discouraged.
+  const secrets = [...values].flatMap(([name, value]) =>
+    CREDENTIAL.test(name) && !/^(username|login)$/.test(name) ? value : [],
+  );
+  // The node-specific key is applied last, so it wins.
+  for (const prefix of [`${device.name}.`, `${node}.${device.name}.`])
+    for (const [key, data] of Object.entries(secret?.data ?? {})) {
+      const name = key.startsWith(prefix) ? key.slice(prefix.length) : "";
+      if (name === "" || name.includes(".")) continue;
+      // Files end with a line break, and Secrets are often made from files.
+      const value = Buffer.from(data, "base64")
+        .toString("utf8")
+        .replace(/\r?\n$/, "");
+      if (!CREDENTIAL.test(name) || !ONE_LINE.test(value))
+        throw new QuorateError(
+          "InvalidDevice",
+          `Secret ${FENCE_DEVICES_SECRET}: ${key} is no credential of one line; only names and passwords belong there, everything else into spec.fencing.devices`,
+        );
+      values.set(name, value);
+      secrets.push(value);
+    }
+  return { values, secrets: secrets.filter((value) => value !== "") };
+}
+
+/** One `name=value` a line. Fence agents remove spaces around a value, and quotes around all of it. */
+export function formatInput(action: string, values: ReadonlyMap<string, string>): string {
+  const lines = [...values].map(([name, value]) => {
+    const isKept = value === value.trim() && !/^".*"$/.test(value);
+    return `${name}=${isKept ? value : `"${value}"`}`;
+  });
+  return `${[`action=${action}`, ...lines].join("\n")}\n`;
+}

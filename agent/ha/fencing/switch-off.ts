@@ -1,0 +1,45 @@
+import type { Clock } from "../../../lib/clock.ts";
+import { classify, QuorateError } from "../../../lib/errors.ts";
+import type { FenceAgent } from "./fence-agent.ts";
+
+/** Time from the power-off command until all devices must report off. One device timeout is added to it. */
+const CONFIRM_MS = 17_000;
+const POLL_MS = 1_000;
+
+/**
+ * Powers a host off through all devices of one level, such as the switches of two power supplies. Returns once all
+ * report off in the same poll, which started after the command.
+ * @param requireInForce called after all devices have responded, just before the command. Throws to cancel the fence.
+ * @throws QuorateError DeviceFailed, or the error of `requireInForce`
+ */
+export async function switchOff(
+  devices: readonly FenceAgent[],
+  requireInForce: () => Promise<void>,
+  clock: Clock,
+): Promise<void> {
+  const all = <T>(ask: (device: FenceAgent) => Promise<T>) => Promise.allSettled(devices.map(ask));
+  const [unreachable] = failures(await all((device) => device.status()));
+  if (unreachable !== undefined) throw unreachable;
+  await requireInForce();
+  const confirmMs = CONFIRM_MS + Math.max(...devices.map(({ timeoutMs }) => timeoutMs));
+  const until = clock.elapsedMs() + confirmMs;
+  // A device may report a failure and switch the host off all the same. Only its status counts.
+  let [problem] = failures(await all((device) => device.off()));
+  for (;;) {
+    const answers = await all((device) => device.status());
+    if (answers.every((answer) => answer.status === "fulfilled" && answer.value === "Off")) return;
+    problem = failures(answers)[0] ?? problem;
+    if (clock.elapsedMs() + POLL_MS > until) break;
+    await clock.sleep(POLL_MS);
+  }
+  const names = devices.map(({ name }) => name).join(", ");
+  const why = problem === undefined ? "" : `; ${problem.message}`;
+  throw new QuorateError(
+    "DeviceFailed",
+    `the host still has power ${confirmMs / 1000} s after the order to ${names}${why}`,
+  );
+}
+
+function failures(results: readonly PromiseSettledResult<unknown>[]): QuorateError[] {
+  return results.flatMap((result) => (result.status === "rejected" ? [classify(result.reason)] : []));
+}

@@ -1,0 +1,48 @@
+/** How an entry follows its Guest. A restored Guest takes nothing from it. Pure. */
+import {
+  type Guest,
+  type LedgerEntry,
+  MIRROR_ANNOTATION,
+  RELEASE_ANNOTATIONS,
+  releaseName,
+  releasesOf,
+  spentValues,
+} from "../../../crds/index.ts";
+
+const LONGEST_MIRROR_ID = 64;
+
+export function withRun(entry: LedgerEntry, { status }: Guest): LedgerEntry {
+  const { run, lastNodeName: nodeName, volumes = [] } = status ?? {};
+  if (run === undefined || nodeName === undefined || run.number < (entry.run?.number ?? 0)) return entry;
+  const moved = volumes.flatMap(({ name, storageName, moveCount, movedInRun = 0 }) =>
+    storageName && moveCount ? { name, storageName, moveCount, movedInRun } : [],
+  );
+  return { ...entry, run: { number: run.number, nodeName, ...(moved.length > 0 && { moved }) } };
+}
+
+export function withMirror(entry: LedgerEntry, guest: Guest): LedgerEntry {
+  const { mirrorId: known, releases: seen = [], spent: spentBefore = [], ...rest } = entry;
+  const id = guest.metadata.annotations?.[MIRROR_ANNOTATION]?.slice(0, LONGEST_MIRROR_ID);
+  const present = releasesOf(guest);
+  const spent = new Set([
+    ...spentBefore,
+    ...RELEASE_ANNOTATIONS.flatMap(({ key, spentKey }) =>
+      spentValues(guest, spentKey).map((value) => releaseName(key, value)),
+    ),
+    ...(id === undefined ? [] : seen.filter((release) => !present.includes(release))),
+  ]);
+  const releases = [...new Set([...seen, ...present])].filter((release) => !spent.has(release));
+  const mirrorId = id ?? (present.every((release) => spent.has(release)) ? known : undefined);
+  return {
+    ...rest,
+    ...(mirrorId !== undefined && { mirrorId }),
+    ...(releases.length > 0 && { releases }),
+    ...(spent.size > 0 && { spent: [...spent] }),
+  };
+}
+
+/** For a Lease, where only the releases that the Guest has matter. */
+export function published({ releases: _, spent = [], ...entry }: LedgerEntry, guest: Guest): LedgerEntry {
+  const present = releasesOf(guest).filter((release) => spent.includes(release));
+  return { ...entry, ...(present.length > 0 && { spent: present }) };
+}

@@ -1,0 +1,71 @@
+/** The stored form of the ledger. */
+import { type LedgerEntry, releaseName } from "../../../crds/index.ts";
+import type { Host } from "../../host/index.ts";
+import { count, list, longText, optional, PATHS, record, StateFile, text } from "../../runtime/index.ts";
+
+export interface StoredLedger {
+  /** See `RENEWALS_ANNOTATION`. */
+  readonly renewals: number;
+  /** The boot in which enough hosts have verified the objects. */
+  readonly verifiedBootId?: string | undefined;
+  /** The nodes that were no members when this host last had quorum. Unset until its first verification. */
+  readonly absent?: readonly string[] | undefined;
+  /** The least recently changed first. */
+  readonly guests: readonly LedgerEntry[];
+}
+
+const ON_DAMAGE = { remedy: "It is rebuilt from the objects" };
+const MOVED = record({ name: text, storageName: text, moveCount: count, movedInRun: count });
+const ENTRY = record({
+  uid: text,
+  run: optional(record({ number: count, nodeName: text, moved: optional(list(MOVED)) })),
+  mirrorId: optional(text),
+  releases: optional(list(text)),
+  spent: optional(list(text)),
+});
+const LEDGER = new StateFile<StoredLedger>(
+  record({ renewals: count, verifiedBootId: optional(text), absent: optional(list(text)), guests: list(ENTRY) }),
+  ON_DAMAGE,
+);
+
+/** The only file that release 0.2.0 reads and writes. It is kept current for a rollback, and merged after one. */
+export const SPENT_RELEASES = new StateFile<{
+  releases: readonly { uid: string; key: string; value: string; isSpent?: true }[];
+}>(record({ releases: list(record({ uid: text, key: text, value: longText(256 * 1024) })) }), ON_DAMAGE);
+
+/** @throws QuorateError StateFileDamaged, or an I/O error */
+export async function readLedger(host: Host, namespace: string): Promise<StoredLedger> {
+  const stored = await LEDGER.read(host, pathOf(namespace));
+  const former = await SPENT_RELEASES.read(host, releasesPathOf(namespace)).catch((error: unknown) => {
+    if (stored === undefined) throw error;
+  });
+  const entries = new Map(stored?.guests.map((entry) => [entry.uid, entry]));
+  for (const { uid, key, value, isSpent } of former?.releases ?? []) {
+    const entry = entries.get(uid) ?? { uid };
+    const field = isSpent ? "spent" : "releases";
+    entries.set(uid, { ...entry, [field]: [...new Set(entry[field]).add(releaseName(key, value))] });
+  }
+  return { renewals: 0, ...stored, guests: [...entries.values()] };
+}
+
+export async function writeLedger(host: Host, namespace: string, ledger: StoredLedger): Promise<void> {
+  await host.folders.make(PATHS.ledger, 0o700);
+  await LEDGER.write(host, pathOf(namespace), ledger);
+  const releases = ledger.guests.flatMap(({ uid, releases = [], spent = [] }) =>
+    [...releases, ...spent].map((name) => {
+      const [key = "", ...value] = name.split("=");
+      return { uid, key, value: value.join("="), ...(spent.includes(name) && { isSpent: true as const }) };
+    }),
+  );
+  if (releases.length === 0) return;
+  await host.folders.make(PATHS.mirrored, 0o700);
+  await SPENT_RELEASES.write(host, releasesPathOf(namespace), { releases });
+}
+
+function releasesPathOf(namespace: string): string {
+  return `${PATHS.mirrored}/${namespace}.releases.json`;
+}
+
+function pathOf(namespace: string): string {
+  return `${PATHS.ledger}/${namespace}.json`;
+}

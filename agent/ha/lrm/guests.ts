@@ -1,0 +1,153 @@
+import {
+  type AnyResource,
+  findCondition,
+  type Guest,
+  type HAResource,
+  implicitResource,
+  isDecided,
+  isOnDemand,
+  manualLock,
+  resourcesOf,
+  withoutHa,
+} from "../../../crds/index.ts";
+import { named } from "../../../lib/named.ts";
+import type { BootGuest, LrmGuestView, LrmState } from "./step/index.ts";
+
+/** Whether each guest of this cluster runs on this host, as systemd and the drivers said last. */
+export type RunningHere = (guest: string) => boolean | "unknown";
+
+export interface GuestsHere {
+  readonly guests: Readonly<Record<string, LrmGuestView>>;
+  readonly strays: readonly string[];
+  /** The strays that HA has given to no node yet: it has just heard of them. */
+  readonly undecided: readonly string[];
+}
+
+/**
+ * The implicit resource of a guest without HA. One without a record is stopped, so it starts with its host while the
+ * controllers are away. Controllers of an earlier release write no record, and ask for a start with `migrationUid`.
+ */
+export function standingResource(guest: Guest): AnyResource {
+  const resource = implicitResource(guest);
+  const { nodeName = "", migrationUid } = guest.status ?? {};
+  if (resource.status !== undefined) return resource;
+  const status: HAResource["status"] =
+    migrationUid === undefined
+      ? { state: "Stopped", command: { uid: "", action: "None", data: { newest: true } } }
+      : { state: "Started", command: { uid: migrationUid, action: "Start" } };
+  return { ...resource, status: { ...status, nodeName } };
+}
+
+/** The resources of all guests. */
+export function commanded(guests: readonly Guest[], resources: readonly HAResource[]): AnyResource[] {
+  return resourcesOf({ guests, resources }).map((each) => (each.guest ? standingResource(each.guest) : each));
+}
+
+/** For a guest without an HAResource. */
+export function hasOnBoot({ spec }: Guest): boolean {
+  return spec.onBoot && isOnDemand(spec.runStrategy ?? "Unset");
+}
+
+/**
+ * The guests that belong to this node or move to it, in the form that the LRM step needs.
+ * @param unitsHere guests that have a process on this host
+ */
+export function guestsHere(
+  node: string,
+  resources: readonly AnyResource[],
+  objects: ReadonlyMap<string, Guest>,
+  running: RunningHere,
+  unitsHere: readonly string[],
+  lastRun: (guest: string) => Pick<LrmGuestView, "failure" | "isStable"> = () => ({}),
+): GuestsHere {
+  const guests: Record<string, LrmGuestView> = {};
+  const places = new Map<string, string | undefined>();
+  for (const resource of resources) {
+    const name = resource.metadata.name;
+    if (resource.guest === undefined) places.set(name, resource.status?.nodeName);
+    const status = resource.status;
+    if (
+      status?.state === undefined ||
+      status.nodeName === undefined ||
+      status.command === undefined ||
+      !isDecided(status.state)
+    )
+      continue;
+    if (status.nodeName !== node && status.targetNodeName !== node) continue;
+    const { uid, targetNodeName: target, timeoutSeconds, data } = status.command;
+    const lock = manualLock(objects.get(name));
+    guests[name] = {
+      state: status.state,
+      node: status.nodeName,
+      ...(status.targetNodeName === undefined ? {} : { target: status.targetNodeName }),
+      command: {
+        uid,
+        ...(target === undefined ? {} : { target }),
+        ...(data === undefined ? {} : { data }),
+        ...(timeoutSeconds === undefined ? {} : { stopTimeoutSeconds: timeoutSeconds }),
+      },
+      ...lifecycleOf(resource),
+      ...(findCondition(resource, "Fresh")?.reason === "NoCopy" && { hasNoCopy: true }),
+      maxRestarts: resource.spec.maxRestarts,
+      ...(resource.spec.recoveryPriority === 0 ? {} : { priority: resource.spec.recoveryPriority }),
+      owner: objects.get(name)?.status?.nodeName ?? "",
+      running: running(name),
+      ...lastRun(name),
+      canMoveLive: objects.get(name)?.spec.machine !== undefined,
+      ...(lock === undefined ? {} : { lock }),
+    };
+  }
+  const strays = unitsHere.filter((name) => places.has(name) && named(guests, name) === undefined);
+  return { guests, strays, undecided: strays.filter((name) => [undefined, node].includes(places.get(name))) };
+}
+
+function lifecycleOf(resource: AnyResource): Pick<LrmGuestView, "withoutHa" | "isSettled"> {
+  const strategy = withoutHa(resource);
+  if (strategy === undefined) return {};
+  const { command, result } = resource.status ?? {};
+  const isSettled = command?.action === "None" || command?.uid === result?.uid;
+  return { withoutHa: strategy, ...(isSettled && { isSettled }) };
+}
+
+/** The guests that are bound to this node, for the order of their start. */
+export function boundHere(
+  node: string,
+  guests: readonly Guest[],
+  isUnderHa: (guest: string) => boolean,
+  running: RunningHere,
+): BootGuest[] {
+  return guests
+    .filter(({ metadata, status }) => status?.nodeName === node && metadata.deletionTimestamp === undefined)
+    .map((guest) => {
+      const {
+        metadata: { name },
+        spec,
+        status,
+      } = guest;
+      return {
+        id: name,
+        vmid: status?.vmid ?? 0,
+        ...(spec.startOrder === undefined ? {} : { order: spec.startOrder }),
+        delay: spec.startDelaySeconds * 1000,
+        onBoot: hasOnBoot(guest) && !isUnderHa(name) && manualLock(guest) === undefined,
+        running: running(name),
+      };
+    });
+}
+
+/**
+ * Results that this node's agent wrote before it was restarted. Their commands are not carried out again. Earlier
+ * versions wrote results without the node. Those do not count: the CRM does not accept them either and waits for an
+ * answer.
+ */
+export function knownResults(node: string, resources: readonly HAResource[]): LrmState["done"] {
+  return Object.fromEntries(
+    resources.flatMap((resource) => {
+      const { status } = resource;
+      const result = status?.result;
+      return status?.nodeName === node && result?.nodeName === node
+        ? [[resource.metadata.name, { uid: result.uid, outcome: result.outcome }] as const]
+        : [];
+    }),
+  );
+}

@@ -1,0 +1,97 @@
+import {
+  ARMED,
+  type ClusterNode,
+  DISARM_AGREED,
+  DISARMED,
+  findCondition,
+  formatMoves,
+  type IsolationPolicy,
+  STORE_WENT_BACK,
+  wantsMaintenance,
+} from "../../../crds/index.ts";
+import type { NodeCaches } from "../../caches.ts";
+import type { CorosyncObserver, Quorum } from "../../cluster/corosync/index.ts";
+import type { Membership } from "../../cluster/membership/index.ts";
+import type { GuestWatch } from "../../guests/drivers/index.ts";
+import type { LiveMoves } from "../../guests/migration/index.ts";
+import type { ShutdownWatch } from "../shutdown/index.ts";
+import type { KeeperSupervisor } from "../watchdog/index.ts";
+import { boundHere, commanded, guestsHere } from "./guests.ts";
+import type { LrmInputs } from "./lrm.ts";
+
+export interface LrmInputSources {
+  readonly node: string;
+  readonly caches: NodeCaches;
+  readonly corosync: CorosyncObserver;
+  readonly keeper: KeeperSupervisor;
+  readonly guests: GuestWatch;
+  readonly moves?: LiveMoves | undefined;
+  readonly shutdown: ShutdownWatch;
+  readonly membership: Pick<Membership, "hasLeft">;
+}
+
+/** Collects the input of the LRM step from the other parts of the agent. Does no I/O. */
+export function readInputs(parts: LrmInputSources): LrmInputs {
+  const { node, caches, corosync, keeper, guests, moves, shutdown, membership } = parts;
+  const cluster = caches.cluster();
+  const self = caches.self();
+  const { status: watchdog } = keeper;
+  const armed = findCondition(cluster, ARMED);
+  const isFresh = guests.isFresh();
+  const running = (name: string) =>
+    guests.running(name, isFresh) && (moves?.isUnsettled(name) ? "unknown" : guests.running(name, isFresh));
+  const isUnderHa = (name: string) => caches.resource(name) !== undefined;
+  const incoming = moves?.incoming() ?? [];
+  const here = guestsHere(
+    node,
+    commanded(caches.guests(), caches.resources()),
+    new Map(caches.guests().map((guest) => [guest.metadata.name, guest])),
+    running,
+    guests.here(),
+    (name) => guests.lastRun(name, isFresh),
+  );
+  return {
+    quorate: corosync.quorate(),
+    membership: corosync.membership(self?.status?.nodeId ?? 0),
+    // Named before it has a process, so that a start elsewhere waits for the end of the migration.
+    processes: new Map([...incoming.map((name) => [name, ""] as const), ...guests.listed()]),
+    ...(moves && { moves: formatMoves(moves.reports((name) => keeper.isGuarding && isUnderHa(name))) }),
+    receives: incoming.some(isUnderHa),
+    storeWentBack: findCondition(cluster, STORE_WENT_BACK)?.status === "True",
+    storeReadable: caches.readable,
+    watchdog: {
+      armed: keeper.isGuarding && watchdog?.quorate === true,
+      expiring: watchdog?.expiring === true,
+      ...(keeper.armingProblem === undefined ? {} : { problem: keeper.armingProblem }),
+    },
+    ...here,
+    undecided: here.strays.filter((name) => here.undecided.includes(name) || moves?.has(name)),
+    ...(caches.continues() ? { bound: boundHere(node, caches.guests(), isUnderHa, running) } : {}),
+    disarmed:
+      cluster?.spec.ha.disarm !== undefined &&
+      armed?.status === "False" &&
+      (armed.reason === DISARM_AGREED || armed.reason === DISARMED),
+    maintenance: wantsMaintenance(self),
+    hasLeft: membership.hasLeft,
+    isolation: isolationOf(parts),
+    ...shutdown.view(cluster?.spec.ha.shutdownPolicy),
+  };
+}
+
+/**
+ * An armed keeper that does not know the Lease resets the host without quorum, whatever the cluster wants. Without a
+ * Cluster that the host follows (it was deleted, or applied again and not adopted yet), nobody could take over, so the
+ * host runs on.
+ */
+function isolationOf({ caches, keeper, membership }: LrmInputSources): IsolationPolicy {
+  const needsQuorum = keeper.status?.armed === true && keeper.status.leaseMaxAgeMs === undefined;
+  if (needsQuorum || keeper.status === undefined || membership.hasLeft) return "Reset";
+  return caches.cluster()?.spec.ha.isolation ?? "RunOn";
+}
+
+/** The other members of corosync, by name. A member without a ClusterNode is named by its id. */
+export function otherMembers(quorum: Quorum | undefined, nodes: readonly ClusterNode[]): string[] {
+  if (quorum?.state !== "Running") return [];
+  const names = new Map(nodes.map(({ metadata, status }) => [status?.nodeId, metadata.name]));
+  return quorum.members.flatMap(({ nodeId }) => (nodeId === quorum.nodeId ? [] : [names.get(nodeId) ?? `#${nodeId}`]));
+}

@@ -1,0 +1,302 @@
+import {
+  type Cluster,
+  findCondition,
+  GUESTS,
+  HA_RESOURCES,
+  nodeLeaseName,
+  STORE_WENT_BACK,
+} from "../../../crds/index.ts";
+import { classify } from "../../../lib/errors.ts";
+import { type EventRecorder, rfc3339 } from "../../../lib/kube/index.ts";
+import type { NodeCaches } from "../../caches.ts";
+import type { Quorum } from "../../cluster/corosync/index.ts";
+import type { GuestWatch } from "../../guests/drivers/index.ts";
+import { StartBar, StartRefused } from "../../guests/drivers/index.ts";
+import type { LiveMoves } from "../../guests/migration/index.ts";
+import type { GuestOwner, StartPermit } from "../../guests/owner/index.ts";
+import type { NodeAgentOptions } from "../../options.ts";
+import { patchStatus, sharedCall, writeStatus } from "../../runtime/index.ts";
+import { type Ledger, Witnesses } from "../ledger/index.ts";
+import type { KeeperSupervisor } from "../watchdog/index.ts";
+import { barrier } from "./barrier.ts";
+import { BootFile } from "./boot-file.ts";
+import { commanded, knownResults } from "./guests.ts";
+import { LeaseFile } from "./lease-file.ts";
+import { type CommandResult, Lrm, type LrmInputs, type LrmOptions } from "./lrm.ts";
+import { NodeLease } from "./node-lease.ts";
+import { type OperationsParts, operationsOf } from "./operations.ts";
+import { OthersQuorum } from "./others-quorum.ts";
+import { SelfShutdowns } from "./self-shutdowns.ts";
+import { StartGate } from "./start-gate.ts";
+import { DEFAULT_LRM_PARAMETERS, type LrmParameters, type ReportedMode } from "./step/index.ts";
+import { StoreReturn } from "./store-return.ts";
+import { StraySupervisor } from "./stray-supervisor.ts";
+import { WorkTable } from "./work.ts";
+
+export interface NodeLrmOptions
+  extends Pick<NodeAgentOptions, "node" | "namespace" | "host" | "client" | "clock" | "log"> {
+  readonly bootId: string;
+  readonly events: EventRecorder;
+  readonly caches: NodeCaches;
+  readonly keeper: KeeperSupervisor;
+  readonly ledger: Ledger;
+  readonly owner: GuestOwner;
+  readonly guests: GuestWatch;
+  readonly moves?: LiveMoves | undefined;
+  readonly sync?: OperationsParts["sync"];
+  readonly observe: () => LrmInputs;
+  /** The other nodes that this host's corosync has as members. */
+  readonly members: () => readonly string[];
+  /** This host's corosync answers. */
+  readonly corosyncAnswers: () => boolean;
+  readonly onMode: (mode: ReportedMode, epoch: number | undefined) => void;
+}
+
+/** Connects the LRM with this node's Lease, its guests, the keeper, results and events. */
+export class NodeLrm {
+  readonly #lrm: Lrm;
+  readonly #work: WorkTable;
+  readonly #shutdowns: SelfShutdowns;
+  readonly #strays: StraySupervisor;
+  /**
+   * The checks and announcements around each start. A start is announced in the Lease and in the Guest, and decided on
+   * fresh reads.
+   */
+  readonly permit: StartPermit;
+  readonly #lease: NodeLease;
+  readonly #gate: StartGate;
+  readonly #witnesses: Witnesses;
+  readonly #options: NodeLrmOptions;
+  #last: LrmInputs | undefined;
+
+  /** Call this when the caches are filled: earlier results are read from them. */
+  constructor(options: NodeLrmOptions) {
+    const { client, clock, node, namespace, log, caches, keeper, guests, moves, observe, onMode } = options;
+    this.#options = options;
+    this.#shutdowns = new SelfShutdowns(options.host, node);
+    this.#work = new WorkTable(operationsOf(options, this.#shutdowns), clock, log, (hasStarted) => {
+      const poke = () => this.poke();
+      // A start has queried the host already.
+      if (hasStarted) poke();
+      else void guests.observe().then(poke, poke);
+    });
+    // Read at each use: the cluster's timings and limits change while the agent runs.
+    const leaseMs = () => caches.cluster()?.status?.timings?.leaseDuration?.milliseconds ?? 10_000;
+    const lease = new NodeLease({
+      ...options,
+      leaseSeconds: 15,
+      renewalGoodMs: leaseMs,
+      file: new LeaseFile(options.host, namespace, nodeLeaseName(node)),
+    });
+    this.#lease = lease;
+    this.#witnesses = new Witnesses(options);
+    const gate = new StartGate({ ...options, lease, leaseMs, witnesses: this.#witnesses });
+    this.#gate = gate;
+    this.permit = this.#permitOf(gate, options);
+    const strays = straySupervisor(options, lease);
+    this.#strays = strays;
+    const back = storeReturn(options, gate);
+    const others = new OthersQuorum({ client, namespace, node, clock, answers: options.corosyncAnswers });
+    this.#lrm = new Lrm({
+      node,
+      clock,
+      log: log.child({ part: "lrm" }),
+      lease,
+      work: this.#work,
+      bootOrder: new BootFile(options.host),
+      startBar: startBar(options),
+      observe: async () => this.#observed(observe()),
+      relist: async () => {
+        await gate.begin();
+        await caches.relist();
+      },
+      mayResume: (since) => back.mayResume(since),
+      isReplaced: (isNewLoss) => others.continuesWithoutThisHost(isNewLoss),
+      endStrays: (found, expire) =>
+        strays.reconcile(
+          found.filter((name) => !moves?.has(name)),
+          expire,
+        ),
+      keeper,
+      report: (guest, result) => writeResult(options, guest, result),
+      onMode,
+      onEvent: (event, type) => {
+        const { subject = "" } = event;
+        const about = event.about === "guest" ? (caches.resource(subject) ?? caches.guest(subject)) : caches.self();
+        if (about !== undefined)
+          options.events.event({ regarding: about, type, reason: event.reason, action: "Act", note: event.message });
+      },
+      parameters: () => parametersOf(caches.cluster()),
+      renewIntervalMs: 2_000,
+      proofDelays: () => {
+        const { fenceDelay, silenceDelay } = caches.cluster()?.status?.timings ?? {};
+        return { fenceMs: fenceDelay?.milliseconds, silenceMs: silenceDelay?.milliseconds };
+      },
+      leaseMs,
+      knownResults: knownResults(node, commanded(caches.guests(), caches.resources())),
+    });
+  }
+
+  /** Does not wait: the LRM's input must be of one moment. */
+  #observed(around: LrmInputs): LrmInputs {
+    this.#last = around;
+    void this.#shutdowns.observe(around.guests);
+    return around;
+  }
+
+  #permitOf(gate: StartGate, { guests, clock, caches }: NodeLrmOptions): StartPermit {
+    // A single start does not wait. Where there are two, more usually follow.
+    const gather = barrier(clock, () => (this.#work.starts < 2 ? 1 : parametersOf(caches.cluster()).maxWorkers));
+    // The signals of all starts abort together, when the agent stops.
+    const renew = sharedCall((signal: AbortSignal) => this.#lrm.renewLeaseNow(signal));
+    return {
+      confirm: (...asked) => gather().then(() => gate.confirm(...asked)),
+      announce: async (guest, signal) => {
+        await gather();
+        guests.expect(guest);
+        await renew(signal).catch((error: unknown) => {
+          const { reason, message } = classify(error);
+          throw new StartRefused(reason, `Guest "${guest}": its start can't be announced: ${message}`, {
+            cause: error,
+          });
+        });
+      },
+      intend: (guest) => guests.intend(guest),
+      ended: (guest) => guests.settled(guest),
+    };
+  }
+
+  /** See `Witnesses`. Called about once a second. */
+  async verifyObjects(quorum: Quorum | undefined): Promise<void> {
+    const isActive = quorum?.state === "Running" && quorum.quorate && this.#lease.isHeld;
+    this.#witnesses.observe(isActive ? quorum.ringId : undefined);
+    if (isActive) await this.#gate.verify();
+  }
+
+  /** See `Lrm.renewLeaseNow`. */
+  renewLeaseNow(signal: AbortSignal): Promise<void> {
+    return this.#lrm.renewLeaseNow(signal);
+  }
+
+  /** Begins a round at once. @param guest whose objects changed. One of another node waits for the periodic round. */
+  poke(guest?: string): void {
+    if (guest === undefined || this.#concerns(guest)) this.#lrm.poke();
+  }
+
+  #concerns(guest: string): boolean {
+    const { caches, node } = this.#options;
+    const { nodeName, targetNodeName } = caches.record(guest) ?? {};
+    const { guests = {}, processes } = this.#last ?? {};
+    const wasHere = Object.hasOwn(guests, guest) || processes?.has(guest) === true;
+    return wasHere || [nodeName, targetNodeName, caches.guest(guest)?.status?.nodeName].includes(node);
+  }
+
+  /**
+   * When the newest successful renewal of the node's Lease was sent, on the clock's elapsedMs. Undefined while it is
+   * not held.
+   */
+  get renewedAt(): number | undefined {
+    const { holder, renewedAt } = this.#lease.observation;
+    return holder === "self" ? renewedAt : undefined;
+  }
+
+  /** The host goes down, and the LRM has done all that is needed before. */
+  get ended(): boolean {
+    return this.#lrm.exited;
+  }
+
+  /** Runs until the signal aborts. Guests run on afterwards. */
+  async run(signal: AbortSignal): Promise<void> {
+    await this.#shutdowns.load();
+    await this.#lrm.run(signal);
+  }
+
+  /** After `run`: ends running work. */
+  close(): void {
+    this.#work.stop();
+    this.#strays.stop();
+  }
+}
+
+function parametersOf(cluster: Cluster | undefined): LrmParameters {
+  if (cluster === undefined) return DEFAULT_LRM_PARAMETERS;
+  const { ha, migration } = cluster.spec;
+  return { ...DEFAULT_LRM_PARAMETERS, maxWorkers: ha.maxWorkers, maxMoves: migration.maxParallel };
+}
+
+/** Only services have units that others can start. */
+function startBar({ host, caches }: NodeLrmOptions): NonNullable<LrmOptions["startBar"]> {
+  const bar = new StartBar(host);
+  const unitsOf = (names: readonly string[]) => names.flatMap((name) => caches.guest(name)?.spec.service?.unit ?? []);
+  return { set: (names) => bar.set(unitsOf(names)), lift: (names) => bar.lift(unitsOf(names)) };
+}
+
+function straySupervisor(
+  { client, clock, log, node, namespace, caches, owner, events }: NodeLrmOptions,
+  lease: NodeLease,
+): StraySupervisor {
+  return new StraySupervisor({
+    node,
+    clock,
+    log,
+    read: (name) => client.get(HA_RESOURCES, { namespace, name }),
+    isPresent: async () => {
+      await lease.read();
+      const { word, wentBackSince } = lease.observation;
+      return wentBackSince === undefined && word !== "missing";
+    },
+    end: (name, stop) => owner.stop(name, { timeoutSeconds: 0 }, stop),
+    onEnd: (name, other, failure) => {
+      const regarding = caches.resource(name);
+      if (regarding === undefined) return;
+      const note =
+        failure === undefined
+          ? `guest ${name} runs on node ${other}: its second process here was ended`
+          : `guest ${name} runs on node ${other} too, and its process here could not be ended: ${failure}`;
+      const reason = failure === undefined ? "StrayEnded" : "StrayNotEnded";
+      events.event({ regarding, type: "Warning", reason, action: "Stop", note });
+    },
+  });
+}
+
+function storeReturn(
+  { client, clock, log, namespace, caches, members, guests }: NodeLrmOptions,
+  gate: StartGate,
+): StoreReturn {
+  return new StoreReturn({
+    client,
+    namespace,
+    clock,
+    log,
+    members,
+    reread: async () => {
+      gate.forget();
+      await caches.relist();
+      guests.forgetWrites();
+    },
+    condition: () => findCondition(caches.cluster(), STORE_WENT_BACK),
+  });
+}
+
+/**
+ * Writes the result of a command. It names the uid of the object, so that a newer object of the same name does not get
+ * it.
+ */
+async function writeResult(
+  { client, clock, node, caches }: NodeLrmOptions,
+  guest: string,
+  result: CommandResult,
+): Promise<void> {
+  const completed = { ...result, completionTime: rfc3339(clock.wallMs()) };
+  const resource = caches.resource(guest);
+  if (resource !== undefined) {
+    // The CRM has followed a live migration without this answer.
+    if (resource.status?.nodeName !== node) return;
+    await writeStatus({ client, node }, HA_RESOURCES, resource, { result: completed });
+    return;
+  }
+  const object = caches.guest(guest);
+  if (object?.status?.nodeName !== node || object.status.lifecycle?.command.uid !== result.uid) return;
+  // An apply by this manager would remove the rest of its status.
+  await patchStatus({ client, node }, GUESTS, object, { commandResult: { message: null, ...completed } });
+}

@@ -1,0 +1,48 @@
+import {
+  BEAT_ANNOTATION,
+  isAgentOf,
+  MEMBERSHIP_ANNOTATION,
+  nodeOfLease,
+  parseNodeMembership,
+} from "../../../crds/index.ts";
+import type { Clock } from "../../../lib/clock.ts";
+import { type KubeApi, LEASES, type Lease, leaseHolder } from "../../../lib/kube/index.ts";
+import { isReplaced, observePeers, type PeerMembership, type Replacement } from "./step/index.ts";
+
+export interface OthersQuorumOptions {
+  readonly client: Pick<KubeApi, "list">;
+  readonly namespace: string;
+  readonly node: string;
+  readonly clock: Clock;
+  /** This host's corosync answers. */
+  readonly answers: () => boolean;
+}
+
+/** Finds out whether others have quorum without this host. Asked only while this host has none, once a round. */
+export class OthersQuorum {
+  readonly #options: OthersQuorumOptions;
+  #known: Replacement | undefined;
+
+  constructor(options: OthersQuorumOptions) {
+    this.#options = options;
+  }
+
+  /** @param isNewLoss this host had quorum since the last call, so the waits restart. @throws ApiError */
+  async continuesWithoutThisHost(isNewLoss: boolean): Promise<boolean> {
+    const { client, namespace, node, clock, answers } = this.#options;
+    const { items } = await client.list(LEASES, { namespace });
+    this.#known = observePeers(isNewLoss ? undefined : this.#known, peerReportsIn(items, node), clock.elapsedMs());
+    return isReplaced(this.#known, answers());
+  }
+}
+
+function peerReportsIn(leases: readonly Lease[], node: string): PeerMembership[] {
+  return leases.flatMap((lease) => {
+    const peer = nodeOfLease(lease.metadata.name);
+    if (peer === undefined || peer === node || !isAgentOf(peer, leaseHolder(lease))) return [];
+    const { [BEAT_ANNOTATION]: beat = "", [MEMBERSHIP_ANNOTATION]: said } = lease.metadata.annotations ?? {};
+    const report = parseNodeMembership(said);
+    if (report?.quorate !== true || report.names === undefined) return [{ node: peer, beat }];
+    return [{ node: peer, beat, membership: report.names.includes(node) ? "with this host" : "without this host" }];
+  });
+}

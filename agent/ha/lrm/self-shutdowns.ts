@@ -1,0 +1,80 @@
+import type { Host } from "../../host/index.ts";
+import { list, PATHS, record, StateFile, text } from "../../runtime/index.ts";
+import type { LrmGuestView } from "./step/index.ts";
+
+/** `Moving`: it ran when its move was ordered. `Stopped`: the move itself has stopped it. */
+type Phase = "Ran" | "Moving" | "Stopped";
+
+/** Without the file, a guest in a move is started again. */
+export const FILE = new StateFile<{ name: string; phase: Phase }[]>(list(record({ name: text, phase: text })), {
+  use: [],
+});
+
+/**
+ * Tells a guest that has ended by itself during a move from one that the move has stopped. Only the latter is started
+ * again if it runs on demand. The phases of moves are stored, because the agent may restart during one.
+ */
+export class SelfShutdowns {
+  readonly #host: Host;
+  readonly #node: string;
+  #phases = new Map<string, Phase>();
+  #stored = "[]";
+  #writing = Promise.resolve();
+
+  constructor(host: Host, node: string) {
+    this.#host = host;
+    this.#node = node;
+  }
+
+  async load(): Promise<void> {
+    const moves = (await FILE.read(this.#host, PATHS.movingGuests).catch(() => undefined)) ?? [];
+    this.#phases = new Map(moves.map(({ name, phase }) => [name, phase]));
+    this.#stored = JSON.stringify(moves);
+  }
+
+  async observe(guests: Readonly<Record<string, LrmGuestView>>): Promise<void> {
+    const phases = new Map<string, Phase>();
+    for (const [name, guest] of Object.entries(guests)) {
+      const phase = guest.node === this.#node ? nextPhase(this.#phases.get(name), guest) : undefined;
+      if (phase !== undefined) phases.set(name, phase);
+    }
+    this.#phases = phases;
+    await this.#store();
+  }
+
+  /** If the guest has no process now, it has ended by itself. */
+  ranIntoMove(guest: string): boolean {
+    return this.#phases.get(guest) === "Moving";
+  }
+
+  /** The move is about to stop the running guest. */
+  async stopping(guest: string): Promise<void> {
+    this.#phases.set(guest, "Stopped");
+    await this.#store();
+  }
+
+  forget(guest: string): void {
+    this.#phases.delete(guest);
+  }
+
+  /** A failed write is repeated at the next observation, and holds up no move. */
+  async #store(): Promise<void> {
+    const moves = [...this.#phases].flatMap(([name, phase]) => (phase === "Ran" ? [] : { name, phase }));
+    if (JSON.stringify(moves) === this.#stored) return;
+    this.#stored = JSON.stringify(moves);
+    this.#writing = this.#writing
+      .then(() => FILE.write(this.#host, PATHS.movingGuests, moves))
+      .catch(() => {
+        this.#stored = "";
+      });
+    await this.#writing;
+  }
+}
+
+function nextPhase(phase: Phase | undefined, { state, running }: LrmGuestView): Phase | undefined {
+  const isMoving = state === "Migrate" || state === "Relocate";
+  if (!isMoving && state !== "Started") return undefined;
+  if (phase === "Stopped") return phase;
+  if (isMoving) return running === true || phase !== undefined ? "Moving" : undefined;
+  return running === true ? "Ran" : phase;
+}

@@ -1,0 +1,95 @@
+/**
+ * The last effects of a shutdown. The step asks for them only once, when no guest is left, so they are repeated here
+ * until they succeed.
+ */
+import type { Clock } from "../../../lib/clock.ts";
+
+type Debt = "disarmWatchdog" | "releaseLease" | "vacate";
+
+/** Keeps others than the agent from starting these guests, also after a reboot. */
+export interface StartBarring {
+  set(guests: readonly string[]): Promise<void>;
+  /** Lets them start until the host reboots. */
+  lift(guests: readonly string[]): Promise<void>;
+}
+
+export interface ShutdownEndOptions {
+  readonly clock: Clock;
+  readonly startBar: StartBarring | undefined;
+  /** Logs a failure. @returns false after one */
+  readonly attempt: (what: string, effort: () => Promise<boolean>) => Promise<boolean>;
+}
+
+/** How the debts are paid. The first two call `paid` when they succeed. */
+interface ShutdownActions {
+  readonly disarm: () => Promise<unknown>;
+  readonly release: () => Promise<unknown>;
+  /** Writes a heartbeat, with `barred`, into the free Lease. */
+  readonly beat: () => Promise<void>;
+  readonly guestsUnderHa: readonly string[];
+}
+
+/** They are tried for this long. Then the host goes down without them. */
+const PENDING_MS = 15_000;
+
+export class ShutdownEnd {
+  readonly #options: ShutdownEndOptions;
+  readonly #pending = new Set<Debt>();
+  #exitedAt: number | undefined;
+  #barred: readonly string[] | undefined;
+
+  constructor(options: ShutdownEndOptions) {
+    this.#options = options;
+  }
+
+  /** The step has exited. */
+  get hasBegun(): boolean {
+    return this.#exitedAt !== undefined;
+  }
+
+  get isOver(): boolean {
+    if (this.#exitedAt === undefined) return false;
+    return this.#pending.size === 0 || this.#options.clock.elapsedMs() - this.#exitedAt > PENDING_MS;
+  }
+
+  /** The guests that cannot start on this host without its agent. */
+  get barred(): readonly string[] | undefined {
+    return this.#barred;
+  }
+
+  begin(): void {
+    this.#exitedAt ??= this.#options.clock.elapsedMs();
+  }
+
+  owe(debt: Debt): void {
+    this.#pending.add(debt);
+  }
+
+  paid(debt: Debt): void {
+    this.#pending.delete(debt);
+  }
+
+  async pay(means: ShutdownActions): Promise<void> {
+    if (this.#pending.has("disarmWatchdog")) await means.disarm();
+    if (this.#pending.has("releaseLease")) await means.release();
+    if (this.#pending.has("vacate")) await this.#vacate(means);
+  }
+
+  async liftBar(guestsUnderHa: readonly string[]): Promise<void> {
+    await this.#options.attempt("let the units of guests start again", async () => {
+      await this.#options.startBar?.lift(guestsUnderHa);
+      return false;
+    });
+  }
+
+  /** Lets the CRM recover the guests if this host returns without an agent. */
+  async #vacate({ beat, guestsUnderHa }: ShutdownActions): Promise<void> {
+    await this.#options.attempt("report that this host is vacated", async () => {
+      await this.#options.startBar?.set(guestsUnderHa);
+      this.#barred = guestsUnderHa;
+      await beat();
+      this.paid("vacate");
+      return false;
+    });
+  }
+}

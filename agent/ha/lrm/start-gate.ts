@@ -1,0 +1,216 @@
+import {
+  CLUSTERS,
+  formatBeat,
+  GUEST_MIRRORS,
+  GUESTS,
+  type Guest,
+  HA_RESOURCES,
+  isAdopted,
+  isAgentOf,
+  isBehindLedger,
+  MIRROR_ANNOTATION,
+  startHold,
+  theCluster,
+} from "../../../crds/index.ts";
+import type { Clock } from "../../../lib/clock.ts";
+import { classify, QuorateError } from "../../../lib/errors.ts";
+import type { KubeApi } from "../../../lib/kube/index.ts";
+import { StartRefused } from "../../guests/drivers/index.ts";
+import { sharedCall } from "../../runtime/index.ts";
+import type { Ledger, Witnesses } from "../ledger/index.ts";
+import { hasOnBoot, standingResource } from "./guests.ts";
+import type { NodeLease } from "./node-lease.ts";
+import { type NodeLeaseFact, readNodeLeases } from "./node-leases.ts";
+import { type GuestFact, type LeaseFact, mayStart } from "./step/index.ts";
+
+export interface StartGateOptions {
+  readonly client: Pick<KubeApi, "get" | "list">;
+  readonly namespace: string;
+  readonly node: string;
+  readonly lease: Pick<NodeLease, "own" | "isHeld">;
+  readonly ledger: Pick<Ledger, "isAheadOf">;
+  readonly witnesses: Pick<Witnesses, "expire" | "forget" | "isVerified" | "verify">;
+  readonly clock: Clock;
+  /** The other nodes that this host's corosync has as members. */
+  readonly members: () => readonly string[];
+  /** L: a host that is no member lives no longer than this after the last renewal of its Lease. */
+  readonly leaseMs: () => number;
+}
+
+/** A member that has not renewed for this long has no running agent. Then the witnesses stand in for it. */
+const HEARD_WITHIN_MS = 30_000;
+
+/** Decides starts on fresh reads. Caches may be older than a fence, or than a return of the store. */
+export class StartGate {
+  readonly #options: StartGateOptions;
+  /**
+   * The beats of all Leases, and when they were read. They are read when this agent's present series of renewals
+   * begins.
+   */
+  #began: { readonly beats: ReadonlyMap<string, string>; readonly at: number } | undefined;
+  /** By guest: its last attempt to start before the objects were verified. */
+  readonly #early = new Map<string, { readonly command: string; readonly at: number }>();
+  readonly #readLeases = sharedCall(() => readNodeLeases(this.#options.client, this.#options.namespace));
+
+  constructor(options: StartGateOptions) {
+    this.#options = options;
+  }
+
+  /**
+   * Call this when this agent's renewals begin, or begin again after a gap. From then on, another node's Lease counts
+   * only after its next renewal. @throws ApiError
+   */
+  async begin(): Promise<void> {
+    const { client, namespace, witnesses } = this.#options;
+    witnesses.expire();
+    this.#began = undefined;
+    this.#note(await readNodeLeases(client, namespace));
+  }
+
+  /** Verifies the objects ahead of any start, so that a failover does not wait for the lost host. @throws ApiError */
+  async verify(): Promise<void> {
+    const beats = this.#began?.beats;
+    if (beats === undefined || this.#options.witnesses.isVerified) return;
+    const leases = await this.#readLeases();
+    if (this.#options.lease.isHeld) this.#awaitedWitnesses(leases, beats);
+  }
+
+  /** Call this during a restore. A restored Lease differs from the one that was noted, without being renewed. */
+  forget(): void {
+    this.#options.witnesses.forget();
+    this.#began = undefined;
+  }
+
+  /** @param beats noted before the Leases were read */
+  #awaitedWitnesses(leases: readonly NodeLeaseFact[], beats: ReadonlyMap<string, string> | undefined): string[] {
+    // The read may have outlasted a gap in renewals.
+    const noted = beats === this.#began?.beats ? beats : undefined;
+    return this.#options.witnesses.verify(leases.map((lease) => ({ ...lease, isRenewed: isRenewed(lease, noted) })));
+  }
+
+  #note(leases: readonly LeaseFact[]): void {
+    const beats = leases.flatMap(({ node, beat }) => (beat === undefined ? [] : [[node, formatBeat(beat)] as const]));
+    this.#began = { beats: new Map(beats), at: this.#options.clock.elapsedMs() };
+  }
+
+  #unheard(leases: readonly LeaseFact[]): string[] {
+    const { node: own, clock, members, leaseMs } = this.#options;
+    if (this.#began === undefined) this.#note(leases);
+    const { beats, at } = this.#began ?? { beats: new Map<string, string>(), at: Number.NEGATIVE_INFINITY };
+    const since = clock.elapsedMs() - at;
+    if (since >= Math.max(HEARD_WITHIN_MS, leaseMs())) return [];
+    const now = new Map(leases.map(({ node, beat }) => [node, beat === undefined ? undefined : formatBeat(beat)]));
+    // A member without a Lease has not reported either: the store may show a time before it joined.
+    const awaited = new Set(since < HEARD_WITHIN_MS ? members() : []);
+    // An isolated host lives by its Lease.
+    for (const { node, holder } of since < leaseMs() ? leases : [])
+      if (node !== own && isAgentOf(node, holder)) awaited.add(node);
+    return [...awaited].filter((node) => now.get(node) === beats.get(node)).sort();
+  }
+
+  /**
+   * Reads with quorum everything that a start of this guest depends on.
+   * @param command uid of the command that asks for it
+   * @param before the Guest that an earlier call in the same start returned. It must still be the same one.
+   * @param assumed replaces the read of the Guest. The caller must then prove it current by a compare-and-swap.
+   * @returns the Guest as it is
+   * @throws StartRefused with a reason of `mayStart`, or PresentUnknown when it could not be read; WrongData
+   */
+  async confirm(guest: string, command: string, before?: Guest, assumed?: Guest): Promise<Guest> {
+    const { client, namespace, node, lease } = this.#options;
+    const { own } = lease;
+    const beats = this.#began?.beats;
+    if (!this.#options.witnesses.isVerified) this.#early.set(guest, { command, at: this.#options.clock.elapsedMs() });
+    const key = { namespace, name: guest };
+    const [leases, object, resource] = await Promise.all([
+      this.#readLeases(),
+      assumed ?? client.get(GUESTS, key),
+      client.get(HA_RESOURCES, key),
+    ]).catch(unreadable(guest));
+    if (!lease.isHeld)
+      throw new StartRefused("LeaseNotHeld", `the Lease of ${node} is not held by its agent, or etcd was restored`);
+    const inForce = resource ?? (object && standingResource(object));
+    const { state = "", nodeName: place = "", command: asked } = inForce?.status ?? {};
+    const onBoot = resource === undefined && object !== undefined && hasOnBoot(object);
+    const verdict = mayStart({
+      guest,
+      node,
+      command,
+      own,
+      leases,
+      unheard: this.#unheard(leases),
+      object: object === undefined ? undefined : factOf(object),
+      ...(before === undefined ? {} : { before: factOf(before) }),
+      resource: inForce && { state, node: place, command: asked?.uid ?? "", onBoot },
+    });
+    if (!verdict.allowed) throw new StartRefused(verdict.reason, verdict.message);
+    this.#askLedgers(object as Guest, leases, this.#awaitedWitnesses(leases, beats));
+    if (asked?.data !== undefined && !asked.data.newest) this.#reconsiderCopy(object as Guest, command, leases);
+    this.#early.delete(guest);
+    if (object?.metadata.annotations?.[MIRROR_ANNOTATION] !== undefined) await this.#askMirror(object, leases);
+    return object as Guest;
+  }
+
+  /** @throws StartRefused if the Guest is from a backup, or too few hosts have ruled that out */
+  #askLedgers(guest: Guest, leases: readonly NodeLeaseFact[], awaited: readonly string[]): void {
+    const { namespace, ledger } = this.#options;
+    const { name } = guest.metadata;
+    if (awaited.length > 0) {
+      const message = `Guest "${name}" waits for the agent of ${awaited.join(", ")}: if etcd was restored, only that host may know where the guest ran last. Bring it back, or power it off and confirm that: kubectl quorate confirm-off ${awaited[0]} -n ${namespace}`;
+      throw new StartRefused("HostsNotHeard", message);
+    }
+    if (ledger.isAheadOf(guest) || leases.some(({ entries }) => isBehindLedger(guest, entries))) {
+      const message = `Guest "${name}" lacks a run or a mirror that a host remembers; it starts when the controllers have corrected it`;
+      throw new StartRefused("StoreWentBack", message);
+    }
+  }
+
+  /** @throws QuorateError WrongData if the host with the newest data has returned while this start waited */
+  #reconsiderCopy({ metadata: { name }, status }: Guest, command: string, leases: readonly LeaseFact[]): void {
+    const { node, clock, members } = this.#options;
+    const [early, lastOn = node] = [this.#early.get(name), status?.lastNodeName];
+    if (early?.command !== command || lastOn === node) return;
+    const message = `Guest "${name}" is not started from its copy, because ${lastOn} is back`;
+    if (members().includes(lastOn)) throw new QuorateError("WrongData", message);
+    // Its agent may report before its corosync has joined.
+    const isJoining = leases.some((lease) => lease.node === lastOn && isRenewed(lease, this.#began?.beats));
+    if (isJoining && clock.elapsedMs() - early.at < HEARD_WITHIN_MS) throw new StartRefused("NotHeardYet", message);
+  }
+
+  /** @throws StartRefused unless this site is the guest's primary, and has not been off since it knew that */
+  async #askMirror(guest: Guest, leases: readonly LeaseFact[]): Promise<void> {
+    const { client, namespace, lease } = this.#options;
+    const { name } = guest.metadata;
+    const [mirror, clusters] = await Promise.all([
+      client.get(GUEST_MIRRORS, { namespace, name }),
+      client.list(CLUSTERS, { namespace }),
+    ]).catch(unreadable(name));
+    // The Lease of a host that is off still names its last boot.
+    const renewed = leases.flatMap(({ node, beat }) =>
+      beat === undefined || (this.#began?.beats.get(node) ?? formatBeat(beat)) === formatBeat(beat) ? [] : beat.bootId,
+    );
+    const cluster = theCluster(clusters.items.filter(isAdopted), undefined);
+    const hold = startHold(guest, mirror, cluster, [lease.own.bootId, ...renewed]);
+    if (hold !== undefined) throw new StartRefused(hold.reason, hold.message);
+  }
+}
+
+function isRenewed({ node, beat }: LeaseFact, beats: ReadonlyMap<string, string> | undefined): boolean {
+  return beat !== undefined && beats !== undefined && formatBeat(beat) !== beats.get(node);
+}
+
+function unreadable(guest: string): (error: unknown) => never {
+  return (error) => {
+    const message = `Guest "${guest}": its present state can't be read: ${classify(error).message}`;
+    throw new StartRefused("PresentUnknown", message, { cause: error });
+  };
+}
+
+function factOf({ metadata, status }: Guest): GuestFact {
+  return {
+    uid: metadata.uid ?? "",
+    nodeName: status?.nodeName ?? "",
+    lastOn: status?.lastNodeName ?? "",
+    startedAt: status?.startTime ?? "",
+  };
+}

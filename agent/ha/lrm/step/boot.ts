@@ -1,0 +1,97 @@
+/**
+ * The order in which a host starts its guests after it has booted. It is fixed once for each boot, when the host may
+ * act for the first time. Guests that come later, as by a recovery, wait for nobody.
+ *
+ * Guests are only held back here. Each is started under its command: one with `onBoot` once in its turn, also if that
+ * asks for no start.
+ */
+import { isOnDemand } from "../../../../crds/index.ts";
+import { named } from "../../../../lib/named.ts";
+import type { Change } from "./change.ts";
+import { lrmEvent } from "./events.ts";
+import type { BootGuest, BootOrder, DecidedState, Milliseconds } from "./types.ts";
+import { mayAct, type World } from "./world.ts";
+
+/** When no guest of a turn has started for so long, the next turn comes. */
+const TURN_TIMEOUT: Milliseconds = 120_000;
+
+/** A guest is frozen while its host reboots, and a moment longer. A fence ends when the host is back in time. */
+const ABOUT_TO_START = new Set<DecidedState | undefined>(["RequestStart", "Started", "Freeze", "Fence"]);
+
+/** Whether the guest must not be started yet. */
+export function waitsForItsTurn(id: string, { state: { boot }, now }: World): boolean {
+  if (boot === undefined) return false;
+  return boot.turns.slice(now < boot.since ? 0 : 1).some((turn) => turn.includes(id));
+}
+
+/** Fixes the order, and goes from turn to turn. */
+export function followBootOrder(world: World): readonly Change[] {
+  const { state, view, now } = world;
+  const { boot } = state;
+  if (view.bound === undefined || boot?.turns.length === 0) return [];
+  // Time in which nothing can be started is no guest's fault.
+  if (!mayAct(world))
+    return boot === undefined || now < boot.since ? [] : [{ state: { boot: { ...boot, since: now } } }];
+  if (boot === undefined) return [fixOrder(view.bound, world)];
+  return now < boot.since ? [] : resume(boot, world);
+}
+
+/** Whether the guest has `onBoot`, and its turn has come. */
+export function startsWithHost(id: string, world: World): boolean {
+  const isInTurn = world.state.boot?.turns[0]?.includes(id) === true && !waitsForItsTurn(id, world);
+  return isInTurn && boundGuest(id, world)?.onBoot === true && world.state.shutdownPlan === undefined;
+}
+
+/** Guests of one order share a turn. A guest with a delay ends its turn. */
+function fixOrder(bound: readonly BootGuest[], world: World): Change {
+  const place = ({ order = Number.MAX_SAFE_INTEGER }: BootGuest) => order;
+  const guests = bound.filter(({ id }) => isToStart(id, world)).sort((a, b) => place(a) - place(b) || a.vmid - b.vmid);
+  const turns: string[][] = [];
+  for (const [index, { id, order }] of guests.entries()) {
+    const before = guests[index - 1];
+    if (before === undefined || before.order !== order || before.delay > 0) turns.push([]);
+    turns.at(-1)?.push(id);
+  }
+  const events = turns
+    .slice(1)
+    .flatMap((turn, index) => turn.map((id) => lrmEvent("boot.waits", id, { after: turns[index]?.at(-1) ?? "" })));
+  return { events, state: { boot: { turns, since: world.now, delayUntil: world.now } } };
+}
+
+function resume(boot: BootOrder, world: World): readonly Change[] {
+  const { now } = world;
+  const [turn = [], ...later] = boot.turns;
+  const left = turn.filter((id) => isToStart(id, world));
+  const isStuck = left.length === turn.length;
+  if (isStuck && (later.length === 0 || now - boot.since < TURN_TIMEOUT)) return [];
+  const delays = turn.map((id) => (hasStarted(id, world) ? (boundGuest(id, world)?.delay ?? 0) : 0));
+  const delayUntil = Math.max(boot.delayUntil, now + Math.max(0, ...delays));
+  if (!isStuck && left.length > 0) return [{ state: { boot: { turns: [left, ...later], since: now, delayUntil } } }];
+  // Nobody else would start these, so they join the last turn, which has no end.
+  const again = left.filter((id) => boundGuest(id, world)?.onBoot === true);
+  const turns = again.length === 0 ? later : [...later.slice(0, -1), [...(later.at(-1) ?? []), ...again]];
+  const events = left.map((id) => lrmEvent("boot.passed-over", id, { seconds: TURN_TIMEOUT / 1000 }));
+  return [{ events, state: { boot: { turns, since: delayUntil, delayUntil } } }];
+}
+
+function isToStart(id: string, world: World): boolean {
+  const guest = boundGuest(id, world);
+  if (guest === undefined || hasStarted(id, world)) return false;
+  const { state, withoutHa } = named(world.view.guests, id) ?? {};
+  if (guest.onBoot) {
+    const { outcome = "TryAgain" } = named(world.view.work, id) ?? {};
+    return outcome === "TryAgain" && (state === "Started" || state === "Stopped");
+  }
+  if (withoutHa !== undefined) return !isOnDemand(withoutHa) && ABOUT_TO_START.has(state);
+  return !world.view.disarmed && ABOUT_TO_START.has(state);
+}
+
+/** A guest has a process some time before its start is complete. */
+function hasStarted(id: string, world: World): boolean {
+  const work = named(world.view.work, id);
+  return work?.action === "start" ? work.outcome === "Ok" : boundGuest(id, world)?.running === true;
+}
+
+function boundGuest(id: string, { view }: World): BootGuest | undefined {
+  return view.bound?.find((guest) => guest.id === id);
+}

@@ -1,0 +1,211 @@
+/**
+ * Carries out the commands of the CRM. Each command is carried out once for its uid. But two states are always kept
+ * true: a `Started` guest runs, and a `Stopped` guest does not. Without HA, that holds only with the run strategies
+ * `Always` and `Halted`.
+ */
+
+import { isOnDemand } from "../../../../crds/index.ts";
+import { named } from "../../../../lib/named.ts";
+import { startsWithHost, waitsForItsTurn } from "./boot.ts";
+import { answer, type Change } from "./change.ts";
+import { lrmEvent } from "./events.ts";
+import { endsGuests, hostGoesDown } from "./shutdown.ts";
+import type { DecidedState, LrmGuestView, Outcome } from "./types.ts";
+import { freeWorkers, hasArmingTimedOut, mayAct, type World } from "./world.ts";
+
+/** Begins what the commands of guests under HA ask for, as far as it is allowed now. */
+export function beginWork(world: World): readonly Change[] {
+  const { view } = world;
+  const strays = view.sameRound ? [] : view.strays.filter((id) => view.undecided?.includes(id) !== true).sort();
+  const changes: Change[] = [{ events: strays.map((id) => lrmEvent("guest.stray", id, {})) }];
+  return mayBegin(world) ? [...changes, ...executeCommands(true, world)] : changes;
+}
+
+/**
+ * The same for the other guests. They need no watchdog, so neither an idle agent nor a disarmed cluster holds them
+ * back.
+ */
+export function beginWorkWithoutHa(world: World): readonly Change[] {
+  return mayAct(world) ? executeCommands(false, world) : [];
+}
+
+function executeCommands(underHa: boolean, world: World): readonly Change[] {
+  const { view, parameters } = world;
+  const changes: Change[] = [];
+  const running = Object.values(view.work).filter((work) => work.outcome === undefined);
+  let free = freeWorkers(world);
+  let moves = running.filter((work) => work.action === "move").length;
+  moves += world.effects.filter(({ type }) => type === "move").length;
+  const begun = [...world.state.begun];
+  for (const id of inOrder(view.guests)) {
+    const guest = named(view.guests, id);
+    const isBusy = named(view.work, id) !== undefined || begun.includes(id);
+    if (!guest || guest.node !== view.node || isBusy || (guest.withoutHa === undefined) !== underHa) continue;
+    if (free === 0) break;
+    const change = executeCommand({ id, guest, mayMove: moves < parameters.maxMoves }, world);
+    const type = change?.effects?.[0]?.type;
+    const backsOff = type === "start" && world.now < (named(world.state.held ?? {}, id)?.until ?? -Infinity);
+    if (change === undefined || backsOff) continue;
+    changes.push(change);
+    if (type === undefined) continue;
+    begun.push(id);
+    if (type !== "report") free -= 1;
+    if (type === "move") moves += 1;
+  }
+  return [...changes, { state: { begun } }];
+}
+
+/**
+ * Ends each move whose command no longer holds: somebody cancelled it, or the guest left HA. Then the guest's new
+ * command is carried out. A live migration also ends when the host has to end its guests. On an isolated host, so does
+ * any move that has not stopped its guest yet: its copy may take hours, and the other guests cannot fail over before it
+ * ends.
+ */
+export function giveUpMoves(world: World): readonly Change[] {
+  const { view, state } = world;
+  const mustEnd = state.isolation !== undefined || (world.policy.guestsEndWithHost && endsGuests(world));
+  return Object.keys(view.work)
+    .sort()
+    .filter((id) => {
+      const work = named(view.work, id);
+      if (work?.action !== "move" || work.outcome !== undefined) return false;
+      const guest = named(view.guests, id);
+      const isCopying = state.isolation !== undefined && guest?.running === true && guest.withoutHa === undefined;
+      return guest?.command.uid !== work.uid || (mustEnd && work.mode === "live") || isCopying;
+    })
+    .map((guest) => ({ effects: [{ type: "giveUpMove", guest }] }));
+}
+
+/** By priority, then by name. */
+function inOrder(guests: Readonly<Record<string, LrmGuestView>>): readonly string[] {
+  const priorityOf = (id: string): number => named(guests, id)?.priority ?? 0;
+  return Object.keys(guests)
+    .sort()
+    .sort((a, b) => priorityOf(b) - priorityOf(a));
+}
+
+function mayBegin(world: World): boolean {
+  const { view, state } = world;
+  const isServing = state.mode === "Active" || state.mode === "Maintenance";
+  return mayAct(world) && isServing && !view.disarmed;
+}
+
+/** A guest of this node, and whether another move may begin now. */
+interface Case {
+  readonly id: string;
+  readonly guest: LrmGuestView;
+  readonly mayMove: boolean;
+}
+
+type Command = (asked: Case, world: World, ended: Outcome | undefined) => Change | undefined;
+
+const COMMANDS: Readonly<Partial<Record<DecidedState, Command>>> = {
+  Started: keepRunning,
+  RequestStop: stopOnce,
+  RequestStartBalance: moveUnlessItRuns,
+  Migrate: move,
+  Relocate: move,
+};
+
+function executeCommand(asked: Case, world: World): Change | undefined {
+  const { id, guest } = asked;
+  const { state, command, owner, lock, running } = guest;
+  const { withoutHa } = guest;
+  const isAtRest = state === "Started" || state === "Stopped";
+  if (isAtRest && running === false && startsWithHost(id, world)) return start(asked);
+  if (state === "Stopped") return running === true && (withoutHa ?? "Halted") === "Halted" ? stop(asked) : undefined;
+  const isKeptRunning = (withoutHa ?? "Always") === "Always";
+  if (guest.isSettled && !(isKeptRunning && state === "Started")) return undefined;
+  const done = named(world.state.done, id);
+  const ended = done?.uid === command.uid ? done.outcome : undefined;
+  if (state === "Error") return ended === "TryAgain" ? undefined : reportError(asked);
+  const carryOut = COMMANDS[state];
+  const keepsTrue = isKeptRunning && state === "Started" && ended === "Ok";
+  if (carryOut === undefined || (ended !== undefined && !keepsTrue)) return undefined;
+  if (owner !== world.view.node) {
+    // The binding may reach us after the status. A stop or another move can follow a live migration at once.
+    const prepareArrival = state === "Started" || state === "RequestStop" || running !== false;
+    if (world.policy.waitsForBinding && prepareArrival) return undefined;
+    const events = [lrmEvent("refused", id, { reason: "wrong-node" })];
+    return { events, ...answer(id, command.uid, "WrongNode", world, `the guest belongs to node ${owner}`) };
+  }
+  // Nothing is begun on a locked guest. Its lock ends, or somebody removes it.
+  const isLocked = world.policy.heedsLocks && lock !== undefined && !(state === "Started" && running === true);
+  return isLocked ? undefined : carryOut(asked, world, ended);
+}
+
+/** There is one event when a guest is in Error. The entry in `ended` prevents a second one. */
+function reportError({ id, guest }: Case): Change {
+  const { uid } = guest.command;
+  return { events: [lrmEvent("notify.error-state", id, {})], ended: { guest: id, uid, outcome: "TryAgain" } };
+}
+
+function keepRunning(asked: Case, world: World, ended: Outcome | undefined): Change | undefined {
+  const { id, guest } = asked;
+  const { running, command } = guest;
+  const { watchdog } = world.view;
+  const isGuarded = watchdog.armed || guest.withoutHa !== undefined;
+  // Systemd would restart it for ever. It counts as crashed when it has stopped.
+  if (running === true && guest.failure !== undefined && guest.lock === undefined && !isOnDemand(guest.withoutHa))
+    return stop(asked);
+  // The answer means that the guest is guarded here. So it is sent only when the watchdog is armed.
+  if (running === true) return ended === undefined && isGuarded ? answer(id, command.uid, "Ok", world) : undefined;
+  if (running === "unknown" || world.state.shutdownPlan === "stop" || waitsForItsTurn(id, world)) return undefined;
+  // The host is going down. Systemd starts nothing any more, and a failed start would count against the guest.
+  if (world.policy.guestsEndWithHost && hostGoesDown(world)) return undefined;
+  return isGuarded ? start(asked) : refuseUnguarded(id, command.uid, world);
+}
+
+function start({ id, guest: { command } }: Case): Change {
+  return {
+    events: [lrmEvent("start.begin", id, {})],
+    effects: [{ type: "start", guest: id, uid: command.uid, ...(command.data && { data: command.data }) }],
+  };
+}
+
+/**
+ * A host whose watchdog cannot be armed starts no guest. Retries would not help, so the start fails and the CRM finds
+ * another node. If arming is only not complete yet, because corosync or the keeper needs time, the start waits.
+ */
+function refuseUnguarded(id: string, uid: string, world: World): Change | undefined {
+  const { problem } = world.view.watchdog;
+  if (problem === undefined || !hasArmingTimedOut(world)) return undefined;
+  const message = `WatchdogUnavailable: ${problem}`;
+  return { events: [lrmEvent("start.fail", id, { message })], ...answer(id, uid, "Failed", world, message) };
+}
+
+function stopOnce(asked: Case, world: World): Change | undefined {
+  const { id, guest } = asked;
+  if (guest.running !== false) return stop(asked);
+  // Only an answer under an armed watchdog guards the guest. So it is worth waiting for a moment.
+  const mayAnswer = world.view.watchdog.armed || guest.withoutHa !== undefined || hasArmingTimedOut(world);
+  return mayAnswer ? answer(id, guest.command.uid, "Ok", world) : undefined;
+}
+
+function stop({ id, guest }: Case): Change {
+  const { uid, stopTimeoutSeconds } = guest.command;
+  const timeout = guest.state === "RequestStop" ? stopTimeoutSeconds : undefined;
+  const limit = timeout === undefined ? {} : { timeoutSeconds: timeout };
+  return {
+    events: [lrmEvent("stop.begin", id, timeout === undefined ? {} : { timeout })],
+    effects: [{ type: "stop", guest: id, uid, why: "command", ...limit }],
+  };
+}
+
+function moveUnlessItRuns(asked: Case, world: World): Change | undefined {
+  const { id, guest } = asked;
+  if (guest.running !== true) return move(asked, world);
+  const events = [lrmEvent("move.skipped", id, { reason: "already-running" })];
+  return { events, ...answer(id, guest.command.uid, "AlreadyRunning", world) };
+}
+
+function move({ id, guest, mayMove }: Case, world: World): Change | undefined {
+  const { command, state, canMoveLive, running } = guest;
+  const target = guest.target ?? command.target;
+  if (!mayMove || target === undefined || (world.policy.guestsEndWithHost && endsGuests(world))) return undefined;
+  const mode = state === "Migrate" && (canMoveLive || running === false) ? "live" : "restart";
+  return {
+    events: [lrmEvent("move.begin", id, { mode, target })],
+    effects: [{ type: "move", guest: id, uid: command.uid, target, mode }],
+  };
+}

@@ -1,0 +1,40 @@
+/**
+ * Guests that fail after a successful start. Each is started again here up to `maxRestarts` times. Then its start
+ * command is answered with `Failed`, and the CRM continues as after a failed start.
+ */
+import { isOnDemand } from "../../../../crds/index.ts";
+import { named } from "../../../../lib/named.ts";
+import { answer, type Change } from "./change.ts";
+import { lrmEvent } from "./events.ts";
+import type { LrmGuestView, LrmRuns } from "./types.ts";
+import { mayAct, type World } from "./world.ts";
+
+export function countCrashes(world: World): readonly Change[] {
+  const { view, state } = world;
+  // A guest that is ended for these reasons may look as if it had failed.
+  if (view.shutdown !== undefined || view.disarmed || state.isolation !== undefined)
+    return [{ state: { runs: undefined } }];
+  const changes: Change[] = [];
+  const runs: Record<string, LrmRuns> = {};
+  for (const [id, guest] of Object.entries(view.guests)) {
+    if (guest.state !== "Started" || guest.node !== view.node || isOnDemand(guest.withoutHa)) continue;
+    const { uid } = guest.command;
+    const known = named(state.runs ?? {}, id);
+    const before = known?.uid === uid ? known : { uid, crashes: 0, isOpen: false };
+    const work = named(view.work, id);
+    const hasStarted = work === undefined ? guest.running === true : work.action === "start" && work.outcome === "Ok";
+    const hasEnded = before.isOpen && work === undefined && guest.running === false;
+    if (hasEnded && guest.failure !== undefined && mayAct(world)) {
+      runs[id] = { uid, crashes: before.crashes + 1, isOpen: false };
+      changes.push(crashed(id, guest, before.crashes + 1, guest.failure, world));
+    } else runs[id] = { uid, crashes: guest.isStable ? 0 : before.crashes, isOpen: before.isOpen || hasStarted };
+  }
+  return [...changes, { state: { runs: Object.keys(runs).length === 0 ? undefined : runs } }];
+}
+
+function crashed(id: string, guest: LrmGuestView, crashes: number, message: string, world: World): Change {
+  const failed = lrmEvent("run.fail", id, { message });
+  if (crashes <= guest.maxRestarts) return { events: [failed, lrmEvent("start.retry-here", id, { n: crashes })] };
+  const givenUp = lrmEvent("run.give-up", id, { retries: guest.maxRestarts });
+  return { events: [failed, givenUp], ...answer(id, guest.command.uid, "Failed", world, message) };
+}

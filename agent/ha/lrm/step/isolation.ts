@@ -1,0 +1,68 @@
+/**
+ * A host that has no quorum, but still reaches the API server. Its renewed Lease keeps it alive, and keeps its guests
+ * from starting elsewhere. Once others have quorum without it, it gives its guests up in order: they end here, then the
+ * watchdog is closed, then the Lease is free. So they start elsewhere at once, and nobody is reset.
+ */
+import { named } from "../../../../lib/named.ts";
+import type { Change } from "./change.ts";
+import { lrmEvent } from "./events.ts";
+import type { Milliseconds } from "./types.ts";
+import { begunWork, guardedWorkRuns, holdsLease, mayRun, runningHere, type World } from "./world.ts";
+
+/**
+ * Ending the guests includes the last differences that are sent of their volumes. Whoever still runs after this time is
+ * reset with the host.
+ */
+const ENDS_WITHIN: Milliseconds = 120_000;
+
+export function relinquishGuests(world: World): readonly Change[] {
+  const { view, state, now } = world;
+  const { isolation } = state;
+  if (view.quorate) return isolation === undefined ? [] : [{ state: { isolation: undefined } }];
+  if (isolation !== undefined && view.lease.holder === "none")
+    return [{ state: { isolation: undefined, epoch: undefined }, mode: "Idle" }];
+  if (!mayGiveUp(world)) return [];
+  const { since, guests } = isolation ?? { since: now, guests: [] };
+  const told =
+    isolation === undefined ? [lrmEvent("isolation.given-up", undefined, { guests: mayRun(world).length })] : [];
+  const begun = begunWork(world);
+  // Such a guest may have stopped just as its move was cancelled. Its last changes must still be sent.
+  const cancelled = [...new Set([...(isolation?.cancelled ?? []), ...cancelledRestarts(world)])];
+  const unsent = cancelled.filter((id) => named(view.guests, id)?.node === view.node);
+  const ends = [...new Set([...runningHere(view), ...unsent])].filter(
+    (id) => !guests.includes(id) && named(view.work, id) === undefined && !begun.includes(id),
+  );
+  const begins: Change = {
+    events: told,
+    effects: ends.map((guest) => ({ type: "handOver", guest, uid: named(view.guests, guest)?.command.uid ?? "" })),
+    state: { isolation: { since, guests: [...guests, ...ends], ...(cancelled.length > 0 && { cancelled }) } },
+  };
+  if (ends.length > 0 || guardedWorkRuns(world) || unsent.some((id) => !guests.includes(id))) return [begins];
+  if (mayRun(world).length === 0) return [begins, { effects: [{ type: "releaseLease", cause: "isolation" }] }];
+  if (now - since < ENDS_WITHIN) return [begins];
+  const why = `no quorum, and guests could not be ended within ${ENDS_WITHIN / 1000} s`;
+  return [begins, { effects: [{ type: "expireWatchdog", why }] }];
+}
+
+/** The guests under HA whose move by restart this step cancels. */
+function cancelledRestarts({ view, effects }: World): string[] {
+  return effects
+    .flatMap((effect) => (effect.type === "giveUpMove" ? effect.guest : []))
+    .filter((id) => named(view.work, id)?.mode !== "live" && named(view.guests, id)?.withoutHa === undefined);
+}
+
+/**
+ * Nobody starts a guest elsewhere whose host is to stay, is disarmed, or is ignored: such a guest runs on. So do all,
+ * if none has a copy.
+ */
+function mayGiveUp(world: World): boolean {
+  const { view, state } = world;
+  const stays = Object.values(view.guests).some(
+    ({ node, state, running }) =>
+      node === view.node && running !== false && (state === "Freeze" || state === "Ignored"),
+  );
+  const running = runningHere(view).map((id) => named(view.guests, id));
+  if (state.isolation === undefined && running.length > 0 && running.every((guest) => guest?.hasNoCopy)) return false;
+  const isAsked = view.replaced === true && view.storeReadable && !view.disarmed && state.shutdownPlan === undefined;
+  return isAsked && holdsLease(world) && !view.watchdog.expiring && !stays;
+}

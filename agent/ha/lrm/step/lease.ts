@@ -1,0 +1,185 @@
+/**
+ * Decides about the Lease and the watchdog. The agent holds its Lease under one epoch, with the watchdog armed. It
+ * releases both when there is nothing to guard. If somebody took the Lease while guests may run, it lets the watchdog
+ * reset the host.
+ */
+import { named } from "../../../../lib/named.ts";
+import type { Change } from "./change.ts";
+import { lrmEvent } from "./events.ts";
+import { activeGuests, guardedWorkRuns, holdsLease, mayRun, type World } from "./world.ts";
+
+export function holdLease(world: World): readonly Change[] {
+  const { view, state } = world;
+  const { holder, epoch, lost, wentBack } = view.lease;
+  if (lost === true) {
+    const resets = mayRun(world).length > 0;
+    return [forgetEpoch(world), ...(resets ? expire("this boot has lost its lease while guests ran here", world) : [])];
+  }
+  // The content of such a Lease does not count. Nothing is begun or ended because of it.
+  if (wentBack === true) return [forgetEpoch(world)];
+  if (isTaken(world)) return loseLease(world);
+  if (view.watchdog.expiring) return [];
+  // A missing Lease was not taken. It is made anew under a higher epoch. Until then nothing is begun.
+  const isNew = holder === "missing" || (state.epoch !== undefined && epoch > state.epoch);
+  if (isNew && view.storeReadable) return [forgetEpoch(world), ...acquire(world)];
+  return state.epoch === undefined ? acquire(world) : keep(world);
+}
+
+/** Somebody else holds the Lease, or has held it meanwhile. But this agent or its guests still rely on it. */
+function isTaken(world: World): boolean {
+  const { holder, epoch, taken } = world.view.lease;
+  const { epoch: held } = world.state;
+  if (!world.view.storeReadable) return false;
+  if (held === undefined) return (holder === "crm" || taken === true) && mayRun(world).length > 0;
+  return holder === "crm" || holder === "other" || (epoch > held && taken !== false);
+}
+
+/** The Lease was taken rightfully, so this host counts as fenced. */
+function loseLease(world: World): readonly Change[] {
+  const { holder, epoch } = world.view.lease;
+  const { epoch: held } = world.state;
+  if (mayRun(world).length === 0) return [{ mode: "Lost" }, { state: { epoch: undefined }, mode: "Idle" }];
+  const whose = holder === "self" ? "this host" : holder;
+  const against = held === undefined ? "and guests of this host still run" : `this agent has ${held}`;
+  return [{ mode: "Lost" }, ...expire(`${whose} holds epoch ${epoch}, ${against}`, world)];
+}
+
+function expire(why: string, world: World): readonly Change[] {
+  const { watchdog, sameRound } = world.view;
+  // Only an armed watchdog can expire. Without one, a person has to reset the host, and must be told.
+  const guests = mayRun(world).length;
+  const isUnguarded = !watchdog.armed && !sameRound;
+  const unguarded = isUnguarded ? [lrmEvent("lease.lost-unarmed", undefined, { guests, repeats: true })] : [];
+  if (watchdog.expiring) return [{ events: unguarded }];
+  const lost = lrmEvent("lease.lost", undefined, { why });
+  return [{ events: [...unguarded, lost], effects: [{ type: "expireWatchdog", why }] }];
+}
+
+/** Forgets the held epoch. The agent must acquire a new one, and read all objects anew before it begins anything. */
+function forgetEpoch(world: World): Change {
+  return { state: { epoch: undefined }, ...lost(world) };
+}
+
+function lost({ state }: World): Change {
+  return state.mode === "Idle" ? {} : { mode: "Lost" };
+}
+
+/** Acquires the Lease. It is also the heartbeat, so even an idle agent holds it. */
+function acquire(world: World): readonly Change[] {
+  const { view, state, policy } = world;
+  const { holder, epoch } = view.lease;
+  if (!view.quorate || !view.storeReadable) return [];
+  if (holder === "self") return [{ state: { epoch, idleRounds: 0 } }, ...activate(world)];
+  const isWanted = policy.leaseIsHeartbeat || (activeGuests(world).length > 0 && !view.disarmed);
+  const isFree = holder === "none" || holder === "missing";
+  return isWanted && isFree && state.shutdownPlan === undefined ? [{ effects: [{ type: "acquireLease" }] }] : [];
+}
+
+function keep(world: World): readonly Change[] {
+  const { view, state } = world;
+  if (view.hasLeft === true && mayRun(world).length === 0) return giveBack(world);
+  if (!view.quorate) return [lost(world)];
+  if (!view.storeReadable) return [];
+  if (holdsLease(world)) return [{ effects: [{ type: "renewLease" }] }, ...activate(world)];
+  const isFree = view.lease.holder === "none" && state.shutdownPlan === undefined;
+  return [{ ...lost(world), effects: isFree ? [{ type: "acquireLease" }] : [] }];
+}
+
+/**
+ * A host that has left its cluster is never quorate again, so it must not renew a Lease that it holds. Once the Lease
+ * is free, the agent keeps reporting, so the controllers learn that corosync is off here.
+ */
+function giveBack({ view }: World): readonly Change[] {
+  if (view.lease.holder !== "self") return [{ state: { epoch: undefined }, mode: "Idle" }];
+  return [{ effects: [{ type: "releaseLease", cause: "leave" }] }];
+}
+
+/** The agent becomes active when there is something to guard. The watchdog is armed before anything starts. */
+function activate(world: World): readonly Change[] {
+  const { view, state, policy, now } = world;
+  const isNeeded = !policy.leaseIsHeartbeat || state.mode !== "Idle" || activeGuests(world).length > 0;
+  if (!isNeeded || view.disarmed) return [];
+  const active: Change = {
+    state: state.mode === "Idle" ? { idleRounds: 0 } : {},
+    mode: inMaintenance(world) ? "Maintenance" : "Active",
+  };
+  if (view.watchdog.armed) return [active];
+  return [active, { state: { unarmedSince: state.unarmedSince ?? now }, effects: [{ type: "armWatchdog" }] }];
+}
+
+/** Counts the rounds without work. Any work resets the count. */
+export function countIdleRounds(world: World): readonly Change[] {
+  const { view, state, now, parameters } = world;
+  if (!holdsLease(world) || !view.quorate || view.disarmed || state.shutdownPlan !== undefined || !guards(world))
+    return [];
+  if (activeGuests(world).length > 0 || guardedWorkRuns(world)) return [{ state: { idleRounds: 0 } }];
+  const isRound = !view.sameRound && now - state.lastRoundAt >= parameters.roundLength;
+  return isRound ? [{ state: { idleRounds: state.idleRounds + 1, lastRoundAt: now } }] : [];
+}
+
+/**
+ * @returns undefined when the agent continues. Otherwise it releases Lease and watchdog, now or soon, and begins
+ * nothing.
+ */
+export function releaseWhenDue(world: World): readonly Change[] | undefined {
+  const { view, state, parameters, policy } = world;
+  if (!holdsLease(world) || !view.quorate) return undefined;
+  if (view.disarmed) {
+    const mayClose = !guardedWorkRuns(world) && !view.receives && guards(world) && crmKnows(world);
+    return mayClose ? release("disarm", world) : [];
+  }
+  if (state.shutdownPlan !== undefined || !guards(world) || state.idleRounds <= parameters.idleRounds) return undefined;
+  // Arming is tried again and again, so that the CRM learns when it works.
+  if (view.watchdog.problem !== undefined || (policy.guardsWhatMayRun && hasGuarded(world))) return undefined;
+  return [{ events: [lrmEvent("role.idle", undefined, { rounds: parameters.idleRounds })] }, ...release("idle", world)];
+}
+
+/** An ignored guest counts as not under HA: no host is reset because of it. */
+function hasGuarded(world: World): boolean {
+  return mayRun(world).some((id) => named(world.view.guests, id)?.state !== "Ignored");
+}
+
+/**
+ * Whether the CRM counts no running guest of this node as guarded. A guest is unguarded when it is frozen, in Error, or
+ * under a command that this agent has not answered. Only then may the watchdog be closed.
+ */
+function crmKnows({ view, state, policy }: World): boolean {
+  if (!policy.closesWhenCrmKnows) return true;
+  return Object.entries(view.guests).every(([id, guest]) => {
+    const answered = named(state.done, id)?.uid === guest.command.uid;
+    const unguarded = guest.state === "Freeze" || guest.state === "Error";
+    return (
+      guest.node !== view.node || guest.running === false || guest.withoutHa !== undefined || unguarded || !answered
+    );
+  });
+}
+
+function guards({ policy, state, view }: World): boolean {
+  return !policy.leaseIsHeartbeat || state.mode !== "Idle" || view.watchdog.armed;
+}
+
+/**
+ * Closes the watchdog first, then releases the Lease. In the other order, a host could be reset after its Lease was
+ * free. Usually the Lease is kept as a heartbeat. Only an agent that stops without running guests releases it: a free
+ * Lease proves that no guest runs here.
+ */
+export function release(cause: "disarm" | "idle" | "shutdown", world: World): readonly Change[] {
+  const isKept = world.policy.leaseIsHeartbeat && (cause !== "shutdown" || mayRun(world).length > 0);
+  const closed: Change = {
+    effects: [{ type: "disarmWatchdog", cause }],
+    state: { unarmedSince: undefined, idleRounds: 0 },
+  };
+  if (isKept) return [{ ...closed, mode: "Idle" }];
+  const released = lrmEvent("lease.released", undefined, { lease: "agent", cause });
+  return [
+    closed,
+    { effects: [{ type: "releaseLease", cause }], events: [released], state: { epoch: undefined }, mode: "Idle" },
+  ];
+}
+
+/**
+ * The node is in maintenance: by the operator's flag, or because the host goes down and its guests are to move away.
+ */
+export function inMaintenance({ view, state }: World): boolean {
+  return view.maintenance || state.shutdownPlan === "drain" || state.shutdownPlan === "already-drained";
+}

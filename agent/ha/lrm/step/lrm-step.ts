@@ -1,0 +1,119 @@
+/**
+ * One step of the LRM, pure. First it decides about Lease and watchdog, then about ended work, then about new work.
+ *
+ * Invariants, each checked by a property test:
+ *
+ * - Nothing is started unless all of this holds in the very same view: the Lease is this boot's, under the epoch that
+ *   it acquired. The partition is quorate. The objects are fresh, and were read since the Lease was acquired. For a
+ *   guest under HA, the watchdog is armed.
+ * - When somebody took the Lease and any guest may still run here, the watchdog expires.
+ * - A Lease that is missing, or older than before, ends no guest.
+ * - The watchdog is closed only when no HA guest runs here, or all are frozen or suspended.
+ * - A Lease is given back only when no HA guest runs here.
+ */
+
+import { named } from "../../../../lib/named.ts";
+import { followBootOrder } from "./boot.ts";
+import type { Change } from "./change.ts";
+import { beginWork, beginWorkWithoutHa, giveUpMoves } from "./commands.ts";
+import { countCrashes } from "./crashes.ts";
+import { Draft } from "./draft.ts";
+import { takeEndedWork } from "./ended-work.ts";
+import { relinquishGuests } from "./isolation.ts";
+import { countIdleRounds, holdLease, inMaintenance, releaseWhenDue } from "./lease.ts";
+import { QUORATE_LRM_POLICY } from "./policy.ts";
+import { planShutdown, shutDown } from "./shutdown.ts";
+import type { LrmParameters, LrmState, LrmStepResult, LrmView, Milliseconds, Outcome, ReportedMode } from "./types.ts";
+import type { World } from "./world.ts";
+
+export const DEFAULT_LRM_PARAMETERS: LrmParameters = {
+  policy: QUORATE_LRM_POLICY,
+  maxWorkers: 4,
+  maxMoves: 1,
+  roundLength: 10_000,
+  idleRounds: 60,
+  watchdogPatience: 5_000,
+};
+
+/**
+ * The state with which an agent begins.
+ * @param results HAResource.status.result of the guests here. Their commands are not repeated.
+ */
+export function initialLrmState(results: Readonly<Record<string, { uid: string; outcome: Outcome }>> = {}): LrmState {
+  return {
+    mode: "Idle",
+    done: results,
+    startRetries: {},
+    idleRounds: 0,
+    lastRoundAt: Number.NEGATIVE_INFINITY,
+    begun: [],
+    shutdownStops: [],
+    exited: false,
+  };
+}
+
+/** The parts of a step, in order. Each part sees the decisions of the earlier ones. */
+const PARTS: readonly ((world: World) => readonly Change[])[] = [
+  beginRound,
+  planShutdown,
+  holdLease,
+  takeEndedWork,
+  countCrashes,
+  countIdleRounds,
+  giveUpMoves,
+  relinquishGuests,
+  followBootOrder,
+  (world) => releaseWhenDue(world) ?? beginWork(world),
+  beginWorkWithoutHa,
+  shutDown,
+  reportMode,
+];
+
+export function lrmStep(state: LrmState, view: LrmView, now: Milliseconds, parameters: LrmParameters): LrmStepResult {
+  return decide(state.exited ? [] : PARTS, new Draft(state, view, now, parameters));
+}
+
+/**
+ * The agent is asked to stop: makes the plan and reports it, before the next step acts on it. For a shell that must
+ * answer at once.
+ */
+export function requestShutdown(
+  state: LrmState,
+  view: LrmView,
+  now: Milliseconds,
+  parameters: LrmParameters,
+): LrmStepResult {
+  return decide([planShutdown, reportMode], new Draft(state, view, now, parameters));
+}
+
+function decide(parts: typeof PARTS, draft: Draft): LrmStepResult {
+  for (const part of parts) draft.take(part(draft));
+  return draft.result;
+}
+
+function beginRound({ view, state }: World): readonly Change[] {
+  return [
+    view.sameRound ? {} : { state: { begun: [], done: stillHere(state.done, view) } },
+    view.watchdog.armed ? { state: { unarmedSince: undefined } } : {},
+  ];
+}
+
+/** Forgets results of guests that have left this node. */
+function stillHere(done: LrmState["done"], { guests }: LrmView): LrmState["done"] {
+  const entries = Object.entries(done);
+  const kept = entries.filter(([id]) => named(guests, id) !== undefined);
+  return kept.length === entries.length ? done : Object.fromEntries(kept);
+}
+
+function reportMode(world: World): readonly Change[] {
+  const mode = reported(world);
+  return mode === world.view.reportedMode ? [] : [{ effects: [{ type: "setMode", mode }] }];
+}
+
+function reported(world: World): ReportedMode {
+  const { shutdownPlan, mode } = world.state;
+  if (shutdownPlan === "freeze") return "Restart";
+  if (inMaintenance(world)) return "Maintenance";
+  if (shutdownPlan === "stop") return "Shutdown";
+  return world.view.disarmed && mode === "Idle" ? "Disarmed" : mode;
+}

@@ -1,0 +1,137 @@
+/**
+ * The last check before a guest is started here. First this node's Lease names the guest, then everything is read with
+ * quorum, and then this function decides. If two nodes get this far at the same time, the later one sees the other's
+ * Lease.
+ */
+import { isAgentOf } from "../../../../crds/index.ts";
+import type { Milliseconds } from "./types.ts";
+
+export interface StartFacts {
+  readonly guest: string;
+  readonly node: string;
+  /** The command that asks for it. */
+  readonly command: string;
+  /** This agent's last write to its Lease, made before the other reads. */
+  readonly own: {
+    readonly holder: string;
+    readonly epoch: number;
+    readonly bootId: string;
+    readonly beat: Milliseconds;
+  };
+  /** The Leases of all nodes of the cluster, including this one. */
+  readonly leases: readonly LeaseFact[];
+  /**
+   * Other members of this host's corosync that have not renewed their Lease since this agent began to renew its own.
+   */
+  readonly unheard?: readonly string[];
+  readonly object: GuestFact | undefined;
+  /** The Guest as it was when this start began: its disks were chosen by that. */
+  readonly before?: GuestFact;
+  readonly resource: ResourceFact | undefined;
+}
+
+export interface LeaseFact {
+  readonly node: string;
+  /** "" when nobody holds it. */
+  readonly holder: string;
+  readonly epoch: number;
+  readonly beat?: { readonly bootId: string; readonly milliseconds: Milliseconds };
+  /**
+   * The guests that run on the node, as its agent reports. Absent: the agent does not report them. "unreadable": the
+   * report makes no sense.
+   */
+  readonly guests?: ReadonlySet<string> | "unreadable";
+}
+
+export interface GuestFact {
+  readonly uid: string;
+  readonly nodeName: string;
+  /** Where it ran last, and since when. */
+  readonly lastOn: string;
+  readonly startedAt: string;
+}
+
+export interface ResourceFact {
+  readonly state: string;
+  readonly node: string;
+  readonly command: string;
+  /** The guest has no HAResource, and may start with its host while it is on record as stopped. */
+  readonly onBoot?: boolean;
+}
+
+export type StartVerdict =
+  | { readonly allowed: true }
+  | { readonly allowed: false; readonly reason: string; readonly message: string };
+
+/**
+ * Reasons: LeaseMissing, LeaseNotHeld, StoreWentBack, RunsElsewhere, GuestsUnreadable, NotHeardYet, GuestGone,
+ * WrongNode, GuestChanged, CommandChanged.
+ */
+export function mayStart(facts: StartFacts): StartVerdict {
+  const { guest, node, object, before } = facts;
+  return (
+    ownLease(facts) ??
+    runsElsewhere(facts) ??
+    refuseUntilNodesReport(facts) ??
+    (object === undefined ? no("GuestGone", `Guest "${guest}" is gone`) : undefined) ??
+    (object?.nodeName !== node
+      ? no("WrongNode", `Guest "${guest}" is bound to ${object?.nodeName || "no node"}, not to ${node}`)
+      : undefined) ??
+    (before !== undefined && !isSame(before, object as GuestFact)
+      ? no("GuestChanged", `Guest "${guest}" or its status was updated meanwhile; the start is retried`)
+      : undefined) ??
+    refuseUnrequested(facts) ?? { allowed: true }
+  );
+}
+
+function refuseUnrequested({ guest, node, command, resource }: StartFacts): StartVerdict | undefined {
+  const mayRun = resource?.state === "Started" || (resource?.state === "Stopped" && resource.onBoot === true);
+  const asks = mayRun && resource.node === node && resource.command === command;
+  return asks ? undefined : no("CommandChanged", `the command for "${guest}" no longer asks for this start`);
+}
+
+function ownLease({ node, own, leases }: StartFacts): StartVerdict | undefined {
+  const lease = leases.find((each) => each.node === node);
+  if (lease === undefined) return no("LeaseMissing", `the Lease of ${node} is not there`);
+  if (lease.holder !== own.holder || lease.epoch > own.epoch)
+    return no(
+      "LeaseNotHeld",
+      `"${lease.holder}" holds the Lease of ${node} under epoch ${lease.epoch}, not this agent`,
+    );
+  const { beat } = lease;
+  if (lease.epoch < own.epoch || beat?.bootId !== own.bootId || beat.milliseconds < own.beat)
+    return no("StoreWentBack", `the Lease of ${node} is older than what this agent wrote into it`);
+  return undefined;
+}
+
+/**
+ * The guests in a Lease count as long as its agent holds it, however old it is. Only the fencing rule can take the
+ * Lease away.
+ */
+function runsElsewhere({ guest, node, leases }: StartFacts): StartVerdict | undefined {
+  for (const lease of leases) {
+    if (lease.node === node || !isAgentOf(lease.node, lease.holder)) continue;
+    if (lease.guests === "unreadable")
+      return no("GuestsUnreadable", `the Lease of ${lease.node} has an unreadable list of running guests`);
+    if (lease.guests?.has(guest) === true)
+      return no("RunsElsewhere", `Guest "${guest}" has a process on ${lease.node}, by the Lease of that node`);
+  }
+  return undefined;
+}
+
+/**
+ * Another node's Lease may come from a backup that was restored while this agent could not see it. Its next renewal is
+ * certainly new.
+ */
+function refuseUntilNodesReport({ node, unheard = [] }: StartFacts): StartVerdict | undefined {
+  if (unheard.length === 0) return undefined;
+  return no("NotHeardYet", `${unheard.join(", ")} has not renewed its Lease since ${node} began to renew its own`);
+}
+
+function isSame(a: GuestFact, b: GuestFact): boolean {
+  return a.uid === b.uid && a.nodeName === b.nodeName && a.lastOn === b.lastOn && a.startedAt === b.startedAt;
+}
+
+function no(reason: string, message: string): StartVerdict {
+  return { allowed: false, reason, message };
+}

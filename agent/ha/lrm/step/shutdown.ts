@@ -1,0 +1,178 @@
+/** The ordered stop of the agent or its host. The cluster's shutdown policy decides what happens to the guests. */
+import { named } from "../../../../lib/named.ts";
+import type { Change } from "./change.ts";
+import { lrmEvent } from "./events.ts";
+import { release } from "./lease.ts";
+import type { Milliseconds, ShutdownKind, ShutdownPlan, ShutdownPolicy } from "./types.ts";
+import { activeGuests, begunWork, holdsLease, mayRun, runningHere, type World, workRuns } from "./world.ts";
+
+/**
+ * How long a host that goes down waits for the CRM: to be heard at all, to freeze the guests, to have moved them away.
+ */
+const WITHOUT_CRM: Milliseconds = 20_000;
+const PLAN_TIMEOUTS: Readonly<Record<ShutdownPlan, Milliseconds>> = {
+  stop: 0,
+  freeze: 60_000,
+  drain: 540_000,
+  "already-drained": 60_000,
+};
+/** After the last stop has ended, this long is allowed until the guests are seen to be gone. */
+const SETTLES: Milliseconds = 15_000;
+
+/** conditional: at a reboot the guests wait for this host, at a power-off they go to other nodes. */
+export function choosePlan(kind: ShutdownKind, policy: ShutdownPolicy): ShutdownPlan {
+  if (kind === "agent-restart" || policy === "freeze") return "freeze";
+  if (policy === "migrate") return "drain";
+  if (policy === "failover") return "stop";
+  return kind === "reboot" ? "freeze" : "stop";
+}
+
+/** Makes the plan once. From then on it is reported, so that the CRM does its part. */
+export function planShutdown(world: World): readonly Change[] {
+  const { view, state, now } = world;
+  if (!view.shutdown || state.shutdownPlan !== undefined) return [];
+  const { kind, policy } = view.shutdown;
+  const chosen = choosePlan(kind, policy);
+  const isHost = kind !== "agent-restart";
+  const isDrained =
+    isHost && state.mode === "Maintenance" && activeGuests(world).length + leavingWithoutHa(world) === 0;
+  const plan = isDrained ? "already-drained" : chosen;
+  const requested = isHost ? [lrmEvent("shutdown.requested", undefined, { policy })] : [];
+  const shown = { op: operation(kind, chosen), plan, ...(isDrained ? { policy } : {}) };
+  return [
+    {
+      events: [...requested, lrmEvent("shutdown.plan", undefined, shown)],
+      state: { shutdownPlan: plan, shutdownSince: now, shutdownHeardAt: now },
+    },
+  ];
+}
+
+/** The host itself goes down: its guests end with it, whatever the plan. */
+export function hostGoesDown({ view }: World): boolean {
+  return view.shutdown !== undefined && view.shutdown.kind !== "agent-restart";
+}
+
+/** The host has begun to stop its guests. From now on none of them is moved. */
+export function endsGuests(world: World): boolean {
+  const { shutdownPlan, shutdownGivenUp } = world.state;
+  return hostGoesDown(world) && (shutdownPlan === "stop" || shutdownGivenUp === true);
+}
+
+const EXIT: Change = {
+  events: [lrmEvent("role.exit", undefined, {})],
+  effects: [{ type: "exit" }],
+  state: { exited: true },
+};
+
+/** Carries out the plan, as far as possible now. The agent exits when it is complete. */
+export function shutDown(world: World): readonly Change[] {
+  const { shutdownPlan: plan, epoch, mode } = world.state;
+  if (plan === undefined) return [];
+  if (world.policy.guestsEndWithHost && hostGoesDown(world)) return endHost(plan, world);
+  if (epoch === undefined) return mode === "Idle" && !workRuns(world) ? [EXIT] : [];
+  if (!holdsLease(world) || !world.view.quorate) {
+    const guests = runningHere(world.view).length;
+    return guests === 0 ? [EXIT] : [{ events: [lrmEvent("role.stop-blocked", undefined, { guests, repeats: true })] }];
+  }
+  if (plan !== "stop" && activeGuests(world).length > 0) return [];
+  const stops = stopsGuests(plan, world);
+  const stopping = stops ? stopGuests(world) : [];
+  if (stopping.length > 0 || workRuns(world)) return stopping;
+  // Frozen guests of an agent that restarts run on. Where others run, Lease and watchdog stay as they are.
+  const isKept = (id: string) => !stops && plan === "freeze" && named(world.view.guests, id)?.state === "Freeze";
+  return runningHere(world.view).every(isKept) ? [...release("shutdown", world), EXIT] : [EXIT];
+}
+
+/** Frozen guests of an agent that restarts run on. Those of a host that goes down do not. */
+function stopsGuests(plan: ShutdownPlan, { view }: World): boolean {
+  return plan === "stop" || (plan === "freeze" && view.shutdown?.kind !== "agent-restart");
+}
+
+/**
+ * First the CRM freezes or moves the guests. The host waits for that only for a limited time, then it stops its guests.
+ * When no guest is left, the watchdog is closed and the Lease is released. Otherwise both stay as they are: the
+ * watchdog resets the host when its corosync stops, and the CRM treats it like any lost host.
+ */
+function endHost(plan: ShutdownPlan, world: World): readonly Change[] {
+  const { view, state, now } = world;
+  const isHeard = holdsLease(world) && view.quorate && view.storeReadable;
+  const heardAt = isHeard ? now : (state.shutdownHeardAt ?? now);
+  const heard: readonly Change[] = isHeard ? [{ state: { shutdownHeardAt: now } }] : [];
+  const waitsFor = waitedFor(plan, world);
+  const waited = now - (state.shutdownSince ?? now);
+  if (waitsFor > 0 && waited < PLAN_TIMEOUTS[plan] && now - heardAt < WITHOUT_CRM) return heard;
+
+  const given = { plan, guests: waitsFor, heard: isHeard };
+  const givenUp: readonly Change[] =
+    waitsFor === 0
+      ? []
+      : [{ events: [lrmEvent("shutdown.given-up", undefined, given)], state: { shutdownGivenUp: true } }];
+  const stopping = stopGuests(world);
+  const isStopping = stopping.length > 0 || workRuns(world);
+  const keepsLease = plan === "freeze" && (state.shutdownGivenUp === true || waitsFor > 0);
+  return [...heard, ...givenUp, ...stopping, ...(isStopping ? [] : exitWithHost(keepsLease, world))];
+}
+
+/** For how many guests the CRM still has to do its part. */
+function waitedFor(plan: ShutdownPlan, world: World): number {
+  const { shutdownGivenUp, epoch } = world.state;
+  if (plan === "stop" || shutdownGivenUp === true) return 0;
+  const others = plan === "drain" && epoch !== undefined ? leavingWithoutHa(world) : 0;
+  return others + (epoch !== undefined || mayRun(world).length > 0 ? activeGuests(world).length : 0);
+}
+
+/** How many guests without HA are still to be moved away by the maintenance. */
+function leavingWithoutHa({ view }: World): number {
+  return Object.values(view.guests).filter(({ node, state, withoutHa = "Unset" }) => {
+    return (
+      node === view.node &&
+      withoutHa !== "Unset" &&
+      (state === "Started" || state === "Migrate" || state === "Relocate")
+    );
+  }).length;
+}
+
+/**
+ * @param keepsLease the guests were to wait for this host, but the CRM has not frozen them. The Lease is kept, because
+ * the host may be back in time.
+ */
+function exitWithHost(keepsLease: boolean, world: World): readonly Change[] {
+  const { view, state, before, now } = world;
+  const guests = mayRun(world).length;
+  if (guests > 0) {
+    const shutdownStoppedAt = state.shutdownStoppedAt ?? now;
+    const settles: Change = { state: { shutdownStoppedAt } };
+    if (now - shutdownStoppedAt < SETTLES) return [settles];
+    return [settles, { events: [lrmEvent("role.stop-blocked", undefined, { guests })] }, EXIT];
+  }
+  if (view.watchdog.expiring) return [EXIT];
+  const isHeld = holdsLease(world);
+  if (isHeld && !keepsLease) return [...release("shutdown", world), EXIT];
+  const neverHeld = before.epoch === undefined && (view.lease.holder === "none" || view.lease.holder === "self");
+  return isHeld || neverHeld ? [{ effects: [{ type: "disarmWatchdog", cause: "shutdown" }] }, EXIT] : [EXIT];
+}
+
+/** Each guest gets this once. Those without HA are stopped here too, so that their last changes reach their copies. */
+function stopGuests(world: World): readonly Change[] {
+  const { view, state } = world;
+  const begun = begunWork(world);
+  const ids = runningHere(view, hostGoesDown(world) ? Object.keys(view.guests) : undefined).filter(
+    (id) => !state.shutdownStops.includes(id) && named(view.work, id) === undefined && !begun.includes(id),
+  );
+  if (ids.length === 0) return [];
+  return [
+    {
+      events: ids.map((id) => lrmEvent("stop.begin", id, {})),
+      effects: ids.map((id) => {
+        const uid = named(view.guests, id)?.command.uid ?? "";
+        return { type: "stop", guest: id, uid, why: "shutdown" };
+      }),
+      state: { shutdownStops: [...state.shutdownStops, ...ids] },
+    },
+  ];
+}
+
+function operation(kind: ShutdownKind, plan: ShutdownPlan): string {
+  if (kind === "agent-restart") return kind;
+  return plan === "freeze" && kind === "reboot" ? "reboot" : "shutdown";
+}

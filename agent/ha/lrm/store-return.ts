@@ -1,0 +1,69 @@
+import { formatBeat } from "../../../crds/index.ts";
+import type { Clock } from "../../../lib/clock.ts";
+import type { KubeApi } from "../../../lib/kube/index.ts";
+import type { Logger } from "../../../lib/log.ts";
+import { readNodeLeases } from "./node-leases.ts";
+import { type ReturnFacts, returnWaitsFor } from "./step/index.ts";
+
+export interface StoreReturnOptions {
+  readonly client: Pick<KubeApi, "list">;
+  readonly namespace: string;
+  readonly clock: Clock;
+  readonly log: Logger;
+  /** The other nodes that this host's corosync has as members. */
+  readonly members: () => readonly string[];
+  /** Discards what was read before the restore, so that the ledger is compared with the restored Guests. */
+  readonly reread: () => Promise<void>;
+  /** Condition StoreWentBack of the Cluster, as last heard of. */
+  readonly condition: () => ReturnFacts["condition"] | undefined;
+}
+
+const POLL_MS = 2_000;
+
+/** Finds out when the agent may go on after the store went back in time. */
+export class StoreReturn {
+  readonly #options: StoreReturnOptions;
+  #since: string | undefined;
+  #sawTrue = false;
+  #beatsThen: ReadonlyMap<string, string> = new Map();
+  #polledAt = Number.NEGATIVE_INFINITY;
+  #lastLogged: string | undefined;
+
+  constructor(options: StoreReturnOptions) {
+    this.#options = options;
+  }
+
+  /** @param since when this agent noticed it, as in its Lease. @throws ApiError */
+  async mayResume(since: string): Promise<boolean> {
+    const { client, namespace, clock, log, members, condition } = this.#options;
+    const isNew = since !== this.#since;
+    const shown = condition();
+    this.#sawTrue = (!isNew && this.#sawTrue) || shown?.status === "True";
+    const now = clock.elapsedMs();
+    if (!isNew && now - this.#polledAt < POLL_MS) return false;
+    this.#polledAt = now;
+    if (isNew) await this.#options.reread();
+    const beats = new Map(
+      (await readNodeLeases(client, namespace)).flatMap(({ node, beat }) =>
+        beat === undefined ? [] : [[node, formatBeat(beat)] as const],
+      ),
+    );
+    if (isNew) {
+      this.#since = since;
+      this.#beatsThen = beats;
+      this.#lastLogged = undefined;
+      log.error({ since }, "etcd was restored: nothing is started or stopped here until the cluster has settled");
+    }
+    const waitsFor = returnWaitsFor({
+      since,
+      sawTrue: this.#sawTrue,
+      ...(shown === undefined ? {} : { condition: shown }),
+      members: members(),
+      beatsThen: this.#beatsThen,
+      beatsNow: beats,
+    });
+    if (waitsFor !== this.#lastLogged) log.warn({ since }, waitsFor ?? "the cluster has settled: this node resumes");
+    this.#lastLogged = waitsFor;
+    return waitsFor === undefined;
+  }
+}

@@ -1,0 +1,89 @@
+import type { HAResource } from "../../../crds/index.ts";
+import type { Clock } from "../../../lib/clock.ts";
+import { classify } from "../../../lib/errors.ts";
+import type { Logger } from "../../../lib/log.ts";
+import { runsForCertainOn } from "./step/index.ts";
+
+export interface StraySupervisorOptions {
+  readonly node: string;
+  readonly clock: Clock;
+  readonly log: Logger;
+  /** Reads with quorum. */
+  readonly read: (guest: string) => Promise<HAResource | undefined>;
+  /** Reads this node's Lease with quorum. True when the Lease shows that the store has not gone back. */
+  readonly isPresent: () => Promise<boolean>;
+  /** Ends the guest here at once. @returns when it is gone for certain */
+  readonly end: (guest: string, signal: AbortSignal) => Promise<void>;
+  readonly onEnd: (guest: string, node: string, failure?: string) => void;
+}
+
+/** A guest that can't be ended for this long is left to the watchdog. */
+const END_WITHIN_MS = 60_000;
+const RETRY_MS = 2_000;
+
+/**
+ * Ends guests that run here although they certainly run on another node, too. This can happen after a fence that
+ * failed, or after a start that was decided on outdated objects. Two processes that write the same disks destroy the
+ * data. So the guest is killed at once, and if that fails, the watchdog resets the host.
+ */
+export class StraySupervisor {
+  readonly #options: StraySupervisorOptions;
+  readonly #tried = new Map<string, { since?: number; at: number; runs: boolean }>();
+  readonly #abort = new AbortController();
+
+  constructor(options: StraySupervisorOptions) {
+    this.#options = options;
+  }
+
+  /** Called once a round; waits for nothing. */
+  reconcile(strays: readonly string[], expire: (why: string) => Promise<void>): void {
+    const now = this.#options.clock.elapsedMs();
+    for (const [name, { runs }] of this.#tried) if (!runs && !strays.includes(name)) this.#tried.delete(name);
+    for (const name of strays) {
+      const tried = this.#tried.get(name);
+      if (tried?.runs === true || (tried !== undefined && now - tried.at < RETRY_MS)) continue;
+      this.#tried.set(name, { ...tried, at: now, runs: true });
+      void this.#tryToEnd(name, expire);
+    }
+  }
+
+  stop(): void {
+    this.#abort.abort(new Error("the agent stops"));
+  }
+
+  async #tryToEnd(name: string, expire: (why: string) => Promise<void>): Promise<void> {
+    const { node, clock, log, read, isPresent, end, onEnd } = this.#options;
+    let since = this.#tried.get(name)?.since;
+    let other: string | undefined;
+    try {
+      const status = (await read(name))?.status;
+      // The Lease is read second: it shows whether the store went back before the first read.
+      if (await isPresent()) other = runsForCertainOn(node, factOf(status));
+      if (other === undefined) since = undefined;
+      else {
+        since ??= clock.elapsedMs();
+        log.error({ guest: name, runsOn: other }, "a guest that runs on another node is ended here");
+        await end(name, AbortSignal.any([this.#abort.signal, AbortSignal.timeout(END_WITHIN_MS)]));
+        onEnd(name, other);
+      }
+    } catch (error) {
+      const { message } = classify(error);
+      log.error({ guest: name }, `a guest that may run on another node too could not be checked: ${message}`);
+      if (other !== undefined) onEnd(name, other, message);
+    }
+    this.#tried.set(name, { ...(since === undefined ? {} : { since }), at: clock.elapsedMs(), runs: false });
+    if (other !== undefined && since !== undefined && clock.elapsedMs() - since >= END_WITHIN_MS)
+      await expire(`guest "${name}" runs on ${other} too and can't be ended here`);
+  }
+}
+
+function factOf(status: HAResource["status"]): Parameters<typeof runsForCertainOn>[1] {
+  const { state, nodeName: node, targetNodeName: target, command, result } = status ?? {};
+  return {
+    ...(state === undefined ? {} : { state }),
+    ...(node === undefined ? {} : { node }),
+    ...(target === undefined ? {} : { target }),
+    ...(command === undefined ? {} : { command: command.uid }),
+    ...(result === undefined ? {} : { result }),
+  };
+}

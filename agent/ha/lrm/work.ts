@@ -1,0 +1,152 @@
+import { type ChosenData, resultMessage } from "../../../crds/index.ts";
+import type { Clock } from "../../../lib/clock.ts";
+import { classify } from "../../../lib/errors.ts";
+import { ConflictError } from "../../../lib/kube/index.ts";
+import type { Logger } from "../../../lib/log.ts";
+import { StartRefused } from "../../guests/drivers/index.ts";
+import type { LrmWork, Outcome } from "./step/index.ts";
+
+/**
+ * The operations of the LRM on guests of this host. Each one resolves when its result has been checked. After a move,
+ * the guest is gone from here.
+ */
+export interface GuestOperations {
+  /** @param uid of the command that asks for it. @throws StartRefused when it may not be at present */
+  start(guest: string, uid: string, signal: AbortSignal, chosen?: ChosenData): Promise<void>;
+  stop(guest: string, options: { timeoutSeconds?: number }, signal: AbortSignal): Promise<void>;
+  /** Ends the guest at once, then sends what its copies lack to the nodes that are reached. */
+  handOver(guest: string, signal: AbortSignal): Promise<void>;
+  /** @returns a message for the result */
+  move(guest: string, target: string, mode: "live" | "restart", signal: AbortSignal): Promise<string | undefined>;
+}
+
+/** Transient problems (an object not seen yet, a lock) are retried for this long. Then the work has failed. */
+const TRY_FOR_MS = 30_000;
+const RETRY_MS = 500;
+/** Refusals by a mirror. */
+const HOLDS: ReadonlySet<string> = new Set(["WaitsForPeer", "MirrorMissing", "StaleEpoch"]);
+
+/** The running and ended work on this host's guests. One piece of work at a time for each guest. */
+export class WorkTable {
+  readonly #clock: Clock;
+  readonly #operations: GuestOperations;
+  readonly #log: Logger;
+  readonly #onEnd: (hasStarted: boolean) => void;
+  readonly #entries = new Map<string, LrmWork>();
+  readonly #abort = new AbortController();
+  /** Ends the running move of a guest. */
+  readonly #moves = new Map<string, AbortController>();
+
+  constructor(operations: GuestOperations, clock: Clock, log: Logger, onEnd: (hasStarted: boolean) => void) {
+    this.#clock = clock;
+    this.#operations = operations;
+    this.#log = log;
+    this.#onEnd = onEnd;
+  }
+
+  get view(): Readonly<Record<string, LrmWork>> {
+    return Object.fromEntries(this.#entries);
+  }
+
+  /** How many starts are under way. */
+  get starts(): number {
+    return [...this.#entries.values()].filter(({ action, outcome }) => action === "start" && !outcome).length;
+  }
+
+  begin(
+    guest: string,
+    uid: string,
+    task:
+      | { action: "start"; data?: ChosenData | undefined }
+      | { action: "stop"; timeoutSeconds?: number; handsOver?: true }
+      | { action: "move"; target: string; mode: "live" | "restart" },
+  ): void {
+    const current = this.#entries.get(guest);
+    if (current !== undefined && current.outcome === undefined) return;
+    this.#entries.set(guest, { uid, ...shown(task) });
+    this.#log.info({ guest, uid, ...task }, `${task.action} begins`);
+    void this.#run(guest, uid, task);
+  }
+
+  /** Ends the running move of this guest. It counts as failed, unless it is done by then. */
+  giveUp(guest: string): void {
+    this.#moves.get(guest)?.abort(new Error("the move was cancelled"));
+  }
+
+  forget(guest: string): void {
+    if (this.#entries.get(guest)?.outcome !== undefined) this.#entries.delete(guest);
+  }
+
+  /** Aborts the running work. Guests are not touched. */
+  stop(): void {
+    this.#abort.abort(new Error("the agent stops"));
+  }
+
+  async #run(guest: string, uid: string, task: Parameters<WorkTable["begin"]>[2]): Promise<void> {
+    const end = (outcome: Outcome, message?: string, more: Pick<LrmWork, "isRoutine" | "isHeld"> = {}) => {
+      this.#moves.delete(guest);
+      this.#entries.set(guest, {
+        uid,
+        ...shown(task),
+        outcome,
+        ...(message === undefined ? {} : { message }),
+        ...more,
+      });
+      this.#log.info({ guest, uid, action: task.action, outcome, message }, `${task.action} ended`);
+      this.#onEnd(task.action === "start" && outcome === "Ok");
+    };
+    const move = new AbortController();
+    if (task.action === "move") this.#moves.set(guest, move);
+    const signal = AbortSignal.any([this.#abort.signal, move.signal]);
+    const giveUpAt = this.#clock.elapsedMs() + TRY_FOR_MS;
+    for (;;) {
+      try {
+        if (task.action === "move")
+          return end("Ok", await this.#operations.move(guest, task.target, task.mode, signal));
+        await this.#once(guest, uid, task, signal);
+        return end("Ok");
+      } catch (error) {
+        const failure = classify(error);
+        // Only a start is asked for again. The CRM would wait for the end of a move for ever.
+        if (error instanceof StartRefused && task.action === "move") return end("Failed", resultMessage(failure));
+        if (error instanceof StartRefused)
+          return end("TryAgain", resultMessage(failure), {
+            ...(isRoutine(error) && { isRoutine: true }),
+            ...(HOLDS.has(error.reason) && { isHeld: true }),
+          });
+        if (failure.reason === "WrongData") return end("WrongData", failure.message.slice(0, 1000));
+        // After a boot, the host's network may come up later than the agent.
+        const mayPass = failure.class === "transient" || failure.reason === "BridgeMissing";
+        const passes = mayPass && this.#clock.elapsedMs() < giveUpAt;
+        if (!passes || signal.aborted) return end("Failed", resultMessage(failure));
+        this.#log.info({ guest, uid, reason: failure.reason }, `${task.action} is tried again: ${failure.message}`);
+        await this.#clock.sleep(RETRY_MS, signal).catch(() => undefined);
+      }
+    }
+  }
+
+  async #once(
+    guest: string,
+    uid: string,
+    task: Exclude<Parameters<WorkTable["begin"]>[2], { action: "move" }>,
+    signal: AbortSignal,
+  ): Promise<void> {
+    if (task.action === "start") return this.#operations.start(guest, uid, signal, task.data);
+    if (task.handsOver === true) return this.#operations.handOver(guest, signal);
+    const how = task.timeoutSeconds === undefined ? {} : { timeoutSeconds: task.timeoutSeconds };
+    return this.#operations.stop(guest, how, signal);
+  }
+}
+
+function shown(task: Parameters<WorkTable["begin"]>[2]): Pick<LrmWork, "action" | "mode" | "target"> {
+  return task.action === "move" ? task : { action: task.action };
+}
+
+/**
+ * An apply changes a Guest several times, and an image takes its time. An image that failed has that failure as the
+ * cause.
+ */
+function isRoutine({ reason, cause }: StartRefused): boolean {
+  if (reason === "IntentNotWritten") return cause instanceof ConflictError;
+  return reason === "GuestChanged" || (reason === "ImageNotReady" && cause === undefined);
+}

@@ -1,0 +1,85 @@
+import type { Clock } from "../../../lib/clock.ts";
+import { classify } from "../../../lib/errors.ts";
+import type { Logger } from "../../../lib/log.ts";
+import type { Host } from "../../host/index.ts";
+import { shutdownKind } from "./kind.ts";
+import { readShutdownAnswer, type ShutdownAnswer, writeShutdownRequest } from "./request.ts";
+
+export interface EndHostParts {
+  readonly host: Host;
+  readonly clock: Clock;
+  readonly log: Logger;
+  readonly guests: {
+    /** All guests that may have a process on this host, under HA or not. Throws if that cannot be determined. */
+    running(): Promise<readonly string[]>;
+    /** Asks each machine to shut down, and kills it at the time-out. */
+    stopMachines(timeoutSeconds: number): Promise<void>;
+  };
+  readonly keeper: { status(): Promise<{ armed: boolean }>; disarm(): Promise<unknown> };
+}
+
+/** How long the agent may take for everything. Its own limits are shorter. */
+const AGENT_LIMIT_MS = 720_000;
+/** How long to wait for an agent that does not answer. It may have crashed or ended. */
+const SILENT_MS = 30_000;
+/** How long to wait for an unresponsive agent if no guest runs and the watchdog is disarmed. */
+const SILENT_IDLE_MS = 4_000;
+const POLL_MS = 250;
+const MACHINE_STOP_SECONDS = 60;
+
+/**
+ * Delays the shutdown while the agent applies the cluster's shutdown policy, then stops any remaining guests
+ * gracefully. Disarms the watchdog only if the agent did not finish and certainly no guest is left.
+ */
+export async function endHost(parts: EndHostParts): Promise<void> {
+  const { host, log, guests } = parts;
+  const kind = await shutdownKind(host);
+  if (kind === undefined) {
+    log.info("the host does not go down: nothing is done");
+    return;
+  }
+  await writeShutdownRequest(host, { kind });
+  log.info({ kind }, "the host goes down; waiting for the agent");
+  const answered = await agentDone(parts);
+  if (!answered) log.warn("the agent does not answer: machines are stopped in order, nothing is given away");
+  await guests
+    .stopMachines(MACHINE_STOP_SECONDS)
+    .catch((error) => log.error({ reason: classify(error).reason }, classify(error).message));
+  if (!answered) await closeWatchdog(parts);
+  log.info("the host may go down");
+}
+
+/** @returns whether the agent has reported that it is done. */
+async function agentDone({ host, clock, guests, keeper }: EndHostParts): Promise<boolean> {
+  const began = clock.elapsedMs();
+  const isIdle = async () => !(await keeper.status()).armed && (await guests.running()).length === 0;
+  const silentMs = (await isIdle().catch(() => false)) ? SILENT_IDLE_MS : SILENT_MS;
+  let last: ShutdownAnswer | undefined;
+  let changedAt = began;
+  for (;;) {
+    const now = clock.elapsedMs();
+    const answer = await readShutdownAnswer(host);
+    if (answer?.done === true) return true;
+    if (answer !== undefined && answer.beat !== last?.beat) changedAt = now;
+    last = answer ?? last;
+    const allowed = last === undefined ? silentMs : SILENT_MS;
+    if (now - changedAt > allowed || now - began > AGENT_LIMIT_MS) return false;
+    await clock.sleep(POLL_MS);
+  }
+}
+
+/** Disarms the watchdog if no guest runs. None can start later, since systemd starts no units during a shutdown. */
+async function closeWatchdog({ guests, keeper, log }: EndHostParts): Promise<void> {
+  try {
+    if (!(await keeper.status()).armed) return;
+    const left = await guests.running();
+    if (left.length > 0) {
+      log.error({ guests: left }, "guests are left: the watchdog stays armed, and may reset this host");
+      return;
+    }
+    await keeper.disarm();
+    log.info("no guest is left: the watchdog is closed");
+  } catch (error) {
+    log.error({ reason: classify(error).reason }, `the watchdog stays as it is: ${classify(error).message}`);
+  }
+}

@@ -1,0 +1,25 @@
+import { systemClock } from "../../../lib/clock.ts";
+import { processLog } from "../../../lib/log.ts";
+import { Guests } from "../../guests/drivers/index.ts";
+import { localHost } from "../../host/index.ts";
+import { KeeperClient, SOCKET_PATH } from "../../keeper/index.ts";
+import { endHost } from "./end-host.ts";
+
+/**
+ * The stop command of quorate-shutdown.service. Systemd runs it first when the host goes down. It does nothing if the
+ * host is not going down.
+ */
+export async function main(): Promise<void> {
+  const host = localHost();
+  const guests = new Guests({ host, storage: () => undefined });
+  await endHost({
+    host,
+    clock: systemClock,
+    log: processLog("host-shutdown"),
+    guests: {
+      running: () => guests.remaining(),
+      stopMachines: (timeoutSeconds) => guests.stopMachines(timeoutSeconds),
+    },
+    keeper: new KeeperClient(host.path(SOCKET_PATH), { timeoutMs: 5_000 }),
+  });
+}

@@ -1,0 +1,58 @@
+import { type ClusterNode, rebootRequestedAt, wantsMaintenance, whyQuorumNeeds } from "../../../crds/index.ts";
+import type { Clock } from "../../../lib/clock.ts";
+import { classify } from "../../../lib/errors.ts";
+import type { EventRecorder } from "../../../lib/kube/index.ts";
+import type { NodeCaches } from "../../caches.ts";
+import type { CorosyncObserver } from "../../cluster/corosync/index.ts";
+import type { Host } from "../../host/index.ts";
+
+export interface RebootParts {
+  readonly host: Host;
+  readonly clock: Clock;
+  readonly caches: Pick<NodeCaches, "self" | "nodes" | "readable">;
+  readonly corosync: Pick<CorosyncObserver, "quorum" | "quorate">;
+  readonly guests: { here(): readonly string[] };
+  readonly events: Pick<EventRecorder, "event">;
+}
+
+/** Reboot requests expire. An older one was restored from a backup or reapplied, and nobody waits for it. */
+const VALID_MS = 60_000;
+
+/** Reboots the host if its ClusterNode requests that for the current boot id, unless a guest or quorum needs it. */
+export class Reboots {
+  readonly #parts: RebootParts;
+  readonly #bootId: string;
+  /** The time of the request that was carried out or refused. */
+  #answered: number | undefined;
+
+  constructor(parts: RebootParts, bootId: string) {
+    this.#parts = parts;
+    this.#bootId = bootId;
+  }
+
+  /** Carries out or refuses a new reboot request. Does no I/O otherwise. */
+  async reconcile(): Promise<void> {
+    const { caches, events, host } = this.#parts;
+    const self = caches.self();
+    const requestedAt = self && rebootRequestedAt(self, this.#bootId);
+    if (self === undefined || requestedAt === undefined || requestedAt === this.#answered || !caches.readable) return;
+    this.#answered = requestedAt;
+    const about = { regarding: self, action: "Reboot" };
+    const refuse = (why: string) =>
+      events.event({ ...about, type: "Warning", reason: "RebootRefused", note: `the host does not reboot: ${why}` });
+    const objection = this.#objection(self, requestedAt);
+    if (objection !== undefined) return refuse(objection);
+    events.event({ ...about, type: "Normal", reason: "Rebooting", note: "the host reboots, as requested" });
+    await host.run("systemctl", ["reboot"], { timeoutMs: 60_000 }).catch((error) => refuse(classify(error).message));
+  }
+
+  #objection(self: ClusterNode, requestedAt: number): string | undefined {
+    const { caches, clock, corosync, guests } = this.#parts;
+    if (Math.abs(clock.wallMs() - requestedAt) > VALID_MS) return "the request has expired";
+    if (!wantsMaintenance(self)) return "it is not in maintenance";
+    if (guests.here().length > 0) return `guests run on it: ${guests.here().join(", ")}`;
+    const votes = corosync.quorum?.state === "Running" ? corosync.quorum.votes : { total: 0, needed: 1 };
+    const quorum = { quorate: corosync.quorate(), totalVotes: votes.total, neededVotes: votes.needed };
+    return whyQuorumNeeds(self, { nodes: caches.nodes(), quorum, wallMs: clock.wallMs() });
+  }
+}

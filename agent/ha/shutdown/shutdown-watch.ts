@@ -1,0 +1,105 @@
+import type { Clock } from "../../../lib/clock.ts";
+import type { Logger } from "../../../lib/log.ts";
+import type { Host } from "../../host/index.ts";
+import type { LrmView, ShutdownPolicy } from "../lrm/step/index.ts";
+import { hasShutdownEnded, installShutdownUnit, restartShutdownUnit } from "./install.ts";
+import { isStopping } from "./kind.ts";
+import { answerShutdown, readShutdownRequest, type ShutdownRequest } from "./request.ts";
+
+export interface ShutdownWatchOptions {
+  readonly host: Host;
+  readonly clock: Clock;
+  readonly log: Logger;
+  /** Called when a shutdown begins, so that the agent reconciles at once. */
+  readonly onRequest: () => void;
+}
+
+const UNIT_CHECK_MS = 30_000;
+
+/** Watches for a shutdown of the host, and answers the request. A shutdown counts until its request is cancelled. */
+export class ShutdownWatch {
+  readonly #options: ShutdownWatchOptions;
+  #request: ShutdownRequest | undefined;
+  /**
+   * The shutdown was announced by a signal, not by the file. Such a shutdown needs no answer and cannot be cancelled.
+   */
+  #signalled = false;
+  #withdrawn = false;
+  readonly #begun = new AbortController();
+  #beat = 0;
+  #unitCheckedAt = Number.NEGATIVE_INFINITY;
+
+  constructor(options: ShutdownWatchOptions) {
+    this.#options = options;
+  }
+
+  get requested(): boolean {
+    return this.#request !== undefined;
+  }
+
+  /** Aborts when the host begins to go down. */
+  get begun(): AbortSignal {
+    return this.#begun.signal;
+  }
+
+  /** Whether the shutdown was cancelled. The agent has released everything by then, so it must restart. */
+  get withdrawn(): boolean {
+    return this.#withdrawn;
+  }
+
+  /** The shutdown part of the LRM's input. @param policy the shutdown policy in the Cluster's spec */
+  view(policy: "Conditional" | "Freeze" | "Failover" | "Migrate" | undefined): Pick<LrmView, "shutdown"> {
+    if (this.#request === undefined) return {};
+    return {
+      shutdown: { kind: this.#request.kind, policy: (policy ?? "Conditional").toLowerCase() as ShutdownPolicy },
+    };
+  }
+
+  /**
+   * Registers a shutdown that terminates the agent before the unit's request. Its kind is unknown: assume power-off.
+   */
+  signal(): void {
+    this.#signalled = true;
+    this.#take({ kind: "power-off" });
+  }
+
+  /** Reads and answers the shutdown request. @param lrmEnded whether the LRM has finished its shutdown work */
+  async reconcile(lrmEnded: boolean): Promise<void> {
+    const { host } = this.#options;
+    const request = await readShutdownRequest(host);
+    if (request === undefined) {
+      if (this.#request !== undefined && !this.#signalled) this.#withdrawn = true;
+      return;
+    }
+    this.#take(request);
+    this.#beat += 1;
+    await answerShutdown(host, { beat: this.#beat, done: lrmEnded });
+  }
+
+  /**
+   * Keeps the shutdown unit installed and active, and cleans up after a cancelled shutdown.
+   * @param folder the program's folder on the host; undefined until it is installed
+   */
+  async keepUnit(folder: string | undefined): Promise<void> {
+    const { host, clock, log } = this.#options;
+    const now = clock.elapsedMs();
+    if (now - this.#unitCheckedAt < UNIT_CHECK_MS) return;
+    if (this.#request !== undefined) {
+      if (this.#signalled || !(await hasShutdownEnded(host))) return;
+      log.warn("the shutdown was cancelled: a new agent begins");
+      await restartShutdownUnit(host);
+    } else {
+      if (folder === undefined || (await isStopping(host))) return;
+      await installShutdownUnit(host, folder);
+    }
+    this.#unitCheckedAt = now;
+  }
+
+  #take(request: ShutdownRequest): void {
+    if (this.#request !== undefined) return;
+    this.#request = request;
+    this.#options.log.warn({ kind: request.kind }, "the host goes down");
+    this.#begun.abort();
+    this.#options.onRequest();
+  }
+}

@@ -1,0 +1,423 @@
+import type { Clock } from "../../../lib/clock.ts";
+import { classify, QuorateError } from "../../../lib/errors.ts";
+import type { Logger } from "../../../lib/log.ts";
+import type { NodeCaches } from "../../caches.ts";
+import type { CorosyncObserver } from "../../cluster/corosync/index.ts";
+import type { Host, Release } from "../../host/index.ts";
+import { CONFIG_PATH, KeeperClient, type KeeperStatus, questionLimitMs, SOCKET_PATH } from "../../keeper/index.ts";
+import { Recheck } from "../../runtime/index.ts";
+import { removeShutdownUnit } from "../shutdown/index.ts";
+import { disarmKeeper, type InstallKeeperOptions, installKeeper, KEEPER_PROGRAM, removeKeeper } from "./install.ts";
+import { allowSleep, forbidSleep } from "./sleep-targets.ts";
+import { watchdogHolder } from "./watchdog-holder.ts";
+import { ensureWatchdogDevice } from "./watchdog-module.ts";
+
+export interface KeeperSupervisorOptions {
+  readonly host: Host;
+  readonly clock: Clock;
+  readonly log: Logger;
+  readonly release: Release;
+  readonly caches: NodeCaches;
+  readonly corosync: CorosyncObserver;
+  /** Whether the host is shutting down, in which case the keeper is not installed or updated. */
+  readonly goesDown: () => boolean;
+  /**
+   * Writes the longest time-out of this host's watchdog (`longestTimeoutSeconds`) to the API server. @returns the
+   * time-out that hosts must use, in seconds, as read after that write. @throws QuorateError
+   */
+  readonly announce: () => Promise<number | undefined>;
+  /** Called when the watchdog becomes armed or ordered to expire, or is no longer so. */
+  readonly onChange: () => void;
+}
+
+const DEFAULT_DEVICE = "/dev/watchdog0";
+/** Retry interval for loading a missing watchdog driver, and for finding the process that holds the device. */
+const DEVICE_RETRY_MS = 30_000;
+/** How often an installed keeper is checked for outside changes. */
+const INSTALLED_MS = 10_000;
+/** Added to the consensus timeout to get the time for which the keeper distrusts corosync after a freeze. */
+const SETTLE_MARGIN_MS = 500;
+
+/**
+ * Problems that do not go away by waiting: the device is missing, in use or unsuitable, or its state cannot be stored.
+ */
+function isDeviceProblem(reason: string): boolean {
+  return /^Watchdog|^(InvalidWatchdog|NoDescriptorStore|StateNotWritten)$/.test(reason);
+}
+
+/** Keeps the keeper of this host installed with the cluster's timings, and passes on the LRM's orders to it. */
+export class KeeperSupervisor {
+  readonly #options: KeeperSupervisorOptions;
+  readonly #client: KeeperClient;
+  #status: KeeperStatus | undefined;
+  #hasSentRenewal = false;
+  #problem: string | undefined;
+  #program: string | undefined;
+  #armingProblem: string | undefined;
+  #noDevice: { at: number; error: QuorateError } | undefined;
+  #installing: Promise<unknown> = Promise.resolve();
+  #retired = false;
+  #arming: Promise<unknown> = Promise.resolve();
+  #leaves = false;
+  /** The watchdog timeout in keeper.json, in seconds, as last read. */
+  #configured: number | undefined;
+  /** A pending watchdog timeout in seconds, held from just before it is published until it is applied. */
+  #intended: number | undefined;
+  #queue: Promise<unknown> = Promise.resolve();
+  /** Incremented before and after arming, so that a status reply that overlaps the arming is discarded. */
+  #orders = 0;
+  #holder: { at: number; name: string | undefined } | undefined;
+  #sleepForbidden: boolean | undefined;
+  readonly #installed: Recheck;
+
+  constructor(options: KeeperSupervisorOptions) {
+    this.#options = options;
+    this.#installed = new Recheck(options.clock, INSTALLED_MS);
+    this.#client = new KeeperClient(options.host.keeper ?? options.host.path(SOCKET_PATH), {
+      timeoutMs: 3_000,
+      keeps: true,
+    });
+  }
+
+  /** The keeper's last status. Undefined if it did not answer. */
+  get status(): KeeperStatus | undefined {
+    return this.#status;
+  }
+
+  /**
+   * The keeper is armed and has the device open. `status.armed` alone is not enough to accept a guest: after a failed
+   * close, the device stops as soon as systemd releases its copy.
+   */
+  get isGuarding(): boolean {
+    return this.#status?.armed === true && this.#status.timeoutSeconds !== undefined;
+  }
+
+  /**
+   * The longest time-out in seconds that the watchdog has or is about to get. 0 when it is certainly closed. Undefined
+   * while it is not known.
+   */
+  get longestTimeoutSeconds(): number | undefined {
+    if (this.#intended === undefined && this.#status?.armed === false) return 0;
+    const { timeoutSeconds, askedSeconds } = this.#status ?? {};
+    const known = [this.#intended, this.#configured, timeoutSeconds, askedSeconds].filter((each) => each !== undefined);
+    return known.length === 0 ? undefined : Math.max(...known);
+  }
+
+  /** Host directory of the installed program. Undefined before installation and after removal. */
+  get program(): string | undefined {
+    return this.#retired ? undefined : this.#program;
+  }
+
+  /** Why the keeper could not be installed, or why there is no device. */
+  get problem(): string | undefined {
+    return this.#problem ?? this.#noDevice?.error.message;
+  }
+
+  /** Why the device could not be armed at the last try. Undefined if it could, or if the device was not the reason. */
+  get armingProblem(): string | undefined {
+    return this.#status?.armed === true ? undefined : this.#armingProblem;
+  }
+
+  /** Closes the connection to the keeper. */
+  close(): void {
+    this.#client.close();
+  }
+
+  /** Installs or updates the keeper, and refreshes its status. */
+  async keep(): Promise<void> {
+    await this.#syncOverride().catch((error: unknown) =>
+      this.#options.log.warn(`the keeper does not know when the quorum override ends: ${classify(error).message}`),
+    );
+    const { release, caches, corosync, log, goesDown } = this.#options;
+    const cluster = caches.cluster();
+    const { quorumProofAge, contactAge, leaseAge } = cluster?.status?.timings ?? {};
+    const livesByLease = cluster?.spec.ha.isolation !== "Reset" && leaseAge !== undefined;
+    const proofAge = quorumProofAge?.milliseconds;
+    // Uses the accepted time-out, which the fence delay covers. The value in the spec may not be accepted yet.
+    const timeoutSeconds = cluster?.status?.config?.watchdogTimeoutSeconds;
+    // Use corosync's effective timeouts, which depend on its configuration and the number of nodes.
+    const { tokenMilliseconds, consensusMilliseconds } = corosync.status?.running ?? {};
+    if (
+      this.#retired ||
+      goesDown() ||
+      cluster === undefined ||
+      proofAge === undefined ||
+      timeoutSeconds === undefined ||
+      tokenMilliseconds === undefined ||
+      consensusMilliseconds === undefined
+    ) {
+      await this.#readConfigured();
+      await this.#refreshStatus();
+      return;
+    }
+    const config = {
+      device: caches.self()?.spec.watchdog.device ?? DEFAULT_DEVICE,
+      timeoutSeconds,
+      proofMaxAgeMilliseconds: proofAge,
+      ...(contactAge?.milliseconds === undefined ? {} : { contactMaxAgeMilliseconds: contactAge.milliseconds }),
+      ...(livesByLease ? { leaseMaxAgeMilliseconds: leaseAge.milliseconds } : {}),
+      corosyncTimeoutMilliseconds: questionLimitMs(proofAge, tokenMilliseconds),
+      tokenMilliseconds,
+      settleMilliseconds: consensusMilliseconds + SETTLE_MARGIN_MS,
+    };
+    try {
+      const what = JSON.stringify([config, this.#status?.askedSeconds]);
+      if (this.#status !== undefined && this.#problem === undefined && !this.#installed.isDue(what)) return;
+      const installed = this.#serialized(() => this.#install(config));
+      this.#installing = installed.catch(() => undefined);
+      if (await installed) log.info({ version: release.version }, "keeper installed");
+      else this.#installed.confirm(what);
+      this.#problem = undefined;
+    } catch (error) {
+      this.#problem = classify(error).message;
+      throw error;
+    } finally {
+      await this.#refreshStatus();
+    }
+  }
+
+  /**
+   * Passes the quorum override's expiry to the keeper, which enforces it even if the host is cut off. Clears it once
+   * corosync runs a later configuration.
+   */
+  async #syncOverride(): Promise<void> {
+    const { caches, clock, corosync } = this.#options;
+    const cluster = caches.cluster();
+    if (this.#status === undefined || cluster?.status?.config?.expectedVotes === undefined) return;
+    const { expectedVotes, overrideRisk } = cluster.status.config;
+    const told = this.#status.overrideExpirationTime;
+    const { expirationTime = "" } = cluster.spec.quorumOverride ?? {};
+    const leftMs = Date.parse(expirationTime) - clock.wallMs();
+    if (leftMs > 0) {
+      if (told === expirationTime) return;
+      const endsAtMs = (await this.#client.clock()) + leftMs;
+      await this.#client.override({ expirationTime, endsAtMs, neededVotes: Math.floor(expectedVotes / 2) + 1 });
+    } else {
+      const isCurrent = cluster.status.observedGeneration === cluster.metadata.generation;
+      const isPast = (corosync.status?.running?.configVersion ?? 0) > (overrideRisk?.version ?? 0);
+      if (told === undefined || !isCurrent || !isPast) return;
+      await this.#client.override(undefined);
+    }
+    await this.#refreshStatus();
+  }
+
+  /** @returns whether anything was changed */
+  async #install(config: InstallKeeperOptions["config"]): Promise<boolean> {
+    const { host, clock, release } = this.#options;
+    if (this.#retired) return false;
+    await this.#readConfigured();
+    const { askedSeconds } = this.#status ?? {};
+    try {
+      const isLonger = config.timeoutSeconds > Math.max(this.#configured ?? 0, askedSeconds ?? 0);
+      if (isLonger && this.#status?.armed !== false) await this.#announce(config.timeoutSeconds);
+      const isBehind = askedSeconds !== undefined && askedSeconds !== this.#configured;
+      const changed = await installKeeper(host, { release, clock, config, isBehind });
+      this.#program = KEEPER_PROGRAM;
+      return changed;
+    } finally {
+      // An older keeper does not record renewals, so its successor would announce that no agent has run in this boot.
+      this.#hasSentRenewal = false;
+      await this.#readConfigured();
+      this.#intended = undefined;
+    }
+  }
+
+  /** Runs installing and arming one at a time, so that the armed time-out is the announced one. */
+  async #serialized<T>(work: () => Promise<T>): Promise<T> {
+    const mine = this.#queue.then(work);
+    this.#queue = mine.catch(() => undefined);
+    return mine;
+  }
+
+  /** Reads the timeout from keeper.json. A previous agent may have written it without restarting the keeper. */
+  async #readConfigured(): Promise<void> {
+    const text = await this.#options.host.readFile(CONFIG_PATH);
+    this.#configured = text === undefined ? undefined : timeoutIn(text.toString());
+  }
+
+  /**
+   * Publishes a watchdog timeout before it is applied, then checks that the Cluster still allows it. So the controllers
+   * never shorten the fence delay without knowing of it. @throws QuorateError WatchdogTooLong, or the write's error
+   */
+  async #announce(seconds: number): Promise<void> {
+    this.#intended = seconds;
+    const allowed = await this.#options.announce();
+    if (allowed !== undefined && seconds <= allowed) return;
+    throw new QuorateError(
+      "WatchdogTooLong",
+      `the keeper is configured for a time-out of ${seconds} s, but hosts must use ${allowed ?? "none yet"}; its configuration is changed first`,
+    );
+  }
+
+  /**
+   * Renews the node's Lease and reports the send time to the keeper, which can then pet without quorum. An unresponsive
+   * keeper does not prevent the renewal.
+   * @param renew returns whether this host holds the Lease and the API server accepted the renewal
+   */
+  async renewing(renew: () => Promise<boolean>): Promise<void> {
+    const livesByLease = this.#status?.armed === true && this.#status.leaseMaxAgeMs !== undefined;
+    // The first renewal also notifies the keeper that an agent has run in this boot.
+    const isOfUse = livesByLease || (this.#status?.armed === false && !this.#hasSentRenewal);
+    const sentAtMs = isOfUse ? await this.#client.clock().catch(() => undefined) : undefined;
+    if (!(await renew()) || sentAtMs === undefined) return;
+    this.#hasSentRenewal = await this.#client.renewed(sentAtMs).then(
+      () => true,
+      () => false,
+    );
+  }
+
+  /** Arms the watchdog, loading its driver first if necessary. @throws QuorateError */
+  async arm(): Promise<void> {
+    const armed = this.#arm();
+    this.#arming = armed.catch(() => undefined);
+    try {
+      await armed;
+      this.#armingProblem = undefined;
+    } catch (error) {
+      const failure = classify(error);
+      const { message } = failure;
+      this.#armingProblem = failure.class !== "transient" && isDeviceProblem(failure.reason) ? message : undefined;
+      throw error;
+    }
+  }
+
+  async #arm(): Promise<void> {
+    this.#refuseWhenLeaving();
+    if (this.#status?.armed === true) {
+      this.#status = await this.#client.arm();
+      return;
+    }
+    await this.#ensureDevice();
+    await this.#serialized(() => this.#announceAndArm());
+  }
+
+  async #announceAndArm(): Promise<void> {
+    await this.#readConfigured();
+    const seconds = Math.max(this.#configured ?? 0, this.#status?.askedSeconds ?? 0);
+    try {
+      await this.#announce(seconds);
+      this.#refuseWhenLeaving();
+      await this.#forbidSleep(true);
+      this.#orders += 1;
+      // Until the keeper answers, assume that it is armed.
+      this.#status = undefined;
+      this.#status = await this.#client.arm();
+    } catch (error) {
+      throw await this.#withHolder(classify(error));
+    } finally {
+      this.#orders += 1;
+      this.#intended = undefined;
+    }
+  }
+
+  /** Adds the process that holds the device to an EBUSY error. Cached, because it scans all processes. */
+  async #withHolder(error: QuorateError): Promise<QuorateError> {
+    if (error.reason !== "WatchdogUnavailable" || !error.message.includes("EBUSY")) return error;
+    const { host, clock, caches } = this.#options;
+    if (this.#holder === undefined || clock.elapsedMs() - this.#holder.at >= DEVICE_RETRY_MS) {
+      const device = caches.self()?.spec.watchdog.device ?? DEFAULT_DEVICE;
+      this.#holder = { at: clock.elapsedMs(), name: await watchdogHolder(host, device) };
+    }
+    const { name } = this.#holder;
+    if (name === undefined) return error;
+    return new QuorateError(error, `${error.message}. It is held by ${name}`, { cause: error });
+  }
+
+  #refuseWhenLeaving(): void {
+    if (!this.#leaves) return;
+    throw new QuorateError("NodeLeaves", "this node leaves the cluster: its watchdog is not armed any more");
+  }
+
+  async disarm(): Promise<void> {
+    try {
+      this.#status = await this.#client.disarm();
+    } catch (error) {
+      // The keeper may have closed the device despite the error.
+      await this.#refreshStatus();
+      throw error;
+    }
+  }
+
+  /**
+   * Disarms permanently before the node leaves the cluster, because stopping corosync would reset an armed host.
+   * @throws QuorateError if the watchdog cannot be confirmed closed
+   */
+  async disarmToLeave(): Promise<void> {
+    this.#leaves = true;
+    await this.#arming;
+    await this.#installing;
+    const status = await disarmKeeper(this.#options.host);
+    if (status !== undefined) this.#status = status;
+  }
+
+  async expire(why: string): Promise<void> {
+    this.#options.log.fatal({ why }, "ordering the keeper to let the watchdog expire");
+    this.#status = await this.#client.expire();
+  }
+
+  /**
+   * Removes the keeper and all its files from a host that has left its cluster.
+   * @throws QuorateError while it is armed, or that is not known.
+   */
+  async remove(): Promise<void> {
+    this.#retired = true;
+    await this.#installing;
+    await this.#refreshStatus();
+    if (this.#status?.armed === true) {
+      throw new QuorateError("KeeperArmed", "the keeper stays while the watchdog is armed; disarm it first");
+    }
+    await this.#forbidSleep(false);
+    await removeShutdownUnit(this.#options.host);
+    await removeKeeper(this.#options.host);
+    this.#status = undefined;
+  }
+
+  async #ensureDevice(): Promise<void> {
+    const { host, clock, log, caches } = this.#options;
+    const { device = DEFAULT_DEVICE, module } = caches.self()?.spec.watchdog ?? {};
+    if (this.#noDevice !== undefined && clock.elapsedMs() - this.#noDevice.at < DEVICE_RETRY_MS)
+      throw this.#noDevice.error;
+    try {
+      if (await ensureWatchdogDevice(host, device, module, clock))
+        log.info({ device, module: module ?? "softdog" }, "the driver of the watchdog was loaded");
+      this.#noDevice = undefined;
+    } catch (error) {
+      this.#noDevice = { at: clock.elapsedMs(), error: classify(error) };
+      throw error;
+    }
+  }
+
+  async #refreshStatus(): Promise<void> {
+    const before = `${this.#status?.armed} ${this.#status?.expiring}`;
+    const orders = this.#orders;
+    const status = await this.#client.status().catch(() => undefined);
+    if (this.#orders === orders) this.#status = status;
+    if (`${this.#status?.armed} ${this.#status?.expiring}` !== before) this.#options.onChange();
+    if (this.#status !== undefined) await this.#forbidSleep(this.#status.armed);
+  }
+
+  /** Most watchdogs stop while their host sleeps. So an armed host must not sleep. */
+  async #forbidSleep(forbidden: boolean): Promise<void> {
+    if (this.#sleepForbidden === forbidden) return;
+    const { host, log } = this.#options;
+    try {
+      await (forbidden ? forbidSleep(host) : allowSleep(host));
+      this.#sleepForbidden = forbidden;
+    } catch (error) {
+      log.warn(
+        { reason: classify(error).reason },
+        `sleep of this host could not be masked: ${classify(error).message}`,
+      );
+    }
+  }
+}
+
+/** The timeout in the text of keeper.json. Undefined if it is missing or the text is invalid. */
+function timeoutIn(config: string): number | undefined {
+  try {
+    const { timeoutSeconds } = JSON.parse(config) as { timeoutSeconds?: unknown };
+    return typeof timeoutSeconds === "number" ? timeoutSeconds : undefined;
+  } catch {
+    return undefined;
+  }
+}

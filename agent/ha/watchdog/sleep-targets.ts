@@ -1,0 +1,46 @@
+import type { Host } from "../../host/index.ts";
+import { PATHS } from "../../runtime/index.ts";
+
+const TARGETS = [
+  "sleep.target",
+  "suspend.target",
+  "hibernate.target",
+  "hybrid-sleep.target",
+  "suspend-then-hibernate.target",
+];
+/** Systemd's runtime unit directory, which a reboot clears. */
+const FOLDER = "/run/systemd/system";
+/** A file with the targets that this program masked. Targets that a person masked stay masked. */
+const MARKS = PATHS.sleepMasks;
+const NOTHING = "/dev/null";
+
+/**
+ * Masks the sleep targets of systemd until `allowSleep` or the next boot. The host can still be put to sleep without
+ * systemd.
+ */
+export async function forbidSleep(host: Host): Promise<void> {
+  await host.folders.make(FOLDER, 0o755);
+  const masked = new Set(await marked(host));
+  for (const target of TARGETS) {
+    const path = `${FOLDER}/${target}`;
+    if ((await host.folders.linkTarget(path)) === NOTHING) continue;
+    masked.add(target);
+    // Record the mask before creating it, so that a crash cannot leave an untracked mask.
+    await host.writeFileAtomic(MARKS, [...masked].join("\n"), { mode: 0o600 });
+    if (!(await host.folders.addLink(path, NOTHING))) masked.delete(target);
+  }
+}
+
+/** Removes only the masks that `forbidSleep` made. */
+export async function allowSleep(host: Host): Promise<void> {
+  for (const target of await marked(host)) {
+    const path = `${FOLDER}/${target}`;
+    if ((await host.folders.linkTarget(path)) === NOTHING) await host.folders.remove(path);
+  }
+  await host.removeFile(MARKS);
+}
+
+async function marked(host: Host): Promise<string[]> {
+  const names = (await host.readFile(MARKS))?.toString().split("\n") ?? [];
+  return names.filter((name) => TARGETS.includes(name));
+}

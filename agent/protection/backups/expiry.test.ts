@@ -1,0 +1,74 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { stableUid } from "../../../crds/index.ts";
+import { expirable, expired } from "./expiry.ts";
+
+const DAY_MS = 86_400_000;
+const NOW = 100 * DAY_MS;
+const made = (name: string, days: number, more: object = {}) => ({
+  id: name,
+  name,
+  uid: "web",
+  policy: "p",
+  format: 1,
+  isComplete: true,
+  timeMs: NOW - days * DAY_MS,
+  ...more,
+});
+const policies = [{ metadata: { name: "p" }, spec: { retention: { last: 0 } } }];
+const guests = new Set(["web", "db"]);
+const removed = (stored: object[], more: object = {}) =>
+  expired({ stored, objects: [], policies, guests, isPaused: false, wallMs: NOW, ...more } as never).map(
+    ({ name }) => name,
+  );
+
+test("no partial, discarded or future-dated backup displaces the last good one", () => {
+  const others = [made("partial", 1, { isComplete: false }), made("future", -9), made("discarded", 2)];
+  const objects = [{ metadata: {}, spec: { state: "Discarded" }, status: { id: "discarded" } }];
+  assert.deepEqual(removed([made("old", 60), made("good", 50), ...others], { objects }), ["old", "discarded"]);
+});
+
+test("retention skips backups of another guest, policy or release, and all in a damaged store", () => {
+  const others = [
+    made("db", 9, { uid: "db" }),
+    made("hand", 9, { policy: undefined }),
+    made("later", 9, { format: 3 }),
+  ];
+  assert.deepEqual(removed([made("new", 1), ...others]), []);
+  assert.deepEqual(removed([made("new", 1), made("old", 2)], { isPaused: true }), []);
+});
+
+test("a recreated guest displaces no backup of its predecessor", () => {
+  const earlier = [made("real", 9, { uid: "earlier" }), made("older", 10, { uid: "earlier" })];
+  assert.deepEqual(removed([...earlier, made("blank", 1), made("blank too", 2)]), ["blank too"]);
+});
+
+test("an exported guest that begins with empty disks pushes out no backup of the lost ones", () => {
+  const exported = { "quorate.dev/original-uid": "web" };
+  const afterBackup = (annotations) => {
+    const uid = stableUid({ metadata: { uid: "applied", annotations } });
+    return removed([made("real", 9), made("next", 1, { uid })], { guests: new Set([uid]) });
+  };
+  assert.deepEqual(afterBackup({ ...exported, "quorate.dev/adopt": "applied" }), ["real"]);
+  assert.deepEqual(afterBackup({ ...exported, "quorate.dev/adopt": "new/applied" }), []);
+});
+
+test("what restic has repaired neither counts nor is removed", () => {
+  const repaired = [
+    made("emptied", 1, { isRewritten: true }),
+    made("tagged", 20, { isRewritten: true, isComplete: false }),
+  ];
+  assert.deepEqual(removed([...repaired, made("intact", 30), made("killed", 9, { isComplete: false })]), ["killed"]);
+});
+
+test("a cluster inherits the backups of its export, unless the original has made one since", () => {
+  const copy = { uid: "copy", creationTimestamp: new Date(NOW - 5 * DAY_MS).toISOString() };
+  const names = (stored) => expirable(stored, copy).map(({ name }) => name);
+  const stored = [
+    made("untagged", 9),
+    made("inherited", 7, { instance: "first" }),
+    made("own", 3, { instance: "copy" }),
+  ];
+  assert.deepEqual(names(stored), ["untagged", "inherited", "own"]);
+  assert.deepEqual(names([...stored, made("twin's", 2, { instance: "first" })]), ["own"]);
+});

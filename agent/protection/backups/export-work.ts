@@ -1,0 +1,69 @@
+/** Saves the cluster's objects in a BackupStore after each run of its policies, and applies their retention. */
+import {
+  BACKUP_POLICIES,
+  BACKUP_STORES,
+  BACKUPS,
+  type BackupPolicy,
+  type BackupStore,
+  exportObjects,
+  exportText,
+} from "../../../crds/index.ts";
+import { classify } from "../../../lib/errors.ts";
+import { NamespaceTerminatingError, rfc3339 } from "../../../lib/kube/index.ts";
+import { patchStatus } from "../../runtime/index.ts";
+import { expirable } from "./expiry.ts";
+import { expiredExports } from "./exports.ts";
+import { type BackupParts, clusterUidOf, STATE, setCondition } from "./parts.ts";
+import type { Repository } from "./restic-repository.ts";
+
+/** Saves an export after a policy's run. A failure only sets the Exported condition, so that cleanup still runs. */
+export async function exportIfDue(parts: BackupParts, store: BackupStore, repository: Repository): Promise<void> {
+  const { client, namespace, caches, clock } = parts;
+  const cluster = clusterUidOf(parts);
+  const runs = (await policiesOf(parts, store)).flatMap(({ status }) => status?.lastScheduleTime ?? []);
+  const lastRun = runs.toSorted().at(-1);
+  // Until the host is adopted, the objects may describe only part of the cluster.
+  if (cluster === undefined || !caches.continues()) return;
+  if (lastRun === undefined || lastRun === store.status?.exportedScheduleTime) return;
+  try {
+    const objects = await exportObjects(async (type) => (await client.list(type, { namespace })).items);
+    // Check after listing: Kubernetes marks a namespace as terminating before it deletes anything in it.
+    if (!objects.some(({ kind }) => kind === "Cluster") || (await isTerminating(parts, store))) return;
+    const label = { namespace, cluster, instance: caches.cluster()?.metadata.uid, timeMs: clock.wallMs() };
+    const folder = `${STATE}/staging/export.${store.metadata.name}`;
+    await repository.saveExport({ ...label, text: exportText(objects), folder });
+    await patchStatus(parts, BACKUP_STORES, store, { exportedScheduleTime: lastRun });
+    const message = `${objects.length} objects were saved at ${rfc3339(label.timeMs)}`;
+    await setCondition(parts, store, { type: "Exported", status: "True", reason: "Exported", message });
+  } catch (error) {
+    repository.signal.throwIfAborted();
+    const { reason, message } = classify(error);
+    await setCondition(parts, store, { type: "Exported", status: "False", reason, message });
+  }
+}
+
+/** Applies retention to exports. Call it only when removing backups is allowed too. */
+export async function forgetOldExports(parts: BackupParts, store: BackupStore, repository: Repository): Promise<void> {
+  if (store.status?.exportedScheduleTime === undefined) return;
+  const ours = (await repository.exports(parts.namespace)).filter(({ cluster }) => cluster === clusterUidOf(parts));
+  const stored = expirable(ours, parts.caches.cluster()?.metadata);
+  const expired = expiredExports(stored, clusterUidOf(parts), await policiesOf(parts, store), parts.clock.wallMs());
+  await repository.forget(expired.map(({ id }) => id));
+}
+
+/** Whether the namespace is being deleted. Agents cannot read it, but a dry-run create fails with a specific error. */
+async function isTerminating({ client, namespace }: BackupParts, store: BackupStore): Promise<boolean> {
+  const spec = { guestName: "probe", storeName: store.metadata.name, state: "Kept" as const };
+  try {
+    await client.create(BACKUPS, { metadata: { namespace, name: "probe" }, spec }, { dryRun: true });
+    return false;
+  } catch (error) {
+    if (classify(error).class === "transient") throw error;
+    return error instanceof NamespaceTerminatingError;
+  }
+}
+
+async function policiesOf({ client, namespace }: BackupParts, store: BackupStore): Promise<BackupPolicy[]> {
+  const { items } = await client.list(BACKUP_POLICIES, { namespace });
+  return items.filter(({ spec }) => spec.storeName === store.metadata.name);
+}

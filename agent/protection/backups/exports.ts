@@ -1,0 +1,73 @@
+/**
+ * Exports of a cluster's objects in a restic repository. Every later release must read them;
+ * docs/reference/backup-format.md describes them.
+ */
+import { type BackupPolicy, retained } from "../../../crds/index.ts";
+import type { ResticSnapshot } from "./format.ts";
+import type { Restic } from "./restic.ts";
+
+/** The restic tag of exports. It differs from `quorate`, by which all releases list guests' backups. */
+const TAG = "quorate-export";
+const FORMAT = "format=1";
+export const EXPORT_FILE = "export.yaml";
+const CLOCK_SLACK_MS = 300_000;
+
+export interface StoredExport {
+  readonly id: string;
+  readonly timeMs: number;
+  /** The `stableUid` of the exported Cluster. */
+  readonly cluster: string;
+  /** The Cluster's `metadata.uid`, which distinguishes clusters that were applied from the same export. */
+  readonly instance?: string | undefined;
+}
+
+export interface ExportOrder extends Omit<StoredExport, "id"> {
+  readonly namespace: string;
+  readonly text: string;
+  /** A staging folder on the host, used by this export only. */
+  readonly folder: string;
+}
+
+export async function saveExport(restic: Restic, order: ExportOrder): Promise<void> {
+  const { namespace, cluster, instance, timeMs, text, folder } = order;
+  const { host } = restic;
+  const time = new Date(timeMs).toISOString().slice(0, 19).replace("T", " ");
+  const label = [`--host=${namespace}`, `--tag=${TAG},${FORMAT},cluster=${cluster}`, `--time=${time}`];
+  if (instance !== undefined) label.push(`--tag=instance=${instance}`);
+  try {
+    await host.folders.make(folder, 0o700);
+    await host.writeFileAtomic(`${folder}/${EXPORT_FILE}`, text, { mode: 0o600, untilReset: true });
+    await restic.run(["backup", "--json", "--no-scan", "--force", ...label, EXPORT_FILE], { folder });
+  } finally {
+    await host.folders.remove(folder);
+  }
+}
+
+/** The exports of a namespace, oldest first. */
+export async function listExports(restic: Restic, namespace: string): Promise<StoredExport[]> {
+  const args = ["snapshots", "--no-lock", "--json", `--host=${namespace}`, `--tag=${TAG},${FORMAT}`];
+  return (JSON.parse(await restic.run(args)) as ResticSnapshot[])
+    .map(({ id, time, tags = [] }) => ({
+      id,
+      timeMs: Date.parse(time),
+      cluster: tags.find((tag) => tag.startsWith("cluster="))?.slice("cluster=".length) ?? "",
+      instance: tags.find((tag) => tag.startsWith("instance="))?.slice("instance=".length),
+    }))
+    .sort((a, b) => a.timeMs - b.timeMs);
+}
+
+/** The exports of one cluster that no policy's retention keeps. The newest always stays. Pure. */
+export function expiredExports(
+  stored: readonly StoredExport[],
+  cluster: string | undefined,
+  policies: readonly BackupPolicy[],
+  wallMs: number,
+): StoredExport[] {
+  if (policies.length === 0) return [];
+  // Ignore exports dated in the future, which would displace all later ones from the retention.
+  const own = stored.filter((each) => each.cluster === cluster && each.timeMs < wallMs + CLOCK_SLACK_MS);
+  const kept = policies.map(({ spec: { retention, timeZone } }) =>
+    retention === undefined ? new Set(own) : retained(own, ({ timeMs }) => timeMs, retention, timeZone),
+  );
+  return own.slice(0, -1).filter((each) => kept.every((set) => !set.has(each)));
+}

@@ -1,0 +1,224 @@
+/**
+ * The layout of a backup in a restic repository. Every later release must be able to read it; see
+ * docs/reference/backup-format.md. Pure.
+ */
+import { QuorateError } from "../../../lib/errors.ts";
+
+/** The format number of a machine's backup, which stores each disk as fixed-size files called pieces. */
+export const FORMAT = 1;
+/** The format number of a container's backup. It differs so that releases that know only disks leave it alone. */
+export const FILES_FORMAT = 2;
+export const FILES_FOLDER = "files";
+export const INDEX_FILE = "backup.json";
+export const MANIFESTS_FILE = "manifests.json";
+const NAME = /^[a-z0-9][-a-z0-9]{0,62}$/;
+const MIB = 1024 * 1024;
+/** The limit on pieces per disk. Each costs an inode and about 50 µs in every backup. */
+const MOST_PIECES = 262_144;
+
+/** The content of `backup.json`. */
+export interface BackupIndex {
+  readonly format: number;
+  /** The mtime, in seconds, of the pieces that this backup wrote. It exceeds that of every piece in its parent. */
+  readonly generation: number;
+  readonly volumes: readonly VolumeIndex[];
+  /** Only in `FILES_FORMAT`, which has no `volumes`. */
+  readonly fileSystems?: readonly FileSystemIndex[];
+}
+
+export interface FileSystemIndex {
+  readonly name: string;
+  /** The file system's quota. */
+  readonly sizeBytes: number;
+  readonly usedBytes: number;
+  /** The number of regular files, counting each hard link. */
+  readonly files: number;
+}
+
+export interface VolumeIndex {
+  readonly name: string;
+  readonly sizeBytes: number;
+  readonly pieceBytes: number;
+  /** The id of the storage snapshot from which the volume was read. */
+  readonly version?: string | undefined;
+  /** The generation of each piece, run-length encoded. Generation 0 means that the piece is zeros and has no file. */
+  readonly pieces: readonly (readonly [count: number, generation: number])[];
+}
+
+export type Shape = Pick<VolumeIndex, "name" | "sizeBytes" | "pieceBytes">;
+
+/** The metadata that identifies a backup in restic's snapshot list. */
+export interface Label {
+  readonly namespace: string;
+  /** The `stableUid` of the Cluster. Older releases did not record it. */
+  readonly cluster?: string | undefined;
+  /** The uid of the Cluster object. Clusters that were applied from one export differ only in this. */
+  readonly instance?: string | undefined;
+  readonly guest: string;
+  /** The `stableUid` of the Guest, which distinguishes it from a later guest of the same name. */
+  readonly uid: string;
+  /** The name of the Backup object. */
+  readonly name: string;
+  readonly policy?: string | undefined;
+  readonly timeMs: number;
+}
+
+export interface StoredBackup extends Label {
+  readonly id: string;
+  readonly format: number;
+  readonly isComplete: boolean;
+  /** Rewritten by `restic repair`, `copy` or `tag`. A repair drops damaged data, but keeps the tags and summary. */
+  readonly isRewritten: boolean;
+  readonly diskBytes: number;
+  readonly addedBytes: number;
+}
+
+/** Restic's count of what it has stored. */
+export interface Summary {
+  readonly files_new?: number;
+  readonly files_changed?: number;
+  readonly files_unmodified?: number;
+  readonly data_added?: number;
+  readonly data_added_packed?: number;
+}
+
+export interface ResticSnapshot {
+  readonly id: string;
+  readonly time: string;
+  readonly hostname?: string;
+  readonly original?: string;
+  readonly tags?: readonly string[];
+  readonly summary?: Summary;
+}
+
+/** How many files restic must read, and how many it must take from the parent unread. */
+export interface Counts {
+  readonly read: number;
+  readonly reused: number;
+}
+
+export function shapeOf(name: string, sizeBytes: number): Shape {
+  let pieceBytes = MIB;
+  while (sizeBytes / pieceBytes > MOST_PIECES) pieceBytes *= 2;
+  return { name, sizeBytes, pieceBytes };
+}
+
+/** The file name and byte range of one piece of a disk. The file is named after its offset in MiB. */
+export function pieceAt({ name, sizeBytes, pieceBytes }: Shape, index: number) {
+  const offset = index * pieceBytes;
+  const folder = String(Math.floor(index / 1024)).padStart(3, "0");
+  const file = String(offset / MIB).padStart(9, "0");
+  return { name: `volumes/${name}/${folder}/${file}`, offset, bytes: Math.min(pieceBytes, sizeBytes - offset) };
+}
+
+export function toRuns(generations: Uint32Array): [number, number][] {
+  const runs: [number, number][] = [];
+  for (const generation of generations) {
+    const last = runs.at(-1);
+    if (last?.[1] === generation) last[0]++;
+    else runs.push([1, generation]);
+  }
+  return runs;
+}
+
+export function fromRuns({ pieces, sizeBytes, pieceBytes }: VolumeIndex): Uint32Array {
+  const generations = new Uint32Array(Math.ceil(sizeBytes / pieceBytes));
+  let at = 0;
+  for (const [count, generation] of pieces) {
+    generations.fill(generation, at, at + count);
+    at += count;
+  }
+  return generations;
+}
+
+/** @throws QuorateError NotSupported, StoreDamaged */
+export function parseIndex(text: string, id: string): BackupIndex {
+  let index: BackupIndex | undefined;
+  try {
+    index = JSON.parse(text) as BackupIndex;
+    if (index.format === FILES_FORMAT && index.volumes.length === 0 && index.fileSystems?.every(isSoundFileSystem))
+      return index;
+    if (
+      index.format === FORMAT &&
+      index.fileSystems === undefined &&
+      Number.isInteger(index.generation) &&
+      index.volumes.every(isSound)
+    )
+      return index;
+  } catch {
+    // Reported below.
+  }
+  const backup = `backup ${id.slice(0, 8)}`;
+  if ((index?.format ?? 0) > FILES_FORMAT)
+    throw new QuorateError("NotSupported", `${backup} was made by a later release of Quorate; upgrade to restore it`);
+  throw new QuorateError("StoreDamaged", `${INDEX_FILE} of ${backup} is not as Quorate writes it; use another backup`);
+}
+
+function isSound({ name, sizeBytes, pieceBytes, pieces }: VolumeIndex): boolean {
+  const count = pieces.reduce((sum, [each]) => sum + each, 0);
+  const isShaped = pieceBytes % MIB === 0 && pieceBytes <= 1024 * MIB && count === Math.ceil(sizeBytes / pieceBytes);
+  return NAME.test(name) && isShaped && count <= MOST_PIECES;
+}
+
+function isSoundFileSystem({ name, sizeBytes, usedBytes, files }: FileSystemIndex): boolean {
+  return typeof name === "string" && NAME.test(name) && [sizeBytes, usedBytes, files].every(Number.isSafeInteger);
+}
+
+/** The restic host name of a guest's backups, by which restic groups snapshots. Neither part contains a dot. */
+export function hostOf({ guest, namespace }: Pick<Label, "guest" | "namespace">): string {
+  return `${guest}.${namespace}`;
+}
+
+export function tagsOf(label: Label, counts: Counts | { files: number }, diskBytes: number, isLast: boolean): string[] {
+  const { namespace, cluster, instance, uid, name, policy } = label;
+  const values = {
+    format: "files" in counts ? FILES_FORMAT : FORMAT,
+    namespace,
+    ...(cluster === undefined ? {} : { cluster }),
+    ...(instance === undefined ? {} : { instance }),
+    uid,
+    name,
+    ...(policy === undefined ? {} : { policy }),
+    diskBytes,
+    ...counts,
+  };
+  return ["quorate", isLast ? "complete" : "partial", ...Object.entries(values).map((pair) => pair.join("="))];
+}
+
+/** Whether restic read and reused the planned numbers of files. This detects a placeholder that it read or skipped. */
+export function isAsPlanned({ read, reused }: Counts, summary: Summary = {}): boolean {
+  return (summary.files_new ?? 0) + (summary.files_changed ?? 0) === read && (summary.files_unmodified ?? 0) === reused;
+}
+
+/** Whether restic stored every file. It skips unreadable files and still creates the snapshot. */
+export function hasAllFiles(files: number, summary: Summary = {}): boolean {
+  return (summary.files_new ?? 0) + (summary.files_changed ?? 0) + (summary.files_unmodified ?? 0) === files;
+}
+
+/** Parses a restic snapshot's tags. Undefined for a snapshot that Quorate did not create. */
+export function backupOf(snapshot: ResticSnapshot): StoredBackup | undefined {
+  const { id, time, hostname = "", tags = [], summary, original } = snapshot;
+  const value = (key: string) => tags.find((tag) => tag.startsWith(`${key}=`))?.slice(key.length + 1);
+  const [namespace, name, format] = [value("namespace"), value("name"), Number(value("format"))];
+  if (!tags.includes("quorate") || namespace === undefined || name === undefined) return undefined;
+  const counts = { read: Number(value("read")), reused: Number(value("reused")) };
+  const isCounted =
+    format === FILES_FORMAT ? hasAllFiles(Number(value("files")), summary) : isAsPlanned(counts, summary);
+  const isWhole = !tags.includes("repaired") && (format > FILES_FORMAT || isCounted);
+  return {
+    id,
+    namespace,
+    name,
+    format,
+    guest: hostname.replace(/\..*/, ""),
+    uid: value("uid") ?? "",
+    cluster: value("cluster"),
+    ...(value("instance") !== undefined && { instance: value("instance") }),
+    policy: value("policy"),
+    timeMs: Date.parse(time),
+    isComplete: tags.includes("complete") && isWhole,
+    isRewritten: original !== undefined,
+    diskBytes: Number(value("diskBytes")) || 0,
+    addedBytes: summary?.data_added_packed ?? 0,
+  };
+}

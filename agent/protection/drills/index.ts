@@ -1,0 +1,48 @@
+/** Watches a drill's clone for its expected console text. The log may hold secrets, so only the result is reported. */
+import {
+  CONSOLE_PRINTED,
+  CONSOLE_TEXT_ANNOTATION,
+  conditionOf,
+  findCondition,
+  GUESTS,
+  type Guest,
+} from "../../../crds/index.ts";
+import { rfc3339 } from "../../../lib/kube/index.ts";
+import { type Guests, guestDefinition } from "../../guests/drivers/index.ts";
+import { runReconciler, writeStatus } from "../../runtime/index.ts";
+import type { SnapshotParts } from "../snapshots/index.ts";
+
+const POLL_MS = 500;
+
+export interface DrillParts extends Pick<SnapshotParts, "caches" | "client" | "clock" | "log" | "namespace" | "node"> {
+  readonly drivers: Pick<Guests, "console">;
+}
+
+/** Sets a condition on a clone once the text appears. Clone names are unique, so no earlier drill's log can match. */
+export function watchDrills(parts: DrillParts, signal: AbortSignal): Promise<void> {
+  const { caches, clock, drivers, namespace, node } = parts;
+  const awaited = (guest: Guest) =>
+    guest.status?.nodeName === node && guest.status.state === "Running" && !findCondition(guest, CONSOLE_PRINTED)
+      ? guest.metadata.annotations?.[CONSOLE_TEXT_ANNOTATION]
+      : undefined;
+  const fingerprints = () =>
+    new Map(caches.guests().flatMap((guest) => (awaited(guest) ? [[guest.metadata.name, "waits"]] : [])));
+  const reconcile = async (name: string) => {
+    const guest = caches.guest(name);
+    const text = guest && awaited(guest);
+    if (guest === undefined || text === undefined) return undefined;
+    const definition = guestDefinition(guest, namespace);
+    const log = await drivers.console(definition)?.log(definition);
+    if (log?.includes(text) !== true) return { requeueAfterMs: POLL_MS };
+    const finding = {
+      type: CONSOLE_PRINTED,
+      status: "True",
+      reason: "Printed",
+      message: "the text has appeared",
+    } as const;
+    const conditions = [conditionOf(finding, [], guest.metadata.generation, rfc3339(clock.wallMs()))];
+    await writeStatus(parts, GUESTS, guest, { conditions }, { manager: "/drill" });
+    return undefined;
+  };
+  return runReconciler(parts, { name: "drills", fingerprints, reconcile }, signal);
+}

@@ -1,0 +1,73 @@
+/** Snapshots all volumes of a guest at one moment. The resulting snapshots share a name, and are called a set. */
+import type { SnapshotConsistency } from "../../../crds/index.ts";
+import { QuorateError } from "../../../lib/errors.ts";
+import type { ReleaseHold } from "../../guests/drivers/index.ts";
+import type { Host } from "../../host/index.ts";
+import type { JobId, ReplicationStorage, Stamp, VolumeRef, VolumeState } from "../../storage/drivers/index.ts";
+import { requireNoRestore } from "./restore-journal.ts";
+
+export interface SetOrder {
+  readonly host: Host;
+  /** The id of a replication job, or the `ownerId` of a user, backup or mirror. */
+  readonly owner: JobId;
+  /** The name for the snapshots, from `snapshotName`. */
+  readonly name: string;
+  /** Volumes with the same `storage` object are snapshotted together. */
+  readonly volumes: readonly { readonly ref: VolumeRef; readonly storage: ReplicationStorage }[];
+  /** Reads the current states of `volumes`, in the same order. */
+  readonly inspect: () => Promise<VolumeState[]>;
+  readonly quiesce: (level: "Freeze" | "Pause") => Promise<ReleaseHold>;
+  readonly stamp?: Stamp | undefined;
+  /** The node whose replication base the snapshot is marked as. See `ReplicationStorage.snapshot`. */
+  readonly newestOn?: string | undefined;
+  /** Do not freeze the guest if all its volumes can be snapshotted atomically. */
+  readonly skipsFreeze?: boolean | undefined;
+  readonly signal?: AbortSignal | undefined;
+}
+
+export interface Taken {
+  readonly consistency?: SnapshotConsistency | undefined;
+  /** A log message about how the guest was quiesced. */
+  readonly note?: string | undefined;
+}
+
+/**
+ * Quiesces the guest, snapshots its volumes and resumes it. The caller holds the guest's snapshot mutex.
+ * @throws QuorateError `Locked` during a restore, `SnapshotsTooSlow` (a retry gets more time), `CannotPause`, and
+ * storage errors
+ */
+export async function takeSet(order: SetOrder): Promise<Taken> {
+  const { host, owner, name, volumes, signal } = order;
+  if (volumes[0] === undefined) throw new QuorateError("NothingToReplicate", "the guest has no volume to snapshot");
+  await requireNoRestore(host, volumes[0].ref.vmid);
+  const groups = [...Map.groupBy(volumes, ({ storage }) => storage)];
+  const atOnce = volumes.length === 1 || (groups.length === 1 && (await volumes[0].storage.atomicSnapshots()));
+  signal?.throwIfAborted();
+  const untouched: ReleaseHold = async () => ({ consistency: "Crash" });
+  const release = atOnce && order.skipsFreeze ? untouched : await order.quiesce(atOnce ? "Freeze" : "Pause");
+  let taken: Taken;
+  try {
+    for (const [storage, group] of groups)
+      await storage.snapshot(
+        group.map(({ ref }) => ref),
+        name,
+        owner,
+        order.stamp,
+        order.newestOn,
+      );
+  } finally {
+    const held = await release().catch(async (error: unknown) => {
+      if (!atOnce) await discard(order).catch(() => {});
+      throw error;
+    });
+    taken = held ?? {};
+  }
+  return taken;
+}
+
+/** Destroys snapshots that may be of different moments, so that they cannot be mistaken for a consistent set. */
+async function discard({ owner, name, volumes, inspect }: SetOrder): Promise<void> {
+  const now = await inspect();
+  for (const [i, { storage, ref }] of volumes.entries())
+    await storage.discard(ref, owner, now[i]?.versions.filter((snapshot) => snapshot.name === name) ?? []);
+}

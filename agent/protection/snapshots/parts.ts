@@ -1,0 +1,35 @@
+import type { Guest, ReplicationJob } from "../../../crds/index.ts";
+import type { Guests } from "../../guests/drivers/index.ts";
+import type { NodeAgentOptions } from "../../options.ts";
+import type { GuestLocks, Holder } from "../../runtime/index.ts";
+import type { Storages } from "../../storage/drivers/index.ts";
+import type { ConsistentSets } from "./sets.ts";
+
+/** The dependencies of the snapshot, restore and source reconcilers. */
+export interface SnapshotParts
+  extends Pick<NodeAgentOptions, "node" | "namespace" | "host" | "client" | "clock" | "log" | "random"> {
+  readonly caches: {
+    guest(name: string): Guest | undefined;
+    guests(): readonly Guest[];
+    jobs(): readonly ReplicationJob[];
+    continues(): boolean;
+    /** Calls `onChange` when a Guest, a job or the Cluster changes. @returns a function that unsubscribes */
+    subscribe(onChange: () => void): () => void;
+  };
+  readonly storages: Pick<Storages, "of" | "localVolumes">;
+  readonly sets: ConsistentSets;
+  readonly drivers: Pick<Guests, "quiesce">;
+  readonly locks: GuestLocks;
+  /** Replicates a stopped guest's disks, which would otherwise wait for the next scheduled run. Never throws. */
+  readonly finalSync: (guest: Guest, signal: AbortSignal) => Promise<void>;
+  /** See `StoppedGuests`. */
+  readonly stopped: {
+    isAtRest(guest: Guest): Promise<boolean>;
+    whileStopped(
+      guest: string,
+      restore: Omit<Holder, "operation">,
+      work: () => Promise<void>,
+      signal?: AbortSignal,
+    ): Promise<void>;
+  };
+}

@@ -1,0 +1,69 @@
+/**
+ * A restore changes one volume after another. While its journal exists on the host, the disks may be partly restored,
+ * and must be neither started nor copied.
+ */
+import { QuorateError } from "../../../lib/errors.ts";
+import type { Host } from "../../host/index.ts";
+import { count, list, number, optional, PATHS, record, StateFile, text } from "../../runtime/index.ts";
+import type { GuestVolume } from "../../storage/drivers/index.ts";
+
+export interface RestoreJournal {
+  readonly vmid: number;
+  /** The on-disk name of the snapshot being restored. */
+  readonly set: string;
+  readonly volumes: readonly GuestVolume[];
+  /** The time in the names of the recovery points that keep the previous content, in Unix milliseconds. */
+  readonly keptAt: number;
+  /** The `spec.restoreRequest` that started the restore. */
+  readonly request?: number;
+  /**
+   * Set if the guest has since run on another node, so the restore will never complete. Disks that record this run
+   * number are still partly restored.
+   */
+  readonly abandonedInRun?: number;
+}
+
+/** The journal of an in-place Restore from a backup. It stays until a restore succeeds. */
+interface BackupJournal extends Pick<RestoreJournal, "vmid" | "abandonedInRun"> {
+  /** The uid of the Restore. */
+  readonly restore: string;
+  readonly volumes: readonly Pick<GuestVolume, "volume">[];
+  readonly set?: undefined;
+}
+
+export type AnyJournal = RestoreJournal | BackupJournal;
+
+const JOURNAL = new StateFile<AnyJournal>(
+  record({
+    vmid: count,
+    set: optional(text),
+    volumes: list(record({ volume: text })),
+    abandonedInRun: optional(number),
+  }),
+  {
+    remedy: "The guest's disks may be partly restored. Remove the file, and restore again before you start the guest",
+  },
+);
+
+export function journalFile(vmid: number): string {
+  return `${PATHS.restores}/${vmid}.json`;
+}
+
+export async function readJournal(host: Host, vmid: number): Promise<AnyJournal | undefined> {
+  return JOURNAL.read(host, journalFile(vmid));
+}
+
+export async function writeJournal(host: Host, journal: AnyJournal): Promise<void> {
+  await JOURNAL.write(host, journalFile(journal.vmid), journal);
+}
+
+/** @throws QuorateError Locked */
+export async function requireNoRestore(host: Host, vmid: number): Promise<void> {
+  const journal = await readJournal(host, vmid);
+  if (journal === undefined) return;
+  const remedy =
+    journal.set === undefined
+      ? `restores. If that has failed, restore again, or accept mixed disks by removing ${journalFile(vmid)}`
+      : "guestsnapshots";
+  throw new QuorateError("Locked", `the disks of guest ${vmid} are being restored; see kubectl get ${remedy}`);
+}

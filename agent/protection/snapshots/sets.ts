@@ -1,0 +1,224 @@
+/**
+ * The snapshots of users, backups and mirrors. Replication sends them to every copy, and removes them there once the
+ * guest's own disks lack them. It removes a user's snapshot only if the GuestSnapshot was deleted.
+ */
+import type { Clock } from "../../../lib/clock.ts";
+import { classify, QuorateError } from "../../../lib/errors.ts";
+import type { Host } from "../../host/index.ts";
+import {
+  ANY_NODE,
+  type GuestVolume,
+  inspectVolumes,
+  jobOfSnapshot,
+  nextStamp,
+  ownerId,
+  type Snapshot,
+  type SnapshotOwner,
+  type SnapshotRef,
+  type StorageDriver,
+  snapshotName,
+  type VolumeRef,
+  type VolumeState,
+} from "../../storage/drivers/index.ts";
+import { type SetOrder, type Taken, takeSet } from "./consistent-set.ts";
+import { journalFile, type RestoreJournal, readJournal, writeJournal } from "./restore-journal.ts";
+
+export interface ConsistentSetsOptions {
+  readonly host: Host;
+  readonly clock: Clock;
+  readonly storage: (name: string) => StorageDriver | undefined;
+  /** Returns the guest's snapshot mutex, which its replication runs also use. */
+  readonly snapshotMutex: (vmid: number) => {
+    take<T>(work: () => Promise<T>): Promise<T>;
+    unused(snapshots: readonly SnapshotRef[]): SnapshotRef[];
+  };
+}
+
+export interface ConsistentSet {
+  readonly name: string;
+  /** Seconds since the epoch. */
+  readonly createdAt: number;
+  /** The volumes that have the snapshot, each with its snapshot id. */
+  readonly volumes: readonly (GuestVolume & { readonly id: string })[];
+}
+
+export interface TakeOrder extends Pick<SetOrder, "quiesce"> {
+  readonly isAtRest?: () => Promise<boolean>;
+  /** Receives the snapshot's name before it is taken, so that leftovers can be found after a crash. */
+  readonly named?: (name: string) => Promise<void>;
+}
+
+const TRIES = 3;
+
+export class ConsistentSets {
+  /** Counts completed restores, each of which creates recovery points. */
+  restores = 0;
+  readonly #options: ConsistentSetsOptions;
+
+  constructor(options: ConsistentSetsOptions) {
+    this.#options = options;
+  }
+
+  /** Takes and holds a snapshot of the guest's own disks. The caller has locked the guest against moves. */
+  async take(owner: SnapshotOwner, volumes: readonly GuestVolume[], order: TakeOrder): Promise<ConsistentSet & Taken> {
+    const vmid = volumes[0]?.vmid ?? 0;
+    for (let attempt = 1; ; attempt++) {
+      try {
+        return await this.#options.snapshotMutex(vmid).take(() => this.#take(ownerId(vmid, owner), volumes, order));
+      } catch (error) {
+        if (attempt === TRIES || classify(error).reason !== "SnapshotsTooSlow") throw error;
+      }
+    }
+  }
+
+  async #take(
+    owner: string,
+    refs: readonly GuestVolume[],
+    { quiesce, isAtRest, named }: TakeOrder,
+  ): Promise<ConsistentSet & Taken> {
+    const { host, clock } = this.#options;
+    const drivers = new Map(refs.map((ref) => [ref.storage, this.#driver(ref).replication]));
+    const volumes = refs.map((ref) => ({ ref, storage: drivers.get(ref.storage) ?? this.#driver(ref).replication }));
+    const inspect = () => this.#inspect(refs);
+    const before = await inspect();
+    for (const [i, { id, exists, replicaOf, guest = refs[i]?.guest }] of before.entries())
+      if (!exists || replicaOf !== undefined || guest !== refs[i]?.guest)
+        throw new QuorateError("DataMissing", `the guest's own disk "${id.volume}" is not on this node; start it once`);
+    const taken = new Set(before.flatMap(({ versions }) => versions.map((snapshot) => snapshot.name)));
+    const name = snapshotName(owner, clock.wallMs(), taken);
+    await named?.(name);
+    try {
+      // After an interrupted run this may be a copy's newest snapshot, and a failover then ranks it by this stamp.
+      const stamp = nextStamp(before, { atRest: (await isAtRest?.()) === true, wallMs: clock.wallMs() });
+      const how = await takeSet({ host, owner, name, volumes, inspect, quiesce, stamp });
+      // Replication sends only held snapshots, so an incomplete set never reaches the copies.
+      for (const { ref, storage } of volumes) await storage.hold(ref, owner, [name]);
+      const set = setsOf(refs, await inspect()).find((each) => each.name === name);
+      if (set?.volumes.length !== refs.length) throw new QuorateError("SnapshotGone", `${name} was removed at once`);
+      return { ...set, ...how };
+    } catch (error) {
+      await this.#release(refs, name).catch(() => {});
+      throw error;
+    }
+  }
+
+  /** Lists Quorate's snapshots on any of these volumes or their copies on this node, oldest first. */
+  async list(volumes: readonly GuestVolume[]): Promise<ConsistentSet[]> {
+    return setsOf(volumes, await this.#inspect(volumes));
+  }
+
+  /**
+   * Destroys a snapshot of these volumes on this node, if it exists.
+   * @throws QuorateError `Locked` if it is still needed; retry later
+   */
+  release(volumes: readonly GuestVolume[], name: string): Promise<void> {
+    return this.#options.snapshotMutex(volumes[0]?.vmid ?? 0).take(() => this.#release(volumes, name));
+  }
+
+  async #release(volumes: readonly GuestVolume[], name: string): Promise<void> {
+    const states = await this.#inspect(volumes);
+    const found = volumes.flatMap((ref, i) => {
+      const state = states[i];
+      const version = state?.versions.find((each) => each.name === name);
+      return state === undefined || version === undefined ? [] : [{ ref, state, version }];
+    });
+    const locked = (why: string) => new QuorateError("Locked", `${name} is destroyed later: ${why}`);
+    for (const { ref, state, version } of found) {
+      if ((await readJournal(this.#options.host, ref.vmid))?.set === name) throw locked("it is being restored");
+      if (this.#options.snapshotMutex(ref.vmid).unused([version]).length === 0 || isOnlyBase(version, state))
+        throw locked("replication needs it until its next complete run");
+    }
+    for (const { ref, version } of found) {
+      const { replication } = this.#driver(ref);
+      // An interrupted replication run may have left a hold on the snapshot.
+      for (const { job } of (await replication.holdsOn?.(ref, [name])) ?? [])
+        await replication.release(ref, job, [name]);
+      const { kept } = await replication.discard(ref, jobOfSnapshot(ref, name) ?? "", [version]);
+      if (kept.length > 0) throw locked("a clone, a RecoveryPoint or a hold depends on it");
+    }
+  }
+
+  /**
+   * Opens a snapshot's disks for reading, also on a copy. They stay readable until `close`, whatever replication
+   * removes, and across restarts of the agent.
+   * @param user a DNS label unique to the caller, which can have one snapshot of each volume open
+   * @returns the path of each disk (a file or block device), by volume name
+   */
+  async open({ name, volumes }: Pick<ConsistentSet, "name"> & { volumes: readonly VolumeRef[] }, user: string) {
+    const paths = new Map<string, string>();
+    for (const ref of volumes) paths.set(ref.volume, await this.#driver(ref).snapshots.open(ref, name, user));
+    return paths;
+  }
+
+  /** Closes the snapshots that `user` has open on these volumes, if any. */
+  async close(volumes: readonly VolumeRef[], user: string): Promise<void> {
+    for (const ref of volumes) await this.#driver(ref).snapshots.close(ref, user);
+  }
+
+  /**
+   * Restores a stopped guest's disks from a snapshot, and keeps their current content as recovery points. After a
+   * failure or a crash, the journal remains, and this must be called again with it.
+   * @param tell progress callbacks, both called while the journal exists
+   */
+  async restore(
+    journal: RestoreJournal,
+    signal: AbortSignal,
+    tell?: Record<"begun" | "done", () => Promise<unknown>>,
+  ): Promise<void> {
+    const { host } = this.#options;
+    await writeJournal(host, journal);
+    await tell?.begun();
+    for (const ref of journal.volumes) {
+      const driver = this.#driver(ref);
+      const { path } = await driver.activate(ref, ref.guest);
+      await driver.snapshots.restore(ref, { version: journal.set, disk: path, keptAt: journal.keptAt, signal });
+    }
+    this.restores++;
+    await tell?.done();
+    await host.removeFile(journalFile(journal.vmid));
+  }
+
+  #inspect(volumes: readonly VolumeRef[]): Promise<VolumeState[]> {
+    return inspectVolumes(volumes, (ref) => this.#driver(ref));
+  }
+
+  #driver({ storage, volume }: VolumeRef) {
+    const driver = this.#options.storage(storage);
+    if (driver === undefined)
+      throw new QuorateError("StorageMissing", `storage "${storage}" of volume "${volume}" is not on this node`);
+    if (driver.replication === undefined || driver.snapshots === undefined)
+      throw new QuorateError(
+        "NotSupported",
+        `volume "${volume}" is on storage "${storage}", a ${driver.type}, which has no snapshots; use ZFS or Btrfs`,
+      );
+    return driver as StorageDriver & Required<Pick<StorageDriver, "replication" | "snapshots">>;
+  }
+}
+
+/** Groups the volumes' snapshots by name. Ignores volumes of another Guest uid, because vmids can be reused. */
+function setsOf(volumes: readonly GuestVolume[], states: readonly VolumeState[]): ConsistentSet[] {
+  const all = volumes.flatMap((ref, i) => {
+    const { guest = ref.guest, versions = [] } = states[i] ?? {};
+    return ref.guest === undefined || guest === ref.guest
+      ? versions.flatMap((version) => (version.job === undefined ? [] : { ref, version }))
+      : [];
+  });
+  return [...Map.groupBy(all, ({ version }) => version.name)].map(([name, those]) => ({
+    name,
+    createdAt: those[0] === undefined ? 0 : timeOf(those[0].version),
+    volumes: those.map(({ ref, version }) => ({ ...ref, id: version.id })),
+  }));
+}
+
+/** In seconds, by this site's clock. A peer's snapshot has that time only in its stamp. */
+function timeOf({ stamp, createdAt }: Snapshot): number {
+  return stamp?.sourceDataTime === undefined ? createdAt : Date.parse(stamp.dataTime) / 1000;
+}
+
+/** Whether replication has no other base: the snapshot is a copy's newest, or the oldest that a target may have. */
+function isOnlyBase(snapshot: Snapshot, { versions, replicaOf }: VolumeState): boolean {
+  if (replicaOf !== undefined) return versions.at(-1) === snapshot;
+  const older = versions.filter(({ order }) => order < snapshot.order);
+  const hasOlder = (node: string) => older.some(({ newestOn }) => newestOn?.includes(node));
+  return snapshot.newestOn?.some((node) => node !== ANY_NODE && !hasOlder(node)) === true;
+}

@@ -1,0 +1,348 @@
+/** Creates the initial disks of a Guest with `spec.source` once it has a node. It cannot start until all exist. */
+import {
+  DRILL_LABEL,
+  GUEST_MIRRORS,
+  GUEST_SNAPSHOTS,
+  GUESTS,
+  type Guest,
+  type GuestSourceStatus,
+  hadDisks,
+  isGuestOf,
+  volumesOf,
+} from "../../../crds/index.ts";
+import { classify, QuorateError } from "../../../lib/errors.ts";
+import { rfc3339 } from "../../../lib/kube/index.ts";
+import { importDisks } from "../../guests/adoption/index.ts";
+import {
+  forgetGuest,
+  type Guests,
+  type GuestWatch,
+  guestDefinition,
+  StartRefused,
+  vmidOf,
+} from "../../guests/drivers/index.ts";
+import { boolean, list, PATHS, record, runReconciler, StateFile, text, writeStatus } from "../../runtime/index.ts";
+import type { StorageDriver, VolumeRef } from "../../storage/drivers/index.ts";
+import type { SnapshotParts } from "./parts.ts";
+import { vmidOfSet } from "./records.ts";
+import { journalFile, requireNoRestore } from "./restore-journal.ts";
+
+/** The block size of a zvol, to which its size is rounded up. */
+export const ZVOL_BLOCK_BYTES = 16_384;
+
+/** Ensures that all disks of a guest come from the same backup, even across retries. */
+export interface BackupChoice {
+  /** The backup that an earlier attempt chose. Used if `spec.source.backup` names no id. */
+  readonly id: string | undefined;
+  /** Stores the chosen backup's id. Called before the first disk is created. */
+  readonly record: (id: string) => Promise<unknown>;
+}
+
+export interface GuestSourcesOptions extends Omit<SnapshotParts, "drivers" | "locks" | "finalSync" | "stopped"> {
+  readonly guests: Pick<GuestWatch, "holds" | "listed">;
+  readonly drivers: Pick<Guests, "kill" | "provision">;
+  /** Creates the guest's volumes from `spec.source.backup`. */
+  readonly fromBackup: (
+    guest: Guest,
+    signal: AbortSignal,
+    choice: BackupChoice,
+  ) => Promise<Pick<Fill, "dataTime" | "filled">>;
+}
+
+/**
+ * The host's record of filling a guest's disks from `spec.source`, kept while the Guest exists. It identifies what a
+ * crash left behind, and prevents finished disks from being created again.
+ */
+interface Fill {
+  /** The time of the source's data, in RFC 3339. */
+  readonly dataTime?: string;
+  readonly name: string;
+  readonly uid: string;
+  readonly volumes: readonly VolumeRef[];
+  /** The names of the volumes that get their data from the source. */
+  readonly filled: readonly string[];
+  /** The source's volumes, whose snapshots may still need closing. */
+  readonly from: readonly VolumeRef[];
+  readonly isDone: boolean;
+  /** The guest is a drill's clone, whose disks are destroyed with the Guest. */
+  readonly isTemporary: boolean;
+}
+
+export const FILL = new StateFile<Fill>(
+  record({ name: text, uid: text, volumes: list(record({})), from: list(record({})), isDone: boolean }),
+  {
+    remedy: "Its name has the uid of a Guest. Delete that Guest unless it has already run, then remove the file",
+  },
+);
+
+export class GuestSources {
+  readonly #options: GuestSourcesOptions;
+  /** By the uid of the Guest. */
+  readonly #fills = new Map<string, Fill>();
+
+  constructor(options: GuestSourcesOptions) {
+    this.#options = options;
+  }
+
+  run(signal: AbortSignal): Promise<void> {
+    const fingerprints = () => {
+      const guests = this.#options.caches.guests().filter(({ spec }) => spec.source !== undefined);
+      return new Map([
+        ...[...this.#fills.keys()].map((uid) => [uid, "gone"] as const),
+        ...guests.map(({ metadata: { uid = "", generation, labels }, status }) => {
+          return [uid, JSON.stringify([generation, labels, status?.nodeName, status?.vmid, status?.volumes])] as const;
+        }),
+      ]);
+    };
+    // A download may take hours, and ends when its Guest is deleted or moved.
+    const { caches, node } = this.#options;
+    const cancels = (uid: string) =>
+      !caches.guests().some(({ metadata, status }) => metadata.uid === uid && status?.nodeName === node);
+    const reconcile = (uid: string, abort: AbortSignal) => this.#reconcile(uid, abort);
+    const prepare = () => this.#load();
+    return runReconciler(
+      this.#options,
+      { name: "sources", transfersData: true, prepare, fingerprints, cancels, reconcile },
+      signal,
+    );
+  }
+
+  /** Call it before each start. @throws StartRefused while the guest's disks are being filled or restored */
+  async requireDisks(guest: Guest): Promise<void> {
+    const { metadata, status } = guest;
+    await requireNoRestore(this.#options.host, vmidOf(guest)).catch((error: unknown) => {
+      throw new StartRefused("Restoring", classify(error).message);
+    });
+    const fill = this.#fills.get(metadata.uid ?? "");
+    if (fill?.isDone !== false && !lacksDisks(guest)) return;
+    const why = status?.source?.message ?? "they are being filled";
+    throw new StartRefused("SourceNotReady", `Guest "${metadata.name}" waits for its disks from spec.source: ${why}`);
+  }
+
+  async #load(): Promise<void> {
+    const { host, namespace } = this.#options;
+    for (const fill of await FILL.readAll(host, PATHS.sources, namespace)) this.#fills.set(fill.uid, fill);
+  }
+
+  async #reconcile(uid: string, signal: AbortSignal): Promise<void> {
+    const { caches, node } = this.#options;
+    const guest = caches.guests().find(({ metadata }) => metadata.uid === uid);
+    const fill = this.#fills.get(uid);
+    if (guest === undefined) return fill && this.#forget(fill);
+    const isWanted = guest.status?.nodeName === node && lacksDisks(guest);
+    if (fill?.isDone === false) await this.#undoUnfinished(fill);
+    // A user has removed the drill label to keep the clone.
+    else if (fill?.isTemporary && guest.metadata.labels?.[DRILL_LABEL] === undefined)
+      await this.#keep({ ...fill, isTemporary: false });
+    if (!isWanted || guest.status?.vmid === undefined) return;
+    try {
+      if (fill?.isDone !== true && guest.status.source === undefined)
+        await this.#updateStatus(guest, { state: "Filling" });
+      await this.#finish(guest, fill?.isDone === true ? fill : await this.#fill(guest, signal));
+    } catch (error) {
+      signal.throwIfAborted();
+      const { reason, message, class: kind } = classify(error);
+      const state = kind === "transient" ? "Filling" : "Failed";
+      await this.#updateStatus(guest, { state, reason, message: message.slice(0, 1024) });
+      throw error;
+    }
+  }
+
+  /**
+   * Records the filled volumes in the Guest's status. That makes it an ordinary stopped guest, whose disks count as its
+   * newest data and are replicated and moved.
+   */
+  async #finish(known: Guest, { dataTime, filled }: Fill): Promise<void> {
+    const guest = await this.#updateStatus(known, { state: "Filled", ...(dataTime !== undefined && { dataTime }) });
+    // The guest may have been bound to another node meanwhile, which fills its own disks.
+    if (guest.status?.nodeName !== this.#options.node) return;
+    const volumes = volumesOf(guest)
+      .filter(({ name }) => filled.includes(name))
+      .map(({ name, storageName, size }) => ({ name, storageName, size }));
+    await this.#options.guests.holds({ ...guest, status: { ...guest.status, volumes } }, false);
+  }
+
+  async #fill(guest: Guest, signal: AbortSignal): Promise<Fill> {
+    const { host, namespace, sets, fromBackup } = this.#options;
+    const { name, uid = "", labels } = guest.metadata;
+    const { volumes } = guestDefinition(guest, namespace);
+    // Imported disks are left out of the record, so that no cleanup ever destroys them.
+    if (guest.spec.source?.importedFrom !== undefined) {
+      const filled = await importDisks(guest, this.#options);
+      return this.#keep({ name, uid, volumes: [], filled, from: [], isDone: true, isTemporary: false });
+    }
+    const missing = await this.#missing(guest, volumes);
+    const isTemporary = labels?.[DRILL_LABEL] !== undefined;
+    const begun = { name, uid, volumes: isTemporary ? volumes : missing, isDone: false, isTemporary };
+    // A Restore may reuse the vmid of a guest that was removed in the middle of a restore.
+    await host.removeFile(journalFile(vmidOf(guest)));
+    if (guest.spec.source?.backup !== undefined) {
+      const fill = await this.#keep({ ...begun, filled: [], from: [] });
+      const id = missing.length < volumes.length ? guest.status?.sourceBackupId : undefined;
+      const record = (sourceBackupId: string) =>
+        writeStatus(this.#options, GUESTS, guest, { sourceBackupId }, { manager: "/source-backup" });
+      return this.#keep({ ...fill, ...(await fromBackup(guest, signal, { id, record })), isDone: true });
+    }
+    const set = await this.#setOf(guest);
+    const filled = volumes.map(({ volume }) => volume).filter((name) => set.volumes.some((of) => of.volume === name));
+    if (filled.length === 0)
+      throw new QuorateError(
+        "DataMissing",
+        "spec.source has none of its volumes; give them the names that they have there",
+      );
+    const fill = await this.#keep({ ...begun, filled, from: set.volumes });
+    try {
+      const paths = await sets.open(set, userOf(fill));
+      for (const ref of volumes) {
+        signal.throwIfAborted();
+        const [from, image] = [set.volumes.find(({ volume }) => volume === ref.volume), paths.get(ref.volume)];
+        if (from === undefined || image === undefined) continue;
+        const storage = this.#storage(ref);
+        const [state] = await this.#storage(from).inspect([from]);
+        if ((state?.isFileSystem === true) !== (ref.fileSystem !== undefined))
+          throw new QuorateError(
+            "NotSupported",
+            `spec.source is of a ${state?.isFileSystem ? "container" : "machine"}, and Guest "${name}" is not one; correct one of them`,
+          );
+        const block = image.startsWith("/dev/") ? ZVOL_BLOCK_BYTES : 1;
+        const sizeBytes = Math.ceil(ref.sizeBytes / block) * block;
+        if (fill.isTemporary && from.storage === ref.storage) await storage.snapshots?.link(ref, uid, from, set.name);
+        else await storage.ensureVolume(ref, { sizeBytes, image, guest: uid, fileSystem: ref.fileSystem });
+      }
+    } finally {
+      await sets.close(fill.from, userOf(fill));
+    }
+    return this.#keep({ ...fill, dataTime: rfc3339(set.createdAt * 1000), isDone: true });
+  }
+
+  /**
+   * Lists the volumes without a disk. An existing disk is never replaced: it may have been used, even if a restored
+   * status does not show that. One that a lost node completed on shared storage is reused if the source cannot differ.
+   * @throws QuorateError `NameTaken` for any other existing disk
+   */
+  async #missing({ metadata, spec: { source }, status }: Guest, volumes: readonly VolumeRef[]): Promise<VolumeRef[]> {
+    const isFixed =
+      (source?.backup?.id ?? status?.sourceBackupId ?? source?.snapshotName) !== undefined || volumes.length === 1;
+    const missing: VolumeRef[] = [];
+    for (const ref of volumes) {
+      const storage = this.#storage(ref);
+      if ((await storage.inspect([ref]))[0]?.exists !== true) missing.push(ref);
+      else if (!storage.shared || !isFixed || (await ownerOf(storage, ref)) !== metadata.uid)
+        throw new QuorateError(
+          "NameTaken",
+          `volume "${ref.volume}" exists already. If an interrupted restore left it, delete it; if the guest has run with all its volumes, remove spec.source`,
+        );
+    }
+    return missing;
+  }
+
+  /** @throws QuorateError DataMissing */
+  async #setOf({ spec: { source: { snapshotName, copyOf } = {} } }: Guest) {
+    const { caches, client, namespace, node, sets, storages } = this.#options;
+    const newest = async (volumes: VolumeRef[], what: string, name?: string) => {
+      const all = await sets.list(volumes);
+      const set = all.findLast((one) => one.volumes.length === volumes.length && one.name === (name ?? one.name));
+      if (set !== undefined) return set;
+      throw new QuorateError("DataMissing", `${what} is not complete on ${node}; choose a node that has it`);
+    };
+    if (snapshotName !== undefined) {
+      const { status = {} } = (await client.get(GUEST_SNAPSHOTS, { namespace, name: snapshotName })) ?? {};
+      const vmid = vmidOfSet(status.snapshotName);
+      if (vmid === undefined)
+        throw new QuorateError("DataMissing", `there is no GuestSnapshot "${snapshotName}", or it is not taken yet`);
+      const volumes = (status.volumes ?? []).map(({ name, storageName }) => ({
+        vmid,
+        volume: name,
+        storage: storageName,
+      }));
+      return newest(volumes, `GuestSnapshot "${snapshotName}"`, status.snapshotName);
+    }
+    if (copyOf === undefined)
+      throw new QuorateError("NotSupported", "this agent does not know such a source; upgrade it");
+    const of = caches.guest(copyOf);
+    const mirror = await client.get(GUEST_MIRRORS, { namespace, name: copyOf });
+    const { role, vmid, volumes } = mirror?.status ?? {};
+    if (mirror && role === "Standby" && vmid && volumes && (of === undefined || isGuestOf(mirror, of))) {
+      const copies = volumes.map(({ name, storageName }) => ({ vmid, volume: name, storage: storageName }));
+      return newest(copies, `the mirror of "${copyOf}"`);
+    }
+    if (of === undefined) throw new QuorateError("UnknownGuest", `there is no Guest "${copyOf}"; correct spec.source`);
+    const shared = volumesOf(of).find(({ storageName }) => storages.of(storageName)?.shared === true);
+    if (shared !== undefined)
+      throw new QuorateError("NotSupported", `volume "${shared.name}" is on a shared storage, which has no copies`);
+    return newest(storages.localVolumes(of), `the copy of Guest "${copyOf}"`);
+  }
+
+  /** Cleans up after a Guest that has left the watch cache, once the API server confirms its deletion. */
+  async #forget(fill: Fill): Promise<void> {
+    const { client, drivers, namespace, guests } = this.#options;
+    const guest = await client.get(GUESTS, { namespace, name: fill.name });
+    const cloneRuns = () => fill.isTemporary && guests.listed().has(fill.name);
+    // Without its Guest, as after the deletion of the namespace, nothing else would stop the clone of a drill.
+    if (guest === undefined && cloneRuns()) await drivers.kill({ namespace, name: fill.name });
+    if (guest?.metadata.uid === fill.uid || cloneRuns())
+      throw new QuorateError("Locked", `Guest "${fill.name}" is not gone yet, so its disks stay`);
+    if (fill.isTemporary) await forgetGuest(this.#options.host, namespace, fill.name);
+    // Another node may have completed the disks on a shared storage, and the guest may have run with them.
+    await (fill.isTemporary || !fill.isDone ? this.#undo(fill, { keepShared: !fill.isTemporary }) : this.#drop(fill));
+  }
+
+  /** Undoes an interrupted fill. Shared volumes are destroyed only if the guest is bound here and never had disks. */
+  async #undoUnfinished(fill: Fill): Promise<void> {
+    const { client, namespace, node } = this.#options;
+    const guest = await client.get(GUESTS, { namespace, name: fill.name });
+    const isOurs = guest?.metadata.uid === fill.uid && guest.status?.nodeName === node && !hadDisks(guest);
+    await this.#undo(fill, { keepShared: !isOurs });
+  }
+
+  /** Destroys the disks of a fill. Call it only for disks that no guest has used, or for a drill's. */
+  async #undo(fill: Fill, { keepShared }: { keepShared: boolean }): Promise<void> {
+    for (const ref of fill.volumes) {
+      const storage = this.#storage(ref);
+      if (!(storage.shared && keepShared) && (await ownerOf(storage, ref)) === fill.uid) await storage.destroy?.(ref);
+    }
+    await this.#options.sets.close(fill.from, userOf(fill));
+    await this.#drop(fill);
+  }
+
+  async #keep(fill: Fill): Promise<Fill> {
+    await FILL.write(this.#options.host, this.#file(fill), fill);
+    this.#fills.set(fill.uid, fill);
+    return fill;
+  }
+
+  async #drop(fill: Fill): Promise<void> {
+    await this.#options.host.removeFile(this.#file(fill));
+    this.#fills.delete(fill.uid);
+  }
+
+  #file({ uid }: Fill): string {
+    return `${PATHS.sources}/${this.#options.namespace}.${uid}.json`;
+  }
+
+  #storage({ storage }: VolumeRef) {
+    const driver = this.#options.storages.of(storage);
+    if (driver !== undefined) return driver;
+    throw new QuorateError("StorageMissing", `storage "${storage}" is not on ${this.#options.node}`);
+  }
+
+  #updateStatus(guest: Guest, source: GuestSourceStatus): Promise<Guest> {
+    return writeStatus(this.#options, GUESTS, guest, { source }, { manager: "/source" });
+  }
+}
+
+/** Whether the guest still awaits disks from `spec.source`. An imported machine may have none, and boot from a CD. */
+export function lacksDisks(guest: Guest): boolean {
+  const { source, volumes = [] } = guest.spec;
+  return source !== undefined && !hadDisks(guest) && (source.importedFrom === undefined || volumes.length > 0);
+}
+
+/** The uid of the Guest that owns the volume. A Directory storage reports it only in `list`. */
+export async function ownerOf(storage: StorageDriver, ref: VolumeRef): Promise<string | undefined> {
+  if (storage.replication !== undefined) return (await storage.inspect([ref]))[0]?.guest;
+  return (await storage.list()).find(({ id }) => id.vmid === ref.vmid && id.volume === ref.volume)?.guest;
+}
+
+function userOf({ uid }: Fill): string {
+  return `clone-${uid.slice(0, 8)}`;
+}

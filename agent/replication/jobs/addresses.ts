@@ -1,0 +1,37 @@
+/** Selects the addresses of a node to use for data transfers. Pure. */
+import type { Cluster, ClusterNode } from "../../../crds/index.ts";
+import { isInNetwork } from "../../../lib/networks.ts";
+
+/**
+ * A node's addresses for transfers, in order of preference. Corosync's active link comes after the other links, because
+ * saturating it can lose the token. Optional links may be slow, so they come last.
+ * @param network a CIDR; if given, only the node's addresses in it are returned
+ */
+export function transferAddresses(
+  node: ClusterNode | undefined,
+  cluster: Cluster | undefined,
+  network?: string,
+): string[] {
+  if (network !== undefined) {
+    const own = (node?.status?.addresses ?? []).map(({ address }) => address.split("/")[0] ?? "");
+    return own.filter((address) => isInNetwork(address, network));
+  }
+  const links = (cluster?.spec.links ?? [])
+    .map(({ number, priority = 1, optional = false }, index) => ({ number: number ?? index, priority, optional }))
+    .sort((a, b) => b.priority - a.priority || a.number - b.number);
+  return [...links.slice(1), ...links.slice(0, 1)]
+    .sort((a, b) => Number(a.optional) - Number(b.optional))
+    .flatMap(({ number }) => node?.status?.links?.find((link) => link.number === number)?.address ?? []);
+}
+
+/** The corosync link that a node's address belongs to, or undefined if it belongs to none. */
+export function linkOf(
+  address: string,
+  nodes: readonly ClusterNode[],
+  cluster: Cluster | undefined,
+): Cluster["spec"]["links"][number] | undefined {
+  const used = nodes.flatMap(({ status }) => status?.links ?? []).find((link) => link.address === address);
+  return cluster?.spec.links
+    .map((link, index) => ({ number: index, ...link }))
+    .find(({ number, network }) => number === used?.number || (network !== undefined && isInNetwork(address, network)));
+}

@@ -1,0 +1,35 @@
+/** Decides which conflicting copies become recovery points, so that their volumes can be sent in full. Pure. */
+import { isOwnerId, type VolumeState } from "../../storage/drivers/index.ts";
+import { isAddedAfterBase } from "./added-volumes.ts";
+import { type ConflictReason, planVolume } from "./planner.ts";
+import type { ReplicationRequest } from "./request.ts";
+
+const WITH_CONSENT: readonly ConflictReason[] = [
+  "NameTaken",
+  "NoCommonBase",
+  "Diverged",
+  "TargetNewer",
+  "TargetModified",
+];
+
+export function hasConsent({ settings, target }: ReplicationRequest): boolean {
+  return settings?.setAsideOnNodeName === target;
+}
+
+/** For each copy, the conflict to resolve by setting it aside: if it is obsolete, or the job's spec allows that. */
+export function conflictsToSetAside(
+  request: ReplicationRequest,
+  disks: readonly VolumeState[],
+  copies: readonly VolumeState[],
+): (ConflictReason | undefined)[] {
+  // A node that was down while its site was the standby may share no snapshot with the promoted disks.
+  const isOfStandby = ({ replicaOf }: VolumeState) => request.mirror === undefined && isOwnerId(replicaOf);
+  return copies.map((copy, i) => {
+    const plan = disks[i] && planVolume(disks[i], copy);
+    if (plan?.kind !== "conflict") return undefined;
+    const isObsolete =
+      (plan.reason === "NoCommonBase" && isOfStandby(copy) && copy.guest === disks[i]?.guest) ||
+      (["NoCommonBase", "NameTaken"].includes(plan.reason) && isAddedAfterBase(copy, disks, copies));
+    return isObsolete || (hasConsent(request) && WITH_CONSENT.includes(plan.reason)) ? plan.reason : undefined;
+  });
+}

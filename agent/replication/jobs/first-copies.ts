@@ -1,0 +1,124 @@
+/**
+ * Sends the first copy of a volume that awaits hot-plug in a separate run. That may take hours, so the job's regular
+ * runs skip the volume meanwhile. Nothing writes to it, so the first regular run that includes it is short.
+ */
+import { type Guest, pendingVolumes, type ReplicationJob } from "../../../crds/index.ts";
+import type { Clock } from "../../../lib/clock.ts";
+import { QuorateError } from "../../../lib/errors.ts";
+import { TaskRunner } from "../../../lib/kube/index.ts";
+import type { Logger } from "../../../lib/log.ts";
+import type { GuestLocks, TransferSlots } from "../../runtime/index.ts";
+import type { GuestVolume } from "../../storage/drivers/index.ts";
+import { copyOnTarget, targetOf } from "./job-status.ts";
+import type { ReplicationResult } from "./request.ts";
+
+interface Options {
+  readonly clock: Clock;
+  readonly log: Logger;
+  readonly locks: GuestLocks;
+  readonly slots: TransferSlots;
+}
+
+/** A job whose source is this node, with all volumes that it replicates. */
+export interface Sender {
+  readonly job: ReplicationJob;
+  readonly guest: Guest;
+  readonly volumes: readonly GuestVolume[];
+}
+
+type Send = (sender: Sender, signal: AbortSignal) => Promise<ReplicationResult>;
+
+/** Conflicts left to the job's regular run, which needs all volumes to decide whether the copy is obsolete. */
+const FOR_THE_JOB = ["NoCommonBase", "NameTaken"];
+
+export class FirstCopies {
+  readonly #options: Options;
+  readonly #send: Send;
+  readonly #tasks: TaskRunner;
+  /** The result of the last attempt at each first copy, by `keyOf`. */
+  readonly #results = new Map<string, ReplicationResult>();
+  /** The uids of the jobs that have not run since one of their first copies ended. */
+  readonly #due = new Set<string | undefined>();
+
+  constructor(options: Options, send: Send) {
+    this.#options = options;
+    this.#send = send;
+    this.#tasks = new TaskRunner({ name: "first-copies", clock: options.clock });
+  }
+
+  /** Starts the copies that these jobs need, and cancels all others. */
+  tick(senders: readonly Sender[], signal: AbortSignal): void {
+    const wanted = new Set<string>();
+    for (const sender of senders)
+      for (const volume of lacking(sender)) {
+        const key = keyOf(sender.job, volume);
+        wanted.add(key);
+        if (this.#tasks.isDue(key, "")) this.#start(key, { ...sender, volumes: [volume] }, signal);
+      }
+    for (const key of this.#tasks.keys()) if (!wanted.has(key)) void this.#tasks.cancel(key);
+    for (const key of this.#results.keys()) if (!wanted.has(key)) this.#results.delete(key);
+  }
+
+  isDue(job: ReplicationJob): boolean {
+    return this.#due.has(job.metadata.uid);
+  }
+
+  /** Call when a regular run starts. @returns the volumes to send, and log lines about failed first copies */
+  begins(sender: Sender, isFinalSync: boolean): { volumes: GuestVolume[]; notes: string[] } {
+    const { job } = sender;
+    this.#due.delete(job.metadata.uid);
+    const notes: string[] = [];
+    const leftOut = lacking(sender).filter((volume) => {
+      const result = this.#results.get(keyOf(job, volume));
+      if (result?.outcome !== "Failed") return result === undefined;
+      notes.push(`${volume.volume}: its first copy failed: ${result.reason}: ${result.message}`);
+      return isFinalSync || !FOR_THE_JOB.includes(result.reason);
+    });
+    return { volumes: sender.volumes.filter((volume) => !leftOut.includes(volume)), notes };
+  }
+
+  /** Cancels running first copies of these volumes, so that another run can send them to the job's target. */
+  async cancelFor(job: ReplicationJob, volumes: readonly GuestVolume[]): Promise<void> {
+    for (const key of volumes.map((volume) => keyOf(job, volume)))
+      if (this.#tasks.isRunning(key)) await this.#tasks.cancel(key);
+  }
+
+  idle(): Promise<void> {
+    return this.#tasks.idle();
+  }
+
+  #start(key: string, sender: Sender, signal: AbortSignal): void {
+    const { locks, slots, log } = this.#options;
+    const { metadata, spec } = sender.job;
+    const request = { operation: "Replication", name: metadata.name } as const;
+    // Wait for other transfers to the target, which may include the volume. The lock itself is taken without a target,
+    // so that it does not block the job's regular runs.
+    const isBusy = locks.whyBusy(spec.guestName, { ...request, target: targetOf(sender.job) }) !== undefined;
+    const lock = isBusy || !slots.isFree("Full") ? undefined : locks.tryAcquire(spec.guestName, request, signal);
+    if (lock === undefined) return;
+    const slot = slots.tryTake("Full");
+    const work = async (stop: AbortSignal) => {
+      const result = await this.#send(sender, AbortSignal.any([lock.signal, stop])).finally(lock.release);
+      if (stop.aborted) return;
+      const isOver = result.outcome === "Succeeded" || FOR_THE_JOB.includes(result.reason);
+      // The first failure also triggers a regular run, which puts the error into the job's log.
+      if (isOver || !this.#results.has(key)) this.#due.add(metadata.uid);
+      this.#results.set(key, result);
+      if (result.outcome === "Succeeded") return;
+      log.warn({ job: metadata.name, run: result.log, reason: result.reason }, result.message);
+      if (!isOver) throw new QuorateError(result, result.message);
+    };
+    void this.#tasks.start(key, "", work).done.then(() => slot?.release());
+  }
+}
+
+/** The volumes awaiting hot-plug that the target lacks. Empty if the target has no copy of the guest at all. */
+function lacking({ job, guest, volumes }: Sender): GuestVolume[] {
+  const [copy, pending] = [copyOnTarget(job), pendingVolumes(guest)];
+  if (copy === undefined || volumes.every(({ volume }) => pending.has(volume))) return [];
+  return volumes.filter(({ volume }) => pending.has(volume) && !copy.volumeNames?.includes(volume));
+}
+
+function keyOf(job: ReplicationJob, { volume }: GuestVolume): string {
+  return `${job.metadata.uid} ${targetOf(job)} ${volume}`;
+}

@@ -1,0 +1,116 @@
+import { systemClock } from "../../../lib/clock.ts";
+import { QuorateError } from "../../../lib/errors.ts";
+import {
+  inspectVolumes,
+  isUserId,
+  jobOfSnapshot,
+  jobVmid,
+  type OtherNodes,
+  type Snapshot,
+  type StorageDriver,
+  type VolumeRef,
+  type VolumeState,
+} from "../../storage/drivers/index.ts";
+import { isAddedAfterBase } from "./added-volumes.ts";
+import { newestCompleteSet, planVolume } from "./planner.ts";
+import type { ReplicationParts, ReplicationRequest } from "./request.ts";
+import { RunLog } from "./run-log.ts";
+import { SnapshotMutex } from "./snapshot-mutex.ts";
+import { VolumeRun } from "./volume-run.ts";
+
+type Forwarding = Pick<ReplicationRequest, "job" | "source" | "target" | "volumes">;
+
+/**
+ * Forwards this node's standby copy to another node, without taking a snapshot. The target ends up with the same
+ * snapshots of the job as this node. Its data after the common snapshot becomes a recovery point. A target with newer
+ * data is left alone.
+ * @returns the bytes sent
+ * @throws QuorateError the conflicts of `planVolume`, and the errors of the target
+ */
+export function forward(
+  request: Forwarding,
+  given: Pick<ReplicationParts, "host" | "storage" | "target" | "clock">,
+  signal: AbortSignal,
+): Promise<number> {
+  const { job, volumes, source, target } = request;
+  const { clock = systemClock } = given;
+  const parts = { ...given, quiesce: async () => async () => {}, record: async () => {} };
+  const others: OtherNodes = { counts: (node) => node !== source && node !== target };
+  const snapshotMutex = SnapshotMutex.of(parts.host, jobVmid(job));
+  const retention = { source: 1, target: 1 };
+  const context = { request, parts, log: new RunLog(clock), clock, others, retention, signal, snapshotMutex };
+  const driverOf = ({ storage }: VolumeRef): StorageDriver => {
+    const driver = parts.storage(storage);
+    if (driver !== undefined) return driver;
+    throw new QuorateError("StorageMissing", `storage "${storage}" is not on this node`);
+  };
+  return parts.target.session(async () => {
+    const here = await inspectVolumes(volumes, driverOf);
+    const name = newestCompleteSet(here)?.name;
+    if (
+      name === undefined ||
+      here[0] === undefined ||
+      jobOfSnapshot(here[0].id, name) !== job ||
+      here.some(({ replicaOf }) => replicaOf !== job)
+    )
+      return 0;
+    const there = await parts.target.describe(volumes);
+    if (there.some((copy, i) => isAhead(copy, here[i]))) return 0;
+    const tidy: (() => Promise<unknown>)[] = [];
+    let bytes = 0;
+    for (const [i, ref] of volumes.entries()) {
+      const [disk, copy, storage] = [here[i], there[i], driverOf(ref).replication];
+      const newest = disk?.versions.find((snapshot) => snapshot.name === name);
+      if (disk === undefined || copy === undefined || storage === undefined || newest === undefined) continue;
+      const had = copy.versions.find(({ id }) => id === newest.id);
+      if (had === undefined) {
+        // Include users' snapshots from when this site was the primary: they cannot be sent after newer ones.
+        const isCarried = (snapshot: Snapshot) =>
+          snapshot.job === job || (isUserId(snapshot.job) && snapshot.holds > 0);
+        const earlier = disk.versions.filter((snapshot) => isCarried(snapshot) && snapshot.order < newest.order);
+        const ended = { ...disk, tookOverAt: Number.POSITIVE_INFINITY };
+        const plan = planVolume(ended, copy, others, "Skip", earlier);
+        // The mirror restarted with a full copy on this node while the target was unreachable.
+        const isObsolete = copy.replicaOf === job || isAddedAfterBase(copy, here, there);
+        if (plan.kind === "conflict" && plan.reason === "NoCommonBase" && isObsolete) {
+          const kept = await parts.target.setAside(job, ref);
+          const message = `${target} keeps its obsolete copy as ${kept}; the next run sends everything`;
+          throw new QuorateError("Aborted", message);
+        }
+        if (plan.kind === "conflict") throw new QuorateError(plan.reason, `to ${target}: ${plan.message}`);
+        const run = new VolumeRun(context, { ref, storage, source: disk, target: copy, plan: upTo(newest, plan) });
+        await run.made(disk, name, newestCompleteSet(there)?.name);
+        bytes += (await run.send()).bytes;
+      } else if (newest.stamp !== undefined && had.stamp?.dataTime !== newest.stamp.dataTime)
+        await parts.target.confirm(job, ref, had, newest.stamp);
+      const old = copy.versions.filter(
+        (one) =>
+          one.job === job && one.order < (had?.order ?? Infinity) && !disk.versions.some(({ id }) => id === one.id),
+      );
+      tidy.push(async () => {
+        await storage.mark(ref, [{ node: target, id: newest.id }]);
+        if (old.length > 0) await parts.target.discard(job, ref, old);
+      });
+    }
+    // Old snapshots may be removed only once the target has the new snapshot of every volume.
+    for (const step of tidy) await step();
+    return bytes;
+  }, signal);
+}
+
+/**
+ * Whether the target received newer data than this node has. Clocks can jump and a mirror's counters can restart, so
+ * both the counters and the time must be higher.
+ */
+function isAhead(copy: VolumeState, disk: VolumeState | undefined): boolean {
+  const [theirs, ours] = [copy, disk].map((state) => state?.versions.findLast(({ stamp }) => stamp?.epoch)?.stamp);
+  if (theirs === undefined || ours === undefined) return false;
+  const order = (theirs.epoch ?? 0) - (ours.epoch ?? 0) || theirs.run - ours.run || theirs.sequence - ours.sequence;
+  return order > 0 && Date.parse(theirs.dataTime) > Date.parse(ours.dataTime);
+}
+
+/** Drops the plan's intermediate snapshots unless all precede `newest`. That of an interrupted stream may not. */
+function upTo(newest: Snapshot, plan: VolumeRun["plan"]): VolumeRun["plan"] {
+  const { resumes: _, via, ...rest } = plan;
+  return via.every(({ order }) => order < newest.order) ? plan : { ...rest, via: [] };
+}

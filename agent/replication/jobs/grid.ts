@@ -1,0 +1,51 @@
+/** Retention by a grid such as `24x1h|7x1d`. Pure. */
+import { type Snapshot, timeInName } from "../../storage/drivers/index.ts";
+
+const SECONDS: Readonly<Record<string, number>> = { m: 60, h: 3_600, d: 86_400, w: 604_800 };
+/** The first Monday after the Unix epoch, in seconds, so that weekly intervals begin on Mondays. */
+const ORIGIN = 4 * 86_400;
+
+/**
+ * The snapshots that a retention grid keeps: for `7x1d`, the first of each of the last 7 days that have any. The
+ * current time is not used, so a suspended job loses nothing, and a run with a wrong clock costs one interval.
+ * @param snapshots in the order of their creation
+ * @param grid already validated by the API server
+ */
+export function keptByGrid(snapshots: readonly Snapshot[], grid = ""): ReadonlySet<Snapshot> {
+  return new Set(
+    partsOf(grid).flatMap(({ count, intervalOf }) => {
+      const intervals = Map.groupBy(snapshots, ({ createdAt }) => intervalOf(createdAt));
+      return [...intervals.values()].slice(-count).flatMap((those) => those.slice(0, 1));
+    }),
+  );
+}
+
+/**
+ * Like `keptByGrid`, for snapshots from an untrusted sender. Intervals count back from this host's clock, so a forged
+ * time cannot displace an earlier snapshot. Times come from the names, which all volumes of a run share.
+ * @param snapshots in the order of their arrival
+ */
+export function keptUntilNow(snapshots: readonly Snapshot[], grid: string, wallMs: number): ReadonlySet<Snapshot> {
+  return new Set(
+    partsOf(grid).flatMap(({ count, intervalOf }) => {
+      const intervals = Map.groupBy(
+        snapshots,
+        ({ name }) => intervalOf(wallMs / 1000) - intervalOf(timeInName(name) / 1000),
+      );
+      // The sender's clock may be a little ahead.
+      return [...intervals].flatMap(([ago, those]) => (ago >= -1 && ago <= count ? those.slice(0, 1) : []));
+    }),
+  );
+}
+
+/** The longest time for which `keptUntilNow` keeps a snapshot. */
+export function gridSpanMs(grid: string): number {
+  return Math.max(0, ...partsOf(grid).map(({ count, seconds }) => (count + 1) * seconds * 1000));
+}
+
+function partsOf(grid: string) {
+  return [...grid.matchAll(/(\d+)x(\d+)([mhdw])/g)].map(([, count, length, unit = ""]) => {
+    const seconds = Number(length) * (SECONDS[unit] ?? 1);
+    return { count: Number(count), seconds, intervalOf: (time: number) => Math.floor((time - ORIGIN) / seconds) };
+  });
+}

@@ -1,0 +1,156 @@
+/** Decides when a job runs outside its schedule, and how often a job with an interval writes its status. */
+import { type Guest, type ReplicationJob, SHOWN_EVERY_SECONDS, unusedVolumes } from "../../../crds/index.ts";
+import type { Clock } from "../../../lib/clock.ts";
+import type { VolumeRef } from "../../storage/drivers/index.ts";
+import { ChangeCheck } from "./change-check.ts";
+
+/** A job may start this much early. Jobs are polled once a second, so jitter could add a second to each interval. */
+const EARLY_MS = 500;
+/** Shared storage checks omit a job that is overdue by this much: it is suspended, or its guest has moved. */
+const SURVEYED_FOR_MS = 60_000;
+
+interface Last {
+  /** When the job's last run started, in `Clock.elapsedMs` time. */
+  readonly beganAt: number;
+  readonly shownAt: number;
+  readonly hasFailed: boolean;
+  /** The time of the guest's last start or stop before that run. */
+  readonly after: number;
+  /** The guest's replicated volumes at the time of that run. */
+  readonly volumes: readonly string[];
+  /** Set if the job's last complete run found nothing written to these volumes. */
+  readonly idle?: { readonly intervalSeconds: number; readonly volumes: readonly VolumeRef[] } | undefined;
+}
+
+/** The idle jobs of one interval become due together, so that they can share one observation of each storage. */
+interface Round {
+  /** In `Clock.elapsedMs` time. */
+  readonly beganAt: number;
+  readonly survey?: ChangeCheck;
+}
+
+export class IntervalScheduler {
+  readonly #clock: Clock;
+  /** The last run of each job, by job uid. */
+  readonly #last = new Map<string | undefined, Last>();
+  /** The current round of idle jobs for each `intervalSeconds`. */
+  readonly #rounds = new Map<number, Round>();
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  /**
+   * Whether the interval has passed, or the guest has started, stopped, moved or gained a volume since the last run.
+   */
+  isDue({ metadata, spec, status }: ReplicationJob, guest: Guest | undefined): boolean {
+    if (spec.suspend || status?.lastAttemptTime === undefined) return false;
+    const last = this.#last.get(metadata.uid);
+    if (hasNewVolume(guest, last)) return true;
+    const changedAt = lastChange(guest);
+    if (last === undefined ? changedAt >= Date.parse(status.lastAttemptTime) : changedAt !== last.after) return true;
+    if (spec.intervalSeconds === undefined) return false;
+    if (last?.idle !== undefined) return last.beganAt < this.#round(spec.intervalSeconds).beganAt;
+    // The controller plans earlier retries, but only for a failure that reached the API server.
+    const pauseMs = Math.max(spec.intervalSeconds, last?.hasFailed ? SHOWN_EVERY_SECONDS : 0) * 1000;
+    return this.#clock.elapsedMs() - (last?.beganAt ?? -Infinity) >= pauseMs - EARLY_MS;
+  }
+
+  /** When the job became due, in Unix milliseconds. An interval job's status is written too rarely to show that. */
+  dueSince({ metadata, spec, status }: ReplicationJob): number {
+    const last = this.#last.get(metadata.uid);
+    if (last === undefined || spec.intervalSeconds === undefined) return Date.parse(status?.nextSyncTime ?? "") || 0;
+    return this.#clock.wallMs() - (this.#clock.elapsedMs() - last.beganAt) + spec.intervalSeconds * 1000;
+  }
+
+  /** Records a run's start. @returns whether a success can skip the status write, and a shared storage check to use */
+  begins(
+    { metadata, spec }: ReplicationJob,
+    guest: Guest,
+    isAwaited: boolean,
+  ): { isQuiet: boolean; survey: ChangeCheck | undefined } {
+    const now = this.#clock.elapsedMs();
+    const last = this.#last.get(metadata.uid);
+    const after = lastChange(guest);
+    const isRoutine =
+      spec.intervalSeconds !== undefined &&
+      !isAwaited &&
+      last?.hasFailed === false &&
+      last.after === after &&
+      !hasNewVolume(guest, last);
+    const isQuiet = isRoutine && now - last.shownAt < SHOWN_EVERY_SECONDS * 1000;
+    const shownAt = isQuiet ? last.shownAt : now;
+    const round = isRoutine && last.idle !== undefined ? this.#round(spec.intervalSeconds ?? 0) : undefined;
+    this.#last.set(metadata.uid, {
+      beganAt: now,
+      shownAt,
+      hasFailed: false,
+      after,
+      idle: last?.idle,
+      volumes: disksOf(guest),
+    });
+    return { isQuiet, survey: round?.survey };
+  }
+
+  /** @param unchanged the job's volumes, if the run had nothing to send */
+  succeeded({ metadata: { uid }, spec: { intervalSeconds } }: ReplicationJob, unchanged?: readonly VolumeRef[]): void {
+    const last = this.#last.get(uid);
+    if (last === undefined) return;
+    const idle = intervalSeconds === undefined ? undefined : unchanged && { intervalSeconds, volumes: unchanged };
+    this.#last.set(uid, { ...last, idle });
+    // The first idle job of an interval sets the phase, and later ones align with it.
+    if (idle !== undefined && this.#roundAt(idle.intervalSeconds, last.beganAt) === undefined)
+      this.#rounds.set(idle.intervalSeconds, { beganAt: last.beganAt });
+  }
+
+  failed({ metadata: { uid } }: ReplicationJob): void {
+    const last = this.#last.get(uid);
+    if (last !== undefined) this.#last.set(uid, { ...last, hasFailed: true, idle: undefined });
+  }
+
+  /** The round of idle jobs with this interval, unless it had ended by the time `at`. */
+  #roundAt(intervalSeconds: number, at: number): Round | undefined {
+    const round = this.#rounds.get(intervalSeconds);
+    return round !== undefined && at - round.beganAt < intervalSeconds * 1000 - EARLY_MS ? round : undefined;
+  }
+
+  /** Returns the current round of idle jobs with this interval, starting a new one if the last has ended. */
+  #round(intervalSeconds: number): Round {
+    const now = this.#clock.elapsedMs();
+    const current = this.#roundAt(intervalSeconds, now);
+    if (current !== undefined) return current;
+    const since = now - intervalSeconds * 1000 - SURVEYED_FOR_MS;
+    const volumes = [...this.#last.values()].flatMap(({ idle, beganAt }) =>
+      idle?.intervalSeconds === intervalSeconds && beganAt > since ? idle.volumes : [],
+    );
+    const round = { beganAt: now, survey: new ChangeCheck(this.#clock, volumes) };
+    this.#rounds.set(intervalSeconds, round);
+    return round;
+  }
+
+  /** Drops the state of jobs that are not in the list. */
+  keep(jobs: readonly ReplicationJob[]): void {
+    if (this.#last.size <= jobs.length) return;
+    const uids = new Set(jobs.map(({ metadata }) => metadata.uid));
+    for (const uid of this.#last.keys()) if (!uids.has(uid)) this.#last.delete(uid);
+  }
+}
+
+function hasNewVolume(guest: Guest | undefined, last: Last | undefined): boolean {
+  if (guest === undefined) return false;
+  if (last === undefined) return unusedVolumes(guest).size > 0;
+  return disksOf(guest).some((volume) => !last.volumes.includes(volume));
+}
+
+/** The names of the replicated volumes that have a disk on the guest's node. */
+function disksOf({ spec, status }: Guest): string[] {
+  const isHere = (name: string) => status?.volumes?.some((it) => it.name === name && it.lastNodeName === undefined);
+  return (spec.volumes ?? []).flatMap(({ name, replicate }) => (replicate && isHere(name) ? name : []));
+}
+
+/** When the guest last started or stopped, in Unix milliseconds. A start in progress does not count. */
+function lastChange(guest: Guest | undefined): number {
+  const { state, startTime, conditions } = guest?.status ?? {};
+  const ready = conditions?.find(({ type }) => type === "Ready");
+  return Date.parse((state === "Stopped" ? ready?.lastTransitionTime : startTime) ?? "") || 0;
+}

@@ -1,0 +1,451 @@
+import { isDeepStrictEqual } from "node:util";
+import {
+  bytesOf,
+  CLOCK_AHEAD,
+  findCondition,
+  type Guest,
+  nodeOfDisk,
+  pendingVolumes,
+  REPLICATION_JOBS,
+  type ReplicationJob,
+} from "../../../crds/index.ts";
+import { classify, QuorateError } from "../../../lib/errors.ts";
+import { counter, gauge, type KubeClient, rfc3339, TaskRunner } from "../../../lib/kube/index.ts";
+import {
+  type GuestLock,
+  type LockRequest,
+  patchStatus,
+  type TransferKind,
+  type TransferSlots,
+  writeStatus,
+} from "../../runtime/index.ts";
+import { FirstCopies, type Sender } from "./first-copies.ts";
+import { IntervalScheduler } from "./interval-scheduler.ts";
+import {
+  type AgentJobStatus,
+  correction,
+  describesOtherTarget,
+  failed,
+  nodesOf,
+  running,
+  succeeded,
+  targetOf,
+  withLog,
+  withVolumes,
+} from "./job-status.ts";
+import type { Retention } from "./planner.ts";
+import { ProgressReporter } from "./progress-reporter.ts";
+import { type RemovalOptions, Removals } from "./removal.ts";
+import type { ReplicationParts, ReplicationRequest, ReplicationResult } from "./request.ts";
+import { replicate } from "./run.ts";
+import type { ReplicationTarget } from "./target.ts";
+
+export interface JobRunnerOptions extends RemovalOptions {
+  readonly client: KubeClient;
+  readonly slots: TransferSlots;
+  /** Builds the dependencies of a run to this target. @throws QuorateError if the target has no usable endpoint */
+  readonly parts: (
+    target: string,
+    guest: Guest,
+  ) => Promise<
+    Omit<ReplicationParts, "record" | "onProgress" | "clock" | "target"> & {
+      readonly target: ReplicationTarget;
+    }
+  >;
+}
+
+const runs = counter("quorate_replication_runs_total", "Runs of the jobs that send from this node.", [
+  "namespace",
+  "replicationjob",
+  "outcome",
+  "reason",
+]);
+const sentBytes = counter("quorate_replication_sent_bytes_total", "Bytes that good runs have sent from this node.", [
+  "namespace",
+  "replicationjob",
+]);
+
+const queued = gauge(
+  "quorate_replication_queued_runs",
+  "Jobs of this node that are due, and wait for other runs to end.",
+  ["namespace"],
+);
+
+interface RunMode {
+  /** The run is the final sync of a guest that has just stopped on this node. */
+  readonly isFinalSync: boolean;
+  readonly skipsUnchanged: boolean;
+  readonly onRecorded: (() => void) | undefined;
+}
+
+/** Jobs with a shorter interval than this do not freeze the guest's file systems. */
+export const FREEZES_FROM_SECONDS = 60;
+/** A freed slot starts a queued job only within this time after a tick. Ticks stop when the host loses quorum. */
+const TICK_HOLDS_MS = 2_000;
+/** The delay before a job runs again if the outcome of its last run never appears in its status. */
+const UNWRITTEN_MS = 300_000;
+
+/** Runs the replication jobs of this node's guests, on schedule or on a user's request. */
+export class JobRunner {
+  readonly #options: JobRunnerOptions;
+  /** One run or removal at a time for each job. */
+  readonly #tasks: TaskRunner;
+  /** Finished runs that the watch cache may not show yet, by job uid. `until` is in `Clock.elapsedMs` time. */
+  readonly #ended = new Map<string | undefined, { readonly startTime: string; readonly until: number }>();
+  /** The `nextSyncTime` that each job had when its last run started on this node, by job name. */
+  readonly #usedTimes = new Map<string, string | undefined>();
+  readonly #intervals: IntervalScheduler;
+  readonly #removals: Removals;
+  readonly #firstCopies: FirstCopies;
+  /** The last tick, if it left jobs waiting for a transfer slot. `at` is in `Clock.elapsedMs` time. */
+  #waiting: { readonly signal: AbortSignal; readonly at: number } | undefined;
+
+  constructor(options: JobRunnerOptions) {
+    this.#options = options;
+    this.#tasks = new TaskRunner({
+      name: "replication",
+      clock: options.clock,
+      onEnd: (job, { error }) => {
+        // The job's status decides when it runs again, so the runner has nothing to remember.
+        void this.#tasks.cancel(job);
+        if (error === undefined) return;
+        // The job is still due, and must not be repeated before the next tick.
+        this.#waiting = undefined;
+        options.log.error({ job, err: error }, "the status of a replication job was not written");
+      },
+    });
+    this.#intervals = new IntervalScheduler(options.clock);
+    this.#firstCopies = new FirstCopies(options, (sender, signal) => this.#sendFirst(sender, signal));
+    this.#removals = new Removals(
+      options,
+      (job, status) => this.#write(job, status),
+      async (job, guest, target, signal) => {
+        const request = { job: job.status?.jobId ?? "", target, volumes: options.volumes(guest) };
+        await this.runNow(request, guest, await options.parts(target, guest), signal);
+      },
+    );
+    options.slots.subscribe(() => this.#startQueued());
+  }
+
+  /** Starts due runs and removals. Called about once a second, and only while this host is quorate. */
+  tick(signal: AbortSignal, at = this.#options.clock.elapsedMs()): void {
+    const due: ReplicationJob[] = [];
+    this.#intervals.keep(this.#options.jobs());
+    this.#firstCopies.tick(this.#withPendingVolumes(), signal);
+    for (const job of this.#options.jobs()) {
+      const { name } = job.metadata;
+      const isRunning = this.#tasks.isRunning(name);
+      if (job.metadata.deletionTimestamp !== undefined) {
+        void this.#tasks.cancel(name);
+        const removal = !isRunning && this.#hasUniqueId(job) ? this.#removals.due(job) : undefined;
+        if (removal !== undefined) this.#tasks.start(name, "", removal);
+        continue;
+      }
+      if (isRunning) continue;
+      if (describesOtherTarget(job) && this.#isOurs(job)) this.#tasks.start(name, "", () => this.#correct(job));
+      else if (this.#isDue(job)) due.push(job);
+    }
+    const { locks, slots, namespace } = this.#options;
+    let waiting = 0;
+    // Manually requested runs come first, because a user is waiting.
+    const dueSince = (job: ReplicationJob) => (isAskedFor(job) ? 0 : this.#intervals.dueSince(job));
+    for (const job of due.sort((a, b) => dueSince(a) - dueSince(b))) {
+      const guest = this.#sourceOf(job);
+      const kind = job.status?.lastSyncTime === undefined ? "Full" : "Incremental";
+      const isFree = slots.isFree(kind);
+      const lock = guest && isFree ? locks.tryAcquire(job.spec.guestName, lockOf(job), signal) : undefined;
+      if (guest && lock) void this.#start(job, guest, lock, kind);
+      if (!isFree) waiting += 1;
+    }
+    queued.set({ namespace }, waiting);
+    this.#waiting = waiting === 0 ? undefined : { signal, at };
+  }
+
+  /** Starts queued jobs as soon as a slot is free. Ticks alone would start only `maxParallelRuns` runs a second. */
+  #startQueued(): void {
+    const { signal, at = Number.NEGATIVE_INFINITY } = this.#waiting ?? {};
+    if (signal?.aborted === false && this.#options.clock.elapsedMs() - at < TICK_HOLDS_MS) this.tick(signal, at);
+  }
+
+  /**
+   * Runs the final sync of a guest that has just stopped here. Cancels a run in progress, and ignores the job's
+   * bandwidth limit. Resolves when the run has ended and its outcome is in the status.
+   * @param onRecorded called once the target has all data and the job's status shows it
+   */
+  async runFinalSync(job: ReplicationJob, signal: AbortSignal, onRecorded?: () => void): Promise<void> {
+    const { name } = job.metadata;
+    while (!signal.aborted && this.#isOurs(job)) {
+      await this.#tasks.cancel(name);
+      const lock = await this.#options.locks.acquire(job.spec.guestName, lockOf(job), signal).catch(() => undefined);
+      const guest = this.#sourceOf(job);
+      if (guest !== undefined && lock !== undefined && !this.#tasks.isRunning(name))
+        return this.#start(job, guest, lock, "Final", onRecorded);
+      lock?.release();
+      if (guest === undefined || lock === undefined) return;
+    }
+  }
+
+  /** The job's guest, if this node has its newest data. A run from any other node could overwrite newer data. */
+  #sourceOf(job: ReplicationJob): Guest | undefined {
+    const guest = this.#options.guest(job.spec.guestName);
+    const { nodeName, lastNodeName, volumes = [] } = guest?.status ?? {};
+    // A guest has no disks before its first start.
+    return nodeName === this.#options.node && lastNodeName === nodeName && volumes.length > 0 ? guest : undefined;
+  }
+
+  #withPendingVolumes(): Sender[] {
+    return this.#options.jobs().flatMap((job) => {
+      const guest = job.spec.suspend || targetOf(job) === this.#options.node ? undefined : this.#sourceOf(job);
+      return guest && pendingVolumes(guest).size > 0 && this.#isOurs(job) ? this.#senderOf(job, guest) : [];
+    });
+  }
+
+  #senderOf(job: ReplicationJob, guest: Guest): Sender {
+    const { node, volumes } = this.#options;
+    return { job, guest, volumes: volumes(guest).filter(({ volume }) => nodeOfDisk(guest, volume) === node) };
+  }
+
+  /** Sends the first copy of a volume. The volume is not attached yet, so the guest is not quiesced. */
+  async #sendFirst(sender: Sender, signal: AbortSignal): Promise<ReplicationResult> {
+    const parts = await this.#options.parts(targetOf(sender.job), sender.guest);
+    const request = { ...this.#requestOf(sender, { isFinalSync: false, skipsUnchanged: false }), skipsFreeze: true };
+    return replicate(request, { ...parts, clock: this.#options.clock, record: async () => undefined }, signal);
+  }
+
+  #start(job: ReplicationJob, guest: Guest, lock: GuestLock, kind: TransferKind, onRecorded?: () => void) {
+    const slot = this.#options.slots.tryTake(kind);
+    const isFinalSync = kind === "Final";
+    // Scheduled runs always take a snapshot, because retention relies on it. Others only keep the copy current.
+    const skipsUnchanged =
+      !isAskedFor(job) && (isFinalSync || job.spec.intervalSeconds !== undefined || !this.#isOnTime(job));
+    this.#usedTimes.set(job.metadata.name, job.status?.nextSyncTime);
+    const mode = { isFinalSync, skipsUnchanged, onRecorded };
+    const run = (stop: AbortSignal) =>
+      this.#run(job, guest, AbortSignal.any([lock.signal, stop]), mode).finally(lock.release);
+    return this.#tasks.start(job.metadata.name, "", run).done.then(() => slot?.release());
+  }
+
+  /** Resolves when no run is in progress. Call it after aborting the signal passed to `tick`. */
+  async idle(): Promise<void> {
+    await this.#firstCopies.idle();
+    await this.#tasks.idle();
+  }
+
+  /**
+   * Performs one unscheduled run, such as the final sync before a move, without writing the job's status. It applies
+   * the job's retention. If no job has the requested id, it removes no snapshots of other jobs.
+   */
+  async runNow(
+    request: Omit<ReplicationRequest, "source" | "nodes" | "mayHave" | "jobs" | "retention">,
+    guest: Guest,
+    parts: Omit<ReplicationParts, "record">,
+    signal?: AbortSignal,
+  ): Promise<void> {
+    const [job, ...twins] = this.#options
+      .jobs()
+      .filter(({ spec, status }) => spec.guestName === guest.metadata.name && status?.jobId === request.job);
+    // If two jobs have the same id, the owner of the copies is unknown.
+    if (twins.length > 0) throw new QuorateError("JobIdNotUnique", sharedId(request.job));
+    if (job !== undefined) await this.#firstCopies.cancelFor(job, request.volumes);
+    const { jobs, ...scope } = this.#retentionScope(guest);
+    const ofJob =
+      job === undefined
+        ? {}
+        : {
+            retention: retentionOf(job),
+            settings: { ...job.spec, ...request.settings },
+            ...(jobs === undefined ? {} : { jobs }),
+          };
+    const result = await replicate(
+      { ...request, ...scope, ...ofJob },
+      { ...parts, record: async () => undefined, clock: this.#options.clock },
+      signal,
+    );
+    if (result.outcome === "Failed") throw new QuorateError(result, result.message);
+  }
+
+  /** The nodes and jobs for which a run must keep snapshots. */
+  #retentionScope(guest: Guest): Pick<ReplicationRequest, "source" | "nodes" | "mayHave" | "jobs"> {
+    const jobs = this.#options.jobs().filter((job) => job.spec.guestName === guest.metadata.name);
+    const ids = jobs.flatMap((job) => job.status?.jobId ?? []);
+    return {
+      source: this.#options.node,
+      nodes: this.#options.nodes(),
+      mayHave: nodesOf(jobs),
+      // A job without an id may still get its earlier one back, so no job counts as deleted until all have ids.
+      ...(ids.length === jobs.length ? { jobs: ids } : {}),
+    };
+  }
+
+  /** This node is the job's source, and no other job has its id. */
+  #isOurs(job: ReplicationJob): boolean {
+    const { status, metadata } = job;
+    return (
+      status?.sourceNodeName === this.#options.node &&
+      metadata.deletionTimestamp === undefined &&
+      this.#hasUniqueId(job)
+    );
+  }
+
+  /** Whether the job's id is unique among its guest's jobs, so that it owns everything named after that id. */
+  #hasUniqueId({ status, spec, metadata }: ReplicationJob): boolean {
+    if (status?.jobId === undefined) return false;
+    return !this.#options
+      .jobs()
+      .some(
+        (other) =>
+          other.metadata.name !== metadata.name &&
+          other.spec.guestName === spec.guestName &&
+          other.status?.jobId === status.jobId,
+      );
+  }
+
+  #isDue(job: ReplicationJob): boolean {
+    if (job.status?.sourceNodeName !== this.#options.node || targetOf(job) === this.#options.node) return false;
+    const isPaced = this.#firstCopies.isDue(job) || this.#intervals.isDue(job, this.#options.guest(job.spec.guestName));
+    return (isPaced || (!this.#isOutdated(job) && (isAskedFor(job) || this.#isOnTime(job)))) && this.#isOurs(job);
+  }
+
+  /** Whether the job's `nextSyncTime` has been reached, and no run has started for it yet. */
+  #isOnTime(job: ReplicationJob): boolean {
+    const { status, spec } = job;
+    if (spec.suspend || status?.nextSyncTime === undefined) return false;
+    // `IntervalScheduler` times interval jobs unless a run has failed. Their first run starts at once, even if the
+    // clock is behind.
+    if (spec.intervalSeconds !== undefined && !status.failCount) return status.lastAttemptTime === undefined;
+    const next = Date.parse(status.nextSyncTime);
+    if (next > this.#options.clock.wallMs()) return false;
+    // `lastAttemptTime` is unusable if it was recorded by a clock that was ahead.
+    if (findCondition(job, "Ready")?.reason === CLOCK_AHEAD)
+      return this.#usedTimes.get(job.metadata.name) !== status.nextSyncTime;
+    // If `nextSyncTime` is older than the last try, that try has already used it.
+    return status.lastAttemptTime === undefined || next > Date.parse(status.lastAttemptTime);
+  }
+
+  /** The caches do not show the last run of this job yet. */
+  #isOutdated({ metadata, status }: ReplicationJob): boolean {
+    const ended = this.#ended.get(metadata.uid);
+    if (ended === undefined) return false;
+    const isShown = Date.parse(status?.lastAttemptTime ?? "") >= Date.parse(ended.startTime);
+    if (!isShown && this.#options.clock.elapsedMs() < ended.until) return true;
+    this.#ended.delete(metadata.uid);
+    return false;
+  }
+
+  async #run(job: ReplicationJob, guest: Guest, signal: AbortSignal, mode: RunMode): Promise<void> {
+    const { clock, log, namespace } = this.#options;
+    const { name, uid } = job.metadata;
+    const startedMs = clock.wallMs();
+    const isAwaited = mode.isFinalSync || this.#firstCopies.isDue(job);
+    const { volumes, notes } = this.#firstCopies.begins(this.#senderOf(job, guest), mode.isFinalSync);
+    const begun = running(job, startedMs);
+    const base = withVolumes(job, begun, volumes);
+    // Report the start at once for a manual run, and for the first run, after which there may be copies to remove.
+    const isAnnounced = base.observedRunNow !== job.status?.observedRunNow || job.status?.lastAttemptTime === undefined;
+    const { isQuiet, survey } = this.#intervals.begins(job, guest, isAnnounced || isAwaited || base !== begun);
+    if (isAnnounced) await this.#write(job, base);
+    // An unreachable API server must not fail the run.
+    else if (base !== begun && !mode.isFinalSync) await this.#write(job, base).catch(() => undefined);
+    const display = new ProgressReporter(clock, isAnnounced, (progress) =>
+      this.#write(job, progress === undefined ? base : { ...base, progress }),
+    );
+    let written: AgentJobStatus | undefined;
+    let result: ReplicationResult;
+    try {
+      const parts = await this.#options.parts(targetOf(job), guest);
+      const request = this.#requestOf({ job, guest, volumes }, mode);
+      await this.#firstCopies.cancelFor(job, volumes);
+      result = await replicate(
+        request,
+        {
+          ...parts,
+          clock,
+          survey,
+          record: async (success, lines) => {
+            await display.end();
+            if (isQuiet && !display.wasShown) return;
+            const status = succeeded(job, base, { startedMs, finishedMs: clock.wallMs() }, success);
+            written = withLog(status, [...lines, ...notes]);
+            await this.#write(job, written);
+            mode.onRecorded?.();
+          },
+          onProgress: (progress) => display.sent(progress),
+        },
+        signal,
+      );
+      if (result.outcome === "Succeeded")
+        this.#intervals.succeeded(job, result.bytes === 0 ? request.volumes : undefined);
+    } catch (error) {
+      const { reason, class: errorClass, message } = classify(error);
+      const line = `${new Date(clock.wallMs()).toISOString()} failed: ${reason}: ${message}`;
+      result = { outcome: "Failed", reason, class: errorClass, message, log: [line] };
+    }
+    await display.end();
+    const run = { job: name, namespace, run: result.log };
+    const reason = result.outcome === "Succeeded" ? "" : result.reason;
+    runs.inc({ namespace, replicationjob: name, outcome: result.outcome, reason });
+    if (result.outcome === "Succeeded") sentBytes.inc({ namespace, replicationjob: name }, result.bytes);
+    if (result.outcome === "Succeeded" && written === undefined) return;
+    this.#ended.set(uid, { startTime: rfc3339(startedMs), until: clock.elapsedMs() + UNWRITTEN_MS });
+    let outcome = written ?? base;
+    if (result.outcome === "Succeeded") {
+      log.info({ ...run, bytes: result.bytes, snapshot: result.snapshot }, "replicated");
+    } else {
+      this.#intervals.failed(job);
+      log.warn({ ...run, reason: result.reason }, result.message);
+      outcome = failed(job, base, { startedMs, finishedMs: clock.wallMs() }, result);
+    }
+    outcome = withLog(outcome, [...result.log, ...notes]);
+    // Cleanup after a successful run rarely adds log lines, so this write is usually skipped.
+    if (!isDeepStrictEqual(outcome, written)) await this.#write(job, outcome);
+  }
+
+  #requestOf(
+    { job, guest, volumes }: Sender,
+    { isFinalSync, skipsUnchanged }: Omit<RunMode, "onRecorded">,
+  ): ReplicationRequest {
+    const { bandwidth, intervalSeconds } = job.spec;
+    return {
+      job: job.status?.jobId ?? "",
+      target: targetOf(job),
+      volumes,
+      ...(bandwidth === undefined || isFinalSync ? {} : { bytesPerSecond: bytesOf(bandwidth) }),
+      retention: retentionOf(job),
+      settings: job.spec,
+      skipsUnchanged,
+      skipsFreeze: intervalSeconds !== undefined && intervalSeconds < FREEZES_FROM_SECONDS,
+      ...this.#retentionScope(guest),
+    };
+  }
+
+  async #correct(job: ReplicationJob): Promise<void> {
+    // The patch is valid only for this resourceVersion: the job may have reversed its direction again since.
+    const { resourceVersion } = job.metadata;
+    await patchStatus(this.#options, REPLICATION_JOBS, job, correction(job), { resourceVersion });
+  }
+
+  async #write(job: ReplicationJob, status: AgentJobStatus): Promise<void> {
+    await writeStatus(this.#options, REPLICATION_JOBS, job, status);
+  }
+}
+
+function lockOf(job: ReplicationJob): LockRequest {
+  return { operation: "Replication", name: job.metadata.name, target: targetOf(job) };
+}
+
+function isAskedFor({ spec, status }: ReplicationJob): boolean {
+  return spec.runNow !== undefined && spec.runNow !== status?.observedRunNow;
+}
+
+function sharedId(id: string): string {
+  return `two ReplicationJobs of the guest have the id ${id}, so it is not known whose copies are whose; delete one of them`;
+}
+
+export function retentionOf({ spec: { retention } }: { spec: Pick<ReplicationJob["spec"], "retention"> }): Retention {
+  return {
+    source: Math.max(1, retention.source.last),
+    target: Math.max(1, retention.target.last),
+    sourceGrid: retention.source.grid,
+    targetGrid: retention.target.grid,
+  };
+}

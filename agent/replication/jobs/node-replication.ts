@@ -1,0 +1,430 @@
+import {
+  type Guest,
+  isNewestOn,
+  MIGRATIONS,
+  type Migration,
+  pendingVolumes,
+  RECOVERY_POINTS,
+  type ReplicationJob,
+} from "../../../crds/index.ts";
+import { QuorateError } from "../../../lib/errors.ts";
+import type { WatchCache } from "../../../lib/kube/index.ts";
+import type { NodeCaches } from "../../caches.ts";
+import { Identity } from "../../cluster/identity/index.ts";
+import { type Guests, type GuestWatch, guestDefinition, vmidOf } from "../../guests/drivers/index.ts";
+import type { Ledger } from "../../ha/ledger/index.ts";
+import type { NodeAgentOptions } from "../../options.ts";
+import type { ChannelHandler } from "../../peer/index.ts";
+import { type GuestLocks, type TransferSlots, watchOf } from "../../runtime/index.ts";
+import { jobVmid, type Storages } from "../../storage/drivers/index.ts";
+import { transferAddresses } from "./addresses.ts";
+import { Bandwidth } from "./bandwidth.ts";
+import { JobRunner } from "./job-runner.ts";
+import { nodesOf, targetOf } from "./job-status.ts";
+import { type CloneGuard, type MirroredGuests, Reception } from "./reception.ts";
+import type { QuiesceLevel, ReplicationParts, ReplicationRequest } from "./request.ts";
+import { type MigratedDisks, ReverseReplication } from "./reverse-replication.ts";
+import { startTransferServer, TransferClient, type TransferPeer } from "./transfer/index.ts";
+import type { Transport } from "./transport.ts";
+import { withoutPause } from "./without-pause.ts";
+
+export interface NodeReplicationOptions
+  extends Pick<NodeAgentOptions, "random" | "node" | "namespace" | "host" | "client" | "clock" | "log"> {
+  readonly caches: NodeCaches;
+  readonly ledger: Pick<Ledger, "knowsLaterRun">;
+  readonly storages: Storages;
+  readonly drivers: Guests;
+  readonly guests: GuestWatch;
+  /** See `ReplicationParts.isAtRest`. */
+  readonly isAtRest: (guest: Guest) => Promise<boolean>;
+  readonly locks: GuestLocks;
+  readonly slots: TransferSlots;
+  /** See `ServedVolumes.report`. */
+  readonly report: () => Promise<void>;
+  /** Defaults to TLS with this node's certificate. */
+  readonly transport?: Transport;
+}
+
+/** A Migration's choice of encryption and network. */
+type TransferOptions = Pick<Migration["spec"], "type" | "network">;
+
+interface RunningSend {
+  readonly way: TransferOptions;
+  /** Defaults to all local volumes. */
+  readonly volumes?: ReplicationRequest["volumes"];
+  readonly bytesPerSecond?: number;
+  readonly onBytes: (bytes: number) => void;
+}
+
+/** For this long after a live migration, runs avoid pausing the guest. */
+const SPARED_MS = 30_000;
+
+/** A final sync skips a target that does not answer within this time, which allows for trying a second address. */
+const ANSWERS_WITHIN_MS = 3_000;
+/** Time limit of the final sync. After it, the guest may start elsewhere from an older copy. */
+const LAST_WITHIN_MS = 60_000;
+/** Once one target has the final sync, the others get this long, or as long as the first took if that is more. */
+const OTHERS_WITHIN_MS = 2_000;
+
+/** Replication on this node. It sends for its jobs and for moves; its `Reception` receives copies. */
+export class NodeReplication {
+  readonly #options: NodeReplicationOptions;
+  readonly #transport: Transport;
+  readonly #jobs: JobRunner;
+  /** Watched because a migration's target must listen in the network that the Migration names. */
+  readonly #migrations: WatchCache<Migration>;
+  readonly #bandwidth: Bandwidth;
+  readonly #reverseReplication: ReverseReplication;
+  /** Until when runs avoid pausing each guest, by name, in `Clock.elapsedMs` time. */
+  readonly #sparedUntil = new Map<string, number>();
+  readonly #reception: Reception;
+
+  constructor(options: NodeReplicationOptions) {
+    const { client, host, clock, log, node, namespace, caches, storages } = options;
+    this.#options = options;
+    this.#transport = options.transport ?? {
+      identity: new Identity({ client, host, clock, log, node, namespace }),
+      serve: startTransferServer,
+      connect: (...peer) => new TransferClient(...peer),
+    };
+    this.#migrations = watchOf(options, MIGRATIONS);
+    this.#reverseReplication = new ReverseReplication({
+      host,
+      clock,
+      log,
+      storages,
+      guest: (name) => caches.guest(name),
+      pinned: async () => {
+        const { items } = await client.list(RECOVERY_POINTS, { namespace });
+        return items.flatMap(({ spec }) => (spec.expiry === "Never" ? spec.location.branch : []));
+      },
+      onRemoved: this.onRecoveryPoint,
+      report: options.report,
+    });
+    caches.subscribe(() => this.#reverseReplication.follow());
+    this.#bandwidth = new Bandwidth(caches, clock);
+    this.#reception = new Reception({
+      ...options,
+      transport: this.#transport,
+      bandwidth: this.#bandwidth,
+      reverseReplication: this.#reverseReplication,
+      running: (guest) => this.#running(guest),
+    });
+    this.#jobs = new JobRunner({
+      ...options,
+      jobs: () => caches.jobs(),
+      guest: (name) => {
+        const guest = caches.guest(name);
+        return guest && options.guests.latest(guest);
+      },
+      cluster: () => caches.cluster(),
+      nodes: () => caches.nodes().map(({ metadata }) => metadata.name),
+      volumes: (guest) => storages.replicatedVolumes(guest),
+      storage: (name) => storages.of(name),
+      parts: (target, guest) => this.#parts(target, guest),
+    });
+  }
+
+  /** Starts the jobs that are due. */
+  tick(signal: AbortSignal): void {
+    // After a restore of etcd, a Guest may name the wrong node as having the newest data.
+    if (this.#options.caches.continues()) this.#jobs.tick(signal);
+  }
+
+  /** Ends all transfers that still write to this guest's volumes on this host. */
+  abortReceives(vmid: number): Promise<void> {
+    return this.#reception.abortReceives(vmid);
+  }
+
+  serveMirrors(mirrored: MirroredGuests): void {
+    this.#reception.mirrored = mirrored;
+  }
+
+  async identity() {
+    return await this.#transport.identity.current(this.addresses().slice(-1));
+  }
+
+  /** This node's transfer addresses: in the given network, or else on its corosync links. */
+  addresses(network?: string): string[] {
+    const { caches } = this.#options;
+    return transferAddresses(caches.self(), caches.cluster(), network);
+  }
+
+  /** The nodes for which snapshots of this vmid are kept. */
+  retentionScope(vmid: number) {
+    const { caches } = this.#options;
+    const mayHave = nodesOf(caches.jobs().filter(({ status }) => jobVmid(status?.jobId ?? "") === vmid));
+    return { nodes: caches.nodes().map(({ metadata }) => metadata.name), mayHave };
+  }
+
+  /** The callbacks through which a run checks and quiesces its guest. */
+  source(guest: Guest) {
+    return {
+      isAtRest: () => this.#options.isAtRest(guest),
+      isMigrating: () => this.#options.locks.isHeld(guest.metadata.name, "MigrationMemory"),
+      quiesce: this.#quiesce(guest, false),
+    };
+  }
+
+  async target(node: string, guest: string, way?: TransferOptions) {
+    return this.#transport.connect(await this.#peer(node, { metadata: { name: guest } }, way), this.#options.clock);
+  }
+
+  mayRun(guest: string): boolean {
+    return this.#running(guest) !== false;
+  }
+
+  /** Call when a recovery point was created or removed. */
+  readonly onRecoveryPoint = (): void => void this.#reception.recoveryPointsCreated++;
+
+  /** Whether the guest runs here. A guest that is about to start counts too: it may already have opened its disks. */
+  #running(guest: string): boolean | "unknown" {
+    const { guests, locks } = this.#options;
+    return guests.listed().has(guest) || locks.isHeld(guest, "Arrival") || guests.running(guest);
+  }
+
+  /** Runs the final sync to the guest's new node, with the encryption and network of its Migration, if any. */
+  async sendVolumes(guest: Guest, target: string, signal: AbortSignal): Promise<void> {
+    const { client, namespace, storages } = this.#options;
+    if (storages.localVolumes(guest).length === 0) return;
+    // Read from the API server: the cache may not show yet that this move must be encrypted.
+    const { items } = await client.list(MIGRATIONS, { namespace });
+    const requests = items
+      .filter(isOpen)
+      .map(({ spec }) => spec)
+      .filter((spec) => spec.guestName === guest.metadata.name && spec.targetNodeName === target);
+    const way = requests.find(({ type }) => type === "Secure") ?? requests[0];
+    await this.#send(guest, target, signal, await this.#parts(target, guest, way));
+  }
+
+  /** Replicates a running guest without pausing it, for a live migration or synchronous replication. */
+  async sendRunning(
+    guest: Guest,
+    target: string,
+    signal: AbortSignal,
+    { way, onBytes, ...limit }: RunningSend,
+  ): Promise<void> {
+    const parts = await this.#parts(target, guest, way);
+    await this.#send(guest, target, signal, { ...parts, quiesce: this.#quiesce(guest, true), onBytes }, limit);
+  }
+
+  /** Replicates the disks of a storage move to the job's target. The job's status does not show this run. */
+  async sendMoved(
+    job: ReplicationJob,
+    guest: Guest,
+    request: Pick<ReplicationRequest, "volumes" | "bytesPerSecond" | "settings">,
+    own: Partial<Pick<ReplicationParts, "quiesce" | "isAtRest" | "onProgress">>,
+    signal: AbortSignal,
+  ): Promise<void> {
+    const target = targetOf(job);
+    const parts = { ...(await this.#parts(target, guest)), ...own };
+    await this.#jobs.runNow({ ...request, job: job.status?.jobId ?? "", target }, guest, parts, signal);
+  }
+
+  /** Call after an incoming live migration. The guest's jobs run at once, and must not add to its downtime. */
+  arrivedLive(guest: string): void {
+    this.#sparedUntil.set(guest, this.#options.clock.elapsedMs() + SPARED_MS);
+  }
+
+  /**
+   * Prepares for reverse replication after the guest has migrated live from this node.
+   * @returns false if no job will send to this node; the caller must then handle the old disks
+   */
+  prepareReverseRun(guest: Guest, behind: MigratedDisks): boolean {
+    const { node, guests, storages } = this.#options;
+    // The job may already have reversed its direction.
+    if (![behind.target, node].some((end) => this.#jobTo(end, guest)?.spec.suspend === false)) return false;
+    // Refresh the list of running guests: incoming runs are refused while the guest seems to run here.
+    const left = () => behind.left().then(() => guests.observe());
+    const replicated = storages.replicatedVolumes(guest).map(({ volume }) => volume);
+    this.#reverseReplication.expect(vmidOf(guest), { ...behind, guest: guest.metadata.name, replicated, left });
+    return true;
+  }
+
+  #quiesce(guest: Guest, isLive: boolean): ReplicationParts["quiesce"] {
+    const { clock, drivers, locks, namespace } = this.#options;
+    const { name } = guest.metadata;
+    if (clock.elapsedMs() >= (this.#sparedUntil.get(name) ?? 0)) this.#sparedUntil.delete(name);
+    const pause = (level: QuiesceLevel) => drivers.quiesce(guestDefinition(guest, namespace), level);
+    const hasArrived = this.#sparedUntil.has(name) && guest.status?.state !== "Stopped";
+    const isSpared = isLive || hasArrived || locks.isHeld(name, "MigrationMemory");
+    return isSpared ? withoutPause(() => drivers.live.holdWrites({ namespace, name }), pause) : pause;
+  }
+
+  /** Creates a client for the channels of a live migration. */
+  async clientFor(guest: Guest, target: string, way: TransferOptions): Promise<TransferClient> {
+    return new TransferClient(await this.#peer(target, guest, way), this.#options.clock);
+  }
+
+  /** @param isAwaited admits a node without checking ClusterNodes, because a paused guest waits for its answer */
+  serveChannels(handler: ChannelHandler, isAwaited: (peer: string) => boolean): void {
+    this.#reception.channels = { handler, isAwaited };
+  }
+
+  guardClones(guard: CloneGuard): void {
+    this.#reception.clones = guard;
+  }
+
+  /** See `CloneGuard.save`. */
+  async saveClones(vmid: number): Promise<void> {
+    await this.#reception.clones?.save(vmid);
+  }
+
+  serveChannel(name: string, handler: ChannelHandler): void {
+    this.#reception.named.set(name, handler);
+  }
+
+  /** For `clientAt` and `serveAt`: the node's addresses in the cluster's network for migrations, and on all links. */
+  addressesOf(name: string): string[] {
+    const { caches } = this.#options;
+    const networks = [caches.cluster()?.spec.migration.network, undefined];
+    return [...new Set(networks.flatMap((network) => transferAddresses(caches.node(name), caches.cluster(), network)))];
+  }
+
+  /** Like `clientFor`, but works while the API server is unreachable. */
+  async clientAt(node: string, addresses: readonly string[]): Promise<TransferClient> {
+    return new TransferClient(
+      { node, addresses, identity: await this.#transport.identity.last() },
+      this.#options.clock,
+    );
+  }
+
+  serveAt(addresses: readonly string[]): Promise<void> {
+    return this.#reception.serveAt(addresses);
+  }
+
+  /** Finds a Migration in the watch cache, which may lack a new one. */
+  migration(uid: string): Migration | undefined {
+    return this.#migrations.list().find(({ metadata }) => metadata.uid === uid);
+  }
+
+  /** Performs one run to the target, under the id of the job with that target, or else under a temporary id. */
+  async #send(
+    guest: Guest,
+    target: string,
+    signal: AbortSignal,
+    parts: Omit<ReplicationParts, "record">,
+    limit: Pick<RunningSend, "bytesPerSecond" | "volumes"> = {},
+  ): Promise<void> {
+    const { node, storages } = this.#options;
+    const volumes = storages.localVolumes(guest).filter(({ volume }) => isNewestOn(node, guest, volume));
+    if (volumes.length === 0) return;
+    const job = this.#jobTo(target, guest);
+    // Job ids end in a node id, and those start at 1, so no real job has the suffix 0.
+    const jobId = job?.status?.jobId ?? `${guest.status?.vmid ?? 0}-0`;
+    await this.#jobs.runNow({ job: jobId, target, volumes, ...limit }, guest, parts, signal);
+  }
+
+  /**
+   * Runs the final sync of a guest that has just stopped here, to all targets in parallel. Skips targets that do not
+   * answer promptly or have no copy yet. Never throws.
+   */
+  async finalSync(guest: Guest, signal: AbortSignal): Promise<void> {
+    const { node, caches, clock } = this.#options;
+    if (this.#options.locks.isHeld(guest.metadata.name, "Standby", "Activation")) return;
+    const mirrored = this.#reception.mirrored?.finalSync(guest.metadata.name, signal);
+    const jobs = caches.jobs().filter((job) => job.spec.guestName === guest.metadata.name && !job.spec.suspend);
+    const over = new AbortController();
+    const limit = AbortSignal.any([signal, over.signal]);
+    const beganAt = clock.elapsedMs();
+    const first = Promise.withResolvers<void>();
+    const send = async (job: ReplicationJob) => {
+      if (targetOf(job) !== node && (await this.#hasCopy(targetOf(job), guest)))
+        await this.#jobs.runFinalSync(job, limit, first.resolve);
+    };
+    const wait = (ms: number) => clock.sleep(ms, limit).catch(() => undefined);
+    // One complete copy is enough for a restart elsewhere, so a slow target must not prolong the downtime.
+    const enough = first.promise.then(() => wait(Math.max(OTHERS_WITHIN_MS, clock.elapsedMs() - beganAt)));
+    await Promise.race([Promise.all(jobs.map(send)), enough, wait(LAST_WITHIN_MS)]);
+    over.abort();
+    await mirrored;
+  }
+
+  #jobTo(target: string, { metadata }: Pick<Guest, "metadata">): ReplicationJob | undefined {
+    return this.#options.caches.jobs().find((job) => job.spec.guestName === metadata.name && targetOf(job) === target);
+  }
+
+  async #hasCopy(target: string, guest: Guest): Promise<boolean> {
+    const asked = this.#parts(target, guest).then(async (parts) => {
+      const copies = await parts.target.describe(this.#options.storages.replicatedVolumes(guest));
+      return copies.every(({ id, exists }) => exists || pendingVolumes(guest).has(id.volume));
+    });
+    return Promise.race([asked.catch(() => false), this.#options.clock.sleep(ANSWERS_WITHIN_MS).then(() => false)]);
+  }
+
+  /** A change counter, incremented when incoming replication creates or removes a recovery point on this node. */
+  get recoveryPointsCreated(): number {
+    return this.#reception.recoveryPointsCreated;
+  }
+
+  get endpoint(): Reception["endpoint"] {
+    return this.#reception.endpoint;
+  }
+
+  /** Keeps the transfer server listening on the node's links and transfer networks, once it has a certificate. */
+  async serve(): Promise<void> {
+    const { caches } = this.#options;
+    this.#migrations.start().catch(() => undefined);
+    await this.#reception.keep();
+    const ofJobs = caches.jobs().map(({ spec }) => spec.transfer.network);
+    const ofMoves = this.#migrations
+      .list()
+      .filter(isOpen)
+      .map(({ spec }) => spec.network);
+    const networks = new Set([undefined, caches.cluster()?.spec.migration.network, ...ofJobs, ...ofMoves]);
+    await this.#reception.listenOn([...networks].flatMap((network) => this.addresses(network)));
+  }
+
+  /** Resolves when all runs have ended and the transfer server is closed. */
+  async close(): Promise<void> {
+    await this.#migrations.stop();
+    await this.#jobs.idle();
+    await this.#reception.close();
+  }
+
+  /** Builds the dependencies of a run to this target. @throws QuorateError if the target has no usable endpoint */
+  async #parts(targetName: string, guest: Guest, way?: TransferOptions) {
+    const { host, storages } = this.#options;
+    return {
+      host,
+      storage: (storage: string) => storages.of(storage),
+      target: await this.target(targetName, guest.metadata.name, way),
+      ...this.source(guest),
+    };
+  }
+
+  async #peer(targetName: string, guest: Pick<Guest, "metadata">, way?: TransferOptions): Promise<TransferPeer> {
+    const { caches } = this.#options;
+    const endpoint = caches.node(targetName)?.status?.agent?.transferEndpoint;
+    if (endpoint?.address === undefined) {
+      throw new QuorateError(
+        "TargetNotReady",
+        `the agent of node "${targetName}" has not reported its replication endpoint; see ClusterNode "${targetName}"`,
+      );
+    }
+    const { network, type, compression } = {
+      ...caches.cluster()?.spec.migration,
+      ...this.#jobTo(targetName, guest)?.spec.transfer,
+      ...way,
+    };
+    const addresses = transferAddresses(caches.node(targetName), caches.cluster(), network);
+    if (addresses.length === 0) {
+      const message = `node "${targetName}" has no address in ${network ?? "the links"}; give it one, or choose another network for copies`;
+      throw new QuorateError("NetworkUnreachable", message);
+    }
+    const identity = await this.#transport.identity.current([]);
+    return {
+      node: targetName,
+      addresses,
+      ...(endpoint.port === undefined ? {} : { port: endpoint.port }),
+      identity,
+      compression,
+      isInsecure: type === "Insecure",
+      sharedLimit: (address) => this.#bandwidth.sendingTo(address),
+    };
+  }
+}
+
+function isOpen({ status }: Migration): boolean {
+  return status?.completionTime === undefined;
+}

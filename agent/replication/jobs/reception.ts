@@ -1,0 +1,163 @@
+import type { NodeCaches } from "../../caches.ts";
+import type { Ledger } from "../../ha/ledger/index.ts";
+import type { NodeAgentOptions } from "../../options.ts";
+import { type ChannelHandler, DEFAULT_PORT, type TlsIdentity } from "../../peer/index.ts";
+import { KeyedMutex } from "../../runtime/index.ts";
+import type { Storages, VolumeRef } from "../../storage/drivers/index.ts";
+import type { Bandwidth } from "./bandwidth.ts";
+import type { ReverseReplication } from "./reverse-replication.ts";
+import { Admission, type TransferServer, type Verdict } from "./transfer/index.ts";
+import type { Transport } from "./transport.ts";
+
+/** What replication must know of mirrors. */
+export interface MirroredGuests {
+  /** Runs the final sync of a stopped or restored guest to the peer site. Never throws. */
+  finalSync(guest: string, signal: AbortSignal): Promise<void>;
+  /** As `Admission.vmidOf`, for standby copies. */
+  vmidOf(uid: string): number | undefined;
+  /** Whether node `from` may forward a standby copy to this node. Undefined if the vmid is not a standby copy's. */
+  mayForward(vmid: number, from: string): Verdict | undefined;
+  /** As `Admission.hasFileSystems`, for standby copies. */
+  hasFileSystems(vmid: number): boolean;
+  /** Called after a request of another node that may have changed this vmid's volumes. */
+  onReceived(vmid: number): void;
+  abortReceives(vmid: number): Promise<void>;
+}
+
+interface ReceptionOptions extends Pick<NodeAgentOptions, "node" | "host" | "clock" | "log"> {
+  readonly caches: NodeCaches;
+  readonly ledger: Pick<Ledger, "knowsLaterRun">;
+  readonly storages: Storages;
+  readonly transport: Transport;
+  readonly bandwidth: Bandwidth;
+  readonly reverseReplication: ReverseReplication;
+  readonly running: (guest: string) => boolean | "unknown";
+  readonly report: () => Promise<void>;
+}
+
+/** How often the server checks whether its certificate needs renewal or the CA has changed. */
+const IDENTITY_EVERY_MS = 30_000;
+
+/** Protects the clones of synchronous replication, which depend on their copies. */
+export interface CloneGuard {
+  /** Awaited before this node lists a guest's snapshots for the source of a run. */
+  beforeRun(vmid: number): Promise<void>;
+  beforeRemoval(volume: VolumeRef, job: string): Promise<void>;
+  /**
+   * Ends the guest's synchronous replication to this node, and keeps its clones as recovery points. Awaited before a
+   * copy is set aside, and before a mirror uses the copies.
+   * @param volume if given, only a session that covers this volume is ended
+   */
+  save(vmid: number, volume?: VolumeRef): Promise<void>;
+}
+
+/** The receiving side of replication: runs the node's transfer server and connects it to the admission checks. */
+export class Reception {
+  mirrored: MirroredGuests | undefined;
+  /** Serves the channels of live migrations. */
+  channels: { readonly handler: ChannelHandler; readonly isAwaited: (peer: string) => boolean } | undefined;
+  /** Handlers of other channels, by the name that their requests carry in place of a Migration's uid. */
+  readonly named = new Map<string, ChannelHandler>();
+  clones: CloneGuard | undefined;
+  recoveryPointsCreated = 0;
+  readonly #options: ReceptionOptions;
+  readonly #starts = new KeyedMutex();
+  #server: TransferServer | undefined;
+  #served: TlsIdentity | undefined;
+  #identityAt = Number.NEGATIVE_INFINITY;
+
+  constructor(options: ReceptionOptions) {
+    this.#options = options;
+  }
+
+  /** The transfer server's address and port. Undefined until it listens. */
+  get endpoint(): { address: string; port: number } | undefined {
+    return this.#server === undefined ? undefined : { address: this.#address() ?? "", port: this.#server.port };
+  }
+
+  async listenOn(addresses: readonly string[]): Promise<void> {
+    await this.#server?.listenOn(addresses);
+  }
+
+  async abortReceives(vmid: number): Promise<void> {
+    const { reverseReplication } = this.#options;
+    await Promise.all([
+      this.#server?.abortReceives(vmid),
+      this.mirrored?.abortReceives(vmid),
+      reverseReplication.forget(vmid),
+    ]);
+  }
+
+  async close(): Promise<void> {
+    await this.#server?.close();
+  }
+
+  /** Listens without the API server. Until that is reachable, only `isAwaited` nodes connect, without volume access. */
+  async serveAt(addresses: readonly string[]): Promise<void> {
+    await this.#starts.run("server", async () => {
+      if (this.#server !== undefined || addresses[0] === undefined) return;
+      const server = await this.#startServer(await this.#options.transport.identity.last(), addresses[0]);
+      await server.listenOn(addresses);
+    });
+  }
+
+  /** Starts the server once the node has a certificate, and keeps the certificate renewed. */
+  async keep(): Promise<void> {
+    const address = this.#address();
+    const now = this.#options.clock.elapsedMs();
+    if (address === undefined || (this.#server !== undefined && now - this.#identityAt < IDENTITY_EVERY_MS)) return;
+    const identity = await this.#options.transport.identity.current([address]);
+    this.#identityAt = now;
+    await this.#starts.run("server", async () => {
+      if (this.#server === undefined) await this.#startServer(identity, address);
+      // An outgoing run may have renewed the certificate since the last check.
+      else if (identity !== this.#served) this.#server.setIdentity(identity);
+      this.#served = identity;
+    });
+  }
+
+  async #startServer(identity: TlsIdentity, address: string): Promise<TransferServer> {
+    const { node, host, log, storages, caches, running, reverseReplication, bandwidth } = this.#options;
+    const admission = new Admission({ node, ...caches.admission, running, ledger: this.#options.ledger });
+    this.#server = await this.#options.transport.serve({
+      host,
+      clock: this.#options.clock,
+      storage: (name) => storages.of(name),
+      identity,
+      listen: { address, port: DEFAULT_PORT },
+      isMember: (peer) => this.channels?.isAwaited(peer) || admission.isMember(peer),
+      vmidOf: (uid) => admission.vmidOf(uid) ?? this.mirrored?.vmidOf(uid),
+      mayList: async (vmid, from) => {
+        const forwarded = this.mirrored?.mayForward(vmid, from);
+        const verdict = forwarded ?? admission.mayList(vmid, from);
+        if (verdict.allowed) await (forwarded ? this.clones?.save(vmid) : this.clones?.beforeRun(vmid));
+        if (verdict.allowed)
+          await reverseReplication.begins(vmid, from, () => admission.mayReceive(vmid, from).allowed);
+        return verdict;
+      },
+      mayReceive: async (vmid, from) => this.mirrored?.mayForward(vmid, from) ?? admission.mayReceive(vmid, from),
+      beforeRemoval: (volume, job) => this.clones?.beforeRemoval(volume, job),
+      beforeSetAside: (volume) => this.clones?.save(volume.vmid, volume),
+      onChanged: (vmid) => {
+        this.mirrored?.onReceived(vmid);
+        void reverseReplication.received(vmid);
+      },
+      hasFileSystems: (vmid) => admission.hasFileSystems(vmid) || this.mirrored?.hasFileSystems(vmid) === true,
+      sharedLimit: (address) => bandwidth.receivingAt(address),
+      report: this.#options.report,
+      channels: () => {
+        const { handler } = this.channels ?? {};
+        return handler && ((peer, request) => (this.named.get(request.migration) ?? handler)(peer, request));
+      },
+      onRecoveryPoint: () => this.recoveryPointsCreated++,
+      log: log.child({ part: "transfer" }),
+    });
+    log.info({ address, port: this.#server.port }, "transfers are served");
+    return this.#server;
+  }
+
+  /** The node's address in the first link's network, as the membership controller found it. */
+  #address(): string | undefined {
+    return this.#options.caches.self()?.status?.links?.find((link) => link.address !== undefined)?.address;
+  }
+}

@@ -1,0 +1,312 @@
+import { isDeepStrictEqual } from "node:util";
+import { type Cluster, findCondition, type Guest, hadMoves, type ReplicationJob } from "../../../crds/index.ts";
+import type { Clock } from "../../../lib/clock.ts";
+import { classify, QuorateError } from "../../../lib/errors.ts";
+import { rfc3339 } from "../../../lib/kube/index.ts";
+import type { Logger } from "../../../lib/log.ts";
+import { type GuestLock, type GuestLocks, MIGRATION, type TransferSlots } from "../../runtime/index.ts";
+import {
+  type GuestVolume,
+  inspectVolumes,
+  type JobId,
+  jobVmid,
+  neededBy,
+  type StorageDriver,
+  type VolumeState,
+  volumeName,
+} from "../../storage/drivers/index.ts";
+import { type AgentJobStatus, condition, nodesOf, ownedBefore, targetOf } from "./job-status.ts";
+import { type ConflictReason, mayBeRolledBack, planVolume } from "./planner.ts";
+import type { ReplicationTarget } from "./target.ts";
+
+/**
+ * The agent of the guest's node sets this condition on a deleted job. It is True when the copies are gone. The
+ * controller waits for that.
+ */
+export const COPIES_REMOVED = "CopiesRemoved";
+
+/**
+ * The condition by which the controllers permit removing a deleted job's copies. They do not set it if the job's
+ * namespace, Cluster or Guest is being deleted too.
+ */
+export const COPIES_UNWANTED = "CopiesUnwanted";
+
+const REMOVE_AGAIN_MS = 30_000;
+/** A removal that waits for the guest's lock blocks new runs, so it waits only briefly. */
+const LOCK_WITHIN_MS = 5_000;
+
+export interface RemovalOptions {
+  readonly node: string;
+  readonly namespace: string;
+  readonly clock: Clock;
+  readonly log: Logger;
+  readonly jobs: () => readonly ReplicationJob[];
+  readonly guest: (name: string) => Guest | undefined;
+  readonly cluster: () => Cluster | undefined;
+  /** The names of the cluster's nodes. */
+  readonly nodes: () => readonly string[];
+  /** The volumes of a guest that are to be replicated: on storages that are not shared. */
+  readonly volumes: (guest: Guest) => readonly GuestVolume[];
+  readonly storage: (name: string) => StorageDriver | undefined;
+  readonly parts: (target: string, guest: Guest) => Promise<{ readonly target: ReplicationTarget }>;
+  readonly locks: GuestLocks;
+  readonly slots: TransferSlots;
+}
+
+type WriteStatus = (job: ReplicationJob, status: AgentJobStatus) => Promise<void>;
+/** Performs one run of the job to this target. */
+type Send = (job: ReplicationJob, guest: Guest, target: string, signal: AbortSignal) => Promise<void>;
+
+/**
+ * Removes the copies of deleted jobs, if the controllers permit it and `removalPolicy` is not `Keep`. Only the node to
+ * which the guest is bound and on which it last ran does this, because only it can compare them with the guest's disks.
+ */
+export class Removals {
+  readonly #options: RemovalOptions;
+  readonly #write: WriteStatus;
+  readonly #send: Send;
+  /** When to retry each failed removal, by job name, in `Clock.elapsedMs` time. */
+  readonly #removeAt = new Map<string, number>();
+
+  constructor(options: RemovalOptions, write: WriteStatus, send: Send) {
+    this.#options = options;
+    this.#write = write;
+    this.#send = send;
+  }
+
+  /**
+   * @param job a deleted job with a unique id and no run in progress
+   * @returns a function that removes its copies, if that is due
+   */
+  due(job: ReplicationJob): (() => Promise<void>) | undefined {
+    const { clock, node, jobs, cluster } = this.#options;
+    for (const name of this.#removeAt.keys())
+      if (!jobs().some(({ metadata }) => metadata.name === name)) this.#removeAt.delete(name);
+    const { status, spec, metadata } = job;
+    if (status?.sourceNodeName !== node || status.jobId === undefined || spec.removalPolicy === "Keep")
+      return undefined;
+    if (status.lastAttemptTime === undefined || findCondition(job, COPIES_UNWANTED)?.status !== "True")
+      return undefined;
+    const answer = findCondition(job, COPIES_REMOVED);
+    if (answer?.status === "True" || clock.elapsedMs() < (this.#removeAt.get(metadata.name) ?? 0)) return undefined;
+    const guest = this.#options.guest(spec.guestName);
+    if (guest?.status?.nodeName !== node || guest.status?.lastNodeName !== node) return undefined;
+    if (jobVmid(status.jobId) !== guest.status?.vmid) return undefined;
+    // The permission may be older than the deletion of the Guest or the Cluster.
+    const isEnding = (object: Cluster | Guest | undefined) => object?.metadata.deletionTimestamp !== undefined;
+    if (isEnding(guest) || cluster() === undefined || isEnding(cluster())) return undefined;
+    return () => this.#remove(job, guest, answer === undefined);
+  }
+
+  async #remove(job: ReplicationJob, guest: Guest, unanswered: boolean): Promise<void> {
+    const { clock, log, namespace, node, volumes, storage, parts, nodes, locks, slots } = this.#options;
+    const { name } = job.metadata;
+    const answer = (holds: boolean, reason: string, message: string) => {
+      const before = ownedBefore(job);
+      const found = condition(job, COPIES_REMOVED, holds, reason, message, rfc3339(clock.wallMs()));
+      return this.#write(job, { ...before, conditions: [...(before.conditions ?? []), found] });
+    };
+    if (unanswered) await answer(false, "Removing", "the copies are being removed");
+    // The copy on the target of a migration is the disk with which the guest will start.
+    if (locks.isHeld(job.spec.guestName, ...MIGRATION, "Departure")) return;
+    const acquire = (operation: "Removal" | "Replication", target?: string) =>
+      locks.acquire(job.spec.guestName, { operation, name, target, timeoutMs: LOCK_WITHIN_MS });
+    let lock: GuestLock | undefined;
+    // A run may take long, and must not keep the guest's other operations waiting.
+    const send = async (target: string) => {
+      lock?.release();
+      lock = await acquire("Replication", target);
+      const slot = await slots.take("Incremental", lock.signal);
+      await this.#send(job, guest, target, lock.signal).finally(slot.release);
+      lock.release();
+      lock = await acquire("Removal");
+    };
+    try {
+      const targets = [...new Set([targetOf(job), ...(job.status?.copies ?? []).map((copy) => copy.nodeName)])];
+      // Probe the targets before taking the lock, so that an unreachable node does not block the guest's other jobs.
+      for (const target of targets.filter((each) => each !== node && nodes().includes(each)))
+        await (await parts(target, guest)).target.describe(volumes(guest));
+      lock = await acquire("Removal");
+      const now = this.#options.guest(job.spec.guestName);
+      if (now?.status?.nodeName !== node || now.status.lastNodeName !== node) return;
+      // A storage move that began before the deletion may still send its new disks.
+      const isMoving =
+        locks.isHeld(job.spec.guestName, "VolumeMove", "VolumeMoveRestart", "UnfinishedSwitch") ||
+        !isDeepStrictEqual(volumes(now), volumes(guest));
+      const storages = hadMoves(now) && !isMoving ? this.#options.cluster()?.spec.storages : undefined;
+      const left = await removeCopies({
+        job: job.status?.jobId ?? "",
+        source: node,
+        targets,
+        mayHave: nodesOf(
+          this.#options.jobs().filter((each) => each !== job && each.spec.guestName === job.spec.guestName),
+        ),
+        nodes: nodes(),
+        volumes: volumes(guest),
+        strayStorages: storages?.map((each) => each.name) ?? [],
+        storage,
+        client: async (target) => (await parts(target, guest)).target,
+        send,
+      });
+      if (isMoving) throw new QuorateError("Locked", "a storage move of the guest may leave further copies");
+      log.info({ job: name, namespace, left }, "the copies of a deleted job are removed");
+      await answer(true, "Removed", left.length === 0 ? "the copies are gone" : `left alone: ${left.join("; ")}`);
+    } catch (error) {
+      const { reason, message } = classify(error);
+      log.warn({ job: name, namespace, reason }, `copies of a deleted job stay for now: ${message}`);
+      this.#removeAt.set(name, clock.elapsedMs() + REMOVE_AGAIN_MS);
+      await answer(false, reason, `${message}; it is tried again. To let them stay, set spec.removalPolicy to Keep`);
+    } finally {
+      lock?.release();
+    }
+  }
+}
+
+type Client = Pick<ReplicationTarget, "describe" | "remove" | "setAside">;
+
+export interface RemovalParts {
+  readonly job: JobId;
+  /** This node. The caller has checked that the guest is bound to it and last ran on it. */
+  readonly source: string;
+  /** The nodes that may have a copy of this job. */
+  readonly targets: readonly string[];
+  readonly nodes: readonly string[];
+  /** The nodes that may have a copy of another job of the guest. */
+  readonly mayHave: readonly string[];
+  readonly volumes: readonly GuestVolume[];
+  /** The storages on which a storage move may have left copies. */
+  readonly strayStorages?: readonly string[];
+  readonly storage: (name: string) => StorageDriver | undefined;
+  readonly client: (target: string) => Promise<Client>;
+  /** Performs one run of the job to this target. */
+  readonly send: (target: string) => Promise<void>;
+}
+
+/**
+ * Removes the copies of a deleted job from other nodes, and then its snapshots from this node. Nothing is removed
+ * unless this node has all data of all copies. A target refuses if the volume is not this job's copy, or if the guest
+ * runs or last ran there. Safe to interrupt and repeat.
+ * @returns what was kept, and why
+ * @throws QuorateError if a node that may have a copy is unreachable, or a copy has data that this node lacks
+ */
+export async function removeCopies(parts: RemovalParts): Promise<string[]> {
+  const { job, source, targets, nodes, volumes } = parts;
+  const others = targets.filter((node) => node !== source);
+  const clients = new Map<string, Client>();
+  for (const node of others.filter((each) => nodes.includes(each))) clients.set(node, await parts.client(node));
+  const check = async () => {
+    const written = [];
+    for (const [node, client] of clients) {
+      const copies = await client.describe(volumes);
+      const disks = await inspectVolumes(volumes, (volume) => driverOf(parts, volume));
+      const [disk] = disks.filter((each, i) => !isRedundant(parts, each, copies[i], node));
+      if (disk !== undefined) written.push({ node, name: volumeName(disk.id) });
+    }
+    return written;
+  };
+  // A cancelled live migration leaves a zvol with one written block. Only a run can show whether that is real data.
+  const doubtful = await check();
+  for (const { node } of doubtful) await parts.send(node);
+  const [written] = doubtful.length === 0 ? [] : await check();
+  if (written !== undefined)
+    throw new QuorateError("Diverged", `no copy is removed: ${written.name} on ${written.node} was written to`);
+  const left: string[] = [];
+  for (const [node, client] of clients)
+    for (const volume of volumes) {
+      try {
+        await client.remove(job, volume);
+        await setStraysAside(parts, client, volume, node);
+      } catch (error) {
+        const { reason, message } = classify(error);
+        if (reason !== "NotOurs" && reason !== "OtherGuest") throw error;
+        left.push(message);
+      }
+    }
+  for (const volume of volumes) await forgetHere(parts, volume);
+  const gone = others.filter((node) => !nodes.includes(node));
+  return [...left, ...gone.map((node) => `${node} is no node of the cluster any more`)];
+}
+
+/**
+ * Whether the guest's disk has all data of the copy. This compares snapshots, because the disk may have been lost,
+ * recreated or restored since the guest last ran.
+ * @returns false if the copy reports a few written bytes, which may be an artifact of a rollback
+ * @throws QuorateError if the job's copy on `node` has data that `disk` lacks
+ */
+function isRedundant(
+  { job, source }: RemovalParts,
+  disk: VolumeState,
+  copy: VolumeState | undefined,
+  node: string,
+): boolean {
+  if (copy?.exists !== true || copy.replicaOf !== job) return true;
+  const refusal = (reason: ConflictReason, why: string) =>
+    new QuorateError(reason, `no copy is removed: ${volumeName(disk.id)} on ${node} ${why}`);
+  if (!disk.exists || disk.replicaOf !== undefined)
+    throw refusal("DataMissing", `may be all that is left, because ${source} does not have the guest's own disk`);
+  // Ignore encryption: it can forbid sending, but does not affect the comparison.
+  const { encrypted: _, ...data } = disk;
+  const plan = planVolume(data, copy);
+  const why = `has data that the guest's disk on ${source} lacks`;
+  if (plan.kind === "conflict") throw refusal(plan.reason, why);
+  if (plan.kind !== "incremental") return true;
+  if (plan.beyond === "Keep" || !mayBeRolledBack(copy)) throw refusal("Diverged", why);
+  return (copy.writtenBytes ?? 0) === 0;
+}
+
+/**
+ * Turns copies that a storage move left on other storages into recovery points, as they may share no snapshot with the
+ * guest's disk. The target cleans them up itself only while it has a copy on the volume's current storage.
+ * @throws QuorateError if such a copy may have the newest data
+ */
+async function setStraysAside(parts: RemovalParts, client: Client, volume: GuestVolume, node: string): Promise<void> {
+  const { job, source, strayStorages = [] } = parts;
+  for (const storage of strayStorages.filter((each) => each !== volume.storage && !parts.storage(each)?.shared)) {
+    const stray = { ...volume, storage };
+    const [copy] = await client.describe([stray]).catch((error: unknown) => {
+      if (classify(error).reason !== "StorageMissing") throw error;
+      return [];
+    });
+    if (copy?.partial !== undefined && !copy.exists) await client.remove(job, stray);
+    if (copy?.exists !== true || copy.replicaOf !== job) continue;
+    const [disk] = await driverOf(parts, volume).inspect([volume]);
+    const isNewer = (copy.versions.at(-1)?.stamp?.run ?? 0) > (disk?.stamp?.run ?? 0);
+    if (disk?.exists !== true || disk.replicaOf !== undefined || isNewer) {
+      const message = `${volumeName(volume)} on storage "${storage}" of ${node} has data that ${source} lacks`;
+      throw new QuorateError("DataMissing", message);
+    }
+    await client.setAside(job, stray);
+  }
+}
+
+function driverOf({ storage }: RemovalParts, volume: GuestVolume): StorageDriver {
+  const driver = storage(volume.storage);
+  if (driver !== undefined) return driver;
+  const message = `storage "${volume.storage}" of volume "${volume.volume}" is not on this node`;
+  throw new QuorateError("StorageMissing", message);
+}
+
+/** Removes the job's snapshots, holds and bookmarks from this node. Other nodes' bases are left to later runs. */
+async function forgetHere(parts: RemovalParts, volume: GuestVolume): Promise<void> {
+  const { job, source, targets, nodes, mayHave } = parts;
+  const driver = driverOf(parts, volume);
+  const { replication } = driver;
+  if (replication === undefined) return;
+  const [state] = await driver.inspect([volume]);
+  if (state?.exists !== true) return;
+  const counts = (node: string) => node !== source && !targets.includes(node) && nodes.includes(node);
+  const needed = new Set(neededBy(state, { counts, mayHave }).map(({ id }) => id));
+  const own = state.versions.filter((snapshot) => snapshot.job === job && !needed.has(snapshot.id));
+  await replication.mark(
+    volume,
+    targets.map((node) => ({ node })),
+  );
+  await replication.discard(volume, job, own);
+  await replication.moveCursor?.(volume, undefined, state.cursors?.filter((cursor) => cursor.job === job) ?? []);
+  const others = state.versions.filter((snapshot) => snapshot.holds > 0 && snapshot.job !== job);
+  await replication.release(
+    volume,
+    job,
+    others.map(({ name }) => name),
+  );
+}

@@ -1,0 +1,167 @@
+import { basename } from "node:path";
+import type { Guest } from "../../../crds/index.ts";
+import type { Clock } from "../../../lib/clock.ts";
+import { classify } from "../../../lib/errors.ts";
+import { rfc3339 } from "../../../lib/kube/index.ts";
+import type { Logger } from "../../../lib/log.ts";
+import type { Host } from "../../host/index.ts";
+import { KeyedMutex } from "../../runtime/index.ts";
+import {
+  isUserId,
+  type Snapshot,
+  type Storages,
+  type VolumeRef,
+  type VolumeState,
+} from "../../storage/drivers/index.ts";
+import { forgetHandover, type HandoverRecord, rememberHandover } from "./handover-disks.ts";
+
+/** The disks that a guest left on this node when it migrated live. */
+export interface MigratedDisks {
+  /** The guest's new node, and its run number there. */
+  readonly target: string;
+  readonly run: number;
+  readonly volumes: readonly VolumeRef[];
+  /** The ids of the migration's snapshots, by volume. */
+  readonly versions: Readonly<Record<string, string>>;
+  /** Resolves when the migration has ended the guest's process here. */
+  readonly left: () => Promise<void>;
+}
+
+interface Expected extends MigratedDisks {
+  readonly guest: string;
+  /** The volumes that a job sends. */
+  readonly replicated: readonly string[];
+}
+
+interface Pending extends Expected {
+  readonly recoveryPoints: HandoverRecord["volumes"][number][];
+  readonly dataTime: string;
+  areCopies?: true;
+  /** The highest run number that the guest is known to have reached from `run` by live migrations alone. */
+  lastRun: number;
+}
+
+interface RunsBackOptions {
+  readonly host: Host;
+  readonly clock: Clock;
+  readonly log: Logger;
+  readonly storages: Pick<Storages, "of">;
+  readonly guest: (name: string) => Guest | undefined;
+  /** Lists the on-disk names of the recovery points with `expiry: Never`. */
+  readonly pinned: () => Promise<readonly string[]>;
+  readonly onRemoved: () => void;
+  readonly report: () => Promise<void>;
+}
+
+/**
+ * Prepares the source of a live migration for reverse replication, by rolling its disks back to the migration's
+ * snapshot. Their last state is kept as recovery points for a failover, until the first reverse run has arrived. If the
+ * agent restarts meanwhile, they remain as ordinary recovery points.
+ */
+export class ReverseReplication {
+  readonly #options: RunsBackOptions;
+  /** The guests that await their first reverse run, by vmid. */
+  readonly #pending = new Map<number, Pending>();
+  readonly #mutex = new KeyedMutex();
+
+  constructor(options: RunsBackOptions) {
+    this.#options = options;
+  }
+
+  expect(vmid: number, expected: Expected): void {
+    const dataTime = rfc3339(this.#options.clock.wallMs());
+    this.#pending.set(vmid, { ...expected, dataTime, recoveryPoints: [], lastRun: expected.run });
+  }
+
+  /** Tracks further live migrations, which alone use the reserved run number. Call whenever a Guest changes. */
+  follow(): void {
+    for (const pending of this.#pending.values()) {
+      const { run, reservedRun } = this.#options.guest(pending.guest)?.status ?? {};
+      if (reservedRun === pending.lastRun + 1 && run?.number === reservedRun) pending.lastRun = reservedRun;
+    }
+  }
+
+  /** Call before the guest's disks are used on this node. Resolves once this class has stopped changing them. */
+  forget(vmid: number): Promise<void> {
+    return this.#serialized(vmid, async () => void this.#pending.delete(vmid));
+  }
+
+  /**
+   * Rolls the disks back when a reverse run begins. Does nothing if the guest has restarted since the migration,
+   * because it may have started from an older copy.
+   * @param mayChange whether node `from` may change the disks here
+   */
+  begins(vmid: number, from: string, mayChange: () => boolean): Promise<void> {
+    return this.#serialized(vmid, async (pending) => {
+      const run = this.#options.guest(pending.guest)?.status?.run?.number;
+      if (pending.areCopies || run !== pending.lastRun || (run === pending.run && from !== pending.target)) return;
+      await pending.left();
+      if (mayChange()) await this.#rollBackWithRecoveryPoint(vmid, pending);
+    });
+  }
+
+  /**
+   * Call after each receive. Removes the migration's recovery points once every copy has a snapshot from after the
+   * migration, which includes their data. Never throws.
+   */
+  received(vmid: number): Promise<void> {
+    return this.#serialized(vmid, async ({ areCopies, volumes, replicated, run, lastRun, recoveryPoints }) => {
+      if (!areCopies) return;
+      const { host, storages, pinned, onRemoved } = this.#options;
+      const sent = volumes.filter(({ volume }) => replicated.length === 0 || replicated.includes(volume));
+      const isLater = ({ stamp }: Snapshot) => stamp !== undefined && stamp.run >= run && stamp.run <= lastRun;
+      for (const ref of sent) if (!(await this.#inspect(ref))?.versions.some(isLater)) return;
+      const wanted = await pinned();
+      this.#pending.delete(vmid);
+      await forgetHandover(host, vmid);
+      for (const { ref, branch: name } of recoveryPoints.filter(({ branch }) => !wanted.includes(branch))) {
+        const kept = storages.of(ref.storage)?.recoveryPoints;
+        if ((await kept?.list())?.some((one) => one.name === name && !one.hasForeignData)) await kept?.destroy(name);
+        onRemoved();
+      }
+    }).catch((error: unknown) =>
+      this.#options.log.warn({ vmid }, `the disks from before a live migration are kept: ${classify(error).message}`),
+    );
+  }
+
+  /**
+   * Turns all disks into copies before the first stream, because a guest cannot start from a mix of disks and copies.
+   * After a failure, the next request continues with the remaining disks.
+   */
+  async #rollBackWithRecoveryPoint(vmid: number, pending: Pending): Promise<void> {
+    const { host, storages, clock } = this.#options;
+    const disks = [];
+    for (const ref of pending.volumes) {
+      const state = await this.#inspect(ref);
+      const base = state?.versions.find(({ id }) => id === pending.versions[ref.volume]);
+      // Jobs and the mirror take snapshots while the memory is copied.
+      const isOfMigration = ({ order, job, stamp }: Snapshot) =>
+        order <= (base?.order ?? 0) || (job !== undefined && !isUserId(job) && stamp?.run === base?.stamp?.run);
+      // The disks have changed since the migration, so leave them to the run's ordinary planning.
+      if (base?.job === undefined || !state?.versions.every(isOfMigration) || (state.stamp?.run ?? 0) >= pending.run)
+        return void this.#pending.delete(vmid);
+      if (state.replicaOf === undefined) disks.push({ ref, job: base.job, base });
+    }
+    for (const { ref, job, base } of disks) {
+      const path = await storages
+        .of(ref.storage)
+        ?.replication?.rollBackWithRecoveryPoint(ref, job, base, clock.wallMs(), true);
+      if (path !== undefined) pending.recoveryPoints.push({ ref, version: base.id, branch: basename(path) });
+    }
+    const { run, dataTime, recoveryPoints: volumes } = pending;
+    if (volumes.length === pending.volumes.length) await rememberHandover(host, vmid, { run, dataTime, volumes });
+    pending.areCopies = true;
+    void this.#options.report();
+  }
+
+  async #inspect(ref: VolumeRef): Promise<VolumeState | undefined> {
+    return (await this.#options.storages.of(ref.storage)?.inspect([ref]))?.[0];
+  }
+
+  async #serialized(vmid: number, work: (pending: Pending) => Promise<void>): Promise<void> {
+    await this.#mutex.run(`${vmid}`, async () => {
+      const pending = this.#pending.get(vmid);
+      if (pending !== undefined) await work(pending);
+    });
+  }
+}

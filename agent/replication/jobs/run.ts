@@ -1,0 +1,354 @@
+import { type Clock, systemClock } from "../../../lib/clock.ts";
+import { classify, QuorateError } from "../../../lib/errors.ts";
+import { rfc3339 } from "../../../lib/kube/index.ts";
+import { takeSet } from "../../protection/snapshots/index.ts";
+import {
+  type GuestVolume,
+  inspectVolumes,
+  isUserId,
+  jobVmid,
+  nextStamp,
+  type OtherNodes,
+  type Stamp,
+  type StorageDriver,
+  snapshotName,
+  type VolumeRef,
+  type VolumeState,
+  volumeName,
+} from "../../storage/drivers/index.ts";
+import { conflictsToSetAside } from "./conflicting-copies.ts";
+import {
+  type ConflictReason,
+  epochOn,
+  newestCompleteSet,
+  planVolume,
+  type Retention,
+  type VolumePlan,
+} from "./planner.ts";
+import type { ReplicationParts, ReplicationRequest, ReplicationResult, ReplicationSuccess } from "./request.ts";
+import { RunLog } from "./run-log.ts";
+import { SnapshotMutex } from "./snapshot-mutex.ts";
+import { observedUnchanged, type Source, surveyedUnchanged, type Unchanged } from "./unchanged.ts";
+import { VolumeRun } from "./volume-run.ts";
+
+/**
+ * Performs one run: quiesce the guest, snapshot all volumes, resume the guest, send each volume, verify, record, and
+ * only then remove the old base. The caller ensures that this node owns the guest and that the job has no other run.
+ *
+ * A run may be killed at any point, because all state between runs is on the storages. The next run inspects both sides
+ * and continues from their newest common snapshot.
+ */
+export async function replicate(
+  request: ReplicationRequest,
+  parts: ReplicationParts,
+  signal?: AbortSignal,
+): Promise<ReplicationResult> {
+  const log = new RunLog(parts.clock ?? systemClock);
+  const run = () => new Run(request, parts, log, signal).execute();
+  // Slow snapshots get more time with each try.
+  const again = (error: unknown) => {
+    const { reason, message } = classify(error);
+    if (reason !== "SnapshotsTooSlow") throw error;
+    log.add(message);
+    return run();
+  };
+  try {
+    const success = await parts.target.session(() => run().catch(again).catch(again), signal);
+    return { outcome: "Succeeded", ...success, log: log.lines };
+  } catch (error) {
+    const cause: unknown = signal?.reason;
+    const isNamed = cause instanceof QuorateError && cause.reason === "Aborted";
+    const aborted = isNamed ? cause : new QuorateError("Aborted", `job ${request.job}: the run was aborted`);
+    const { reason, class: errorClass, message } = signal?.aborted === true ? aborted : classify(error);
+    log.add(`failed: ${reason}: ${message}`);
+    return { outcome: "Failed", reason, class: errorClass, message, log: log.lines };
+  }
+}
+
+function missingOn(copies: readonly VolumeState[], disks: readonly VolumeState[]): Pick<ReplicationSuccess, "missing"> {
+  const missing = disks.flatMap(({ versions }, i) =>
+    versions.filter(({ job, id }) => isUserId(job) && !copies[i]?.versions.some((there) => there.id === id)),
+  );
+  return missing.length === 0 ? {} : { missing: [...new Set(missing.map(({ name }) => name))] };
+}
+
+/** The state of a run that has taken its snapshots and is ready to send. */
+interface PreparedRun {
+  readonly kind: "Prepared";
+  readonly disks: readonly VolumeState[];
+  readonly volumes: readonly VolumeRun[];
+  readonly name: string;
+}
+
+interface ConflictingCopies {
+  readonly kind: "Conflicting";
+  readonly reasons: readonly (ConflictReason | undefined)[];
+}
+
+class Run {
+  readonly #snapshotMutex: SnapshotMutex;
+  readonly #startedMs: number;
+  /** Lets other runs remove the snapshots that this run had reserved for sending. */
+  #endUse = () => {};
+  #consistency: ReplicationSuccess["consistency"];
+  readonly #request: ReplicationRequest;
+  readonly #parts: ReplicationParts;
+  readonly #log: RunLog;
+  readonly #signal: AbortSignal | undefined;
+  readonly #clock: Clock;
+  readonly #others: OtherNodes;
+  readonly #retention: Retention;
+  /** One driver per storage for the whole run: volumes with the same driver object are snapshotted together. */
+  readonly #drivers = new Map<string, StorageDriver>();
+
+  constructor(request: ReplicationRequest, parts: ReplicationParts, log: RunLog, signal: AbortSignal | undefined) {
+    this.#request = request;
+    this.#parts = parts;
+    this.#log = log;
+    this.#snapshotMutex = SnapshotMutex.of(parts.host, jobVmid(request.job));
+    this.#signal = signal;
+    this.#clock = parts.clock ?? systemClock;
+    this.#startedMs = this.#clock.elapsedMs();
+    const { source, target, nodes, mayHave, retention = { source: 1, target: 1 } } = request;
+    this.#retention = retention;
+    this.#others = {
+      counts: (node) => node !== source && node !== target && (nodes === undefined || nodes.includes(node)),
+      ...(mayHave === undefined ? {} : { mayHave }),
+    };
+  }
+
+  async execute(): Promise<ReplicationSuccess> {
+    const { job, source, target, volumes } = this.#request;
+    this.#log.add(`job ${job} from ${source} to ${target}`);
+    if (volumes.length === 0)
+      throw new QuorateError("NothingToReplicate", `job ${job}: the guest has no volume to replicate`);
+    return this.#update(true).finally(() => this.#endUse());
+  }
+
+  async #update(maySetAside: boolean): Promise<ReplicationSuccess> {
+    const copies = await this.#parts.target.describe(this.#request.volumes);
+    const begun =
+      (await surveyedUnchanged(this.#source(), copies)) ??
+      (await this.#snapshotMutex.take(() => this.#begin(copies, maySetAside)));
+    if (begun.kind === "Unchanged") return this.#confirm(begun, copies);
+    if (begun.kind === "Prepared") return this.#send(begun);
+    await this.#setAside(begun);
+    return this.#update(false);
+  }
+
+  /** Inspects the source once, for all decisions of the run. */
+  async #begin(
+    copies: readonly VolumeState[],
+    maySetAside: boolean,
+  ): Promise<Unchanged | PreparedRun | ConflictingCopies> {
+    const disks = await this.#inspect();
+    const reasons = maySetAside ? conflictsToSetAside(this.#request, disks, copies) : [];
+    if (reasons.some((reason) => reason !== undefined)) {
+      // Plan first, which throws on other conflicts: a copy must not be set aside for a run that fails anyway.
+      this.#plan(
+        disks,
+        copies.map((copy, i) => (reasons[i] === undefined ? copy : { ...copy, exists: false, versions: [] })),
+      );
+      return { kind: "Conflicting", reasons };
+    }
+    const unchanged = await observedUnchanged(this.#source(), disks, copies);
+    if (unchanged !== undefined) return unchanged;
+    const volumes = this.#plan(disks, copies);
+    this.#endUse = this.#snapshotMutex.use(volumes.flatMap(({ plan }) => plan.via));
+    for (const volume of volumes) await volume.prepare();
+    const name = await this.#snapshot(volumes, await this.#stamp(disks));
+    const [now, whole] = [await this.#inspect(), newestCompleteSet(copies)?.name];
+    for (const [i, volume] of volumes.entries()) await volume.made(now[i], name, whole);
+    return { kind: "Prepared", disks, volumes, name };
+  }
+
+  async #send({ disks, volumes, name }: PreparedRun): Promise<ReplicationSuccess> {
+    const sent: Awaited<ReturnType<VolumeRun["send"]>>[] = [];
+    for (const volume of volumes) sent.push(await volume.send());
+    this.#endUse();
+    const after = await this.#verify(volumes);
+    const bytes = sent.reduce((sum, volume) => sum + volume.bytes, 0);
+    const success: ReplicationSuccess = {
+      snapshot: name,
+      createdAt: sent[0]?.createdAt ?? 0,
+      consistency: this.#consistency,
+      volumes: sent.map(({ createdAt: _, ...volume }) => volume),
+      bytes,
+      durationSeconds: this.#seconds(),
+      ...missingOn(after, disks),
+    };
+    this.#log.add(`${name} is on ${this.#request.target}: ${bytes} bytes in ${success.durationSeconds} s`);
+    await this.#parts.record(success, this.#log.lines);
+    // The data is safe at this point. If the cleanup fails, the next run repeats it.
+    await this.#tidy(volumes, after);
+    return success;
+  }
+
+  async #stamp(disks: readonly VolumeState[], observedMs?: number): Promise<Stamp | undefined> {
+    const atRest = (await this.#parts.isAtRest?.()) === true;
+    const wallMs = observedMs ?? this.#clock.wallMs();
+    const [stamp, { mirror, job }] = [nextStamp(disks, { atRest, wallMs }), this.#request];
+    if (mirror === undefined) return stamp;
+    if (stamp === undefined || disks.some(({ replicaOf }) => replicaOf !== undefined))
+      throw new QuorateError("TargetNotReady", `job ${job}: the disks here are not yet those of the guest's last run`);
+    const epoch = epochOn(disks);
+    const { sourceDataTime: _, ...lineage } = stamp;
+    if (epoch <= mirror.epoch) return { ...lineage, ...mirror, volumes: disks.length, dataTime: rfc3339(wallMs) };
+    throw new QuorateError(
+      "StaleEpoch",
+      `job ${job}: the disks here are of epoch ${epoch}, but their GuestMirror is of epoch ${mirror.epoch}. Is it from a backup?`,
+    );
+  }
+
+  async #confirm({ disks, current, stamp }: Unchanged, copies: readonly VolumeState[]): Promise<ReplicationSuccess> {
+    const { job, target } = this.#request;
+    for (const { ref, last } of current) await this.#parts.target.confirm(job, ref, last, stamp);
+    const success: ReplicationSuccess = {
+      snapshot: current[0]?.last.name ?? "",
+      createdAt: Date.parse(stamp.dataTime) / 1000,
+      volumes: current.map(({ ref, last }) => ({ volume: ref.volume, kind: "incremental", id: last.id, bytes: 0 })),
+      bytes: 0,
+      durationSeconds: this.#seconds(),
+      ...missingOn(copies, disks),
+    };
+    this.#log.add(`nothing was written since ${success.snapshot}, which ${target} has`);
+    await this.#parts.record(success, this.#log.lines);
+    return success;
+  }
+
+  async #setAside({ reasons }: ConflictingCopies): Promise<void> {
+    const { job, volumes, target } = this.#request;
+    for (const [i, ref] of volumes.entries()) {
+      if (reasons[i] === undefined) continue;
+      const kept = await this.#parts.target.setAside(job, ref);
+      this.#log.add(`${ref.volume}: ${reasons[i]}; what ${target} had is kept there as ${kept}`);
+    }
+  }
+
+  /** Plans all volumes, and throws on conflicts before anything is changed or the guest is quiesced. */
+  #plan(here: readonly VolumeState[], there: readonly VolumeState[]): VolumeRun[] {
+    const { volumes, target, settings, mirror } = this.#request;
+    const planned: VolumeRun[] = [];
+    const conflicts: Extract<VolumePlan, { kind: "conflict" }>[] = [];
+    volumes.forEach((ref, i) => {
+      const [source, copy] = [here[i], there[i]];
+      if (source === undefined || copy === undefined)
+        throw new QuorateError("InternalError", `no state of ${volumeName(ref)}`);
+      // The Guest and its jobs still name the old node for a moment after a move.
+      if (source.replicaOf !== undefined && mirror === undefined)
+        throw new QuorateError("TargetNotReady", `${volumeName(ref)} is a copy here, and is not sent`);
+      const plan = planVolume(source, copy, this.#others, settings?.existingSnapshots, mirror && []);
+      // The peer would have no snapshot in common with the migration's target.
+      if (plan.kind === "full" && mirror !== undefined && this.#parts.isMigrating?.())
+        throw new QuorateError("Locked", `the first copy of ${volumeName(ref)} waits for the end of a live migration`);
+      if (plan.kind === "conflict") conflicts.push(plan);
+      else planned.push(this.#volumeRun(ref, source, copy, plan));
+    });
+    const [first] = conflicts;
+    if (first !== undefined)
+      throw new QuorateError(first.reason, `to ${target}: ${conflicts.map(({ message }) => message).join("\n")}`);
+    return planned;
+  }
+
+  #volumeRun(ref: GuestVolume, source: VolumeState, target: VolumeState, plan: VolumeRun["plan"]): VolumeRun {
+    const { replication, type } = this.#driver(ref);
+    if (replication === undefined) {
+      const message = `storage "${ref.storage}" is a ${type}, which cannot be replicated; exclude volume "${ref.volume}"`;
+      throw new QuorateError("StorageNotReplicable", message);
+    }
+    return new VolumeRun(
+      {
+        request: this.#request,
+        parts: this.#parts,
+        log: this.#log,
+        clock: this.#clock,
+        others: this.#others,
+        retention: this.#retention,
+        signal: this.#signal,
+        snapshotMutex: this.#snapshotMutex,
+      },
+      { ref, storage: replication, source, target, plan },
+    );
+  }
+
+  /** @returns the name of the snapshots */
+  async #snapshot(volumes: readonly VolumeRun[], stamp: Stamp | undefined): Promise<string> {
+    const { job, skipsFreeze, mirror, target } = this.#request;
+    const taken = new Set(volumes.flatMap((volume) => volume.names));
+    const name = snapshotName(job, this.#clock.wallMs(), taken);
+    const { host, quiesce } = this.#parts;
+    const inspect = () => this.#inspect();
+    const held = await takeSet({
+      host,
+      owner: job,
+      name,
+      volumes,
+      inspect,
+      quiesce,
+      stamp,
+      // Other jobs also send a snapshot marked as a node's base, so mark several volumes only once all have it.
+      newestOn: mirror === undefined && volumes.length === 1 ? target : undefined,
+      skipsFreeze,
+      signal: this.#signal,
+    });
+    this.#consistency = held.consistency;
+    if (held.note !== undefined) this.#log.add(held.note);
+    this.#log.add(`snapshot ${name} of ${volumes.length} volume(s)`);
+    return name;
+  }
+
+  /** Checks that the target lists the new snapshots. An acknowledgement alone is not enough. */
+  async #verify(volumes: readonly VolumeRun[]): Promise<VolumeState[]> {
+    const there = await this.#parts.target.describe(this.#request.volumes, "Recent");
+    for (const [i, volume] of volumes.entries()) volume.verify(there[i]);
+    return there;
+  }
+
+  async #tidy(volumes: readonly VolumeRun[], there: readonly VolumeState[]): Promise<void> {
+    const onTarget: Promise<void>[] = [];
+    try {
+      await this.#snapshotMutex.take(async () => {
+        const here = await this.#inspect("Recent");
+        for (const [i, volume] of volumes.entries()) {
+          const [source, copy] = [here[i], there[i]];
+          if (source === undefined || copy === undefined) continue;
+          const old = await volume.old(source, copy);
+          onTarget.push(volume.tidyTarget(old.target).catch((error: unknown) => this.#untidy(error)));
+          await volume.tidySource(source, old.source);
+        }
+      });
+    } catch (error) {
+      this.#untidy(error);
+    }
+    await Promise.all(onTarget);
+  }
+
+  #untidy(error: unknown): void {
+    this.#log.add(`old snapshots of job ${this.#request.job} remain: ${classify(error).message}`);
+  }
+
+  #source(): Source {
+    return {
+      request: this.#request,
+      parts: this.#parts,
+      storage: (ref) => this.#driver(ref).replication,
+      stamp: (disks, observedMs) => this.#stamp(disks, observedMs),
+    };
+  }
+
+  #seconds(): number {
+    return (this.#clock.elapsedMs() - this.#startedMs) / 1000;
+  }
+
+  #inspect(how?: "Recent"): Promise<VolumeState[]> {
+    return inspectVolumes(this.#request.volumes, (ref) => this.#driver(ref), how);
+  }
+
+  #driver({ storage, volume }: VolumeRef): StorageDriver {
+    const driver = this.#drivers.get(storage) ?? this.#parts.storage(storage);
+    if (driver === undefined)
+      throw new QuorateError("StorageMissing", `storage "${storage}" of volume "${volume}" is not on this node`);
+    this.#drivers.set(storage, driver);
+    return driver;
+  }
+}

@@ -1,0 +1,36 @@
+import type { Host } from "../../host/index.ts";
+import { KeyedMutex } from "../../runtime/index.ts";
+import type { SnapshotRef } from "../../storage/drivers/index.ts";
+
+/**
+ * A per-guest mutex for creating, marking and removing snapshots on the source. Runs still send in parallel, but all
+ * see the snapshots in one order, so any two copies keep a common one. The holder never waits for a target.
+ */
+export class SnapshotMutex {
+  static readonly #all = new WeakMap<Host, Map<number, SnapshotMutex>>();
+  readonly #inUse = new Set<readonly SnapshotRef[]>();
+  readonly #mutex = new KeyedMutex();
+
+  static of(host: Host, vmid: number): SnapshotMutex {
+    const ofHost = SnapshotMutex.#all.get(host) ?? new Map<number, SnapshotMutex>();
+    const snapshotMutex = ofHost.get(vmid) ?? new SnapshotMutex();
+    SnapshotMutex.#all.set(host, ofHost.set(vmid, snapshotMutex));
+    return snapshotMutex;
+  }
+
+  take<T>(work: () => Promise<T>): Promise<T> {
+    return this.#mutex.run("source", work);
+  }
+
+  /** Protects snapshots that a run will send from removal. @returns a function that ends the protection */
+  use(snapshots: readonly SnapshotRef[]): () => void {
+    this.#inUse.add(snapshots);
+    return () => this.#inUse.delete(snapshots);
+  }
+
+  /** Filters out the snapshots that a run is going to send. */
+  unused(snapshots: readonly SnapshotRef[]): SnapshotRef[] {
+    const used = new Set([...this.#inUse].flat().map(({ id }) => id));
+    return snapshots.filter(({ id }) => !used.has(id));
+  }
+}

@@ -1,0 +1,66 @@
+import type { ChildProcess } from "node:child_process";
+import type { Socket } from "node:net";
+import type { QuorateError } from "../../../lib/errors.ts";
+import type {
+  CopyMark,
+  GuestVolume,
+  JobId,
+  SendStep,
+  SnapshotRef,
+  Stamp,
+  VolumeState,
+} from "../../storage/drivers/index.ts";
+
+/** One send stream of a volume, with the metadata for its receiver. */
+export interface VolumeStream {
+  readonly job: JobId;
+  readonly volume: GuestVolume;
+  readonly step: SendStep;
+  /** The newest snapshot of each other node. The receiver stores these, in case it becomes the source. */
+  readonly marks?: readonly CopyMark[];
+  /** The run number, sequence and data time of the snapshot that is sent. */
+  readonly stamp?: Stamp | undefined;
+  /** Starts the command that writes the stream to this standard output. Its standard error is a pipe. */
+  readonly produce: (output: "pipe" | Socket) => ChildProcess;
+  /** Translates a failure of the command. */
+  readonly failure: (error: QuorateError) => QuorateError;
+  readonly bytesPerSecond?: number;
+  /** Called for each chunk that is sent. */
+  readonly onBytes?: (bytes: number) => void;
+  readonly signal?: AbortSignal;
+}
+
+/** The receiving side as a run sees it, implemented by `TransferClient`. The target decides what it accepts. */
+export interface ReplicationTarget {
+  /** Lets the calls that `work` makes share a connection. @param signal aborts each of them */
+  session<T>(work: () => Promise<T>, signal?: AbortSignal): Promise<T>;
+  /**
+   * The states of these volumes on the target, in the same order.
+   * @param how `Recent` if the target has just received them; see `Inspection`
+   */
+  describe(volumes: readonly GuestVolume[], how?: "Recent"): Promise<VolumeState[]>;
+  /** Receives one stream. Resolves with the number of bytes once the snapshot is durably stored. */
+  receive(stream: VolumeStream): Promise<number>;
+  /** Advances the data time of a copy's newest snapshot, because the guest has written nothing since. */
+  confirm(job: JobId, volume: GuestVolume, snapshot: SnapshotRef, stamp: Stamp): Promise<void>;
+  /** As `ReplicationStorage.discard`. */
+  discard(job: JobId, volume: GuestVolume, snapshots: readonly SnapshotRef[]): Promise<{ kept: readonly string[] }>;
+  /** Rolls the copy back to this snapshot, and destroys newer ones. */
+  rollBack(job: JobId, volume: GuestVolume, to: SnapshotRef): Promise<void>;
+  /**
+   * Rolls the copy back to this snapshot, and keeps the newer data as a recovery point.
+   * @param unlessDuplicates if the newer snapshots have the same content as `to`, just destroy them. Any writes after
+   * them remain, and make the next receive fail
+   * @returns the recovery point's name, or "" if the snapshots were duplicates
+   */
+  rollBackWithRecoveryPoint(
+    job: JobId,
+    volume: GuestVolume,
+    to: SnapshotRef,
+    unlessDuplicates?: boolean,
+  ): Promise<string>;
+  /** As `ReplicationStorage.setAside`. */
+  setAside(job: JobId, volume: GuestVolume): Promise<string>;
+  /** Removes the job's copy of the volume. Refuses other volumes (`NotOurs`). */
+  remove(job: JobId, volume: GuestVolume): Promise<void>;
+}

@@ -1,0 +1,286 @@
+import { type Clock, systemClock } from "../../../../lib/clock.ts";
+import { classify, QuorateError } from "../../../../lib/errors.ts";
+import type { Logger } from "../../../../lib/log.ts";
+import type { Host } from "../../../host/index.ts";
+import type { Connection, Limit, PlainStreams } from "../../../peer/index.ts";
+import {
+  asStamp,
+  checkedJob,
+  discardDuplicates,
+  inspectVolumes,
+  type ReplicationStorage,
+  type StorageDriver,
+  type VolumeRef,
+  volumeName,
+} from "../../../storage/drivers/index.ts";
+import type { Verdict } from "./admission.ts";
+import { bare, framed } from "./incoming.ts";
+import type { Request, Result, WireVolume } from "./protocol.ts";
+import { receiveStream } from "./receive.ts";
+import { releaseStaleHolds } from "./stale-holds.ts";
+
+/** The storages that this node serves to other agents, with the access checks and hooks for their requests. */
+export interface ServedVolumes {
+  readonly host: Host;
+  /** The cluster's storages on this node, by name. Peers can reach nothing else. */
+  readonly storage: (name: string) => StorageDriver | undefined;
+  /**
+   * Whether a node of this name belongs to the cluster now. Asked with each request, and again with `mayReceive`. An
+   * error counts as a refusal.
+   */
+  readonly isMember: (node: string) => boolean | Promise<boolean>;
+  /**
+   * The vmid of the Guest object with this uid. Volumes are named after it. Undefined: not known. An error counts as a
+   * refusal.
+   */
+  readonly vmidOf: (guest: string) => number | undefined;
+  /**
+   * Asked before a peer gets the list of a guest's snapshots. Must allow only the guest's owner. An error counts as a
+   * refusal.
+   */
+  readonly mayList: (vmid: number, from: string) => Promise<Verdict>;
+  /**
+   * Asked before every change, and again before a received volume takes effect. Must allow it only if `from` owns the
+   * guest, and this node neither owns nor runs it. An error counts as a refusal.
+   */
+  readonly mayReceive: (vmid: number, from: string) => Promise<Verdict>;
+  /** Throws if the copy must stay for now. */
+  readonly beforeRemoval?: (volume: VolumeRef, job: string) => Promise<void> | undefined;
+  /** Saves the clones that depend on a copy, before it becomes a recovery point. May take a long time. */
+  readonly beforeSetAside?: (volume: VolumeRef) => Promise<void> | undefined;
+  /** Whether the guest's volumes are file systems. The sender is not trusted on this. */
+  readonly hasFileSystems?: (vmid: number) => boolean;
+  /** The rate limit shared by all streams received at this local address. */
+  readonly sharedLimit?: (address: string) => Limit | undefined;
+  /** Resolves when the node has reported its disks. A final sync is acknowledged only after that. */
+  readonly report?: () => Promise<void>;
+  /** Called after a request that may have changed volumes of this vmid. */
+  readonly onChanged?: (vmid: number) => void;
+  /** Called after a recovery point was created. */
+  readonly onRecoveryPoint?: () => void;
+  readonly log: Logger;
+  readonly clock?: Clock;
+  /** Replaces the receive step, for a simulated transport without processes and sockets. */
+  readonly receiveStream?: typeof receiveStream;
+}
+
+/** A change of a volume that is under way. */
+export interface Receive {
+  readonly vmid: number;
+  readonly abort: AbortController;
+  readonly done: Promise<void>;
+}
+
+/** What all connections of a server share. */
+export interface Streams {
+  readonly receives: Map<string, Receive>;
+  /** Accepts unencrypted streams. If absent, all streams use TLS. */
+  readonly plain?: PlainStreams;
+}
+
+const CLEAN_UP_MS = 5_000;
+
+/** Carries out the requests of peers, if they are allowed. */
+export async function answer(
+  request: Request,
+  peer: string,
+  connection: Connection,
+  options: ServedVolumes,
+  { receives, plain }: Streams,
+): Promise<Result> {
+  if (request.op === "describe") return describe(request, peer, options);
+  const volume = located(request.volume, options);
+  const job = checkedJob(request.job, volume.vmid);
+  const storage = replicationOf(volume, options);
+  const admit = async () => {
+    await requireMember(options, peer);
+    await requireAllowed(options.mayReceive, "change", volume.vmid, peer);
+  };
+  const limit = options.sharedLimit?.(connection.addresses.local);
+  // Only framed streams can be rate-limited, so a limit rules out an unencrypted socket.
+  const isBare = request.op === "receive" && request.bare && limit === undefined;
+  using socket = isBare && plain ? await admit().then(() => plain.invite(connection)) : undefined;
+  if (request.op === "set-aside") await admit().then(() => options.beforeSetAside?.(volume));
+  await earlierChange(volume, receives, options.clock ?? systemClock);
+  await admit();
+  using _changed = { [Symbol.dispose]: () => options.onChanged?.(volume.vmid) };
+  const destroying = (change: () => Promise<void>) =>
+    exclusively(volume, receives, () => releaseStaleHolds(storageOf(volume, options), volume).then(change));
+  switch (request.op) {
+    case "receive": {
+      const { marks, volume: sent } = request;
+      const stream = {
+        ...request.stream,
+        ...(options.hasFileSystems?.(volume.vmid) && { isFileSystem: true as const }),
+      };
+      const arrival = { job, guest: sent.guest, marks, stamp: asStamp(request.stamp) };
+      const incoming = socket === undefined ? framed(connection, request, limit) : bare(connection, socket);
+      const receive = options.receiveStream ?? receiveStream;
+      const bytes = await exclusively(volume, receives, (signal) =>
+        receive({ host: options.host, storage, connection, volume, stream, arrival, signal, admit, incoming }),
+      );
+      if (arrival.stamp?.final) await options.report?.();
+      return bytes;
+    }
+    case "confirm":
+      await exclusively(volume, receives, () => storage.stamp(volume, asStamp(request.stamp), request.snapshot));
+      if (request.stamp.final) await options.report?.();
+      return {};
+    case "discard":
+      return await discard(request, volume, options);
+    case "roll-back":
+      await destroying(() => storage.rollBack(volume, job, request.to));
+      return {};
+    case "set-aside":
+    case "branch-off":
+      return { kept: await exclusively(volume, receives, () => keep(request, volume, options)) };
+    case "remove":
+      await options.beforeRemoval?.(volume, job);
+      await destroying(() => storage.remove(volume, job));
+      return {};
+  }
+}
+
+async function discard(
+  { job, versions }: Extract<Request, { op: "discard" }>,
+  volume: VolumeRef,
+  options: ServedVolumes,
+): Promise<{ kept: readonly string[] }> {
+  const attempt = () => replicationOf(volume, options).discard(volume, job, versions);
+  const { kept } = await attempt();
+  return kept.length > 0 && (await releaseStaleHolds(storageOf(volume, options), volume, kept)) ? attempt() : { kept };
+}
+
+/** Keeps the copy's conflicting data as a recovery point. @returns its name, or "" if none was needed */
+async function keep(
+  request: Extract<Request, { op: "set-aside" | "branch-off" }>,
+  volume: VolumeRef,
+  options: ServedVolumes,
+): Promise<string> {
+  const [driver, storage, { job }] = [storageOf(volume, options), replicationOf(volume, options), request];
+  if (request.op === "set-aside") await driver.requireGuest(volume, request.volume.guest);
+  else if (request.unlessDuplicates) {
+    const [state] = await driver.inspect([volume]);
+    if (state !== undefined && (await discardDuplicates(storage, state, job, request.to))) return "";
+  }
+  const wallMs = (options.clock ?? systemClock).wallMs();
+  // `ranElsewhere` is true: `mayReceive` has checked that the guest neither runs nor last ran on this node.
+  const kept = await (request.op === "set-aside"
+    ? storage.setAside(volume, wallMs)
+    : storage.rollBackWithRecoveryPoint(volume, job, request.to, wallMs, true));
+  options.log.warn(
+    { volume: volumeName(volume), job, kept },
+    "the disk here had data that the source lacks: they are kept beside it",
+  );
+  options.onRecoveryPoint?.();
+  return kept;
+}
+
+async function describe(
+  { volumes: asked, recent }: Extract<Request, { op: "describe" }>,
+  peer: string,
+  options: ServedVolumes,
+): Promise<Result> {
+  const volumes = asked.map((volume) => located(volume, options));
+  for (const vmid of new Set(volumes.map((volume) => volume.vmid)))
+    await requireAllowed(options.mayList, "list", vmid, peer);
+  const states = await inspectVolumes(volumes, (volume) => storageOf(volume, options), recent ? "Recent" : "Batched");
+  return states.map(({ id: _, stamp: _own, ...state }) => state);
+}
+
+/** Resolves a volume in a request to its local vmid. @throws QuorateError GuestNotFound, InvalidName */
+function located({ guest, vmid, volume, storage }: WireVolume, options: ServedVolumes): VolumeRef {
+  const known = vmid ?? (guest === undefined ? undefined : options.vmidOf(guest));
+  if (known === undefined)
+    throw new QuorateError("GuestNotFound", `no Guest with uid ${guest ?? "(none)"} and a vmid is known here yet`);
+  const ref = { vmid: known, volume, storage };
+  volumeName(ref);
+  return ref;
+}
+
+/** Waits briefly for the volume's previous change: an interrupted receive may still be cleaning up at the retry. */
+async function earlierChange(volume: VolumeRef, receives: Map<string, Receive>, clock: Clock): Promise<void> {
+  const earlier = receives.get(keyOf(volume));
+  if (earlier === undefined) return;
+  const over = new AbortController();
+  await Promise.race([earlier.done, clock.sleep(CLEAN_UP_MS, over.signal)]);
+  over.abort();
+}
+
+function keyOf(volume: VolumeRef): string {
+  return `${volume.storage}/${volumeName(volume)}`;
+}
+
+/** Allows one change of a volume at a time. A second fails with `Locked` instead of waiting for a long stream. */
+async function exclusively<T>(
+  volume: VolumeRef,
+  receives: Map<string, Receive>,
+  work: (signal: AbortSignal) => Promise<T>,
+): Promise<T> {
+  const key = keyOf(volume);
+  if (receives.has(key)) throw new QuorateError("Locked", `${key} is being received already`);
+  const abort = new AbortController();
+  const running = work(abort.signal);
+  const done = running.then(
+    () => {},
+    () => {},
+  );
+  receives.set(key, { vmid: volume.vmid, abort, done });
+  try {
+    return await running;
+  } finally {
+    receives.delete(key);
+  }
+}
+
+/** Ends the changes of one guest's volumes, or of all, and waits until their commands have ended. */
+export async function abortReceives(receives: ReadonlyMap<string, Receive>, vmid?: number): Promise<void> {
+  const chosen = [...receives.values()].filter((receive) => receive.vmid === (vmid ?? receive.vmid));
+  for (const receive of chosen) receive.abort.abort();
+  await Promise.all(chosen.map((receive) => receive.done));
+}
+
+/** Refuses a node that has left the cluster, whose certificate stays valid for a long time. */
+export async function requireMember({ isMember }: ServedVolumes, peer: string): Promise<void> {
+  if (await isMember(peer)) return;
+  throw new QuorateError("NotAMember", `node "${peer}" is not a member of this cluster`);
+}
+
+/** Denies by default, also when the check itself fails. */
+async function requireAllowed(
+  ask: (vmid: number, from: string) => Promise<Verdict>,
+  what: "change" | "list",
+  vmid: number,
+  peer: string,
+): Promise<void> {
+  const verdict = await ask(vmid, peer).catch(
+    (error: unknown): Verdict => ({
+      allowed: false,
+      reason: classify(error).reason === "NoSpace" ? "NoSpace" : "NotAllowed",
+      message: `could not be decided: ${classify(error).message}`,
+    }),
+  );
+  if (verdict.allowed) return;
+  throw new QuorateError(
+    { class: "environment", reason: verdict.reason },
+    `node "${peer}" may not ${what} guest ${vmid} here: ${verdict.message}`,
+  );
+}
+
+function replicationOf(volume: VolumeRef, options: ServedVolumes): ReplicationStorage {
+  const { replication, type } = storageOf(volume, options);
+  if (replication !== undefined) return replication;
+  throw new QuorateError(
+    "StorageNotReplicable",
+    `storage "${volume.storage}" is a ${type}, which cannot be replicated`,
+  );
+}
+
+function storageOf(volume: VolumeRef, { storage }: ServedVolumes): StorageDriver {
+  const driver = storage(volume.storage);
+  if (driver !== undefined) return driver;
+  throw new QuorateError(
+    "StorageMissing",
+    `storage "${volume.storage}" is not on this node; a storage is replicated to the one of the same name`,
+  );
+}

@@ -1,0 +1,71 @@
+import type { ChildProcess } from "node:child_process";
+import { setTimeout as delay } from "node:timers/promises";
+import { QuorateError } from "../../../../lib/errors.ts";
+
+export interface ChildEnd {
+  /** The exit code. Null if the process was killed by a signal or did not start. */
+  readonly code: number | null;
+  readonly signal: NodeJS.Signals | null;
+  /** The tail of the process's standard error. */
+  readonly stderr: string;
+}
+
+const STDERR_LIMIT = 4096;
+/** After this long without progress, the disk counts as hung. */
+export const STALL_MS = 600_000;
+const KILL_WITHIN_MS = 5_000;
+
+/** Tracks a child process whose standard error is a pipe. `ended` never rejects. */
+export function watchChild(child: ChildProcess): { ended: Promise<ChildEnd>; kill: () => Promise<ChildEnd> } {
+  let stderr = "";
+  child.stderr?.setEncoding("utf8").on("data", (text: string) => {
+    stderr = (stderr + text).slice(-STDERR_LIMIT);
+  });
+  // `ended` reports the end of the child. A late write must not cause an unhandled error.
+  child.stdin?.on("error", () => {});
+  child.stdout?.on("error", () => {});
+  const ended = new Promise<ChildEnd>((resolve) => {
+    child.once("error", (error) => resolve({ code: null, signal: null, stderr: error.message }));
+    child.once("close", (code, signal) => resolve({ code, signal, stderr: stderr.trim() }));
+  });
+  const kill = () => {
+    child.kill("SIGKILL");
+    child.stdin?.destroy();
+    child.stdout?.destroy();
+    child.stderr?.destroy();
+    // A process blocked on a hung disk survives SIGKILL, so the wait is bounded.
+    return Promise.race([ended, unkillable()]);
+  };
+  return { ended, kill };
+}
+
+/** Waits for the work of a child; throws `StorageStalled` when it takes longer than any healthy disk. */
+export async function withinStall<T>(what: string, work: Promise<T>): Promise<T> {
+  let timer: NodeJS.Timeout | undefined;
+  const stall = new Promise<never>((_, reject) => {
+    timer = setTimeout(() => reject(stalled(what)), STALL_MS);
+  });
+  try {
+    return await Promise.race([work, stall]);
+  } finally {
+    clearTimeout(timer);
+  }
+}
+
+/** The error of a child that did nothing for too long. */
+function stalled(what: string): QuorateError {
+  const message = `${what} made no progress for ${STALL_MS / 1000} s; is the pool suspended?`;
+  return new QuorateError("StorageStalled", message);
+}
+
+async function unkillable(): Promise<ChildEnd> {
+  await delay(KILL_WITHIN_MS, undefined, { ref: false });
+  return { code: null, signal: "SIGKILL", stderr: `not ended ${KILL_WITHIN_MS} ms after its kill` };
+}
+
+/** The child's last output as an error. The caller knows the command and classifies it. */
+export function childFailure(what: string, end: ChildEnd): QuorateError {
+  const how = end.code === null ? (end.signal ?? "not started") : `exit code ${end.code}`;
+  const said = end.stderr.split("\n").slice(-5).join(" | ");
+  return new QuorateError("CommandFailed", `${what}: ${how}${said && `: ${said}`}`);
+}

@@ -1,0 +1,310 @@
+import { isIP, type TcpSocketConnectOpts } from "node:net";
+import { connect, createSecureContext, type SecureContext } from "node:tls";
+import { type Clock, systemClock } from "../../../../lib/clock.ts";
+import { classify, QuorateError } from "../../../../lib/errors.ts";
+import type { Compression, Limit } from "../../../peer/index.ts";
+import {
+  type Channel,
+  type ChannelRequest,
+  Connection,
+  commonName,
+  commonWireFormat,
+  DEFAULT_PORT,
+  followInvitation,
+  helloOf,
+  IDLE_MS,
+  isOldAnswer,
+  MAX_ANSWER_BYTES,
+  openChannel,
+  resultIn,
+  supportsReuse,
+  TLS_SETTINGS,
+  type TlsIdentity,
+} from "../../../peer/index.ts";
+import type { GuestVolume, JobId, SnapshotRef, Stamp, VolumeState } from "../../../storage/drivers/index.ts";
+import type { ReplicationTarget, VolumeStream } from "../target.ts";
+import { type Operation, parseResult, type Request, type Result } from "./protocol.ts";
+import { sendStream, sendUnencrypted } from "./send.ts";
+import { VERSION_1 } from "./version-1.ts";
+import { VERSION_2 } from "./version-2.ts";
+import type { WireFormat } from "./wire-format.ts";
+import { WIRE_FORMATS } from "./wire-formats.ts";
+
+const CONNECT_WITHIN_MS = 10_000;
+const NEXT_ADDRESS_AFTER_MS = 1_000;
+const ANSWER_WITHIN_MS = 120_000;
+const FINISH_WITHIN_MS = 1_000;
+
+export interface TransferPeer {
+  /** The expected node. The peer's certificate must name it. */
+  readonly node: string;
+  /** In order of preference. The next address is tried if one does not answer. */
+  readonly addresses: readonly string[];
+  readonly port?: number;
+  readonly identity: TlsIdentity;
+  /** Send streams unencrypted, unless they are rate-limited or `compression` is `Zstd`. */
+  readonly isInsecure?: boolean;
+  /** `Auto` by default. */
+  readonly compression?: Compression | undefined;
+  /** The rate limit that a stream to this address shares with others, in addition to its own. */
+  readonly sharedLimit?: (address: string) => Limit | undefined;
+}
+
+/** An agent of another cluster. Either side may have dialled, and the protocol's version is agreed. */
+export interface RemotePeer extends Pick<TransferPeer, "node" | "compression"> {
+  readonly open: (signal: AbortSignal | undefined) => Promise<Connection>;
+}
+
+interface Line {
+  readonly connection: Connection;
+  readonly wireFormat: WireFormat;
+}
+
+/**
+ * The agent of another node as a replication target. Outside of a `session`, each call uses its own connection. Errors:
+ * the remote ones, unchanged, and `NetworkUnreachable`, `ConnectionLost` (transient), `NotAMember`,
+ * `NoCommonProtocol`, `ProtocolError`.
+ */
+export class TransferClient implements ReplicationTarget {
+  readonly #peer: TransferPeer | (RemotePeer & Partial<TransferPeer>);
+  readonly #clock: Clock;
+  /** The server predates version negotiation. If it is upgraded meanwhile, it still accepts version 1. */
+  #isOld = false;
+  /** Cached, because creating a TLS context costs as much as a handshake. */
+  #secureContext: SecureContext | undefined;
+  #sessions = 0;
+  /** Aborts the calls of the current session. */
+  #signal: AbortSignal | undefined;
+  /** The connection that is kept open for the session's next call. */
+  #idle: (Line & { readonly sinceMs: number }) | undefined;
+
+  constructor(peer: TransferPeer | RemotePeer, clock: Clock = systemClock) {
+    this.#peer = peer;
+    this.#clock = clock;
+  }
+
+  async session<T>(work: () => Promise<T>, signal?: AbortSignal): Promise<T> {
+    this.#sessions += 1;
+    this.#signal = signal;
+    try {
+      return await work();
+    } finally {
+      this.#sessions -= 1;
+      this.#signal = undefined;
+      this.#takeIdle()?.connection.destroy();
+    }
+  }
+
+  async describe(volumes: readonly GuestVolume[], how?: "Recent"): Promise<VolumeState[]> {
+    const states = await this.#ask({ op: "describe", volumes, ...(how && { recent: true }) });
+    if (states.length === volumes.length)
+      return volumes.flatMap((id, index) => states.slice(index, index + 1).map((state) => ({ ...state, id })));
+    const message = `node "${this.#peer.node}" reported ${states.length} volumes, but ${volumes.length} were requested`;
+    throw new QuorateError("ProtocolError", message);
+  }
+
+  async receive(stream: VolumeStream): Promise<number> {
+    const { job, volume, step, marks, stamp, signal } = stream;
+    const { compression = "Auto", sharedLimit, isInsecure } = this.#peer;
+    const request: Request = {
+      op: "receive",
+      job,
+      volume,
+      stream: {
+        to: step.to.id,
+        ...("open" in this.#peer ? { name: step.to.name } : {}),
+        ...(step.from === undefined ? {} : { from: step.from.id }),
+        ...(step.resumeToken === undefined ? {} : { resumes: true }),
+        ...(step.removesEmpty ? { removesEmpty: true } : {}),
+      },
+      ...(marks === undefined ? {} : { marks }),
+      ...(stamp === undefined ? {} : { stamp }),
+      paced: true,
+      ...(compression === "None" ? {} : { zstd: true }),
+    };
+    return this.#with(signal, async (connection, wireFormat) => {
+      const limit = sharedLimit?.(connection.addresses.remote);
+      const mayBeBare = isInsecure && compression !== "Zstd" && (limit ?? stream.bytesPerSecond) === undefined;
+      const answer = await this.#request(connection, wireFormat, mayBeBare ? { ...request, bare: true } : request);
+      if (!mayBeBare || answer === "ready") return sendStream(connection, stream, this.#clock, limit, compression);
+      const socket = await followInvitation(connection, answer, signal);
+      try {
+        await this.#answer(connection);
+        return await sendUnencrypted(connection, stream, socket);
+      } finally {
+        socket.destroy();
+      }
+    });
+  }
+
+  async discard(
+    job: JobId,
+    volume: GuestVolume,
+    versions: readonly SnapshotRef[],
+  ): Promise<{ kept: readonly string[] }> {
+    return this.#ask({ op: "discard", job, volume, versions: versions.map(refOf) });
+  }
+
+  async confirm(job: JobId, volume: GuestVolume, version: SnapshotRef, stamp: Stamp): Promise<void> {
+    await this.#ask({ op: "confirm", job, volume, snapshot: refOf(version), stamp });
+  }
+
+  async rollBack(job: JobId, volume: GuestVolume, to: SnapshotRef): Promise<void> {
+    await this.#ask({ op: "roll-back", job, volume, to: refOf(to) });
+  }
+
+  async rollBackWithRecoveryPoint(
+    job: JobId,
+    volume: GuestVolume,
+    to: SnapshotRef,
+    unlessDuplicates = false,
+  ): Promise<string> {
+    return (await this.#ask({ op: "branch-off", job, volume, to: refOf(to), unlessDuplicates })).kept;
+  }
+
+  async setAside(job: JobId, volume: GuestVolume): Promise<string> {
+    return (await this.#ask({ op: "set-aside", job, volume })).kept;
+  }
+
+  async remove(job: JobId, volume: GuestVolume): Promise<void> {
+    await this.#ask({ op: "remove", job, volume });
+  }
+
+  /** Opens a channel, such as one of a live migration. The caller closes it. */
+  async channel(request: ChannelRequest, signal?: AbortSignal): Promise<Channel> {
+    const connection = await this.#connect(signal);
+    const limit = this.#peer.sharedLimit?.(connection.addresses.remote);
+    return openChannel(connection, request, { limit, isInsecure: this.#peer.isInsecure });
+  }
+
+  async #ask<Op extends Operation>(request: Request & { readonly op: Op }): Promise<Result<Op>> {
+    return this.#with(this.#signal, async (connection, wireFormat) => {
+      const result = await this.#request(connection, wireFormat, request);
+      return parseResult(request.op, wireFormat.readResult(request, result));
+    });
+  }
+
+  async #request(connection: Connection, wireFormat: WireFormat, request: Request): Promise<unknown> {
+    await connection.send({ version: wireFormat.version, ...wireFormat.writeRequest(request) });
+    return this.#answer(connection);
+  }
+
+  async #answer(connection: Connection): Promise<unknown> {
+    const frame = await connection.reader.next(ANSWER_WITHIN_MS);
+    if (frame.type === "message") return resultIn(frame.value);
+    throw new QuorateError("ProtocolError", `node "${this.#peer.node}" answered with a stream`);
+  }
+
+  async #with<T>(
+    signal: AbortSignal | undefined,
+    work: (connection: Connection, wireFormat: WireFormat) => Promise<T>,
+  ): Promise<T> {
+    let connection: Connection | undefined;
+    const onAbort = () => connection?.destroy();
+    signal?.addEventListener("abort", onAbort, { once: true });
+    try {
+      signal?.throwIfAborted();
+      const idle = this.#takeIdle();
+      connection = idle?.connection ?? (await this.#connect(signal));
+      let wireFormat = idle?.wireFormat ?? ("open" in this.#peer ? VERSION_2 : VERSION_1);
+      let mayStay = idle !== undefined || "open" in this.#peer;
+      if (!mayStay && !this.#isOld) {
+        await connection.send(helloOf(WIRE_FORMATS));
+        const answer = await this.#answer(connection);
+        wireFormat = commonWireFormat(this.#peer.node, answer, WIRE_FORMATS);
+        mayStay = supportsReuse(answer);
+        this.#isOld = isOldAnswer(answer);
+        if (this.#isOld) {
+          connection.destroy();
+          connection = await this.#connect(signal);
+        }
+      }
+      const result = await work(connection, wireFormat);
+      if (mayStay && this.#sessions > 0 && this.#idle === undefined) {
+        this.#idle = { connection, wireFormat, sinceMs: this.#clock.elapsedMs() };
+        connection = undefined;
+      } else await connection.finish(FINISH_WITHIN_MS);
+      return result;
+    } catch (error) {
+      if (signal?.aborted === true)
+        throw new QuorateError("Aborted", `the transfer to node "${this.#peer.node}" was aborted`);
+      throw error;
+    } finally {
+      signal?.removeEventListener("abort", onAbort);
+      connection?.destroy();
+    }
+  }
+
+  /** Takes the idle connection for reuse, unless the server may be about to close it. */
+  #takeIdle(): Line | undefined {
+    const idle = this.#idle;
+    this.#idle = undefined;
+    if (idle?.connection.isOpen && this.#clock.elapsedMs() - idle.sinceMs < IDLE_MS / 2) return idle;
+    idle?.connection.destroy();
+    return undefined;
+  }
+
+  async #connect(signal: AbortSignal | undefined): Promise<Connection> {
+    signal?.throwIfAborted();
+    if ("open" in this.#peer) return this.#peer.open(signal);
+    const { node, addresses, port = DEFAULT_PORT, identity } = this.#peer;
+    const address = addresses.join(" or ");
+    const unreachable = (why: string) =>
+      new QuorateError("NetworkUnreachable", `node "${node}" at ${address} port ${port} cannot be reached: ${why}`);
+    return new Promise((resolve, reject) => {
+      this.#secureContext ??= createSecureContext({ ...identity, ...TLS_SETTINGS });
+      const socket = connect({
+        secureContext: this.#secureContext,
+        ...firstThatAnswers(addresses),
+        port,
+        // Verify the node name in the certificate, because addresses can change.
+        checkServerIdentity: (_, certificate) =>
+          commonName(certificate) === node
+            ? undefined
+            : new QuorateError(
+                "NotAMember",
+                `${address} port ${port} is not node "${node}" but ${commonName(certificate)}`,
+              ),
+      });
+      const timer = setTimeout(() => fail(unreachable(`no answer within ${CONNECT_WITHIN_MS} ms`)), CONNECT_WITHIN_MS);
+      const onAbort = () => fail(unreachable("the attempt was aborted"));
+      const settle = () => {
+        clearTimeout(timer);
+        signal?.removeEventListener("abort", onAbort);
+      };
+      signal?.addEventListener("abort", onAbort, { once: true });
+      const fail = (error: Error) => {
+        settle();
+        socket.destroy();
+        reject(
+          error instanceof QuorateError
+            ? error
+            : unreachable(classify(error instanceof AggregateError ? error.errors.at(-1) : error).message),
+        );
+      };
+      socket.once("error", fail);
+      socket.once("secureConnect", () => {
+        settle();
+        socket.off("error", fail);
+        socket.setKeepAlive(true, 10_000);
+        resolve(new Connection(socket, MAX_ANSWER_BYTES));
+      });
+    });
+  }
+}
+
+/** Strips a snapshot down to the fields that the protocol sends. */
+function refOf({ name, id }: SnapshotRef): SnapshotRef {
+  return { name, id };
+}
+
+/** Socket options that try each address in turn. Node.js does that only for a host name, so the lookup is faked. */
+function firstThatAnswers(addresses: readonly string[]): Omit<TcpSocketConnectOpts, "port"> {
+  const found = addresses.map((address) => ({ address, family: isIP(address) }));
+  return {
+    host: "peer.invalid",
+    lookup: (_name, _options, answer) => setImmediate(() => answer(null, found)),
+    autoSelectFamily: true,
+    autoSelectFamilyAttemptTimeout: NEXT_ADDRESS_AFTER_MS,
+  };
+}

@@ -1,0 +1,188 @@
+import type { Socket } from "node:net";
+import type { Clock } from "../../../../lib/clock.ts";
+import { classify, QuorateError } from "../../../../lib/errors.ts";
+import type { Connection } from "../../../peer/index.ts";
+import {
+  BLOCK_BYTES,
+  type Compression,
+  Compressor,
+  connectionLost,
+  endFrame,
+  type Limit,
+  protocolError,
+  RateLimit,
+  refusal,
+  resultIn,
+  SILENCE_MS,
+  SocketReader,
+  stopwatch,
+} from "../../../peer/index.ts";
+import type { VolumeStream } from "../target.ts";
+import { type ChildEnd, childFailure, watchChild, withinStall } from "./child.ts";
+import { parseResult, type Report, reportIn, SENDER_GAVE_UP } from "./protocol.ts";
+
+/** The block size of rate-limited streams. Larger bursts would delay other traffic, such as corosync's token. */
+const LIMITED_BLOCK_BYTES = 64 * 1024;
+
+/**
+ * Sends the output of the producing command, and waits until the receiver confirms that everything has arrived. If the
+ * receiver fails, sending ends at once and its error is thrown. The producer has always ended afterwards.
+ */
+export async function sendStream(
+  connection: Connection,
+  stream: VolumeStream,
+  clock: Clock,
+  sharedLimit?: Limit,
+  compression: Compression = "None",
+): Promise<number> {
+  const compressor = new Compressor(compression, stopwatch);
+  const child = stream.produce("pipe");
+  const { ended, kill } = watchChild(child);
+  using output = child.pid === undefined || child.stdout === null ? undefined : new SocketReader(child.stdout);
+  const window = new Window();
+  const stopAlive = connection.keepAlive();
+  const stopped = new AbortController();
+  let isWhole = false;
+  try {
+    const verdict = finalAnswer(connection, ({ waits, upTo }) => {
+      if (waits !== undefined) compressor.receiverWaits = waits;
+      if (upTo !== undefined) window.open(upTo);
+    });
+    verdict.catch(() => {});
+    const sent = produce();
+    sent.catch(() => {});
+    const confirmed = verdict.then(() =>
+      isWhole ? sent : Promise.reject(protocolError("a confirmation before the end of the stream")),
+    );
+    // The receiver's own error comes first: it explains why sending failed.
+    const bytes = await Promise.race([sent, confirmed]).catch(async (error: unknown) => {
+      throw await receiverError(verdict, error);
+    });
+    await verdict;
+    return bytes;
+  } finally {
+    stopped.abort();
+    stopAlive();
+    await kill();
+  }
+
+  async function produce(): Promise<number> {
+    const limit = stream.bytesPerSecond === undefined ? undefined : new RateLimit(stream.bytesPerSecond, clock);
+    const send = async (onWire: Buffer, isCompressed: boolean) => {
+      await window.take(onWire.length);
+      await limit?.take(onWire.length, stopped.signal);
+      await sharedLimit?.take(onWire.length, stopped.signal);
+      await connection.sendData(onWire, isCompressed);
+    };
+    let bytes = 0;
+    const mostBytes = () => (limit || sharedLimit || window.isLimited ? LIMITED_BLOCK_BYTES : BLOCK_BYTES);
+    for await (const block of blocksOf(output, mostBytes)) {
+      await compressor.pass(block, send);
+      bytes += block.length;
+      stream.onBytes?.(block.length);
+    }
+    isWhole = true;
+    await announceEnd(connection, stream, await withinStall("ending the stream", ended));
+    return bytes;
+  }
+}
+
+/** Like `sendStream`, but the command writes directly to the socket. The receiver counts bytes and detects stalls. */
+export async function sendUnencrypted(connection: Connection, stream: VolumeStream, socket: Socket): Promise<number> {
+  if (socket.destroyed)
+    throw await receiverError(
+      finalAnswer(connection, () => {}),
+      connectionLost("the connection for the data was closed"),
+    );
+  const { ended, kill } = watchChild(stream.produce(socket));
+  // Close this process's descriptor, so that the socket closes when the command exits.
+  socket.destroy();
+  const stopAlive = connection.keepAlive();
+  const announced = ended.then((end) => announceEnd(connection, stream, end));
+  let failure: unknown;
+  announced.catch((error: unknown) => (failure = error));
+  let counted = 0;
+  const count = ({ bytes = counted }: Report) => {
+    stream.onBytes?.(bytes - counted);
+    counted = bytes;
+  };
+  try {
+    count({ bytes: parseResult("receive", await finalAnswer(connection, count)) });
+    return counted;
+  } catch (error) {
+    // A receiver's failure also breaks the command, so report the command's error only if it was the cause.
+    throw classify(error).message.startsWith(SENDER_GAVE_UP) ? (failure ?? error) : error;
+  } finally {
+    stopAlive();
+    await kill();
+  }
+}
+
+/** Sends the end of the stream to the receiver. If the command failed, sends its error instead, and throws it. */
+async function announceEnd(connection: Connection, stream: VolumeStream, end: ChildEnd): Promise<void> {
+  if (end.code === 0) return connection.sendFrame(endFrame);
+  const failure = stream.failure(childFailure(`sending ${stream.volume.volume}`, end));
+  await connection.send(refusal(failure)).catch(() => {});
+  throw failure;
+}
+
+/** Flow control: blocks the sender at the byte count that the receiver last allowed. */
+class Window {
+  #sent = 0;
+  #upTo = Number.POSITIVE_INFINITY;
+  #wake = () => {};
+
+  get isLimited(): boolean {
+    return Number.isFinite(this.#upTo);
+  }
+
+  open(upTo: number): void {
+    this.#upTo = upTo;
+    this.#wake();
+  }
+
+  async take(bytes: number): Promise<void> {
+    while (this.#sent >= this.#upTo) await new Promise<void>((resolve) => (this.#wake = resolve));
+    this.#sent += bytes;
+  }
+}
+
+/**
+ * Splits the send command's output into blocks. Throws after a long silence, as the disk may be hung.
+ * @param output undefined if the command did not start
+ */
+async function* blocksOf(output: SocketReader | undefined, mostBytes: () => number): AsyncGenerator<Buffer> {
+  while (output !== undefined) {
+    const piece = await withinStall("reading the volume", output.next());
+    if (piece === undefined) return;
+    const size = mostBytes();
+    for (let at = 0; at < piece.length; at += size) yield piece.subarray(at, at + size);
+  }
+}
+
+async function finalAnswer(connection: Connection, onReport: (report: Report) => void): Promise<unknown> {
+  for (;;) {
+    const frame = await connection.reader.next(SILENCE_MS);
+    if (frame.type !== "message") throw protocolError("data to a sender");
+    const report = reportIn(frame.value);
+    if (report === undefined) return resultIn(frame.value);
+    onReport(report);
+  }
+}
+
+/** After a lost connection, prefers the receiver's error to `own` if it arrives within two seconds. */
+async function receiverError(verdict: Promise<unknown>, own: unknown): Promise<unknown> {
+  if (!(own instanceof QuorateError && own.reason === "ConnectionLost")) return own;
+  let timer: NodeJS.Timeout | undefined;
+  const moment = new Promise<void>((resolve) => {
+    timer = setTimeout(resolve, 2_000);
+  });
+  try {
+    await Promise.race([verdict, moment]);
+    return own;
+  } catch (error) {
+    return error;
+  } finally {
+    clearTimeout(timer);
+  }
+}

@@ -1,0 +1,29 @@
+import { isOwnerId, type StorageDriver, type VolumeId } from "../../../storage/drivers/index.ts";
+
+/**
+ * Releases the holds that jobs left on other jobs' snapshots. A job holds its base until its next run, which never
+ * comes if the guest leaves the node. Call this only for a copy.
+ * @param names if given, only these snapshots are released
+ * @returns whether a hold may have been released
+ */
+export async function releaseStaleHolds(
+  driver: StorageDriver,
+  volume: VolumeId,
+  names?: readonly string[],
+): Promise<boolean> {
+  const snapshots = (await driver.inspect([volume]))[0]?.versions ?? [];
+  const held = snapshots.filter(({ name, job, holds }) => job && holds > 0 && (names?.includes(name) ?? true));
+  if (held.length === 0) return false;
+  const heldNames = held.map(({ name }) => name);
+  const listed = (await driver.replication?.holdsOn?.(volume, heldNames)) ?? [];
+  // ZFS in user space does not list holds, so each job that has a snapshot here is tried.
+  const jobs = new Set((listed.length > 0 ? listed : snapshots).map(({ job }) => job));
+  let isReleased = false;
+  for (const job of jobs) {
+    const borrowed = held.filter((snapshot) => snapshot.job !== job).map(({ name }) => name);
+    if (job === undefined || isOwnerId(job) || borrowed.length === 0) continue;
+    await driver.replication?.release(volume, job, borrowed);
+    isReleased = true;
+  }
+  return isReleased;
+}

@@ -1,0 +1,144 @@
+/** Detects that a run has nothing to send. */
+import type { Host } from "../../host/index.ts";
+import {
+  byStorage,
+  type GuestVolume,
+  isOwnerId,
+  type Observed,
+  type ReplicationStorage,
+  type Snapshot,
+  type SnapshotRef,
+  type Stamp,
+  type VolumeRef,
+  type VolumeState,
+  volumeName,
+} from "../../storage/drivers/index.ts";
+import { hasConsent } from "./conflicting-copies.ts";
+import type { ReplicationParts, ReplicationRequest } from "./request.ts";
+
+/** A volume, and the newest snapshot of its copy. */
+interface Current {
+  readonly ref: GuestVolume;
+  readonly last: Snapshot;
+}
+
+/** The finding that the copies have everything that the guest wrote until `stamp.dataTime`. */
+export interface Unchanged {
+  readonly kind: "Unchanged";
+  readonly disks: readonly VolumeState[];
+  readonly current: readonly Current[];
+  readonly stamp: Stamp;
+}
+
+/** The sending side of a run. */
+export interface Source {
+  readonly request: ReplicationRequest;
+  readonly parts: Pick<ReplicationParts, "host" | "survey">;
+  readonly storage: (volume: VolumeRef) => ReplicationStorage | undefined;
+  /** Computes the stamp (run number, sequence, data time) of a snapshot taken now, or at the time `observedMs`. */
+  readonly stamp: (disks: readonly VolumeState[], observedMs?: number) => Promise<Stamp | undefined>;
+}
+
+/**
+ * Checks whether the disks still match the copies, reading them after the data time is fixed. This is needed even after
+ * a final sync, because the guest may have been started outside Quorate.
+ */
+export async function observedUnchanged(
+  source: Source,
+  disks: readonly VolumeState[],
+  copies: readonly VolumeState[],
+): Promise<Unchanged | undefined> {
+  const { request, storage } = source;
+  const stamp = request.skipsUnchanged ? await source.stamp(disks) : undefined;
+  const current = stamp && confirmable(request, disks, copies, stamp);
+  if (stamp === undefined || current === undefined) return undefined;
+  const observed = await byStorage(request.volumes, (first, all) => storage(first)?.observe?.(all, "Fresh"));
+  return (await areCurrent(source, current, observed)) ? { kind: "Unchanged", disks, current, stamp } : undefined;
+}
+
+/** Like `observedUnchanged`, but uses the storage check that idle guests share, and its earlier time. */
+export async function surveyedUnchanged(
+  source: Source,
+  copies: readonly VolumeState[],
+): Promise<Unchanged | undefined> {
+  const { request, parts, storage } = source;
+  if (!request.skipsUnchanged || hasConsent(request)) return undefined;
+  const surveyed = await parts.survey?.of(request.volumes, storage);
+  if (surveyed === undefined) return undefined;
+  const disks = surveyed.disks.map(({ state }) => state);
+  const stamp = await source.stamp(disks, surveyed.wallMs);
+  const current = stamp && confirmable(request, disks, copies, stamp);
+  if (stamp === undefined || current === undefined) return undefined;
+  // The guest may have written and stopped since the shared check, so a final sync needs a fresh one.
+  if (stamp.final && current.some(({ last }) => last.stamp?.final !== true)) return undefined;
+  if (current.some(({ last }) => Date.parse(last.stamp?.dataTime ?? "") > surveyed.wallMs)) return undefined;
+  return (await areCurrent(source, current, surveyed.disks)) ? { kind: "Unchanged", disks, current, stamp } : undefined;
+}
+
+async function areCurrent(
+  { request: { job }, parts: { host }, storage }: Source,
+  current: readonly Current[],
+  observed: readonly (Observed | undefined)[],
+): Promise<boolean> {
+  for (const [i, { ref, last }] of current.entries()) {
+    const disk = observed[i];
+    if (disk === undefined || !(await hasContentOf({ host, job, storage: storage(ref) }, disk, last))) return false;
+  }
+  return true;
+}
+
+/**
+ * The newest snapshot of each copy, if it is the same for all and the metadata allows that it is still current. The
+ * caller must still check the disks for writes.
+ * @param stamp the stamp of a snapshot taken now
+ */
+function confirmable(
+  { job, mirror, volumes }: ReplicationRequest,
+  disks: readonly VolumeState[],
+  copies: readonly VolumeState[],
+  stamp: Stamp,
+): Current[] | undefined {
+  const name = copies[0]?.versions.at(-1)?.name;
+  const current = [];
+  for (const [i, ref] of volumes.entries()) {
+    const [disk, copy] = [disks[i], copies[i]];
+    const last = copy?.versions.at(-1);
+    // An older agent that reports no stamps does not support the `confirm` request.
+    if (last?.stamp === undefined || last.name !== name || copy?.replicaOf !== job) return undefined;
+    const at = disk?.versions.findIndex(({ id }) => id === last.id) ?? -1;
+    // A snapshot of a user or a backup must be sent even if nothing was written.
+    if (at < 0 || disk?.versions.slice(at + 1).some((newer) => isOwnerId(newer.job))) return undefined;
+    // Each site has its own run numbers, so a mirror uses the stamp of the local snapshot.
+    const { run, epoch = 0 } = (mirror === undefined ? last : disk?.versions[at])?.stamp ?? {};
+    if (run !== stamp.run || disk?.writtenBytes || (mirror !== undefined && epoch !== mirror.epoch)) return undefined;
+    current.push({ ref, last });
+  }
+  return current;
+}
+
+/** Caches the last pair of snapshot ids with equal content, by host, job and volume. Snapshots are immutable. */
+const compared = new WeakMap<Host, Map<string, string>>();
+/** Beyond this, the least recently used comparison is dropped, so entries of deleted jobs do not accumulate. */
+export const MOST_COMPARED = 4096;
+
+/** Whether the observed disk had the content of this snapshot, even if other jobs have taken later ones. */
+export async function hasContentOf(
+  { host, job, storage }: { host: Host; job: string; storage: ReplicationStorage | undefined },
+  { state, isUnchanged }: Observed,
+  snapshot: SnapshotRef,
+): Promise<boolean> {
+  const at = state.versions.findIndex(({ id }) => id === snapshot.id);
+  const newest = state.versions.at(-1);
+  if (!isUnchanged || at < 0 || newest === undefined) return false;
+  const later = state.versions.slice(at + 1);
+  if (later.every(({ writtenBytes }) => writtenBytes !== undefined))
+    return later.every(({ writtenBytes }) => writtenBytes === 0);
+  const known = compared.get(host) ?? new Map<string, string>();
+  const [key, pair] = [`${job} ${volumeName(state.id)}`, `${snapshot.id} ${newest.id}`];
+  compared.set(host, known);
+  if (known.get(key) !== pair && (await storage?.isSame?.(state.id, snapshot, newest)) !== true) return false;
+  known.delete(key);
+  known.set(key, pair);
+  if (known.size > MOST_COMPARED) known.delete(known.keys().next().value ?? "");
+  return true;
+}

@@ -1,0 +1,368 @@
+import type { Clock } from "../../../lib/clock.ts";
+import { classify, QuorateError } from "../../../lib/errors.ts";
+import { deletedSets } from "../../protection/snapshots/index.ts";
+import {
+  BaseTracker,
+  type CopyMark,
+  type GuestVolume,
+  type OtherNodes,
+  type ReplicationStorage,
+  type SendStep,
+  type Snapshot,
+  type SnapshotRef,
+  seemsDuplicated,
+  type VolumeState,
+  volumeName,
+} from "../../storage/drivers/index.ts";
+import {
+  bothCan,
+  leftovers,
+  mayCreateRecoveryPoint,
+  planCleanup,
+  planMirrorCleanup,
+  type Retention,
+  stepsOf,
+  type VolumePlan,
+} from "./planner.ts";
+import { ProgressMeter } from "./progress.ts";
+import type { ReplicationParts, ReplicationRequest, ReplicationSuccess } from "./request.ts";
+import type { RunLog } from "./run-log.ts";
+import type { SnapshotMutex } from "./snapshot-mutex.ts";
+
+/** Data that all volumes of a run share. */
+export interface RunContext {
+  readonly request: ReplicationRequest;
+  readonly parts: ReplicationParts;
+  readonly log: RunLog;
+  readonly clock: Clock;
+  readonly others: OtherNodes;
+  readonly retention: Retention;
+  readonly signal: AbortSignal | undefined;
+  readonly snapshotMutex: SnapshotMutex;
+}
+
+interface PlannedVolume {
+  readonly ref: GuestVolume;
+  readonly storage: ReplicationStorage;
+  /** Both sides as they were when the plan was made. */
+  readonly source: VolumeState;
+  readonly target: VolumeState;
+  readonly plan: Exclude<VolumePlan, { kind: "conflict" }>;
+}
+
+/** The errors with which a storage refuses an incremental stream because the copy has data after the base. */
+const HAS_MORE: readonly string[] = ["TargetModified", "Diverged"];
+/** The errors of a resumed stream that sending from the beginning might avoid. */
+const NOT_RESUMED: readonly string[] = ["StreamRefused", "StreamBroken", "CommandFailed", "StorageFailed"];
+
+/** One volume in a run. The methods are the steps of the run, in this order. */
+export class VolumeRun {
+  readonly ref: GuestVolume;
+  readonly storage: ReplicationStorage;
+  readonly plan: PlannedVolume["plan"];
+  readonly #context: RunContext;
+  readonly #planned: PlannedVolume;
+  readonly #baseTracker: BaseTracker;
+  readonly #base: Snapshot | undefined;
+  #made: { readonly newest: Snapshot; readonly now: VolumeState; readonly steps: readonly SendStep[] } | undefined;
+
+  constructor(context: RunContext, planned: PlannedVolume) {
+    this.#context = context;
+    this.#planned = planned;
+    this.ref = planned.ref;
+    this.storage = planned.storage;
+    this.plan = planned.plan;
+    this.#base = planned.plan.kind === "incremental" ? planned.plan.base : undefined;
+    const { job, source, target } = context.request;
+    this.#baseTracker = new BaseTracker({
+      storage: planned.storage,
+      volume: planned.ref,
+      job,
+      source,
+      target,
+      others: context.others,
+    });
+  }
+
+  /** The names of the volume's snapshots and bookmarks on both sides. */
+  get names(): string[] {
+    const { source, target } = this.#planned;
+    return [...source.versions, ...(source.cursors ?? []), ...target.versions].map(({ name }) => name);
+  }
+
+  /** Holds the base, and removes what earlier runs left behind. */
+  async prepare(): Promise<void> {
+    const { request, retention, others, snapshotMutex } = this.#context;
+    const { source, target } = this.#planned;
+    const base = this.#base;
+    this.#log(
+      `sending ${base === undefined ? "the whole volume" : `the changes since ${base.name}`} to ${request.target}`,
+    );
+    const isHeld = base?.job === request.job && base.holds > 0;
+    if (base !== undefined && !base.isCursor && !isHeld) await this.#baseTracker.holdBase(base.name);
+    const left = snapshotMutex.unused(leftovers(request.job, source, target, retention, others));
+    if (left.length === 0) return;
+    this.#log(`removing ${namesOf(left)}, which never arrived`);
+    await this.#discard(source, left);
+  }
+
+  /**
+   * Call after the run has taken snapshot `name`. Holds the snapshot and computes the streams to send.
+   * @param now the volume's current state on the source
+   * @param whole the name of the newest snapshot that the target has of all volumes
+   */
+  async made(now: VolumeState | undefined, name: string, whole: string | undefined): Promise<void> {
+    const newest = now?.versions.find((snapshot) => snapshot.name === name);
+    if (now === undefined || newest === undefined)
+      throw new QuorateError("SnapshotGone", `${volumeName(this.ref)}@${name} was removed before it was sent`);
+    const steps = stepsOf(this.plan, newest, now, this.#planned.target);
+    this.#made = { newest, now, steps };
+    await this.#baseTracker.holdBase(name);
+    if (this.#isMarked) await this.#baseTracker.begins(now, this.#base, steps, whole);
+  }
+
+  /** Sends the streams that bring the target up to the run's snapshot. */
+  async send(steps = this.#begun().steps): Promise<Sent> {
+    const { request, parts, clock } = this.#context;
+    const { newest, now } = this.#begun();
+    const meter = new ProgressMeter(this.ref.volume, clock, bytesAfter(this.#base, now), parts.onProgress);
+    let bytes = 0;
+    for (const [i, step] of steps.entries()) {
+      const marks = step.to === newest && this.#isMarked ? this.#baseTracker.marksFor(now, newest) : undefined;
+      const stream = (how: SendStep) => this.#stream(how, marks, meter);
+      // Hold another tool's snapshot, so that the tool cannot remove it while it is the only common one.
+      if (step.isForeign) await this.#baseTracker.holdBase(step.to.name);
+      const sent = await (i === 0 ? this.#sendFirst(step, stream) : stream(step));
+      if (sent === "Skipped") return this.send(withoutFirst(steps));
+      bytes += sent;
+      const before = steps[i - 1];
+      if (before?.isForeign) await this.storage.release(this.ref, request.job, [before.to.name]);
+    }
+    const { kind } = this.plan;
+    const via = steps.slice(0, -1).map(({ to }) => to);
+    this.#log(`${bytes} bytes sent${via.length === 0 ? "" : `, ${namesOf(via)} with it`}${this.#doneWithout()}`);
+    return { volume: this.ref.volume, kind, id: newest.id, bytes, createdAt: newest.createdAt };
+  }
+
+  /** Sends the first stream, which must also deal with a partial receive and with the target's data after the base. */
+  async #sendFirst(step: SendStep, stream: (step: SendStep) => Promise<number>): Promise<number | "Skipped"> {
+    const { request } = this.#context;
+    const { target, plan } = this.#planned;
+    const { resumeToken, ...fromScratch } = step;
+    const hasKeptNothing = await this.#rollBack();
+    if (resumeToken !== undefined) this.#log(`resuming ${step.to.name}`);
+    else if (target.partial !== undefined)
+      this.#log(`the partial stream on ${request.target} is obsolete, and is discarded`);
+    const afterBase = target.versions.slice(target.versions.findIndex(({ id }) => id === step.from?.id) + 1);
+    const foreign = afterBase.filter(({ job }) => job === undefined);
+    const removes = foreign.length > 0 && request.settings?.emptySnapshotsOfOthers === "Remove";
+    if (foreign.length > 0)
+      this.#log(
+        `somebody else made ${namesOf(foreign)} on ${request.target}${removes ? "; what is empty is removed" : ""}`,
+      );
+    try {
+      return await stream(removes ? { ...step, removesEmpty: true } : step);
+    } catch (error) {
+      const { reason, message } = classify(error);
+      if (reason === "NoCommonBase" && request.settings?.setAsideOnNodeName === request.target) await this.#setAside();
+      if (
+        plan.kind === "incremental" &&
+        (hasKeptNothing || mayCreateRecoveryPoint(plan, target)) &&
+        HAS_MORE.includes(reason)
+      )
+        await this.#rollBackWithRecoveryPoint(plan.base);
+      else if (resumeToken === undefined || !NOT_RESUMED.includes(reason)) throw error;
+      // If the stream made progress, fail, so that the next run resumes it again.
+      else if (!(await this.#isStuckAt(resumeToken))) throw error;
+      else if (plan.resumes) {
+        // This snapshot may be permanently unreadable while later ones are intact.
+        this.#log(`${step.to.name} cannot be resumed, and is left out: ${message}`);
+        return "Skipped";
+      } else this.#log(`it cannot be resumed, and starts from the beginning: ${message}`);
+      return stream(fromScratch);
+    }
+  }
+
+  /** Turns a copy that refused the incremental stream into a recovery point, and fails the run. */
+  async #setAside(): Promise<never> {
+    const { request, parts } = this.#context;
+    const kept = await parts.target.setAside(request.job, this.ref);
+    const message = `${volumeName(this.ref)}: ${request.target} refused the difference, and keeps its copy as ${kept}; the next run sends everything`;
+    throw new QuorateError("Aborted", message);
+  }
+
+  async #isStuckAt(token: string): Promise<boolean> {
+    const [now] = await this.#context.parts.target.describe([this.ref]);
+    const position = (of: string) => this.storage.positionOf?.(of) ?? of;
+    return now?.partial !== undefined && position(now.partial.token) === position(token);
+  }
+
+  /**
+   * Rolls the target back to the base as planned, with or without a recovery point.
+   * @returns true if it only discarded duplicate snapshots; the stream then reveals any later writes
+   */
+  async #rollBack(): Promise<boolean> {
+    const { request, parts } = this.#context;
+    const { plan, target } = this.#planned;
+    if (plan.kind !== "incremental") return false;
+    if (plan.beyond === "Keep")
+      return (await this.#rollBackWithRecoveryPoint(plan.base, seemsDuplicated(target, plan.base))) === "";
+    if (plan.beyond !== "RollBack") return false;
+    this.#log(`taking the target back to ${plan.base.name}`);
+    await parts.target.rollBack(request.job, this.ref, plan.base).catch((error: unknown) => {
+      // A newer snapshot is held or in use, so keep it as a recovery point.
+      if (classify(error).reason !== "Locked") throw error;
+      return this.#rollBackWithRecoveryPoint(plan.base);
+    });
+    return false;
+  }
+
+  async #rollBackWithRecoveryPoint(base: Snapshot, unlessDuplicates = false): Promise<string> {
+    const { request, parts } = this.#context;
+    const kept = await parts.target.rollBackWithRecoveryPoint(request.job, this.ref, base, unlessDuplicates);
+    this.#log(
+      kept === ""
+        ? `the snapshots after ${base.name} on ${request.target} had the same data, and are removed`
+        : `the disk on ${request.target} had data that the guest lacks here; it continues from ${base.name}, and that data is kept there as ${kept}`,
+    );
+    return kept;
+  }
+
+  async #stream(step: SendStep, marks: readonly CopyMark[] | undefined, meter: ProgressMeter): Promise<number> {
+    const { request, parts, signal } = this.#context;
+    const { command, args } = this.storage.send(this.ref, step);
+    return parts.target.receive({
+      job: request.job,
+      volume: this.ref,
+      step,
+      ...(marks === undefined ? {} : { marks }),
+      stamp: this.#begun().now.versions.find(({ id }) => id === step.to.id)?.stamp,
+      produce: (output) => parts.host.spawn(command, args, { stdio: ["ignore", output, "pipe"] }),
+      failure: (error) => this.storage.failure(error),
+      onBytes: (count) => {
+        meter.add(count);
+        parts.onBytes?.(count);
+      },
+      ...(request.bytesPerSecond === undefined ? {} : { bytesPerSecond: request.bytesPerSecond }),
+      ...(signal === undefined ? {} : { signal }),
+    });
+  }
+
+  #doneWithout(): string {
+    const { source, target } = this.#planned;
+    const lacking = [
+      ...(bothCan("Resume", source, target) ? [] : ["resume"]),
+      ...(bothCan("Cursors", source) ? [] : ["bookmarks"]),
+      ...(bothCan("Compressed", source, target) ? [] : ["compressed sends"]),
+    ];
+    return lacking.length === 0 ? "" : ` (these pools do not support ${lacking.join(", ")})`;
+  }
+
+  /** @throws QuorateError NotVerified when the target's own list does not show what was sent */
+  verify(there: VolumeState | undefined): void {
+    const { newest } = this.#begun();
+    if (there?.versions.some(({ id }) => id === newest.id) === true) return;
+    const message = `${volumeName(this.ref)} on ${this.#context.request.target} has no ${newest.name} (${newest.id}) after it was sent`;
+    throw new QuorateError("NotVerified", message);
+  }
+
+  /** The snapshots to remove from each side after the run has been recorded. */
+  async old(source: VolumeState, copy: VolumeState): Promise<ReturnType<typeof planCleanup>> {
+    const { parts, request, retention, others } = this.#context;
+    if (!this.#isMarked) return planMirrorCleanup(request.job, source, copy, retention, others);
+    const here = this.#baseTracker.afterArrival(source, this.#begun().newest);
+    return planCleanup(
+      request.job,
+      here,
+      copy,
+      retention,
+      others,
+      request.jobs,
+      await deletedSets(parts.host, this.ref.vmid),
+    );
+  }
+
+  async tidyTarget(old: readonly SnapshotRef[]): Promise<void> {
+    const { request, parts } = this.#context;
+    if (old.length > 0) this.#stays((await parts.target.discard(request.job, this.ref, old)).kept);
+  }
+
+  /** Removes old snapshots from the source, along with outdated base marks, holds and bookmarks. */
+  async tidySource(source: VolumeState, old: readonly SnapshotRef[]): Promise<void> {
+    // Both must finish before the snapshot mutex is released, even if one fails.
+    const outcomes = await Promise.allSettled([
+      this.#removeOld(source, old),
+      this.#baseTracker.moveCursor(source, this.#begun().newest, this.#context.request.jobs),
+    ]);
+    for (const outcome of outcomes) if (outcome.status === "rejected") throw outcome.reason;
+  }
+
+  async #removeOld(source: VolumeState, old: readonly SnapshotRef[]): Promise<void> {
+    const { jobs } = this.#context.request;
+    const { newest } = this.#begun();
+    await this.#baseTracker.release(source, this.#base);
+    const unused = this.#context.snapshotMutex.unused(old);
+    const kept = await this.#discard(source, unused);
+    this.#stays(kept);
+    const gone = new Set(unused.map(({ name }) => name));
+    for (const name of kept) gone.delete(name);
+    const left = source.versions.filter(({ name }) => !gone.has(name));
+    if (this.#isMarked) await this.#baseTracker.arrived(left, newest);
+    const ofOthers = source.versions.filter((snapshot) => snapshot.job === undefined && snapshot.holds > 0);
+    await this.#baseTracker.releaseStale([...kept, ...ofOthers.map(({ name }) => name)], jobs);
+  }
+
+  /**
+   * Destroys old snapshots. One that another job also holds keeps both holds, as that job detects its own by the count.
+   * @returns the names of the snapshots that remain
+   */
+  async #discard({ versions }: VolumeState, old: readonly SnapshotRef[]): Promise<string[]> {
+    const { job } = this.#context.request;
+    const isShared = ({ id }: SnapshotRef) => versions.some((one) => one.id === id && one.job === job && one.holds > 1);
+    const free = old.filter((one) => !isShared(one));
+    const kept = free.length === 0 ? [] : (await this.storage.discard(this.ref, job, free, versions)).kept;
+    return [...old.filter(isShared).map(({ name }) => name), ...kept];
+  }
+
+  /** Whether the target's base is marked on the snapshots: true for a node of this cluster, false for a mirror. */
+  get #isMarked(): boolean {
+    return this.#context.request.mirror === undefined;
+  }
+
+  #stays(names: readonly string[]): void {
+    if (names.length > 0)
+      this.#log(`${names.join(", ")} is kept: it has another hold, or a recovery point depends on it`);
+  }
+
+  #begun() {
+    if (this.#made !== undefined) return this.#made;
+    throw new QuorateError("InternalError", `the run has made no version of ${volumeName(this.ref)}`);
+  }
+
+  #log(sentence: string): void {
+    this.#context.log.add(`${this.ref.volume}: ${sentence}`);
+  }
+}
+
+/** Drops the first stream, and makes the second start from the first one's base. */
+function withoutFirst([first, second, ...rest]: readonly SendStep[]): SendStep[] {
+  if (second === undefined) return [];
+  const { from: _, ...step } = second;
+  return [first?.from === undefined ? step : { ...step, from: first.from }, ...rest];
+}
+
+function namesOf(snapshots: readonly Pick<Snapshot, "name">[]): string {
+  return snapshots.map(({ name }) => name).join(", ");
+}
+
+/** Estimates the bytes to send, if the storage reports sizes. */
+function bytesAfter(base: Snapshot | undefined, { versions, referencedBytes }: VolumeState): number | undefined {
+  if (base === undefined) return referencedBytes;
+  const written = versions.reduce(
+    (sum, { order, writtenBytes = 0 }) => sum + (order > base.order ? writtenBytes : 0),
+    0,
+  );
+  return written === 0 ? undefined : written;
+}
+
+type Sent = ReplicationSuccess["volumes"][number] & Pick<Snapshot, "createdAt">;

@@ -1,0 +1,49 @@
+import { GUEST_MIRRORS, type Guest } from "../../../crds/index.ts";
+import { classify } from "../../../lib/errors.ts";
+import { TaskRunner } from "../../../lib/kube/index.ts";
+import { guestDefinition } from "../../guests/drivers/index.ts";
+import type { MirrorParts } from "./parts.ts";
+
+const STOP_TIMEOUT_SECONDS = 60;
+
+/** Stops a guest that was promoted at the peer when the LRM does not: while HA is disarmed, or without quorum. */
+export class Demotions {
+  readonly #parts: MirrorParts;
+  readonly #tasks: TaskRunner;
+
+  constructor(parts: MirrorParts) {
+    this.#parts = parts;
+    this.#tasks = new TaskRunner({ name: "mirror-demotions", clock: parts.clock });
+  }
+
+  reconcile(isQuorate: boolean): void {
+    const { caches, mirrors, guestOf, replication } = this.#parts;
+    const cluster = caches.cluster();
+    const isLeftToUs = !isQuorate || (cluster?.spec.ha.disarm ?? cluster?.status?.disarm) !== undefined;
+    const running = mirrors()
+      .filter(({ metadata, status }) => status?.phase === "Demoting" && replication.mayRun(metadata.name))
+      .flatMap((mirror) => guestOf(mirror) ?? []);
+    void this.#tasks.cancelAll((name) => !running.some(({ metadata }) => metadata.name === name));
+    for (const guest of isLeftToUs ? running : [])
+      if (this.#tasks.isDue(guest.metadata.name, ""))
+        this.#tasks.start(guest.metadata.name, "", (signal) => this.#stop(guest, signal));
+  }
+
+  close(): Promise<void> {
+    return this.#tasks.cancelAll();
+  }
+
+  async #stop(guest: Guest, signal: AbortSignal): Promise<void> {
+    const { client, drivers, log, namespace } = this.#parts;
+    const { name } = guest.metadata;
+    try {
+      // With quorum: the cache may be older than a promotion of this site.
+      if ((await client.get(GUEST_MIRRORS, { namespace, name }))?.status?.phase !== "Demoting") return;
+      log.warn({ guest: name }, "stopping the guest, because it was promoted at the peer");
+      await drivers.stop(guestDefinition(guest, namespace), { timeoutSeconds: STOP_TIMEOUT_SECONDS, signal });
+    } catch (error) {
+      if (!signal.aborted) log.error({ guest: name }, `cannot stop the demoted guest: ${classify(error).message}`);
+      throw error;
+    }
+  }
+}

@@ -1,0 +1,267 @@
+import {
+  GUEST_MIRRORS,
+  type GuestMirror,
+  type MirrorVolumes,
+  placedVolumes,
+  receives,
+  uidsOf,
+  volumeUidOf,
+} from "../../../crds/index.ts";
+import { QuorateError } from "../../../lib/errors.ts";
+import { rfc3339, TaskRunner } from "../../../lib/kube/index.ts";
+import { writeStatus } from "../../runtime/index.ts";
+import { type GuestVolume, ownerId, usableSet, volumeName } from "../../storage/drivers/index.ts";
+import { epochOn, forward } from "../jobs/index.ts";
+import type { MirrorParts } from "./parts.ts";
+import { usedBy } from "./quota.ts";
+import { activate, type HeldData, heldOf, isOwn, recordEpoch, release } from "./roles.ts";
+import { failureOf } from "./status.ts";
+import { isReleased, mirroredVolumes } from "./volumes.ts";
+
+/** Somebody may have changed a volume by hand. */
+const POLL_MS = 600_000;
+const AT_ONCE = 4;
+
+/**
+ * Gives the volumes on this node the role and the epoch of their GuestMirror, forwards standby copies, and reports them
+ * in `status.nodes`.
+ */
+export class Holder {
+  readonly #parts: MirrorParts;
+  readonly #reconciles: TaskRunner;
+  /** The key is the guest and the target. */
+  readonly #forwards: TaskRunner;
+  /** By vmid: how often its volumes have changed. */
+  readonly #changes = new Map<number, number>();
+  /** By the key of `#forwards`. */
+  readonly #failures = new Map<string, ReturnType<typeof failureOf>>();
+
+  constructor(parts: MirrorParts, onEnd: () => void) {
+    this.#parts = parts;
+    this.#reconciles = new TaskRunner({ name: "mirror-volumes", clock: parts.clock, onEnd });
+    this.#forwards = new TaskRunner({ name: "mirror-forwards", clock: parts.clock, onEnd });
+  }
+
+  changed(vmid: number): void {
+    this.#changes.set(vmid, (this.#changes.get(vmid) ?? 0) + 1);
+  }
+
+  /** Begins what is due. */
+  reconcile(): void {
+    const { node, clock, peer } = this.#parts;
+    const mirrors = this.#parts
+      .mirrors()
+      .filter((mirror) => mirror.status?.nodeNames?.includes(node) || this.#entryOf(mirror));
+    const forwarded = new Set<string>();
+    for (const mirror of mirrors) {
+      const { metadata, spec, status = {} } = mirror;
+      const { role, phase, epoch, vmid, nodeNames, guestUid } = status;
+      if (vmid === undefined) continue;
+      const entry = this.#entryOf(mirror);
+      const targets = this.#targetsOf(mirror).map((target) => ({ target, key: `${metadata.name} ${target}` }));
+      const fingerprint = JSON.stringify([
+        ...[metadata.uid, role, phase, epoch, vmid, nodeNames, guestUid, entry, this.#changes.get(vmid)],
+        ...[status.volumes, peer(spec.peerName)?.metadata.generation],
+        ...[targets.map(({ key }) => this.#failures.get(key)), Math.floor(clock.elapsedMs() / POLL_MS)],
+      ]);
+      if (this.#reconciles.running < AT_ONCE && this.#reconciles.isDue(metadata.name, fingerprint))
+        this.#reconciles.start(metadata.name, fingerprint, (signal) => this.#reconcile(mirror, signal));
+      for (const { target, key } of targets) {
+        forwarded.add(key);
+        const had = status.nodes?.find(({ name }) => name === target)?.snapshotName !== undefined;
+        const what = JSON.stringify([metadata.uid, entry?.snapshotName, entry?.dataTime, had]);
+        if (entry?.role === "Standby" && this.#forwards.running < AT_ONCE && this.#forwards.isDue(key, what))
+          this.#forwards.start(key, what, (signal) => this.#forward(mirror, target, signal));
+      }
+    }
+    void this.#reconciles.cancelAll((name) => !mirrors.some(({ metadata }) => metadata.name === name));
+    void this.#forwards.cancelAll((key) => !forwarded.has(key));
+    for (const key of this.#failures.keys()) if (!forwarded.has(key)) this.#failures.delete(key);
+  }
+
+  async close(): Promise<void> {
+    await Promise.all([this.#reconciles, this.#forwards].map((tasks) => tasks.cancelAll()));
+  }
+
+  #entryOf({ status }: GuestMirror): MirrorVolumes | undefined {
+    return status?.nodes?.find(({ name }) => name === this.#parts.node);
+  }
+
+  #targetsOf(mirror: GuestMirror): string[] {
+    const [first, ...others] = mirror.status?.nodeNames ?? [];
+    return first === this.#parts.node && receives(mirror) ? others : [];
+  }
+
+  /** A site that does not accept the guest back must still let go of its disks. */
+  #volumesOf(mirror: GuestMirror): GuestVolume[] {
+    const [volumes, guest] = [mirroredVolumes(mirror), this.#parts.guestOf(mirror)];
+    return volumes.length > 0 || guest === undefined ? volumes : this.#parts.storages.replicatedVolumes(guest);
+  }
+
+  async #reconcile(mirror: GuestMirror, signal: AbortSignal): Promise<void> {
+    const { node, log, peer, replication } = this.#parts;
+    const { role, vmid = 0, nodeNames = [] } = mirror.status ?? {};
+    const isNamed = nodeNames.includes(node);
+    if (!isNamed && role === "Primary") return this.#write(mirror, undefined);
+    let entry: MirrorVolumes = { ...this.#entryOf(mirror), name: node };
+    try {
+      const volumes = this.#volumesOf(mirror);
+      // Of a guest that is refused, the last report stays.
+      if (volumes.length === 0) return;
+      // This comes before the inspection, because it makes the copies disks for a moment.
+      if (isReleased(mirror)) await replication.saveClones(vmid);
+      let held = await this.#ours(mirror, volumes);
+      entry = entryOf(node, held, volumes.length);
+      if (await this.#change(mirror, volumes, held, signal)) held = await this.#ours(mirror, volumes);
+      const isCounted = role === "Standby" && peer(mirror.spec.peerName)?.spec.accept?.room !== undefined;
+      const [forwarding] = this.#targetsOf(mirror).flatMap(
+        (to) => this.#failures.get(`${mirror.metadata.name} ${to}`) ?? [],
+      );
+      entry = {
+        ...entryOf(node, held, volumes.length),
+        ...(isCounted && { bytes: await usedBy(volumes, this.#parts) }),
+        ...forwarding,
+      };
+      await this.#write(mirror, isNamed || held.length > 0 ? entry : undefined);
+    } catch (error) {
+      signal.throwIfAborted();
+      const failure = failureOf(error);
+      log.warn({ guest: mirror.metadata.name, reason: failure.reason }, failure.message);
+      await this.#write(mirror, { ...entry, ...failure });
+      throw error;
+    }
+  }
+
+  /** @throws QuorateError OtherGuest */
+  async #ours(mirror: GuestMirror, volumes: readonly GuestVolume[]): Promise<HeldData[]> {
+    const guest = this.#parts.guestOf(mirror);
+    const uids = [mirror.spec.id, volumeUidOf(mirror), ...(guest === undefined ? [] : uidsOf(guest))];
+    const held = await heldOf(volumes, this.#parts);
+    const other = held.find(({ state }) => !uids.includes(state.guest));
+    if (other === undefined) return held;
+    const message = `${volumeName(other.volume)} on node "${this.#parts.node}" is of another guest (uid ${other.state.guest}); rename or remove it`;
+    throw new QuorateError("OtherGuest", message);
+  }
+
+  /** @returns whether the volumes were changed */
+  async #change(
+    mirror: GuestMirror,
+    volumes: readonly GuestVolume[],
+    held: HeldData[],
+    signal: AbortSignal,
+  ): Promise<boolean> {
+    const parts = this.#parts;
+    const { role, phase, epoch = 0, nodeNames = [] } = mirror.status ?? {};
+    const states = held.map(({ state }) => state);
+    // The record is from a backup. The controllers correct it by this node's report.
+    if (nodeNames[0] !== parts.node || epochOn(states) > epoch) return false;
+    const isBehind = states.some((state) => epochOn([state]) < epoch);
+    if (role === "Primary" && phase === "Promoting") {
+      if (held.length > 0 && held.every(isOwn) && !isBehind) return false;
+      await this.#forwards.cancelAll((key) => key.startsWith(`${mirror.metadata.name} `));
+      await this.#atRest(mirror, signal, async () => {
+        await this.#removeUnsent(mirror);
+        await activate(volumes, epoch, parts);
+      });
+    } else if (isReleased(mirror) && held.some(isOwn)) {
+      await this.#atRest(mirror, signal, async () => release(await heldOf(volumes, parts), parts));
+      await recordEpoch(await heldOf(volumes, parts), epoch, parts);
+    } else if (isReleased(mirror) && isBehind) await recordEpoch(held, epoch, parts);
+    else return false;
+    await parts.report();
+    return true;
+  }
+
+  /**
+   * Volumes that may begin empty are not mirrored. What an earlier stay has left of them does not fit the data that the
+   * peer has sent.
+   */
+  async #removeUnsent(mirror: GuestMirror): Promise<void> {
+    const guest = this.#parts.guestOf(mirror);
+    const sent = mirroredVolumes(mirror).map(({ volume }) => volume);
+    for (const { name: volume, storageName, ifMissing } of guest ? placedVolumes(guest) : []) {
+      const [storage, id] = [this.#parts.storages.of(storageName), { vmid: mirror.status?.vmid ?? 0, volume }];
+      if (ifMissing !== "CreateEmpty" || sent.includes(volume) || storage?.shared !== false) continue;
+      await storage.requireGuest(id, guest?.metadata.uid);
+      await storage.destroy?.(id);
+    }
+  }
+
+  /** Does the work while nothing else uses the volumes, if a read with quorum still asks for it. */
+  async #atRest(mirror: GuestMirror, signal: AbortSignal, work: () => Promise<void>): Promise<void> {
+    const { replication, client, locks, node, isAtRest } = this.#parts;
+    const { metadata, status: { role, epoch, vmid = 0 } = {} } = mirror;
+    using _lock = await locks.acquire(metadata.name, { operation: "Promotion" }, signal);
+    await replication.abortReceives(vmid);
+    const now = await client.get(GUEST_MIRRORS, metadata);
+    const { status = {} } = now ?? {};
+    const isSame = now?.metadata.uid === metadata.uid && status.role === role && status.epoch === epoch;
+    if (!isSame || status.nodeNames?.[0] !== node || status.vmid !== vmid)
+      throw new QuorateError("Aborted", `GuestMirror "${metadata.name}" was changed meanwhile`);
+    const guest = this.#parts.guestOf(mirror);
+    if (guest !== undefined && !(await isAtRest(guest)))
+      throw new QuorateError("NotStopped", `guest "${metadata.name}" has a process on node "${node}"; stop it`);
+    await replication.saveClones(vmid);
+    await work();
+  }
+
+  async #forward(mirror: GuestMirror, target: string, signal: AbortSignal): Promise<void> {
+    const { node, host, clock, log, storages, replication, slots } = this.#parts;
+    const { metadata, status: { vmid = 0, nodes = [] } = {} } = mirror;
+    const key = `${metadata.name} ${target}`;
+    const isFirst = nodes.find(({ name }) => name === target)?.snapshotName === undefined;
+    using _slot = await slots.take(isFirst ? "Full" : "Incremental", signal);
+    try {
+      const volumes = (await this.#ours(mirror, this.#volumesOf(mirror))).map(({ volume }) => volume);
+      const parts = { host, clock, storage: (name: string) => storages.of(name) };
+      const request = { job: ownerId(vmid, "mirror"), source: node, target, volumes };
+      const bytes = await forward(
+        request,
+        { ...parts, target: await replication.target(target, metadata.name) },
+        signal,
+      );
+      if (bytes > 0) log.info({ guest: metadata.name, target, bytes }, "a standby copy was forwarded");
+      this.#failures.delete(key);
+    } catch (error) {
+      signal.throwIfAborted();
+      const { reason, message } = failureOf(error);
+      log.warn({ guest: metadata.name, target, reason }, message);
+      this.#failures.set(key, { reason: "NotForwarded", message: `to node "${target}": ${message}`.slice(0, 1000) });
+      throw error;
+    }
+  }
+
+  async #write(mirror: GuestMirror, entry: MirrorVolumes | undefined): Promise<void> {
+    const owned = (own: MirrorVolumes | undefined) => (own === undefined ? {} : { nodes: [own] });
+    const current = owned(this.#entryOf(this.#parts.mirror(mirror.metadata.name) ?? mirror));
+    await writeStatus(this.#parts, GUEST_MIRRORS, mirror, owned(entry), { current });
+  }
+}
+
+function entryOf(name: string, held: readonly HeldData[], wanted: number): MirrorVolumes {
+  const states = held.map(({ state }) => state);
+  const set = usableSet(states, wanted);
+  const used = held.filter(({ state }) => set?.volumes.includes(state) ?? true);
+  if (used[0] === undefined) return { name };
+  const role = used.every(isOwn) ? "Primary" : used.some(isOwn) ? undefined : "Standby";
+  const { versions, tookOverAt } = used[0].state;
+  // Of disks: the snapshot from which the guest went on here.
+  const snapshotName = role === "Primary" ? versions.find(({ order }) => order === tookOverAt)?.name : set?.name;
+  const times = used.flatMap(({ state }) => state.versions.filter((snapshot) => snapshot.name === snapshotName));
+  const dataMs = Math.min(
+    ...times.map(({ stamp, createdAt }) => (stamp ? Date.parse(stamp.dataTime) : createdAt * 1000)),
+  );
+  const { sourceDataTime } = times.find(({ stamp }) => Date.parse(stamp?.dataTime ?? "") === dataMs)?.stamp ?? {};
+  const runs = states.flatMap((state) => [state, ...state.versions.slice(-1)]).map(({ stamp }) => stamp?.run ?? 0);
+  return {
+    name,
+    ...(role && { role }),
+    epoch: epochOn(states),
+    ...(snapshotName !== undefined && { snapshotName, dataTime: rfc3339(dataMs) }),
+    ...(sourceDataTime !== undefined && { sourceDataTime }),
+    run: Math.max(...runs),
+    volumeNames: held
+      .filter((one) => isOwn(one) || set?.volumes.includes(one.state))
+      .map(({ volume }) => volume.volume),
+  };
+}

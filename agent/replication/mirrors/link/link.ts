@@ -1,0 +1,79 @@
+import { classify, QuorateError } from "../../../../lib/errors.ts";
+import { messageIn, refusal, resultIn, SILENCE_MS } from "../../../peer/index.ts";
+import { number, optional, record, text } from "../../../runtime/index.ts";
+import type { Secured } from "./gate.ts";
+
+const ANSWER_WITHIN_MS = 30_000;
+/** Each may cost a request to the API server. */
+const MOST_OPEN_QUESTIONS = 32;
+
+/**
+ * Has `ask` or `answer`, each with the number of the question. What is neither is of a later release, and is ignored.
+ */
+const envelope = record({ ask: optional(number), answer: optional(number), op: optional(text) });
+
+/** @param body not checked yet */
+export type Answerer = (link: Link, op: string, body: unknown) => Promise<unknown>;
+
+/** A lasting connection between two agents of peers. Both ask and answer over it, whichever has dialled. */
+export class Link {
+  readonly peer: string;
+  readonly node: string;
+  /** Where this side has dialled. Undefined: the other side has. */
+  readonly address: string | undefined;
+  /** Says why it has ended. */
+  readonly ended: Promise<QuorateError>;
+  readonly #connection: Secured["connection"];
+  readonly #waiting = new Map<number, PromiseWithResolvers<unknown>>();
+  #asked = 0;
+  #answering = 0;
+
+  constructor({ peer, node, connection }: Secured, address: string | undefined, answer: Answerer) {
+    this.peer = peer;
+    this.node = node;
+    this.address = address;
+    this.#connection = connection;
+    const stopAlive = connection.keepAlive();
+    this.ended = this.#read(answer).catch((error: unknown) => {
+      stopAlive();
+      connection.destroy();
+      for (const { reject } of this.#waiting.values()) reject(error);
+      return classify(error);
+    });
+  }
+
+  /** @returns the unchecked answer @throws the other side's error; QuorateError ConnectionLost, NoAnswer */
+  async ask(op: string, body: object = {}): Promise<unknown> {
+    const [ask, waiting] = [++this.#asked, Promise.withResolvers<unknown>()];
+    const late = `node "${this.node}" of ClusterPeer "${this.peer}" did not answer within ${ANSWER_WITHIN_MS} ms`;
+    const timer = setTimeout(() => waiting.reject(new QuorateError("NoAnswer", late)), ANSWER_WITHIN_MS);
+    this.#waiting.set(ask, waiting);
+    this.#connection.send({ ask, op, body }).catch(waiting.reject);
+    try {
+      return resultIn(await waiting.promise);
+    } finally {
+      clearTimeout(timer);
+      this.#waiting.delete(ask);
+    }
+  }
+
+  close(): void {
+    this.#connection.destroy();
+  }
+
+  async #read(answerer: Answerer): Promise<never> {
+    for (;;) {
+      const message = messageIn(await this.#connection.reader.next(SILENCE_MS));
+      const { ask, answer, op = "" } = envelope(message, "message");
+      if (answer !== undefined) this.#waiting.get(answer)?.resolve(message);
+      if (ask === undefined) continue;
+      if (++this.#answering > MOST_OPEN_QUESTIONS)
+        throw new QuorateError("TooManyRequests", `node "${this.node}" of ClusterPeer "${this.peer}" asks too much`);
+      void answerer(this, op, (message as { body?: unknown }).body)
+        .then((result) => ({ ok: true, result }), refusal)
+        .then((said) => this.#connection.send({ answer: ask, ...said }))
+        .catch(() => this.close())
+        .finally(() => this.#answering--);
+    }
+  }
+}

@@ -1,0 +1,19 @@
+/** What mirrors need of the network between two sites. The simulator has one without sockets. */
+import type { GuestMirror } from "../../../crds/index.ts";
+import type { ReplicationTarget } from "../jobs/index.ts";
+import type { Link, Links } from "./link/index.ts";
+import type { Receiver } from "./receiver.ts";
+
+export type QueryLink = Pick<Link, "peer" | "node" | "ask">;
+
+export interface Peers extends Pick<Links, "keep" | "failureOf" | "close"> {
+  of(peer: string): QueryLink[];
+  /** The standby copy of the guest on this node of its peer. */
+  target(mirror: GuestMirror, node: string): ReplicationTarget;
+}
+
+export type PeerNetwork = (ends: {
+  readonly answer: (from: Pick<Link, "peer">, op: string, body: unknown) => Promise<unknown>;
+  readonly onChange: (peer: string) => void;
+  readonly requests: Receiver["requests"];
+}) => Peers;

@@ -1,0 +1,37 @@
+import type { ClusterPeer, Guest, GuestMirror } from "../../../crds/index.ts";
+import type { NodeCaches } from "../../caches.ts";
+import type { Guests } from "../../guests/drivers/index.ts";
+import type { Ledger } from "../../ha/ledger/index.ts";
+import type { NodeAgentOptions } from "../../options.ts";
+import type { GuestLocks, TransferSlots } from "../../runtime/index.ts";
+import type { Storages } from "../../storage/drivers/index.ts";
+import type { NodeReplication } from "../jobs/index.ts";
+
+export interface MirrorOptions
+  extends Pick<NodeAgentOptions, "node" | "namespace" | "host" | "client" | "clock" | "log" | "random"> {
+  readonly caches: Pick<NodeCaches, "claimant" | "cluster" | "continues" | "guest" | "guests" | "self" | "subscribe">;
+  readonly ledger: Pick<Ledger, "withoutSpentReleases">;
+  readonly storages: Pick<Storages, "of" | "localVolumes" | "replicatedVolumes">;
+  readonly drivers: Pick<Guests, "stop">;
+  readonly replication: NodeReplication;
+  readonly locks: GuestLocks;
+  readonly shutdown: { readonly requested: boolean };
+  readonly slots: TransferSlots;
+  /** Whether the guest has no process here, and is not being started. */
+  readonly isAtRest: (guest: Guest) => Promise<boolean>;
+  /** Resolves when the node has reported its disks. */
+  readonly report: () => Promise<void>;
+  /** [`MIRROR_PORT`] */
+  readonly port?: number;
+}
+
+/** What the parts of this folder share. */
+export interface MirrorParts extends MirrorOptions {
+  readonly mirrors: () => readonly GuestMirror[];
+  readonly mirror: (name: string) => GuestMirror | undefined;
+  readonly peer: (name: string) => ClusterPeer | undefined;
+  /** The Guest of the mirror at this site. */
+  readonly guestOf: (mirror: GuestMirror) => Guest | undefined;
+  /** Whether the caches are fresh enough to act on. */
+  readonly isInTouch: () => boolean;
+}

@@ -1,0 +1,292 @@
+import { QuorateError } from "../../../lib/errors.ts";
+import { rfc3339 } from "../../../lib/kube/index.ts";
+import { messageIn, SILENCE_MS } from "../../peer/index.ts";
+import { KeyedMutex, number, record, text } from "../../runtime/index.ts";
+import {
+  asStamp,
+  inspectVolumes,
+  isNeeded,
+  jobOfSnapshot,
+  latestSet,
+  ownerId,
+  type Snapshot,
+  type SnapshotRef,
+  type Stamp,
+  timeInName,
+  type VolumeState,
+  volumeName,
+} from "../../storage/drivers/index.ts";
+import {
+  abortReceives,
+  answer,
+  epochOn,
+  keptUntilNow,
+  type Receive,
+  type Request,
+  type Result,
+  type ServedVolumes,
+  serveRequests,
+} from "../jobs/index.ts";
+import { type Grant, grantOf, type Sender } from "./grant.ts";
+import type { Secured } from "./link/index.ts";
+import type { MirrorParts } from "./parts.ts";
+import { Quota } from "./quota.ts";
+import { driverOf, isContainer, notAccepted, type SizedVolume, withVmid } from "./volumes.ts";
+
+/** A sender's first message. The connection serves this guest alone. */
+const introduction = record({ name: text, id: text, epoch: number, vmid: number });
+/** In place of the names of this site's nodes. */
+const OTHER_NODE = "standby";
+
+type Change = Exclude<Request, { op: "describe" }>;
+
+/**
+ * Serves the transfer protocol to peers. Each request is checked against `Grant`, and put into the names of this site.
+ * Then it is carried out as that of a node would be.
+ */
+export class Receiver {
+  readonly #parts: MirrorParts;
+  readonly #onChange: (vmid: number) => void;
+  readonly #aheadMs: (peer: string) => number;
+  readonly #receives = new Map<string, Receive>();
+  readonly #quota: Quota;
+  /** By vmid. */
+  readonly #mutex = new KeyedMutex();
+  /** By vmid: what the last request has found, if that was a `describe`. */
+  readonly #described = new Map<number, VolumeState[] | undefined>();
+
+  /**
+   * @param onChange the volumes of the guest may have changed
+   * @param aheadMs by how much a peer's clock is ahead of this site's
+   */
+  constructor(parts: MirrorParts, onChange: (vmid: number) => void, aheadMs: (peer: string) => number) {
+    this.#aheadMs = aheadMs;
+    this.#parts = parts;
+    this.#onChange = onChange;
+    this.#quota = new Quota(parts);
+  }
+
+  async serve({ peer, connection }: Secured): Promise<void> {
+    const next = async () => messageIn(await connection.reader.next(SILENCE_MS));
+    const sender = { ...introduction(await next(), "introduction"), peer };
+    await serveRequests(connection, await next(), this.requests(sender, { connection }));
+  }
+
+  /** Answers the requests of one connection. @param receiveStream in place of the connection's streams */
+  requests(
+    sender: Sender & { readonly vmid: number },
+    { connection, ...streams }: Pick<Secured, "connection"> & Pick<ServedVolumes, "receiveStream">,
+  ): (request: Request) => Promise<Result> {
+    /** Saves a query of the storage, if no other request has come since this connection's `describe`. */
+    let known: VolumeState[] | undefined;
+    const respond = async (request: Request) => {
+      await this.#parts.replication.saveClones(this.#grant(sender).vmid);
+      const grant = this.#grant(sender);
+      const isCurrent = request.op !== "describe" && this.#described.get(grant.vmid) === known;
+      const states = (isCurrent && known) || (await this.#inspect(sender, grant));
+      known = request.op === "describe" ? states : undefined;
+      this.#described.set(grant.vmid, known);
+      const find = (asked: Change["volume"]) => located(asked, sender, grant, states);
+      if (request.op === "describe") return request.volumes.map((asked) => this.#shown(find(asked).state, sender.vmid));
+      const { volume, state } = find(request.volume);
+      const local = this.#translated(request, { sender, grant, volume, state, states });
+      const served = { ...this.#served(sender, grant, volume), ...streams };
+      const carryOut = () => answer(local, sender.peer, connection, served, { receives: this.#receives });
+      return this.#keepingMarks(local, volume, state, carryOut);
+    };
+    // After a failover at the peer, two of its hosts may send. One must not remove the base to which the other has
+    // rolled the copy back. A stream only adds, and may take hours.
+    return async (request) =>
+      request.op === "receive"
+        ? respond(request)
+        : this.#mutex.run(`${this.#grant(sender).vmid}`, () => respond(request));
+  }
+
+  /** Ends the changes of a guest's volumes, or of all. */
+  abort(vmid?: number): Promise<void> {
+    return abortReceives(this.#receives, vmid);
+  }
+
+  #grant(sender: Sender): Grant {
+    const { node, peer, mirrors, isInTouch, replication } = this.#parts;
+    if (!isInTouch())
+      throw new QuorateError(
+        "OutOfTouch",
+        `node "${node}" of the peer does not reach its API server, or is not adopted`,
+      );
+    const grant = grantOf(sender, node, peer(sender.peer), mirrors());
+    const guest = this.#parts.guestOf(grant.mirror);
+    if (guest !== undefined && replication.mayRun(guest.metadata.name))
+      throw new QuorateError("TargetNotReady", `guest "${sender.name}" may still run on node "${node}" of the peer`);
+    return grant;
+  }
+
+  /** The objects may be from a backup. The volumes say for themselves whose they are. */
+  async #inspect({ name, id, epoch }: Sender, { volumes }: Grant): Promise<VolumeState[]> {
+    const states = await inspectVolumes(volumes, (volume) => driverOf(this.#parts, volume));
+    for (const [i, { exists, guest, replicaOf, id: volume }] of states.entries()) {
+      const where = `${volumeName(volume)} on node "${this.#parts.node}" of the peer`;
+      if (exists && guest !== id && guest !== volumes[i]?.guest)
+        throw new QuorateError("OtherGuest", `${where} is not of guest "${name}"; rename or remove it there`);
+      if (exists && replicaOf === undefined)
+        throw new QuorateError("TargetNotReady", `${where} is the guest's own disk, and no copy yet`);
+    }
+    if (epochOn(states) <= epoch) return states;
+    throw new QuorateError(
+      "StaleEpoch",
+      `the peer's volumes of guest "${name}" are of epoch ${epochOn(states)}, not ${epoch}`,
+    );
+  }
+
+  /** In the names of the sender, whose guest has this vmid. */
+  #shown(whole: VolumeState, vmid: number): Result<"describe">[number] {
+    const { id, stamp: _own, cursors: _cursors, guest: _guest, ...state } = whole;
+    const { nodes, mayHave } = this.#parts.replication.retentionScope(id.vmid);
+    const others = { counts: (node: string) => node !== this.#parts.node && nodes.includes(node), mayHave };
+    const versions = state.versions.map((snapshot) => {
+      const { newestOn: _nodes, stamp, name, job, ...shown } = snapshot;
+      const named = job === undefined ? { name } : { name: withVmid(vmid, name), job: withVmid(vmid, job) };
+      return {
+        ...shown,
+        ...named,
+        ...(stamp && { stamp }),
+        ...(isNeeded(snapshot, whole, others) && { newestOn: [OTHER_NODE] }),
+      };
+    });
+    return { ...state, versions, ...(state.replicaOf && { replicaOf: withVmid(vmid, state.replicaOf) }) };
+  }
+
+  /** Only the mirror's own snapshots can be made, changed or removed. */
+  #translated(request: Change, context: Context): Change {
+    const { sender, grant, volume, state } = context;
+    const { vmid } = grant;
+    const job = ownerId(vmid, "mirror");
+    const target = { job, volume: { vmid, volume: volume.volume, storage: volume.storage, guest: volume.guest ?? "" } };
+    const refused = (what: string) => new QuorateError("NotOurs", `a peer may not ${what} of guest "${sender.name}"`);
+    const own = ({ id }: SnapshotRef): SnapshotRef => {
+      const snapshot = state.versions.find((each) => each.id === id);
+      if (snapshot?.job !== job) throw refused(`use the snapshot ${id}, which is not the mirror's,`);
+      return { id, name: snapshot.name };
+    };
+    const stamped = (name: string, told: unknown) => this.#stamp(name, asStamp(told), context);
+    switch (request.op) {
+      case "receive": {
+        const { to, from, resumes, name: theirs = "" } = request.stream;
+        const name = withVmid(vmid, theirs);
+        if (jobOfSnapshot(volume, name) !== job)
+          throw refused(`send ${JSON.stringify(theirs.slice(0, 80))} as a snapshot`);
+        const stream = { to, name, ...(from !== undefined && { from }), ...(resumes && { resumes }) };
+        const { zstd, paced } = request;
+        const offers = { ...(zstd && { zstd }), ...(paced && { paced }) };
+        return { op: "receive", ...target, stream, stamp: stamped(name, request.stamp), ...offers };
+      }
+      case "confirm": {
+        const snapshot = own(request.snapshot);
+        return { op: "confirm", ...target, snapshot, stamp: stamped(snapshot.name, request.stamp) };
+      }
+      case "discard": {
+        const present = request.versions.filter(({ id }) => state.versions.some((snapshot) => snapshot.id === id));
+        if (present.some(({ id }) => id === state.versions.at(-1)?.id)) throw refused("remove the newest snapshot");
+        // The sender asks again in each run, so these go when their time is over.
+        const history = state.versions.filter((snapshot) => snapshot.job === job);
+        const kept = keptUntilNow(history, grant.peer.spec.accept?.minimumRetention ?? "", this.#parts.clock.wallMs());
+        // Another host of the peer may have rolled some volumes back since the sender has listed them.
+        const whole = latestSet(context.states)?.name;
+        const keptIds = new Set([...kept, ...history.filter(({ name }) => name === whole)].map(({ id }) => id));
+        return { op: "discard", ...target, versions: present.map(own).filter(({ id }) => !keptIds.has(id)) };
+      }
+      // Nothing that a peer sends destroys what this site wrote.
+      case "roll-back":
+        return { op: "branch-off", ...target, to: own(request.to), unlessDuplicates: true };
+      case "branch-off":
+        return { ...request, ...target, to: own(request.to) };
+      case "set-aside":
+        return { op: "set-aside", ...target };
+      case "remove":
+        throw refused("remove the copy");
+    }
+  }
+
+  /**
+   * Each site counts the runs itself. After a split, the peer's numbers may be lower than those of the history that
+   * ended here. So all that it sends is one run after this site's last, ordered by the time in the name, which all
+   * volumes share.
+   */
+  #stamp(name: string, told: Stamp | undefined, { sender, grant, states }: Context): Stamp {
+    // A stream that is resumed may be of an earlier epoch.
+    if (told?.epoch === undefined || told.epoch > sender.epoch)
+      throw new QuorateError("ProtocolError", `snapshot ${name} comes without the epoch of its sender`);
+    const snapshots = states.flatMap((state) => state.versions);
+    const last = snapshots.reduce((most, { stamp }) => Math.max(most, stamp?.run ?? 0), 0);
+    const hasCome = (one: Snapshot) => one.stamp?.epoch === sender.epoch && one.stamp.sequence === sequenceOf(one.name);
+    // The Guest's number follows the disks, so it counts only until something has come in this epoch.
+    const counted = this.#parts.guestOf(grant.mirror)?.status?.run?.number ?? 0;
+    const run = snapshots.some((one) => hasCome(one) && one.stamp?.run === last) ? last : Math.max(counted, last) + 1;
+    const { dataTime: sourceDataTime, volumes } = told;
+    const dataTime = rfc3339(Date.parse(sourceDataTime) - this.#aheadMs(sender.peer));
+    const stamp = asStamp({ run, sequence: sequenceOf(name), dataTime, sourceDataTime, epoch: sender.epoch, volumes });
+    if (stamp !== undefined && stamp.sequence > 0) return stamp;
+    throw new QuorateError("ProtocolError", `snapshot ${name} has no valid time; is the sender's clock right?`);
+  }
+
+  #served(sender: Sender, grant: Grant, volume: SizedVolume): ServedVolumes {
+    const { host, clock, log, replication } = this.#parts;
+    const allows = async () => {
+      if (this.#grant(sender).vmid === grant.vmid) return { allowed: true } as const;
+      throw new QuorateError("TargetNotReady", "its GuestMirror was replaced");
+    };
+    return {
+      host,
+      clock,
+      log,
+      isMember: () => true,
+      vmidOf: () => undefined,
+      mayList: allows,
+      mayReceive: allows,
+      hasFileSystems: () => isContainer(grant.mirror),
+      onChanged: () => this.#onChange(grant.vmid),
+      storage: () => this.#quota.within(sender, grant, volume),
+      onRecoveryPoint: replication.onRecoveryPoint,
+    };
+  }
+
+  /** A node whose newest snapshot moves into a recovery point still has the base of the next stream. */
+  async #keepingMarks(request: Change, volume: SizedVolume, state: VolumeState, work: () => Promise<Result>) {
+    if (request.op !== "branch-off") return work();
+    const { id } = request.to;
+    const later = state.versions.slice(state.versions.findIndex((snapshot) => snapshot.id === id) + 1);
+    const nodes = new Set(later.flatMap(({ newestOn = [] }) => newestOn));
+    const marks = [...nodes].map((node) => ({ node, id, also: true as const }));
+    if (marks.length > 0) await driverOf(this.#parts, volume).replication.mark(volume, marks);
+    return work();
+  }
+}
+
+function sequenceOf(snapshot: string): number {
+  return Math.floor(timeInName(snapshot) / 1000);
+}
+
+interface Context {
+  readonly sender: Sender;
+  readonly grant: Grant;
+  readonly volume: SizedVolume;
+  readonly state: VolumeState;
+  /** Of all volumes of the guest. */
+  readonly states: readonly VolumeState[];
+}
+
+/** A peer reaches only the volumes that this site has accepted. */
+function located(
+  asked: Change["volume"],
+  sender: Sender,
+  { peer, volumes }: Grant,
+  states: readonly VolumeState[],
+): Pick<Context, "volume" | "state"> {
+  const storage = peer.spec.accept?.storages?.find(({ from }) => from === asked.storage)?.to;
+  if (storage === undefined) throw notAccepted(sender.peer, `storage "${asked.storage}"`, "storages");
+  const volume = volumes.find((each) => each.volume === asked.volume && each.storage === storage);
+  const state = states.find(({ id }) => id.volume === asked.volume);
+  if (volume !== undefined && state !== undefined) return { volume, state };
+  const what = `volume "${asked.volume}" on storage "${asked.storage}" of guest "${sender.name}"`;
+  throw new QuorateError("TargetNotReady", `the standby site has not accepted a ${what} yet`);
+}

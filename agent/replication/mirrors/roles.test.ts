@@ -1,0 +1,45 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { FakeHost } from "../../host/testing/fake-host.ts";
+import { readJournal, writeJournal } from "../../protection/snapshots/index.ts";
+import { activate, release } from "./roles.ts";
+
+const volumes = ["root", "data"].map((volume) => ({ vmid: 100, volume, storage: "tank" }));
+const mirrored = { name: "mirrored", job: "100-mirror", stamp: { run: 1, epoch: 2, volumes: 2 } };
+
+async function interruptedRestore(host, state) {
+  await writeJournal(host, { vmid: 100, restore: "u1", volumes });
+  const recoveryPoints = [];
+  const driver = {
+    inspect: async (ids) => ids.map((id) => ({ id, exists: true, ...state })),
+    activate: async () => {},
+    replication: {
+      finishRecoveryPoint: async () => {},
+      stamp: async () => {},
+      rollBackWithRecoveryPoint: async ({ volume }, _, to) => recoveryPoints.push(`${volume} ${to.name}`),
+    },
+  };
+  const clock = { wallMs: () => 0, sleep: async () => {} };
+  return {
+    recoveryPoints,
+    parts: { host, clock, storages: { of: () => driver }, replication: { onRecoveryPoint() {} } },
+  };
+}
+
+test("a demotion takes partly restored disks back to their last complete snapshot", async () => {
+  using host = new FakeHost();
+  const state = { versions: [mirrored, { name: "of the restore", job: "100-0" }] };
+  const { recoveryPoints, parts } = await interruptedRestore(host, state);
+  await release(
+    volumes.map((volume) => ({ volume, state })),
+    parts,
+  );
+  assert.deepEqual([recoveryPoints, await readJournal(host, 100)], [["root mirrored", "data mirrored"], undefined]);
+});
+
+test("a promotion from copies ends the journal of an earlier restore", async () => {
+  using host = new FakeHost();
+  const { parts } = await interruptedRestore(host, { replicaOf: "100-mirror", versions: [mirrored] });
+  await activate(volumes, 2, parts);
+  assert.equal(await readJournal(host, 100), undefined);
+});

@@ -1,0 +1,148 @@
+/**
+ * Changes the role of a mirror's volumes on this node. Each change can be interrupted and repeated. The guest has no
+ * process.
+ */
+import { QuorateError } from "../../../lib/errors.ts";
+import { turnIntoCopy } from "../../guests/owner/index.ts";
+import { journalFile, readJournal } from "../../protection/snapshots/index.ts";
+import {
+  type GuestVolume,
+  inspectVolumes,
+  ownerId,
+  snapshotName,
+  usableSet,
+  type VolumeState,
+} from "../../storage/drivers/index.ts";
+import { epochOn } from "../jobs/index.ts";
+import type { MirrorParts } from "./parts.ts";
+import { driverOf } from "./volumes.ts";
+
+export interface HeldData {
+  readonly volume: GuestVolume;
+  readonly state: VolumeState;
+}
+
+/** Those of the volumes that are here. */
+export async function heldOf(volumes: readonly GuestVolume[], parts: MirrorParts): Promise<HeldData[]> {
+  const states = await inspectVolumes(volumes, (volume) => driverOf(parts, volume));
+  return volumes.flatMap((volume, i) => (states[i]?.exists ? { volume, state: states[i] } : []));
+}
+
+export function isOwn({ state }: HeldData): boolean {
+  return state.replicaOf === undefined;
+}
+
+/**
+ * Makes the guest's disks copies. What it wrote after their last snapshot gets one, and becomes a recovery point when
+ * the peer sends.
+ */
+export async function release(held: readonly HeldData[], parts: MirrorParts): Promise<void> {
+  const vmid = held[0]?.volume.vmid;
+  if (vmid !== undefined && (await readJournal(parts.host, vmid)) !== undefined)
+    return abandonRestore(vmid, held, parts);
+  const own = held.filter(isOwn);
+  const ends = [];
+  for (const { volume, state } of own) {
+    const [{ replication }, newest] = [driverOf(parts, volume), state.versions.at(-1)];
+    const [now] = (await replication.observe?.([volume])) ?? [];
+    if (newest === undefined || !now?.isUnchanged || now.state.versions.at(-1)?.id !== newest.id) break;
+    ends.push({ volume, replication, newest });
+  }
+  if (ends.length < own.length || new Set(ends.map(({ newest }) => newest.name)).size > 1)
+    return turnIntoCopy(
+      own.map(({ volume, state }) => [volume, state] as const),
+      parts,
+      ownerId(own[0]?.volume.vmid ?? 0, "mirror"),
+    );
+  for (const { volume, replication, newest } of ends)
+    await replication.becomeCopy(volume, ownerId(volume.vmid, "mirror"), newest);
+}
+
+/**
+ * Partly restored disks must not become the newest copy. They are kept as recovery points of the last complete
+ * snapshot.
+ */
+async function abandonRestore(vmid: number, held: readonly HeldData[], parts: MirrorParts): Promise<void> {
+  // A restore itself takes snapshots under this id, one volume after the other.
+  const states = held.map(({ state }) => ({
+    ...state,
+    versions: state.versions.filter(({ job }) => job !== `${vmid}-0`),
+  }));
+  const set = usableSet(states, held.length);
+  for (const { volume, state } of held.filter(isOwn)) {
+    const { replication } = driverOf(parts, volume);
+    const snapshot = state.versions.find(({ name }) => name === set?.name);
+    // A recovery point is named after its second, and the restore may have made one a moment ago.
+    await parts.clock.sleep(1_000);
+    if (snapshot === undefined) await replication.setAside(volume, parts.clock.wallMs());
+    else
+      await replication.rollBackWithRecoveryPoint(
+        volume,
+        ownerId(vmid, "mirror"),
+        snapshot,
+        parts.clock.wallMs(),
+        true,
+      );
+    parts.replication.onRecoveryPoint();
+  }
+  await parts.host.removeFile(journalFile(vmid));
+}
+
+/** Raises the epoch that copies record. */
+export async function recordEpoch(copies: readonly HeldData[], epoch: number, parts: MirrorParts): Promise<void> {
+  for (const { volume, state } of copies) {
+    const stamped = state.versions.filter(({ stamp }) => stamp !== undefined);
+    // The peer goes on from the mirror's snapshot. Later ones may go into a recovery point.
+    const snapshot = stamped.findLast(({ job }) => job === ownerId(volume.vmid, "mirror")) ?? stamped.at(-1);
+    if (snapshot?.stamp !== undefined && epochOn([state]) < epoch)
+      await driverOf(parts, volume).replication.stamp(volume, { ...snapshot.stamp, epoch }, snapshot);
+  }
+}
+
+/**
+ * Makes the newest complete copy the guest's disks. Their epoch is in a snapshot, which jobs take along to other nodes.
+ */
+export async function activate(volumes: readonly GuestVolume[], epoch: number, parts: MirrorParts): Promise<void> {
+  const { clock, node, log, replication: ofNode } = parts;
+  // An agent may have died while it rolled a volume back. Then the volume has lost its name.
+  for (const volume of volumes) await driverOf(parts, volume).replication.finishRecoveryPoint(volume);
+  const found = await heldOf(volumes, parts);
+  const set = usableSet(
+    found.map(({ state }) => state),
+    volumes.length,
+  );
+  const held = found.filter(({ state }) => set?.volumes.includes(state));
+  if (set === undefined || held[0] === undefined)
+    throw new QuorateError("DataMissing", `node "${node}" has no complete copy of the guest`);
+  const job = ownerId(held[0].volume.vmid, "mirror");
+  // Copies have replaced what an interrupted restore left. Its journal would block or roll back their data.
+  if (!found.some(isOwn)) await parts.host.removeFile(journalFile(held[0].volume.vmid));
+  // It came with a run that did not complete, and would not fit the others.
+  for (const { volume } of found.filter((one) => !held.includes(one) && !isOwn(one))) {
+    await driverOf(parts, volume).replication.setAside(volume, clock.wallMs());
+    ofNode.onRecoveryPoint();
+  }
+  for (const { volume, state } of held.filter((one) => !isOwn(one))) {
+    const driver = driverOf(parts, volume);
+    const snapshot = state.versions.find(({ name }) => name === set.name);
+    if (snapshot !== undefined && (snapshot !== state.versions.at(-1) || (state.writtenBytes ?? 0) > 0)) {
+      const kept = await driver.replication.rollBackWithRecoveryPoint(volume, job, snapshot, clock.wallMs());
+      log.warn({ volume: volume.volume, kept }, `rolled back to ${set.name}; newer data are kept as a recovery point`);
+      ofNode.onRecoveryPoint();
+    }
+    await driver.replication.stamp(volume, snapshot?.stamp);
+    await driver.activate(volume, state.guest);
+  }
+  const now = await heldOf(
+    held.map(({ volume }) => volume),
+    parts,
+  );
+  if (now.every(({ state }) => epochOn([state]) >= epoch)) return;
+  const taken = new Set(now.flatMap(({ state }) => state.versions.map(({ name }) => name)));
+  const name = snapshotName(job, clock.wallMs(), taken);
+  for (const { volume, state } of now) {
+    const { replication } = driverOf(parts, volume);
+    await replication.snapshot([volume], name, job, state.stamp && { ...state.stamp, epoch });
+    await replication.hold(volume, job, [name]);
+  }
+}

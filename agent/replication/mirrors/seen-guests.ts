@@ -1,0 +1,34 @@
+import { list, record, StateFile, text } from "../../runtime/index.ts";
+import { BackgroundFile } from "./background-file.ts";
+import type { MirrorParts } from "./parts.ts";
+
+/** Without it, the snapshots of mirrors that have ended stay. */
+export const FILE = new StateFile<{ guests: readonly string[] }>(record({ guests: list(text) }), { use: undefined });
+
+/** The guests of this node that were seen mirrored. A file keeps them across restarts of the agent. */
+export class SeenGuests {
+  /** By the uid of a Guest: when it was last seen mirrored, on the clock's elapsedMs. */
+  readonly seenAt = new Map<string, number>();
+  readonly #clock: MirrorParts["clock"];
+  readonly #file: BackgroundFile<{ guests: readonly string[] }>;
+  #isLoaded = false;
+
+  constructor(parts: MirrorParts) {
+    this.#clock = parts.clock;
+    this.#file = new BackgroundFile(parts, FILE, parts.namespace);
+  }
+
+  /** The first call adds the guests that an earlier agent has seen. */
+  reconcile(): void {
+    this.#file.update([this.#isLoaded, ...this.seenAt.keys()], ({ guests: stored } = { guests: [] }) => {
+      if (!this.#isLoaded) for (const uid of stored) this.seenAt.set(uid, this.#clock.elapsedMs());
+      this.#isLoaded = true;
+      const guests = [...this.seenAt.keys()].sort();
+      return guests.join() === stored.join() ? undefined : { guests };
+    });
+  }
+
+  close(): Promise<void> {
+    return this.#file.close();
+  }
+}

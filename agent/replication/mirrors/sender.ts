@@ -1,0 +1,289 @@
+import {
+  bytesOf,
+  GUEST_MIRRORS,
+  type Guest,
+  type GuestMirror,
+  type GuestMirrorStatus,
+  type MirrorRun,
+  nodeOfDisk,
+} from "../../../crds/index.ts";
+import { QuorateError } from "../../../lib/errors.ts";
+import { counter, rfc3339, TaskRunner } from "../../../lib/kube/index.ts";
+import { patchStatus } from "../../runtime/index.ts";
+import { ownerId } from "../../storage/drivers/index.ts";
+import {
+  FREEZES_FROM_SECONDS,
+  ProgressReporter,
+  type ReplicationRequest,
+  type ReplicationSuccess,
+  type ReplicationTarget,
+  replicate,
+  retentionOf,
+} from "../jobs/index.ts";
+import type { MirrorParts } from "./parts.ts";
+import { failureOf } from "./status.ts";
+import { mirroredVolumes } from "./volumes.ts";
+
+/** The standby needs a moment for a new guest or epoch. For so many tries, that is shown as no failure. */
+const QUIET_RETRIES = 4;
+
+/** The planner's remedy is that of a job. */
+const REMEDY = ["name the target in spec.setAsideOnNodeName", "set spec.setAside of the Mirror"] as const;
+
+const runs = counter("quorate_mirror_runs_total", "Runs that send a guest from this node to a peer.", [
+  "namespace",
+  "guest",
+  "outcome",
+  "reason",
+]);
+const sentBytes = counter(
+  "quorate_mirror_sent_bytes_total",
+  "Bytes that good runs have sent from this node to a peer.",
+  ["namespace", "guest"],
+);
+
+export interface SenderOptions {
+  readonly target: (mirror: GuestMirror) => ReplicationTarget;
+  /** Anything that is different when the peer may take what it has refused. */
+  readonly news: (mirror: GuestMirror) => unknown;
+  readonly onEnd: () => void;
+  readonly onSent: (vmid: number) => void;
+}
+
+/** A run that has succeeded, as this agent knows it before the caches do. */
+interface CompletedRun {
+  readonly uid: string | undefined;
+  readonly sent: MirrorRun;
+  /** When it began, on the clock's elapsedMs. */
+  readonly beganMs: number;
+  readonly nextSyncTime: string | undefined;
+}
+
+/** Sends the guests of this node to their peers, when their settings or a handover ask for it. */
+export class Sender {
+  readonly #parts: MirrorParts;
+  readonly #options: SenderOptions;
+  readonly #tasks: TaskRunner;
+  readonly #done = new Map<string, CompletedRun>();
+  /** By guest: what its present or last run was begun for. */
+  readonly #runKeys = new Map<string, string>();
+  /** Guests that were stopped or restored since their last run began, with the time on the clock's elapsedMs. */
+  readonly #last = new Map<string, number>();
+
+  constructor(parts: MirrorParts, options: SenderOptions) {
+    this.#parts = parts;
+    this.#options = options;
+    this.#tasks = new TaskRunner({ name: "mirror-runs", clock: parts.clock, onEnd: options.onEnd });
+  }
+
+  /** Begins the runs that are due, and ends those that are in the way of a handover. */
+  reconcile(): void {
+    const { locks, slots } = this.#parts;
+    const ours = this.#parts.mirrors().flatMap((mirror) => {
+      const guest = this.#parts.guestOf(mirror);
+      return guest !== undefined && this.#isSource(mirror, guest) ? { mirror, guest, name: mirror.metadata.name } : [];
+    });
+    const runKeys = new Map(ours.map(({ name, mirror }) => [name, runKeyOf(mirror)]));
+    void this.#tasks.cancelAll((name) => runKeys.get(name) !== this.#runKeys.get(name));
+    for (const name of this.#done.keys()) if (!runKeys.has(name)) this.#done.delete(name);
+    for (const name of this.#last.keys()) if (!runKeys.has(name)) this.#last.delete(name);
+    const since = ({ mirror }: (typeof ours)[number]) => Date.parse(mirror.status?.sent?.dataTime ?? "") || Infinity;
+    for (const { mirror, guest, name } of ours.sort((a, b) => since(a) - since(b) || 0)) {
+      const why = this.#why(mirror);
+      const { phase, sent, peer } = mirror.status ?? {};
+      // A guest that is handed over is down, and does not wait. Nor does a host that shuts down.
+      const isUrgent = phase === "Sending" || (this.#parts.shutdown.requested && this.awaitsFinalSync(name));
+      const kind = isUrgent ? "Final" : sent === undefined ? "Full" : "Incremental";
+      const heard = [peer?.role, peer?.phase, peer?.epoch, peer?.nodeName, peer?.refusal, this.#options.news(mirror)];
+      const fingerprint = JSON.stringify([
+        runKeyOf(mirror),
+        why,
+        mirror.status?.settings,
+        heard,
+        this.#done.get(name)?.beganMs,
+      ]);
+      if (why === undefined || !slots.isFree(kind) || !this.#tasks.isDue(name, fingerprint)) continue;
+      if (kind === "Full" && locks.isHeld(name, "MigrationMemory")) continue;
+      const lock = locks.tryAcquire(name, { operation: "Mirror" });
+      if (lock === undefined) continue;
+      const slot = slots.tryTake(kind);
+      this.#runKeys.set(name, runKeyOf(mirror));
+      this.#tasks.start(name, fingerprint, (signal, failures) =>
+        this.#run(mirror, guest, why, { signal: AbortSignal.any([signal, lock.signal]), failures })
+          .finally(lock.release)
+          .finally(slot?.release),
+      );
+    }
+  }
+
+  /** The guest was stopped or restored, so a run is due whatever the schedule says. */
+  requestFinalSync(guest: string): void {
+    const { phase, settings } = this.#parts.mirror(guest)?.status ?? {};
+    if (phase === "Active" && settings?.suspend === false) this.#last.set(guest, this.#parts.clock.elapsedMs());
+  }
+
+  /** Whether that run is pending and worth waiting for: it is no first copy, and runs do not fail. */
+  awaitsFinalSync(guest: string): boolean {
+    const { sent, transfer } = this.#parts.mirror(guest)?.status ?? {};
+    return this.#last.has(guest) && sent !== undefined && transfer?.state !== "Failed";
+  }
+
+  close(): Promise<void> {
+    return this.#tasks.cancelAll();
+  }
+
+  /** A guest that is bound here but has not started here has its newest data on its last node. */
+  #isSource({ metadata, status }: GuestMirror, guest: Guest): boolean {
+    const { node } = this.#parts;
+    const { nodeName, lastNodeName, volumes = [], vmid } = guest.status ?? {};
+    const isHere = nodeName === node && lastNodeName === node && volumes.length > 0 && vmid === status?.vmid;
+    const sends = status?.role === "Primary" && status.phase !== "Promoting" && status.settings !== undefined;
+    return isHere && sends && metadata.deletionTimestamp === undefined;
+  }
+
+  #why({ metadata, status = {} }: GuestMirror): RunTrigger | undefined {
+    const { clock } = this.#parts;
+    const { phase, epoch = 0, handover, settings, nextSyncTime, mirrorName } = status;
+    const known = this.#done.get(metadata.name);
+    const done = known?.uid === metadata.uid ? known : undefined;
+    const sent = done?.sent ?? status.sent;
+    if (phase === "Sending") return handover !== undefined && sent?.handover !== handover ? "Handover" : undefined;
+    if (phase !== "Active" || settings === undefined || mirrorName === undefined) return undefined;
+    if (settings.runNow !== undefined && settings.runNow !== sent?.runNow) return "Asked";
+    if (settings.suspend) return undefined;
+    if (sent?.epoch !== epoch) return "Schedule";
+    if (this.#last.has(metadata.name)) return "Asked";
+    if (settings.intervalSeconds !== undefined)
+      return clock.elapsedMs() - (done?.beganMs ?? -Infinity) >= settings.intervalSeconds * 1000
+        ? "Interval"
+        : undefined;
+    const nextMs = Date.parse(nextSyncTime ?? "");
+    const isUsed = done?.nextSyncTime === nextSyncTime || Date.parse(sent.dataTime) >= nextMs;
+    return nextMs <= clock.wallMs() && !isUsed ? "Schedule" : undefined;
+  }
+
+  async #run(
+    mirror: GuestMirror,
+    guest: Guest,
+    why: RunTrigger,
+    how: { signal: AbortSignal; failures: number },
+  ): Promise<void> {
+    const { host, clock, log, storages, replication, namespace } = this.#parts;
+    const { name } = mirror.metadata;
+    const [beganMs, startTime] = [clock.elapsedMs(), rfc3339(clock.wallMs())];
+    const display = new ProgressReporter(clock, false, (progress) =>
+      this.#write(mirror, {
+        transfer: {
+          ...NO_TRANSFER,
+          state: "Running",
+          startTime,
+          bytes: progress?.bytes ?? null,
+          total: progress?.total ?? null,
+        },
+      }),
+    );
+    const source = replication.source(guest);
+    const requireAtRest = async () => {
+      if (why !== "Handover" || (await source.isAtRest())) return;
+      throw new QuorateError("NotStopped", `guest "${name}" has a process, so this is not its last run`);
+    };
+    const record = async (success: ReplicationSuccess) => {
+      await Promise.all([display.end(), requireAtRest()]);
+      await this.#record(mirror, why, success, beganMs);
+    };
+    try {
+      await requireAtRest();
+      const parts = { ...source, host, clock, record, target: this.#options.target(mirror) };
+      const result = await replicate(
+        this.#requestOf(mirror, guest, why),
+        { ...parts, storage: (storage) => storages.of(storage), onProgress: (progress) => display.sent(progress) },
+        how.signal,
+      );
+      if (result.outcome === "Failed") throw new QuorateError(result, result.message.replaceAll(...REMEDY));
+      runs.inc({ namespace, guest: name, outcome: "Succeeded", reason: "" });
+      sentBytes.inc({ namespace, guest: name }, result.bytes);
+      log[result.bytes > 0 ? "info" : "debug"]({ guest: name, run: result.log, bytes: result.bytes }, "mirrored");
+    } catch (error) {
+      await display.end();
+      const failure = failureOf(error);
+      if (how.signal.aborted || (failure.reason === "TargetNotReady" && how.failures < QUIET_RETRIES)) {
+        if (display.wasShown) await this.#write(mirror, { transfer: null });
+        throw error;
+      }
+      runs.inc({ namespace, guest: name, outcome: "Failed", reason: failure.reason });
+      log.warn({ guest: name, reason: failure.reason }, failure.message);
+      await this.#write(mirror, { transfer: { ...NO_TRANSFER, state: "Failed", startTime, ...failure } });
+      throw error;
+    }
+  }
+
+  #requestOf(mirror: GuestMirror, guest: Guest, why: RunTrigger): ReplicationRequest {
+    const { node, replication } = this.#parts;
+    const { vmid = 0, epoch = 0, settings } = mirror.status ?? {};
+    const target = `peer "${mirror.spec.peerName}"`;
+    const { bandwidth, intervalSeconds = Infinity, setAside } = settings ?? {};
+    // A volume that was added has no disk before the next start.
+    const hasDisk = (volume: string) => guest.status?.volumes?.some(({ name }) => name === volume) === true;
+    return {
+      job: ownerId(vmid, "mirror"),
+      mirror: { epoch },
+      source: node,
+      target,
+      ...replication.retentionScope(vmid),
+      volumes: mirroredVolumes(mirror).filter(({ volume }) => hasDisk(volume) && nodeOfDisk(guest, volume) === node),
+      ...(bandwidth !== undefined && why !== "Handover" && { bytesPerSecond: bytesOf(bandwidth) }),
+      ...(settings && { retention: retentionOf({ spec: settings }) }),
+      settings: {
+        existingSnapshots: "Skip",
+        emptySnapshotsOfOthers: "Keep",
+        ...(setAside && { setAsideOnNodeName: target }),
+      },
+      skipsUnchanged: why === "Interval",
+      skipsFreeze: intervalSeconds < FREEZES_FROM_SECONDS,
+    };
+  }
+
+  async #record(mirror: GuestMirror, why: RunTrigger, success: ReplicationSuccess, beganMs: number): Promise<void> {
+    const { metadata, status: { epoch = 0, vmid = 0, handover, settings, nextSyncTime, sent: before } = {} } = mirror;
+    const sent: MirrorRun = {
+      epoch,
+      snapshotName: success.snapshot,
+      dataTime: rfc3339(success.createdAt * 1000),
+      bytes: success.bytes,
+      full: success.volumes.some(({ kind }) => kind === "full"),
+      milliseconds: Math.round(success.durationSeconds * 1000),
+      ...(why === "Handover" && handover !== undefined && { handover }),
+      ...(settings?.runNow !== undefined && { runNow: settings.runNow }),
+    };
+    await this.#write(mirror, { sent: { handover: null, runNow: null, ...sent }, transfer: null });
+    const isUsed =
+      Date.parse(nextSyncTime ?? "") <= Date.parse(sent.dataTime) || (why === "Schedule" && before?.epoch === epoch);
+    this.#done.set(metadata.name, {
+      uid: metadata.uid,
+      sent,
+      beganMs,
+      nextSyncTime: isUsed ? nextSyncTime : undefined,
+    });
+    if ((this.#last.get(metadata.name) ?? Infinity) <= beganMs) this.#last.delete(metadata.name);
+    if (before?.epoch !== epoch) this.#options.onSent(vmid);
+  }
+
+  #write(mirror: GuestMirror, status: Partial<Record<keyof GuestMirrorStatus, unknown>>): Promise<void> {
+    return patchStatus(this.#parts, GUEST_MIRRORS, mirror, status);
+  }
+}
+
+type RunTrigger = "Handover" | "Asked" | "Schedule" | "Interval";
+
+/** A merge patch leaves what it does not name. */
+const NO_TRANSFER = { bytes: null, total: null, reason: null, message: null };
+
+/** A run ends when this changes. A full copy must not continue to a node that the peer has replaced. */
+function runKeyOf({ metadata, status }: GuestMirror): string {
+  return JSON.stringify([
+    metadata.uid,
+    status?.epoch,
+    status?.peer?.nodeName,
+    status?.phase === "Sending" && status.handover,
+  ]);
+}

@@ -1,0 +1,24 @@
+/** What an agent writes into the status of GuestMirrors and ClusterPeers. */
+import { classify } from "../../../lib/errors.ts";
+
+const LONGEST_MESSAGE = 1000;
+
+/** The merge patch that turns one value into the other. */
+export function replacing(old: unknown, wanted: unknown): unknown {
+  if (!isRecord(old) || !isRecord(wanted)) return wanted ?? null;
+  const keys = new Set([...Object.keys(old), ...Object.keys(wanted)]);
+  return Object.fromEntries([...keys].map((key) => [key, replacing(old[key], wanted[key])]));
+}
+
+function isRecord(value: unknown): value is Readonly<Record<string, unknown>> {
+  return typeof value === "object" && value !== null && !Array.isArray(value);
+}
+
+/** As a status takes it. Reason and message may come from a peer. */
+export function failureOf(error: unknown): { reason: string; message: string } {
+  const { reason, message } = classify(error);
+  return {
+    reason: /^[A-Z][A-Za-z0-9]{0,62}$/.test(reason) ? reason : "ProtocolError",
+    message: message.slice(0, LONGEST_MESSAGE),
+  };
+}

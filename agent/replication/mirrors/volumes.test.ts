@@ -1,0 +1,34 @@
+import assert from "node:assert/strict";
+import { it } from "node:test";
+import { usableSet, type VolumeState } from "../../storage/drivers/index.ts";
+
+/** @param runs by the name of a snapshot: how many volumes its run had */
+function copy(volume: string, runs: Record<string, number>): VolumeState {
+  const versions = Object.entries(runs).map(([name, volumes], order) => {
+    const stamp = { run: 1, sequence: order + 1, dataTime: "", epoch: 1, volumes };
+    return { id: `${volume}-${name}`, name, order, job: "100-mirror", createdAt: 0, holds: 1, stamp };
+  });
+  return { id: { vmid: 100, volume }, exists: true, versions };
+}
+
+function usable(wanted: number, ...copies: VolumeState[]): string | undefined {
+  const set = usableSet(copies, wanted);
+  return set && [set.name, ...set.volumes.map(({ id }) => id.volume)].join(" ");
+}
+
+it("half of a first run is no copy", () => {
+  assert.equal(usable(2, copy("root", { a: 2 })), undefined);
+  const half = copy("root", { a: 2 });
+  assert.equal(usable(2, { ...half, versions: half.versions.map(({ stamp: _, ...snapshot }) => snapshot) }), undefined);
+  assert.equal(usable(2, copy("root", { a: 2, b: 2 }), copy("data", { a: 2 })), "a root data");
+});
+
+it("a volume that was added counts from the first run that completed with it", () => {
+  assert.equal(usable(2, copy("root", { a: 1, b: 2 })), "a root");
+  assert.equal(usable(2, copy("data", { b: 2 }), copy("root", { a: 1 })), "a root");
+  assert.equal(usable(2, copy("data", { b: 2 }), copy("root", { a: 1, b: 2 })), "b data root");
+});
+
+it("a copy stays usable when a volume is taken from the guest", () => {
+  assert.equal(usable(1, copy("root", { a: 2 })), "a root");
+});

@@ -1,0 +1,67 @@
+/** A mirror's volumes and snapshots under the names of this site. Pure. */
+import { type Guest, type GuestMirror, isGuestOf, volumeBytes, volumeUidOf } from "../../../crds/index.ts";
+import { QuorateError } from "../../../lib/errors.ts";
+import type { GuestVolume, StorageDriver, VolumeRef } from "../../storage/drivers/index.ts";
+import type { MirrorParts } from "./parts.ts";
+
+export interface SizedVolume extends GuestVolume {
+  readonly sizeBytes: number;
+}
+
+/**
+ * The mirror's Guest. One that a Promotion created and did not prepare has no vmid of its own, and gets the mirror's.
+ */
+export function mirroredGuest(mirror: GuestMirror, guest: Guest | undefined): Guest | undefined {
+  if (guest === undefined || !isGuestOf(mirror, guest)) return undefined;
+  const vmid = mirror.status?.vmid;
+  return guest.status?.vmid !== undefined || vmid === undefined
+    ? guest
+    : { ...guest, status: { ...guest.status, vmid } };
+}
+
+/** The volumes that this site sends, or has accepted. */
+export function mirroredVolumes(mirror: GuestMirror): SizedVolume[] {
+  const { vmid, volumes = [] } = mirror.status ?? {};
+  if (vmid === undefined) return [];
+  return volumes.map(({ name: volume, storageName: storage, size }) => {
+    return { vmid, volume, storage, guest: volumeUidOf(mirror), sizeBytes: volumeBytes(size) };
+  });
+}
+
+/** Whether the accepted volumes are file systems, and no disks. */
+export function isContainer({ status }: GuestMirror): boolean {
+  try {
+    return JSON.parse(status?.peer?.definition ?? "").spec.container !== undefined;
+  } catch {
+    return false;
+  }
+}
+
+/** Whether the volumes are to be copies. Unlike `receives`, it also holds while the guest is refused. */
+export function isReleased({ status }: GuestMirror): boolean {
+  return status?.role === "Standby" && status.phase !== "Demoting";
+}
+
+/** For both sites: the standby's administrators decide. */
+export function notAccepted(peer: string, what: string, field: string): QuorateError {
+  const message = `the standby site does not accept ${what}; there, see spec.accept.${field} of ClusterPeer "${peer}"`;
+  return new QuorateError("NotAccepted", message);
+}
+
+/** The name of a snapshot, or the id of a job, for the guest with this vmid. Each site has its own. */
+export function withVmid(vmid: number, name: string): string {
+  return name.replace(/^(quorate-)?[0-9]+-/, `$1${vmid}-`);
+}
+
+export type Replicable = StorageDriver & Required<Pick<StorageDriver, "replication">>;
+
+/** @throws QuorateError StorageMissing, StorageNotReplicable */
+export function driverOf(
+  { storages, node }: Pick<MirrorParts, "storages" | "node">,
+  { storage }: VolumeRef,
+): Replicable {
+  const driver = storages.of(storage);
+  if (driver === undefined) throw new QuorateError("StorageMissing", `storage "${storage}" is not on node "${node}"`);
+  if (driver.replication !== undefined) return driver as Replicable;
+  throw new QuorateError("StorageNotReplicable", `storage "${storage}" is a ${driver.type}, which takes no mirrors`);
+}

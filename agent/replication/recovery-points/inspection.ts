@@ -1,0 +1,39 @@
+/** Lets users inspect a copy through a recovery point created from it, so that the copy stays untouched. */
+
+import { INSPECT_ANNOTATION, type ReplicationJob } from "../../../crds/index.ts";
+import { jobVmid } from "../../storage/drivers/index.ts";
+import { newestCompleteSet } from "../jobs/index.ts";
+import type { DriverWithRecoveryPoints } from "./point.ts";
+
+/** How long an inspection request is valid. A leftover annotation must not recreate a discarded recovery point. */
+const VALID_MS = 300_000;
+
+interface Inspection {
+  readonly vmid: number;
+  /** Milliseconds since the epoch, in whole seconds. */
+  readonly keptAt: number;
+}
+
+/** The valid inspection requests in the annotations of the jobs that target this node. */
+export function inspections(jobs: readonly ReplicationJob[], node: string, wallMs: number): Inspection[] {
+  return jobs.flatMap(({ metadata, status }) => {
+    const keptAt = Math.floor(Date.parse(metadata.annotations?.[INSPECT_ANNOTATION] ?? "") / 1000) * 1000;
+    const isAsked = status?.targetNodeName === node && Math.abs(wallMs - keptAt) < VALID_MS;
+    return isAsked ? [{ vmid: jobVmid(status.jobId ?? ""), keptAt }] : [];
+  });
+}
+
+/** Creates the missing recovery points of an inspection, from the newest snapshot that the storage's copies share. */
+export async function showCopies(storage: DriverWithRecoveryPoints, { vmid, keptAt }: Inspection): Promise<void> {
+  const shown = (await storage.recoveryPoints.list()).filter(
+    (point) => point.volume.vmid === vmid && point.keptAt === keptAt,
+  );
+  const ids = (await storage.list()).flatMap(({ id, replicaOf }) =>
+    id.vmid === vmid && replicaOf !== undefined ? [id] : [],
+  );
+  const set = newestCompleteSet(await storage.inspect(ids));
+  if (set === undefined) return;
+  for (const id of ids)
+    if (!shown.some(({ volume }) => volume.volume === id.volume))
+      await storage.recoveryPoints.show(id, set.name, keptAt);
+}

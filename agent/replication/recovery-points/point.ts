@@ -1,0 +1,148 @@
+/** Builds the RecoveryPoint object and status for a recovery point on a storage. Pure. */
+import {
+  API_VERSION,
+  type ClusterNode,
+  conditionOf,
+  type Finding,
+  type Guest,
+  type RecoveryPoint,
+  type RecoveryPointStatus,
+  volumesOf,
+  type Written,
+} from "../../../crds/index.ts";
+import { rfc3339 } from "../../../lib/kube/index.ts";
+import {
+  compactTime,
+  type RecoveryPointStorage,
+  type StorageDriver,
+  type StoredRecoveryPoint,
+} from "../../storage/drivers/index.ts";
+import type { Excess } from "./expiry.ts";
+
+export type DriverWithRecoveryPoints = StorageDriver & { readonly recoveryPoints: RecoveryPointStorage };
+
+/** A recovery point found on a storage of this host. */
+export interface Found {
+  readonly storage: DriverWithRecoveryPoints;
+  readonly stored: StoredRecoveryPoint;
+  /** Undefined if the Guest does not exist. */
+  readonly guest: Guest | undefined;
+}
+
+export interface Point extends Found {
+  readonly object: RecoveryPoint;
+  readonly isPinned: boolean;
+  /** This host still has the volume that the recovery point came from, possibly on another storage. */
+  readonly hasVolume: boolean;
+  /** The point belongs to a standby copy, which needs no Guest at this site. */
+  readonly isOfStandby: boolean;
+  /** The point is younger than the minimum retention of its guest's ClusterPeer. */
+  readonly isRetained?: boolean;
+  /** The Guest with a volume that is waiting to be filled from this point. */
+  readonly readerName?: string | undefined;
+}
+
+/** The result of acting on a RecoveryPoint's `spec.state`. */
+export interface Outcome extends Pick<RecoveryPointStatus, "path" | "basePath" | "difference"> {
+  readonly ready: Omit<Finding, "type">;
+}
+
+/** When a recovery point expires, in Unix milliseconds. If `excess` is set, users are warned. */
+export interface Expiry {
+  readonly wallMs: number;
+  readonly excess?: Excess;
+}
+
+export function guestOf({ guest: uid = "" }: StoredRecoveryPoint, guests: readonly Guest[]): Guest | undefined {
+  return guests.find(({ metadata, status }) => metadata.uid === uid || status?.adoptedFrom?.includes(uid));
+}
+
+/** The volume's current storage, which differs from the recovery point's after a storage move. */
+export function storageOfVolume({ stored, guest }: Pick<Found, "stored" | "guest">): string | undefined {
+  return guest && volumesOf(guest).find(({ name }) => name === stored.volume.volume)?.storageName;
+}
+
+/** Builds a RecoveryPoint. The ClusterNode owns it, so that it is garbage-collected when the node is removed. */
+export function newObject(
+  { storage, stored, guest }: Found,
+  { metadata }: ClusterNode,
+  isPinned: boolean,
+  others: readonly RecoveryPoint[] = [],
+): Written<RecoveryPoint> {
+  const { name: node, namespace = "", uid = "" } = metadata;
+  const { vmid, volume } = stored.volume;
+  const usual = [guest?.metadata.name ?? `vm-${vmid}`, volume, node, compactTime(stored.keptAt).toLowerCase()].join(
+    ".",
+  );
+  // Two storages may each create a recovery point of the volume in the same second.
+  const isTaken = others.some(
+    ({ metadata, spec }) => metadata.name === usual && spec.location.storage !== storage.name,
+  );
+  const name = isTaken ? `${usual}.${storage.name}` : usual;
+  return {
+    metadata: { name, namespace, ownerReferences: [{ apiVersion: API_VERSION, kind: "ClusterNode", name: node, uid }] },
+    spec: {
+      location: { node, storage: storage.name, branch: stored.name },
+      state: "Kept",
+      expiry: isPinned ? "Never" : "Automatic",
+    },
+  };
+}
+
+/**
+ * Whether the spec is unchanged since the object's creation. Such a spec comes from the agent or from a backup, not
+ * from a user's decision, so it must not cause data loss.
+ */
+export function isUnedited({ metadata }: RecoveryPoint): boolean {
+  return metadata.generation === 1;
+}
+
+/** Why the recovery point is exempt from automatic expiry, if it is. */
+export function exemption({
+  object: { spec },
+  stored,
+  guest,
+  isPinned,
+  hasVolume,
+  isOfStandby,
+  isRetained,
+  readerName,
+}: Point): Pick<Finding, "reason" | "message"> | undefined {
+  if (isPinned) return { reason: "Pinned", message: "spec.expiry was set to Never" };
+  if (spec.state !== "Kept") return { reason: "InUse", message: `spec.state is ${spec.state}` };
+  if (readerName !== undefined) return { reason: "InUse", message: `it is the source of a volume of ${readerName}` };
+  if (guest === undefined && !isOfStandby)
+    return { reason: "GuestGone", message: "its Guest is gone, and these may be its last data" };
+  if (isRetained) return { reason: "Retained", message: "accept.minimumRetention of its ClusterPeer keeps it" };
+  if (!hasVolume) return { reason: "VolumeGone", message: "this node has nothing else of the volume" };
+  if (stored.hasForeignData) return { reason: "ForeignData", message: "it holds something that Quorate did not make" };
+  return undefined;
+}
+
+export function expiring(point: Point, { wallMs, excess }: Expiry): Finding {
+  const type = "Expiring";
+  const within = { reason: "WithinLimits", message: "it is within the limits of Cluster.spec.recoveryPoints" };
+  if (excess === undefined) return { type, status: "False", ...(exemption(point) ?? within) };
+  const { name, namespace } = point.object.metadata;
+  const limit = excess === "TooOld" ? "maxAgeDays" : "maxPoolPercent";
+  const message = `it is discarded at ${rfc3339(wallMs)}, because of Cluster.spec.recoveryPoints.${limit}; to prevent that: kubectl quorate recovery-points keep ${name} -n ${namespace}`;
+  return { type, status: "True", reason: excess, message };
+}
+
+export function statusOf(point: Point, { ready, ...shown }: Outcome, end: Expiry, wallMs: number): RecoveryPointStatus {
+  const { object, stored, guest } = point;
+  const { generation = 0 } = object.metadata;
+  return {
+    observedGeneration: generation,
+    ...(guest === undefined ? {} : { guestName: guest.metadata.name }),
+    volumeName: stored.volume.volume,
+    cause: stored.cause,
+    keptTime: rfc3339(stored.keptAt),
+    bytes: stored.bytes,
+    ...(exemption(point) === undefined ? { expiryTime: rfc3339(end.wallMs) } : {}),
+    ...shown,
+    conditions: [{ type: "Ready", ...ready }, expiring(point, end)].map((finding) =>
+      conditionOf(finding, object.status?.conditions, generation, rfc3339(wallMs)),
+    ),
+  };
+}

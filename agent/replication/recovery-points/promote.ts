@@ -1,0 +1,57 @@
+import { GUESTS, type Guest, HA_RESOURCES, implicitResource, nodeOfDisk } from "../../../crds/index.ts";
+import { QuorateError } from "../../../lib/errors.ts";
+import type { StoppedGuests } from "../../guests/owner/index.ts";
+import type { NodeAgentOptions } from "../../options.ts";
+import type { Storages } from "../../storage/drivers/index.ts";
+import { type Point, storageOfVolume } from "./point.ts";
+
+export interface PromoteParts extends Pick<NodeAgentOptions, "node" | "namespace" | "client" | "clock"> {
+  readonly storages: Pick<Storages, "of">;
+  readonly stopped: Pick<StoppedGuests, "whileStopped">;
+  /** Runs the final sync to the copies and the peer site. Never throws. */
+  readonly finalSync: (guest: Guest, signal: AbortSignal) => Promise<void>;
+}
+
+/**
+ * Replaces the content of the guest's disk with that of the recovery point. The current content first becomes a new
+ * recovery point. Replication sees an ordinary write, so no copy diverges.
+ * @throws QuorateError NotPromoted, with the remedy
+ */
+export async function promote(
+  { storage: keeper, stored, object, guest: known }: Point,
+  parts: PromoteParts,
+  signal: AbortSignal,
+): Promise<void> {
+  const { node, namespace, client, clock, stopped, storages } = parts;
+  const refused = (why: string) => new QuorateError("NotPromoted", why);
+  if (known === undefined) throw refused("its Guest is gone; inspect it, and copy what you need");
+  const { name, uid } = known.metadata;
+  const { volume } = stored.volume;
+  const replace = async () => {
+    const key = { namespace, name };
+    const [guest, resource] = await Promise.all([client.get(GUESTS, key), client.get(HA_RESOURCES, key)]);
+    const placed = storageOfVolume({ stored, guest });
+    if (guest === undefined || guest.metadata.uid !== uid || placed === undefined)
+      throw refused(`Guest "${name}" has no volume "${volume}" any more`);
+    const storage = storages.of(placed);
+    if (storage?.replication === undefined || storage.recoveryPoints === undefined)
+      throw refused(
+        `volume "${volume}" is on storage "${placed}", which ${storage ? "cannot keep its present content" : `is not on ${node}`}; attach the point instead: kubectl quorate recovery-points restore ${object.metadata.name} --attach-to ${name} -n ${namespace}`,
+      );
+    await storage.replication.finishRecoveryPoint(stored.volume);
+    const [state] = await storage.inspect([stored.volume]);
+    if (guest.status?.nodeName !== node || nodeOfDisk(guest, volume) !== node || state?.replicaOf !== undefined)
+      throw refused(
+        `${name} must have run on ${node} last; move it there while it runs (kubectl quorate migrate ${name} ${node} -n ${namespace}), and stop it`,
+      );
+    if ((resource ?? implicitResource(guest)).spec.state === "Started")
+      throw refused(
+        `${resource ? "HA is to keep" : "Quorate is to keep"} ${name} running; first: kubectl quorate stop ${name} -n ${namespace}`,
+      );
+    const source = await keeper.recoveryPoints.open(stored.name);
+    await storage.activate(stored.volume, uid);
+    await storage.recoveryPoints.replace(stored.volume, source.path, clock.wallMs());
+  };
+  await stopped.whileStopped(name, { name: `of recovery point ${stored.name}` }, replace, signal);
+  await parts.finalSync(known, signal);
+}

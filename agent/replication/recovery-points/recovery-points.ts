@@ -1,0 +1,331 @@
+import { isDeepStrictEqual } from "node:util";
+import {
+  agentManager,
+  type ClusterNode,
+  findCondition,
+  RECOVERY_POINTS,
+  type RecoveryPoint,
+  type RecoveryPointLimits,
+  unfilledVolumes,
+} from "../../../crds/index.ts";
+import { classify, QuorateError } from "../../../lib/errors.ts";
+import {
+  type EventInput,
+  type EventRecorder,
+  execute,
+  gauge,
+  remove,
+  type WatchCache,
+} from "../../../lib/kube/index.ts";
+import type { Logger } from "../../../lib/log.ts";
+import type { NodeCaches } from "../../caches.ts";
+import type { Host } from "../../host/index.ts";
+import { PATHS, Recheck, watchOf, writeStatus } from "../../runtime/index.ts";
+import { compare } from "./compare.ts";
+import { type Excess, endByAge, inExcess, NOTICE_MS } from "./expiry.ts";
+import { inspections, showCopies } from "./inspection.ts";
+import {
+  type DriverWithRecoveryPoints,
+  type Expiry,
+  exemption,
+  expiring,
+  type Found,
+  guestOf,
+  isUnedited,
+  newObject,
+  type Outcome,
+  type Point,
+  statusOf,
+  storageOfVolume,
+} from "./point.ts";
+import { type PromoteParts, promote } from "./promote.ts";
+
+export interface RecoveryPointsOptions extends PromoteParts {
+  readonly host: Host;
+  readonly log: Logger;
+  readonly events: Pick<EventRecorder, "event">;
+  readonly caches: Pick<NodeCaches, "cluster" | "continues" | "guests" | "jobs" | "readable" | "self">;
+  /** Returns a value that changes whenever a recovery point may have been created. */
+  readonly news: () => unknown;
+  /** Whether a storage is known to have no recovery points, so that the periodic check can skip it. */
+  readonly hasNoRecoveryPoints?: (storage: string) => boolean;
+  /** The guest uids on the volumes of this site's standby copies. Default: none. */
+  readonly standbys?: () => readonly string[];
+  /** The minimum retention of a mirrored guest's recovery points. Default: 0. */
+  readonly retainedMs?: (vmid: number) => number;
+}
+
+const EVERY_MS = 600_000;
+const AFTER_FAILURE_MS = 30_000;
+/** A folder with one file for each point with `expiry: Never`, so that the setting survives the loss of the object. */
+const PINS = PATHS.pinned;
+
+const keptBytes = gauge("quorate_recovery_point_bytes", "Bytes that only the RecoveryPoints on this node use.", [
+  "namespace",
+  "storage",
+]);
+const expiringPoints = gauge(
+  "quorate_recovery_points_expiring",
+  "RecoveryPoints on this node that are discarded within a day.",
+  ["namespace", "storage"],
+);
+
+/**
+ * Maintains one RecoveryPoint object for each recovery point on this host, and acts on its spec. The storages, not the
+ * objects, are the source of truth for which ones exist.
+ */
+export class RecoveryPoints {
+  readonly #options: RecoveryPointsOptions;
+  /** Only triggers reconciliation. Decisions use consistent reads from the API server. */
+  readonly #watched: WatchCache<RecoveryPoint>;
+  readonly #again: Recheck;
+  /** When this agent warned of each point's expiry, by uid. The notice runs on monotonic time, as clocks can jump. */
+  readonly #warned = new Map<string | undefined, { readonly elapsedMs: number; readonly wallMs: number }>();
+  #checked: string | undefined;
+  #retryAt = Number.POSITIVE_INFINITY;
+
+  constructor(options: RecoveryPointsOptions) {
+    this.#options = options;
+    this.#again = new Recheck(options.clock, EVERY_MS);
+    this.#watched = watchOf(options, RECOVERY_POINTS);
+  }
+
+  /**
+   * Called about once a second, while the host is quorate. Asks the storages only when something has changed, and every
+   * ten minutes.
+   */
+  async reconcile(signal: AbortSignal): Promise<void> {
+    const { caches, storages, clock, log, news, node } = this.#options;
+    this.#watched.start().catch(() => undefined);
+    const [spec, self] = [caches.cluster()?.spec, caches.self()];
+    if (spec === undefined || self === undefined || !caches.continues() || !this.#watched.synced) return;
+    const requests = this.#here(this.#watched.list()).map(({ metadata }) => [metadata.uid, metadata.generation]);
+    const asked = inspections(caches.jobs(), node, clock.wallMs());
+    const what = JSON.stringify([
+      requests,
+      asked,
+      [...this.#readers()],
+      spec.storages,
+      spec.recoveryPoints,
+      news(),
+      this.#options.standbys?.(),
+    ]);
+    if (!caches.readable || (!this.#again.isDue(what) && clock.elapsedMs() < this.#retryAt)) return;
+    const isIdle = what === this.#checked && requests.length + asked.length === 0;
+    this.#checked = what;
+    this.#again.confirm(what);
+    this.#retryAt = Number.POSITIVE_INFINITY;
+    for (const { name } of spec.storages ?? []) {
+      try {
+        const storage = storages.of(name);
+        if (storage?.recoveryPoints === undefined || (isIdle && this.#options.hasNoRecoveryPoints?.(name))) continue;
+        for (const inspection of asked) await showCopies(storage as DriverWithRecoveryPoints, inspection);
+        await this.#reconcileStorage(storage as DriverWithRecoveryPoints, self, spec.recoveryPoints, signal);
+      } catch (error) {
+        const { reason, message } = classify(error);
+        log.warn({ storage: name, reason }, `RecoveryPoints are not up to date: ${message}`);
+        if (reason !== "StorageMissing") this.#retryAt = clock.elapsedMs() + AFTER_FAILURE_MS;
+      }
+    }
+  }
+
+  close(): Promise<void> {
+    return this.#watched.stop();
+  }
+
+  async #reconcileStorage(
+    storage: DriverWithRecoveryPoints,
+    self: ClusterNode,
+    limits: RecoveryPointLimits,
+    signal: AbortSignal,
+  ): Promise<void> {
+    const { clock, namespace } = this.#options;
+    const points = await this.#pointsIn(storage, self);
+    const weighed = points.map((point) => ({ ...point.stored, isExempt: exemption(point) !== undefined }));
+    const poolBytes = points.length === 0 ? 0 : await storage.recoveryPoints.poolBytes();
+    const excess = inExcess(weighed, limits, poolBytes, clock.wallMs());
+    const labels = { namespace, storage: storage.name };
+    keptBytes.set(
+      labels,
+      weighed.reduce((sum, { bytes }) => sum + bytes, 0),
+    );
+    expiringPoints.set(labels, excess.size);
+    for (const point of points) await this.#reconcile(point, limits, excess.get(point.stored.name), signal);
+  }
+
+  /** Lists a storage's recovery points. Creates missing objects, and deletes objects whose data is gone. */
+  async #pointsIn(storage: DriverWithRecoveryPoints, self: ClusterNode): Promise<Point[]> {
+    const { client, host, caches, storages, node, namespace } = this.#options;
+    const recoveryPoints = await storage.recoveryPoints.list();
+    const { items } = await client.list(RECOVERY_POINTS, { namespace });
+    const objects = this.#here(items).filter(({ spec }) => spec.location.storage === storage.name);
+    const isGone = ({ spec: { location } }: RecoveryPoint) =>
+      location.storage === storage.name
+        ? !recoveryPoints.some(({ name }) => name === location.branch)
+        : storages.of(location.storage) === undefined;
+    for (const object of this.#here(items).filter(isGone)) await execute(client, remove(RECOVERY_POINTS, object));
+    const volumes = recoveryPoints.length === 0 ? [] : await storage.list();
+    const points: Point[] = [];
+    for (const stored of recoveryPoints) {
+      const found = { storage, stored, guest: guestOf(stored, caches.guests()) };
+      const wasPinned = await host.folders.isThere(pinOf(found));
+      const object =
+        objects.find(({ spec }) => spec.location.branch === stored.name) ??
+        (await client.create(RECOVERY_POINTS, newObject(found, self, wasPinned, items), {
+          fieldManager: agentManager(node),
+        }));
+      const isPinned = object.spec.expiry === "Never" || (wasPinned && isUnedited(object));
+      if (!isPinned) await host.removeFile(pinOf(found));
+      else if (!wasPinned) await host.writeFileAtomic(pinOf(found), "", { mode: 0o600 });
+      const hasVolume = volumes.some(({ id }) => isDeepStrictEqual(id, stored.volume)) || (await this.#hasMoved(found));
+      const isOfStandby = this.#options.standbys?.().includes(stored.guest ?? "") === true;
+      const retainedMs = this.#options.retainedMs?.(stored.volume.vmid) ?? 0;
+      const isRetained = retainedMs > 0 && this.#options.clock.wallMs() < stored.keptAt + retainedMs;
+      const readerName = this.#readers().get(object.metadata.name);
+      points.push({ ...found, object, isPinned, hasVolume, isOfStandby, isRetained, readerName });
+    }
+    return points;
+  }
+
+  /** Whether the volume is on another storage of this host. */
+  async #hasMoved(found: Found): Promise<boolean> {
+    const name = storageOfVolume(found);
+    const other = name === undefined || name === found.storage.name ? undefined : this.#options.storages.of(name);
+    // A failure of the other storage must not hide the recovery points of this one.
+    const [state] = (await other?.inspect([found.stored.volume]).catch(() => undefined)) ?? [];
+    return state?.exists === true;
+  }
+
+  async #reconcile(
+    point: Point,
+    limits: RecoveryPointLimits,
+    excess: Excess | undefined,
+    signal: AbortSignal,
+  ): Promise<void> {
+    const { clock, caches } = this.#options;
+    const { uid } = point.object.metadata;
+    if (excess === undefined) this.#warned.delete(uid);
+    const now = { elapsedMs: clock.elapsedMs(), wallMs: clock.wallMs() };
+    const warned = this.#warned.get(uid) ?? now;
+    const end: Expiry =
+      excess === undefined ? { wallMs: endByAge(point.stored, limits) } : { wallMs: warned.wallMs + NOTICE_MS, excess };
+    const isOver =
+      now.elapsedMs - warned.elapsedMs >= NOTICE_MS && isDeepStrictEqual(limits, caches.cluster()?.spec.recoveryPoints);
+    const work =
+      isOver || point.object.spec.state === "Discarded" ? this.#discard(point) : this.#applyState(point, end, signal);
+    const outcome = await work.catch((error: unknown): Outcome => {
+      signal.throwIfAborted();
+      const { reason, message } = classify(error);
+      this.#retryAt = clock.elapsedMs() + AFTER_FAILURE_MS;
+      return { ready: { status: "False", reason, message } };
+    });
+    if (outcome === undefined) return;
+    await this.#show(point, outcome, end);
+    if (excess === undefined || this.#warned.has(uid)) return;
+    this.#recordEvent(point, "Warning", "RecoveryPointExpiring", expiring(point, end).message);
+    this.#warned.set(uid, warned);
+  }
+
+  async #applyState(point: Point, end: Expiry, signal: AbortSignal): Promise<Outcome> {
+    const { storage, stored, object } = point;
+    const { state, location } = object.spec;
+    if (state === "Promoted") return this.#promoteOnce(point, end, signal);
+    if (state === "Kept") {
+      if (!this.#readers().has(object.metadata.name)) await storage.recoveryPoints.close(stored.name);
+      return { ready: { status: "True", reason: state, message: `it is kept on ${location.node}` } };
+    }
+    const open = await storage.recoveryPoints.open(stored.name);
+    const ready = { status: "True", reason: state, message: `its disk is ${open.path} on ${location.node}` } as const;
+    if (state === "Inspected") return { ...open, ready };
+    if (open.basePath === undefined)
+      throw new QuorateError("NoCommonBase", "there is no snapshot to compare it with; inspect it instead");
+    const difference =
+      object.status?.difference ?? (await compare(this.#options.host, [open.path, open.basePath], signal));
+    return { ...open, difference, ready };
+  }
+
+  /**
+   * Attempts a promotion once per request, and records the attempt first. A request that was retried until the guest
+   * happens to stop would replace its disk unexpectedly.
+   */
+  async #promoteOnce(point: Point, end: Expiry, signal: AbortSignal): Promise<Outcome> {
+    const { metadata, status } = point.object;
+    const said = findCondition(point.object, "Ready");
+    const isAnswered = status?.observedGeneration === metadata.generation;
+    if (isAnswered && said !== undefined && said.status !== "Unknown") return { ready: said };
+    if (isAnswered || isUnedited(point.object))
+      throw new QuorateError(
+        "NotPromoted",
+        "its promotion was interrupted, or it comes from a backup; ask again, or remove the half copy .disk.raw.partial beside the disk",
+      );
+    await this.#requireUnchanged(point);
+    await this.#show(
+      point,
+      { ready: { status: "Unknown", reason: "Promoting", message: "its disk is being copied" } },
+      end,
+    );
+    this.#again.forget();
+    await promote(point, this.#options, signal);
+    const message = `volume "${point.stored.volume.volume}" of ${point.guest?.metadata.name} has its content now; what the volume had before is a new RecoveryPoint`;
+    this.#recordEvent(point, "Normal", "RecoveryPointPromoted", message);
+    return { ready: { status: "True", reason: "Promoted", message } };
+  }
+
+  async #discard(point: Point): Promise<undefined> {
+    const { client, host } = this.#options;
+    const { storage, stored, object } = point;
+    if (object.spec.state === "Discarded" && isUnedited(object))
+      throw new QuorateError(
+        "Aborted",
+        "this object comes from a backup; delete it, and discard the one that its agent makes",
+      );
+    await this.#requireUnchanged(point);
+    const reader = this.#readers().get(object.metadata.name);
+    if (reader !== undefined)
+      throw new QuorateError(
+        "Locked",
+        `it is discarded once the volume of ${reader} that names it is filled or removed`,
+      );
+    await storage.recoveryPoints.destroy(stored.name);
+    const why = object.spec.state === "Discarded" ? "as requested" : "because it has expired";
+    this.#recordEvent(point, "Normal", "RecoveryPointDiscarded", `${stored.name} is destroyed, ${why}`);
+    this.#warned.delete(object.metadata.uid);
+    await host.removeFile(pinOf(point));
+    await execute(client, remove(RECOVERY_POINTS, object));
+  }
+
+  /** Throws if the object has changed since it was listed. Work on other points may have taken a long time. */
+  async #requireUnchanged({ object: { metadata } }: Point): Promise<void> {
+    const now = (await this.#options.client.get(RECOVERY_POINTS, metadata))?.metadata;
+    if (now?.uid !== metadata.uid || now?.generation !== metadata.generation)
+      throw new QuorateError("Aborted", `RecoveryPoint "${metadata.name}" was changed meanwhile`);
+  }
+
+  async #show(point: Point, outcome: Outcome, end: Expiry): Promise<void> {
+    const status = statusOf(point, outcome, end, this.#options.clock.wallMs());
+    await writeStatus(this.#options, RECOVERY_POINTS, point.object, status, { current: point.object.status });
+  }
+
+  #recordEvent({ object }: Point, type: EventInput["type"], reason: string, note: string): void {
+    this.#options.log.info({ recoveryPoint: object.metadata.name, reason }, note);
+    this.#options.events.event({ regarding: object, type, reason, action: "Keep", note });
+  }
+
+  /** Maps a RecoveryPoint's name to a guest of this node with a volume that is waiting to be filled from it. */
+  #readers(): Map<string, string> {
+    const { caches, node } = this.#options;
+    const readers = new Map<string, string>();
+    for (const guest of caches.guests().filter(({ status }) => status?.nodeName === node))
+      for (const { source } of unfilledVolumes(guest))
+        if (source?.recoveryPointName !== undefined) readers.set(source.recoveryPointName, guest.metadata.name);
+    return readers;
+  }
+
+  #here(objects: readonly RecoveryPoint[]): RecoveryPoint[] {
+    return objects.filter(({ spec }) => spec.location.node === this.#options.node);
+  }
+}
+
+function pinOf({ stored }: Found): string {
+  return `${PINS}/${stored.name}`;
+}

@@ -1,0 +1,26 @@
+import { QuorateError } from "../../../../lib/errors.ts";
+import type { Guests } from "../../../guests/drivers/index.ts";
+import type { Host } from "../../../host/index.ts";
+import { inspectVolumes, type Storages, type VolumeRef, type VolumeState } from "../../../storage/drivers/index.ts";
+
+/** Dependencies of the source and the target. */
+export interface SyncParts {
+  readonly host: Host;
+  readonly namespace: string;
+  readonly storages: Pick<Storages, "of">;
+  readonly drivers: Pick<Guests, "sync">;
+}
+
+/** @throws QuorateError StorageMissing, NotSupported */
+export function storageOf({ storages }: SyncParts, { storage, volume }: VolumeRef) {
+  const driver = storages.of(storage);
+  const what = `storage "${storage}" of volume "${volume}"`;
+  if (driver === undefined) throw new QuorateError("StorageMissing", `${what} is not on this node`);
+  const { clones, incoming } = driver;
+  if (clones !== undefined && incoming !== undefined) return { driver, clones, incoming };
+  throw new QuorateError("NotSupported", `${what} cannot replicate synchronously; use ZFS or btrfs`);
+}
+
+export function statesOf(parts: SyncParts, volumes: readonly VolumeRef[]): Promise<VolumeState[]> {
+  return inspectVolumes(volumes, (ref) => storageOf(parts, ref).driver);
+}

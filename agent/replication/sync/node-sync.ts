@@ -1,0 +1,158 @@
+import { syncInForce } from "../../../crds/index.ts";
+import { classify, QuorateError } from "../../../lib/errors.ts";
+import { ConflictError } from "../../../lib/kube/index.ts";
+import type { VolumeRef } from "../../storage/drivers/index.ts";
+import { READ_EVERY_MS, type SyncCopy } from "./copies.ts";
+import { hostMechanics } from "./host-mechanics.ts";
+import { notSaved } from "./no-space.ts";
+import type { SyncMechanics, SyncParts } from "./parts.ts";
+import { runBeforeMove } from "./runs.ts";
+import { Source } from "./source.ts";
+import { Target } from "./target.ts";
+
+const AFTER_ERROR_MS = 1_000;
+
+/** Schedules both ends of synchronous replication on this node. No guest waits for another. */
+export class NodeSync {
+  readonly #parts: SyncParts;
+  readonly #mechanics: SyncMechanics;
+  readonly #target: Target;
+  readonly #sources = new Map<string, Source>();
+  /** The guests that may have clones here, with their record and the time at the last check. */
+  readonly #cloned = new Map<string, { readonly record: string; readonly at: number } | undefined>();
+  /** Running work, including its error backoff, keyed by role and guest. */
+  readonly #busy = new Map<string, Promise<void>>();
+  #knowsClones = false;
+  #knowsSessions = false;
+  #hasNews = true;
+
+  constructor(parts: SyncParts, mechanicsOf = hostMechanics) {
+    this.#parts = parts;
+    this.#mechanics = mechanicsOf(parts);
+    this.#target = new Target(parts, this.#mechanics.target);
+    parts.caches.subscribe(() => {
+      this.#hasNews = true;
+    });
+    this.#mechanics.serve(async (from, session) => {
+      if (parts.caches.guest(session.guest) === undefined)
+        throw new QuorateError("GuestNotFound", `${parts.node} knows no such Guest`);
+      return this.#target.prepare(from, session).finally(() => this.#cloned.set(session.guest, undefined));
+    });
+    parts.replication.guardClones({
+      beforeRun: (vmid) => this.#beforeRun(vmid),
+      beforeRemoval: (volume, job) => this.#beforeRemoval(volume, job),
+      save: (vmid, volume) => this.#save(vmid, volume),
+    });
+  }
+
+  async #save(vmid: number, volume: VolumeRef | undefined): Promise<void> {
+    const copy = await this.#parts.syncCopies.ofVmid(vmid);
+    if (copy && (volume === undefined || covers(copy, volume))) await this.#target.save(copy.guest);
+  }
+
+  /** Without their copies, clones can become neither disks nor recovery points. */
+  async #beforeRemoval(ref: VolumeRef, job: string): Promise<void> {
+    const { node, storages, syncCopies } = this.#parts;
+    const copy = await syncCopies.ofVmid(ref.vmid);
+    if (copy === undefined || !covers(copy, ref)) return;
+    if (!(await this.#target.reconcile(copy.guest))) return;
+    // The storage driver itself rejects removal by any other job.
+    if ((await storages.of(ref.storage)?.inspect([ref]))?.[0]?.replicaOf !== job) return;
+    if (copy.use === "RecoveryPoint") throw notSaved(this.#parts, copy);
+    const message = `${node} keeps the synchronous copy of "${copy.guest}" until its writes are safe elsewhere`;
+    throw new QuorateError("Locked", message);
+  }
+
+  /** Resolves the clones of an ended session before a replication run changes the copies. */
+  async #beforeRun(vmid: number): Promise<void> {
+    const { caches, syncCopies } = this.#parts;
+    const copy = await syncCopies.ofVmid(vmid);
+    if (copy && syncInForce(caches.guest(copy.guest))?.id !== copy.id) await this.#target.reconcile(copy.guest);
+  }
+
+  /** See `Target.promote`. */
+  async promote(guest: string): Promise<void> {
+    if (this.#cloned.has(guest) || (await this.#parts.syncCopies.all()).has(guest)) await this.#target.promote(guest);
+  }
+
+  /** See `runBeforeMove`. */
+  beforeMove(guest: string, signal: AbortSignal): Promise<void> {
+    return runBeforeMove(this.#parts, guest, signal);
+  }
+
+  /** Call it several times a second. Without synchronous guests, only the first call asks the host. */
+  async tick(signal: AbortSignal): Promise<void> {
+    try {
+      await this.#tickSources(signal);
+    } finally {
+      await this.#tickTargets(signal);
+    }
+  }
+
+  async #tickTargets(signal: AbortSignal): Promise<void> {
+    const { caches, clock, syncCopies } = this.#parts;
+    if (!this.#knowsClones) {
+      const sessions = [...(await this.#mechanics.target.observe()), ...(await syncCopies.all()).values()];
+      for (const { guest } of sessions) this.#cloned.set(guest, undefined);
+      this.#knowsClones = true;
+    }
+    for (const [name, last] of caches.continues() ? this.#cloned : []) {
+      const { synchronous, lastNodeName } = caches.guest(name)?.status ?? {};
+      const now = { record: `${synchronous?.id} ${synchronous?.state} ${lastNodeName}`, at: clock.elapsedMs() };
+      if (last?.record === now.record && now.at - last.at < READ_EVERY_MS) continue;
+      const check = async () =>
+        (await this.#target.reconcile(name)) ? this.#cloned.set(name, now) : this.#cloned.delete(name);
+      this.#start(`target ${name}`, check, signal);
+    }
+  }
+
+  /** Call it after the signal has aborted. Sessions continue. */
+  async close(): Promise<void> {
+    await Promise.all(this.#busy.values());
+    this.#mechanics.source.close();
+  }
+
+  async #tickSources(signal: AbortSignal): Promise<void> {
+    const { node, caches } = this.#parts;
+    if (this.#knowsSessions && !this.#hasNews && this.#sources.size === 0) return;
+    this.#hasNews = false;
+    const wanted = [
+      ...caches.jobs().flatMap(({ spec }) => (spec.mode === "Synchronous" ? spec.guestName : [])),
+      ...caches.guests().flatMap(({ metadata, status }) => (status?.synchronous ? metadata.name : [])),
+    ].filter((name) => caches.guest(name)?.status?.nodeName === node);
+    if (this.#knowsSessions && wanted.length + this.#sources.size === 0) return;
+    // Work that finishes during `observe` may make its result stale.
+    const busy = new Set(this.#busy.keys());
+    const [sessions, held] = await Promise.all([this.#mechanics.source.observe(), this.#mechanics.source.held()]);
+    this.#knowsSessions = true;
+    const names = new Set([...wanted, ...held, ...sessions.map(({ guest }) => guest)]);
+    for (const name of new Set([...names, ...this.#sources.keys()])) {
+      this.#sources.get(name)?.applyJob();
+      if (busy.has(`source ${name}`)) continue;
+      const source = this.#sources.get(name) ?? new Source(this.#parts, this.#mechanics, name);
+      this.#sources.set(name, source);
+      const session = sessions.find(({ guest }) => guest === name);
+      this.#start(`source ${name}`, () => source.reconcile(session, held.includes(name), signal), signal);
+      if (!names.has(name)) this.#sources.delete(name);
+    }
+  }
+
+  #start(key: string, work: () => Promise<unknown>, signal: AbortSignal): void {
+    const { clock, log } = this.#parts;
+    if (this.#busy.has(key)) return;
+    const failed = (error: unknown) => {
+      if (error instanceof ConflictError) return 0;
+      log.warn({ reason: classify(error).reason }, `synchronous ${key}: ${classify(error).message}`);
+      return AFTER_ERROR_MS;
+    };
+    const done = work()
+      .then(() => 0, failed)
+      .then((ms) => (ms > 0 ? clock.sleep(ms, signal).catch(() => {}) : undefined))
+      .finally(() => this.#busy.delete(key));
+    this.#busy.set(key, done);
+  }
+}
+
+function covers({ volumes }: SyncCopy, { volume, storage }: VolumeRef): boolean {
+  return volumes.some((ref) => ref.volume === volume && ref.storage === storage);
+}

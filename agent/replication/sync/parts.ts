@@ -1,0 +1,49 @@
+import { type Guest, pendingVolumes, stateVolumes, syncJobOf } from "../../../crds/index.ts";
+import type { NodeCaches } from "../../caches.ts";
+import type { CorosyncObserver } from "../../cluster/corosync/index.ts";
+import type { Guests, GuestWatch } from "../../guests/drivers/index.ts";
+import type { NodeAgentOptions } from "../../options.ts";
+import type { GuestLocks } from "../../runtime/index.ts";
+import type { GuestVolume, Storages } from "../../storage/drivers/index.ts";
+import { copyOnTarget, type NodeReplication } from "../jobs/index.ts";
+import type { SyncCopies } from "./copies.ts";
+import type { Session, SyncExport, SyncSource, SyncTarget } from "./mechanics/index.ts";
+
+export interface SyncParts extends Pick<NodeAgentOptions, "node" | "namespace" | "host" | "client" | "clock" | "log"> {
+  readonly caches: NodeCaches;
+  readonly corosync: Pick<CorosyncObserver, "quorate" | "quorum" | "quorumAgeMs">;
+  readonly drivers: Guests;
+  readonly guests: GuestWatch;
+  readonly locks: GuestLocks;
+  readonly replication: NodeReplication;
+  readonly storages: Storages;
+  readonly syncCopies: SyncCopies;
+  /** Writes the DiskInventory. */
+  readonly report: () => Promise<void>;
+}
+
+/** The host operations, which the simulator replaces. */
+export interface SyncMechanics {
+  readonly source: SyncSource;
+  readonly target: SyncTarget;
+  /** Asks the target's agent to prepare the session. */
+  ask(guest: Guest, target: string, id: string, signal: AbortSignal): Promise<SyncExport>;
+  serve(prepare: (from: string, session: Session) => Promise<SyncExport>): void;
+}
+
+/**
+ * The replicated volumes. Only runs send the `others`: UEFI variables, TPM state, and pending volumes, which the guest
+ * cannot get during a session. A pending one is left out until its first copy is complete, which may take hours.
+ */
+export function syncVolumes(
+  { caches, storages }: SyncParts,
+  guest: Guest,
+): Record<"volumes" | "disks" | "others", GuestVolume[]> {
+  const pending = pendingVolumes(guest);
+  const job = pending.size === 0 ? undefined : syncJobOf(guest.metadata.name, caches.jobs());
+  const copied = (job && copyOnTarget(job)?.volumeNames) ?? [];
+  const all = storages.replicatedVolumes(guest).filter(({ volume }) => !pending.has(volume) || copied.includes(volume));
+  const names = [...Object.values(stateVolumes(guest.spec.machine)), ...pending];
+  const others = all.filter(({ volume }) => names.includes(volume));
+  return { volumes: all, disks: all.filter((each) => !others.includes(each)), others };
+}

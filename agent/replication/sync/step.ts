@@ -1,0 +1,172 @@
+/** What the source of a synchronous job does next (docs/internals/sync-protocol.md, sync.pml). Pure. */
+import {
+  bytesOf,
+  currentRun,
+  findCondition,
+  type Guest,
+  IN_SYNC,
+  pendingVolumes,
+  type ReplicationJob,
+  SYNC_REASONS,
+  syncInForce,
+  volumesOf,
+} from "../../../crds/index.ts";
+import type { Quorum } from "../../cluster/corosync/index.ts";
+import { targetOf } from "../jobs/index.ts";
+import type { SourceStatus } from "./mechanics/index.ts";
+
+/** A new session frees the space that the clones and their snapshots hold. */
+const RENEW_MS = 3_600_000;
+/** A disk resize that keeps failing ends a session at most this often. */
+const GROW_AGAIN_MS = 600_000;
+/** Until a session is this old, the job's condition may describe the previous session. */
+const SHOWN_WITHIN_MS = 15_000;
+/** The keeper notices a ping up to this much later. */
+const PING_NOTICED_MS = 600;
+
+export interface SourceView {
+  readonly node: string;
+  readonly guest: Guest | undefined;
+  /** The guest's synchronous job, if it sends from here. */
+  readonly job: ReplicationJob | undefined;
+  readonly session: SourceStatus | undefined;
+  /** The volumes that a session must cover. */
+  readonly disks: readonly string[];
+  readonly sessionAgeMs: number;
+  readonly running: boolean | "unknown";
+  /** The guest is kept paused between two sessions. */
+  readonly isHeld: boolean;
+  /** Names an operation that cannot run beside a session. */
+  readonly conflict: string | undefined;
+  /** This node is quorate, and has had contact with a majority since any failure of the session. */
+  readonly hasMajority: boolean;
+  /** A run has just succeeded, which began after any failure of the session. */
+  readonly isCaughtUp: boolean;
+  /** The target's agent is ready, the retry delay has passed, and the guest is not starting. */
+  readonly mayJoin: boolean;
+  /** Other operations have ended several sessions since the Guest's spec last changed. */
+  readonly keepsLeaving: boolean;
+  /** The target's agent is not ready, or joins have failed repeatedly. */
+  readonly isTargetDown: boolean;
+}
+
+export interface Leave {
+  readonly type: "Leave";
+  readonly reason: string;
+  readonly message: string;
+  /** The guest stays paused until it is in sync again. */
+  readonly hold?: boolean;
+}
+
+export type Action =
+  | Leave
+  | { readonly type: "Wait" | "Join" | "RecordInSync" | "Replicate" | "Hold" | "Resume" | "Clear" };
+
+const WAIT: Action = { type: "Wait" };
+
+export function sourceStep(view: SourceView): Action {
+  const { node, guest, job, session, isHeld } = view;
+  const record = syncInForce(guest);
+  const isOwn = guest?.status?.nodeName === node;
+  const isProtected = session?.state === "Joined" && record?.state === "InSync" && record.id === session.id;
+  if (
+    isHeld &&
+    (isProtected
+      ? !(needsRenewal(view) && pauses(view))
+      : session === undefined && job?.spec.onTargetFailure !== "Pause")
+  )
+    return { type: "Resume" };
+  if (session !== undefined) {
+    if (record?.id === session.id) return isOwn ? inSession(view, session) : WAIT;
+    const { reservedRun = 0, synchronous } = guest?.status ?? {};
+    // A live migration reserves its run before it requests its lock.
+    const isMigrating = session.state === "Joined" && reservedRun > (synchronous?.reservedRun ?? Infinity);
+    if (isMigrating || synchronous?.reason === "OtherOperation")
+      return leave("OtherOperation", "a migration has begun");
+    return leave("Interrupted", "the guest has restarted, or its record has changed", pauses(view));
+  }
+  if (!isOwn) return WAIT;
+  if (job === undefined)
+    return guest.status?.synchronous && guest.status.lastNodeName === node ? { type: "Clear" } : WAIT;
+  if (view.running !== true) return WAIT;
+  if (record !== undefined) return leave("Interrupted", "the session on record does not exist");
+  const hasCopy = job.status?.lastSyncTime !== undefined && guest.status?.lastNodeName === node;
+  const isUnprotected = view.isTargetDown || (!hasCopy && (job.status?.failCount ?? 0) > 1);
+  const mayHold = !isHeld && !view.conflict && guest.status?.synchronous?.reason !== "NotSupported";
+  if (job.spec.onTargetFailure === "Pause" && isUnprotected && mayHold) return { type: "Hold" };
+  return currentRun(guest) !== undefined && hasCopy && view.mayJoin && view.hasMajority && !view.conflict
+    ? { type: "Join" }
+    : WAIT;
+}
+
+function inSession(view: SourceView, session: SourceStatus): Action {
+  const { guest, job, conflict, sessionAgeMs } = view;
+  const record = syncInForce(guest);
+  if (job === undefined) return leave("Inactive", "no job asks for it");
+  // An isolated host must not void the copy from which its guest is about to be recovered.
+  if (!view.hasMajority || guest === undefined) return WAIT;
+  if (targetOf(job) !== record?.targetNodeName) return leave("Renewing", "the target has changed", pauses(view));
+  if (view.running === false) {
+    if (conflict !== undefined) return leave("OtherOperation", conflict);
+    // Until the final sync completes, the clones may be the only other copy of the last writes.
+    return shownReason(view) === SYNC_REASONS.complete
+      ? leave("Pending", "the guest was stopped, and joins after its start")
+      : WAIT;
+  }
+  // The old clones are discarded before there are new ones, so a snapshot takes their place.
+  const afterRun = (action: Action): Action => (view.isCaughtUp ? action : { type: "Replicate" });
+  if (session.state !== "Joined") {
+    const failed = leave("TargetFailed", session.message ?? "the target does not answer", pauses(view));
+    return failed.hold ? afterRun(failed) : failed;
+  }
+  if (conflict !== undefined) return leave("OtherOperation", conflict);
+  if (view.disks.some((disk) => !Object.hasOwn(session.sizes, disk)))
+    return leave("OtherOperation", "a volume was added");
+  if (record.state === "Joining") return { type: "RecordInSync" };
+  const grown = volumesOf(guest).find(({ name, size }) => bytesOf(size) > (session.sizes[name] ?? Infinity));
+  if (grown !== undefined && (!view.keepsLeaving || sessionAgeMs > GROW_AGAIN_MS))
+    return leave("OtherOperation", `volume "${grown.name}" grows`);
+  if (!needsRenewal(view)) return WAIT;
+  // Only a run of the paused guest has all its writes. The run before it keeps the pause short.
+  if (pauses(view) && !view.isHeld) return afterRun({ type: "Hold" });
+  return afterRun(leave("Renewing", "the target gets new clones", pauses(view)));
+}
+
+function shownReason({ job, sessionAgeMs }: SourceView): string | undefined {
+  return sessionAgeMs > SHOWN_WITHIN_MS ? findCondition(job, IN_SYNC)?.reason : undefined;
+}
+
+function needsRenewal(view: SourceView): boolean {
+  return shownReason(view) === SYNC_REASONS.unconfirmed || view.sessionAgeMs >= RENEW_MS;
+}
+
+/** A hot-plug holds no lock while it waits for the copies. */
+export function awaitsVolume(guest: Guest): boolean {
+  return volumesOf(guest).some(({ name }) => pendingVolumes(guest).has(name));
+}
+
+/** Whether the guest must pause when the session ends. Never for a session of an earlier process. */
+function pauses({ guest, job, running }: SourceView): boolean {
+  const isSameRun = guest !== undefined && guest.status?.synchronous?.run === currentRun(guest);
+  return job?.spec.onTargetFailure === "Pause" && running !== false && isSameRun;
+}
+
+function leave(reason: string, message: string, hold = false): Leave {
+  return { type: "Leave", reason, message, hold };
+}
+
+/**
+ * Whether a majority was in contact within `withinMs` before corosync's answer. Corosync reports quorum for seconds
+ * after a partition, and a QDevice's vote counts only once the silent members have left the ring.
+ * @param membershipChangeMs assumed if a member's silence is unknown: corosync drops a host that is silent for longer
+ */
+export function hasMajorityContact(quorum: Quorum | undefined, withinMs: number, membershipChangeMs: number): boolean {
+  if (quorum?.state !== "Running" || withinMs < PING_NOTICED_MS) return false;
+  // A host has a link to itself, which carries no pings.
+  const silences = new Map(quorum.contact?.silences).set(quorum.nodeId, 0);
+  const heard = quorum.members.filter(
+    ({ nodeId }) => (silences.get(nodeId) ?? membershipChangeMs) <= withinMs - PING_NOTICED_MS,
+  );
+  const votes = heard.reduce((sum, member) => sum + member.votes, 0);
+  return heard.length === quorum.members.length || votes >= quorum.votes.needed;
+}

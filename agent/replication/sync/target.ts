@@ -1,0 +1,315 @@
+import { isDeepStrictEqual } from "node:util";
+import {
+  CLUSTERS,
+  type Cluster,
+  DISK_INVENTORIES,
+  findCondition,
+  GUESTS,
+  type Guest,
+  STORE_WENT_BACK,
+  syncInForce,
+  syncJobOf,
+} from "../../../crds/index.ts";
+import { classify, QuorateError } from "../../../lib/errors.ts";
+import { rfc3339 } from "../../../lib/kube/index.ts";
+import { KeyedMutex } from "../../runtime/index.ts";
+import { type Stamp, stampOfRun, type VolumeRef, type VolumeState } from "../../storage/drivers/index.ts";
+import { afterReading, type Reading, type SyncCopy, unconfirmedStamp } from "./copies.ts";
+import {
+  areCopies,
+  basesOf,
+  baseToRestore,
+  continuesSession,
+  dispositionOf,
+  haveAllOfRun,
+  holdsWrites,
+} from "./disposition.ts";
+import type { Session, SyncExport, SyncTarget, TargetStatus } from "./mechanics/index.ts";
+import { AFTER_NO_SPACE_MS, isGivenUp, noSpace, notSaved } from "./no-space.ts";
+import { type SyncParts, syncVolumes } from "./parts.ts";
+
+/** How long a source must report its disks before clones are discarded. It reports a lost pool only after a minute. */
+const SOURCE_HOLDS_MS = 90_000;
+
+interface Found {
+  readonly guest: Guest | undefined;
+  readonly copy: SyncCopy;
+}
+
+/** Manages this node's clones. Each decision follows a quorum read of the Guest's `status.synchronous`. */
+export class Target {
+  readonly #parts: SyncParts;
+  readonly #clones: SyncTarget;
+  readonly #mutex = new KeyedMutex();
+  /** By guest: since when its source reports the writes of a session that has ended. */
+  readonly #heldSince = new Map<string, number>();
+
+  constructor(parts: SyncParts, clones: SyncTarget) {
+    this.#parts = parts;
+    this.#clones = clones;
+  }
+
+  /** @param from the authenticated peer */
+  prepare(from: string, session: Session): Promise<SyncExport> {
+    const { node, caches, replication, syncCopies, report } = this.#parts;
+    const { guest: name, id } = session;
+    return this.#mutex.run(name, async () => {
+      const { guest, reading } = await this.#read(name, caches.cluster());
+      const record = syncInForce(guest);
+      const isAsked = record?.id === id && record.state === "Joining" && record.targetNodeName === node;
+      if (!isAsked || guest?.status?.nodeName !== from || (await syncCopies.all()).get(name)?.id === id)
+        throw new QuorateError("Aborted", `Guest "${name}" has no new session from ${from} to ${node} on record`);
+      const network = syncJobOf(name, caches.jobs())?.spec.transfer.network ?? caches.cluster()?.spec.migration.network;
+      const [address] = replication.addresses(network);
+      if (address === undefined) throw new QuorateError("NetworkUnreachable", `${node} has no address in ${network}`);
+      const left = await this.#check(name, caches.cluster());
+      const mustKeep = left && (left.guest === undefined || left.copy.use === "RecoveryPoint");
+      if (mustKeep && (await this.#setAside(left.copy))) throw notSaved(this.#parts, left.copy);
+      // The source has just sent a snapshot, which has the writes of any clones that this guest has left.
+      await this.#discard(name);
+      const { volumes, disks, others } = syncVolumes(this.#parts, guest);
+      const exported = await this.#clones.prepare(session, { disks, others, address });
+      const origin = { source: from, run: record.run ?? 0, volumes };
+      await syncCopies.set(name, { ...session, ...reading, ...origin, isConfirmed: true });
+      void report();
+      return exported;
+    });
+  }
+
+  /** Confirms, discards or saves the guest's clones. @returns whether anything is left of the session */
+  reconcile(name: string): Promise<boolean> {
+    return this.#mutex.run(name, async () => {
+      const found = await this.#check(name, this.#parts.caches.cluster());
+      return found !== undefined || (await this.#session(name)) !== undefined;
+    });
+  }
+
+  /** Ends the session here, regardless of its record. Clones that may be needed become recovery points. */
+  save(name: string): Promise<void> {
+    return this.#mutex.run(name, async () => {
+      const found = await this.#check(name, this.#parts.caches.cluster());
+      if (found === undefined || found.copy.isPromoted) return;
+      // Recovery points are named by the second, and the caller may create another one.
+      if (!(await this.#end(found, await this.#inspect(found.copy.volumes)))) await this.#parts.clock.sleep(1_000);
+    });
+  }
+
+  /**
+   * Makes the clones the guest's disks, if they are on record as in sync. The guest must have no process anywhere, and
+   * no run may be received.
+   */
+  async promote(name: string): Promise<void> {
+    const { node, namespace, caches, client, log } = this.#parts;
+    await this.#mutex.run(name, async () => {
+      const cluster = await client.get(CLUSTERS, { namespace, name: caches.cluster()?.metadata.name ?? "" });
+      const { guest, copy } = (await this.#check(name, cluster)) ?? {};
+      if (guest === undefined || copy === undefined || copy.isPromoted) return;
+      if (guest.status?.nodeName !== node) throw new QuorateError("WrongNode", `Guest "${name}" has left ${node}`);
+      const volumes = await this.#inspect(copy.volumes);
+      const stamp = this.#stampFor(guest, copy, volumes);
+      if (stamp !== undefined) await this.#promote({ ...copy, use: "Start" }, stamp);
+      else await this.#end({ guest, copy }, volumes);
+      log.info({ guest: name, isConfirmed: copy.isConfirmed, stamp }, "the synchronous session has ended here");
+    });
+  }
+
+  /** Discards or saves the clones without waiting for their source. @returns as `#setAside` */
+  async #end({ guest, copy }: Found, volumes: readonly VolumeState[]): Promise<SyncCopy | undefined> {
+    if (dispositionOf(copy, guest, this.#parts.node, volumes) !== "Discard") return this.#setAside(copy);
+    return void (await this.#discard(copy.guest));
+  }
+
+  /** The stamp for the promoted clones, or undefined if the guest must start from snapshots. */
+  #stampFor(guest: Guest, copy: SyncCopy, volumes: readonly VolumeState[]): Stamp | undefined {
+    const record = syncInForce(guest);
+    if (record?.state !== "InSync" || record.id !== copy.id) return undefined;
+    if (copy.use === "RecoveryPoint" || !areCopies(volumes, copy)) return undefined;
+    const used = this.#parts.storages.replicatedVolumes(guest).map(({ volume }) => volume);
+    const stamps = volumes.filter(({ id }) => used.includes(id.volume)).map(({ versions }) => versions.at(-1)?.stamp);
+    const [newest] = stamps;
+    if (newest === undefined || newest.run !== record.run || stamps.every((each) => each?.final)) return undefined;
+    // A run's stamp on a node's own disk means that the disk has every write of that run.
+    return copy.isConfirmed ? stampOfRun(newest.run, this.#parts.clock.wallMs()) : unconfirmedStamp(copy, newest);
+  }
+
+  /** @returns undefined if nothing is left of the session */
+  async #check(name: string, cluster: Cluster | undefined): Promise<Found | undefined> {
+    const { node, clock, log, syncCopies, report } = this.#parts;
+    const before = await this.#stored(name);
+    if (before === undefined) return void (await this.#discard(name));
+    // A discard undoes what a promotion has staged, in the place where a live migration writes.
+    if (before.use && !before.isPromoted) this.#requireNoArrival(name);
+    if (isGivenUp(this.#parts, before)) {
+      log.warn(
+        { guest: name, id: before.id },
+        "the synchronous copy is discarded, as its ClusterNode's annotation asks",
+      );
+      return void (await this.#discard(name));
+    }
+    // Only another start repeats this promotion, so the copies are offered again.
+    if (before.use === "Start" && !this.#awaitsSpace(before) && syncCopies.noSpaceAt.delete(name)) await report();
+    const { guest: named, reading } = await this.#read(name, cluster);
+    const guest = named?.status?.vmid === before.volumes[0]?.vmid ? named : undefined;
+    if (guest === undefined && (await this.#isRemoved(before))) return void (await this.#discard(name));
+    const { id, state, reason } = guest?.status?.synchronous ?? {};
+    const read = afterReading(before, reading, clock.elapsedMs());
+    const isInForce = syncInForce(guest)?.id === read.id && !read.isPromoted && read.use !== "RecoveryPoint";
+    const wasInSync = read.wasInSync || (id === read.id && state === "InSync");
+    const copy = { ...(isInForce ? read : { ...before, isConfirmed: false }), wasInSync };
+    if (!isDeepStrictEqual(before, copy)) await syncCopies.set(name, copy);
+    if (before.isConfirmed !== copy.isConfirmed || before.doubt !== copy.doubt) await report();
+    const hasEnded = isInForce && guest?.status?.state === "Stopped";
+    if (hasEnded && haveAllOfRun(await this.#inspect(copy.volumes), copy.run)) return void (await this.#discard(name));
+    const disposition = isInForce ? "Wait" : dispositionOf(copy, guest, node, await this.#inspect(copy.volumes));
+    const setAside = () => this.#setAside(copy).then((left) => left && { guest, copy: left });
+    if (disposition === "SetAside") return setAside();
+    if (disposition === "Discard") return void (await this.#discard(name));
+    if (disposition === "Wait") return { guest, copy };
+    const continues = continuesSession(guest, copy);
+    const isOrderly =
+      guest !== undefined && continues && read.isConfirmed && reason !== "TargetFailed" && reason !== "Renewing";
+    const heldMs = await this.#heldBySource({ guest, copy });
+    // Without a Guest, nothing else would end the wait.
+    if (heldMs === undefined && guest === undefined) return setAside();
+    if (heldMs === undefined || (!isOrderly && heldMs < SOURCE_HOLDS_MS)) return { guest, copy };
+    return copy.isPromoted || !continues ? setAside() : void (await this.#discard(name));
+  }
+
+  /** Whether an administrator has asked to destroy this guest's disks here. */
+  async #isRemoved({ volumes }: SyncCopy): Promise<boolean> {
+    const { client, namespace, node } = this.#parts;
+    const { remove = [] } = (await client.get(DISK_INVENTORIES, { namespace, name: node }))?.spec ?? {};
+    const first = (await this.#inspect(volumes)).find(({ exists }) => exists);
+    return remove.some(({ vmid, uid }) => vmid === first?.id.vmid && uid === first.guest);
+  }
+
+  /** The session, if its clones or their promoted content are here. It completes a promotion that was interrupted. */
+  async #stored(name: string): Promise<SyncCopy | undefined> {
+    const copy = (await this.#parts.syncCopies.all()).get(name);
+    const { state } = (await this.#clones.observe()).find(({ id }) => id === copy?.id) ?? {};
+    if (state === "Exported" || state === "Closed" || copy?.isPromoted) return copy;
+    return copy?.use && (await this.#promoted(copy));
+  }
+
+  /** For how many milliseconds the source has been a member that reports its disks. Undefined if it is not. */
+  async #heldBySource({ guest, copy }: Found): Promise<number | undefined> {
+    const { caches, client, clock, corosync, namespace } = this.#parts;
+    const [{ quorum }, sourceId] = [corosync, caches.node(copy.source)?.status?.nodeId];
+    const isMember = quorum?.state === "Running" && quorum.members.some(({ nodeId }) => nodeId === sourceId);
+    const holds =
+      isMember && holdsWrites(await client.get(DISK_INVENTORIES, { namespace, name: copy.source }), guest, copy);
+    const since = this.#heldSince.get(copy.guest) ?? clock.elapsedMs();
+    if (holds) this.#heldSince.set(copy.guest, since);
+    else this.#heldSince.delete(copy.guest);
+    return holds ? clock.elapsedMs() - since : undefined;
+  }
+
+  /** @throws QuorateError NoSpace */
+  async #promote(found: SyncCopy, stamp: Stamp): Promise<SyncCopy> {
+    const { clock, log, report, syncCopies } = this.#parts;
+    if (this.#awaitsSpace(found)) throw noSpace(this.#parts, found);
+    const copy = { ...found, bases: basesOf(await this.#inspect(found.volumes)) };
+    await syncCopies.set(copy.guest, copy);
+    try {
+      await this.#clones.promote(copy, () => stamp);
+    } catch (error) {
+      const { reason, message } = classify(error);
+      if (reason === "NoSpace") {
+        syncCopies.noSpaceAt.set(copy.guest, clock.elapsedMs());
+        await report();
+        throw noSpace(this.#parts, copy, error);
+      }
+      // Without its clones, the node reports its snapshots, and the guest is placed again.
+      if (reason !== "DataMissing") throw error;
+      log.error({ guest: copy.guest }, `the synchronous copy is lost: ${message}`);
+    }
+    return this.#promoted(copy);
+  }
+
+  #awaitsSpace({ guest }: SyncCopy): boolean {
+    const { clock, syncCopies } = this.#parts;
+    return clock.elapsedMs() - (syncCopies.noSpaceAt.get(guest) ?? -Infinity) < AFTER_NO_SPACE_MS;
+  }
+
+  async #promoted(copy: SyncCopy): Promise<SyncCopy> {
+    const promoted = { ...copy, isConfirmed: false, isPromoted: true } as const;
+    await this.#removeClones(copy.guest);
+    await this.#parts.syncCopies.set(copy.guest, promoted);
+    await this.#parts.report();
+    return promoted;
+  }
+
+  /**
+   * Keeps the clones' content as recovery points, and restores the copies. It can be interrupted and repeated.
+   * @returns the session, if its clones must stay until a run has replaced a missing copy
+   */
+  async #setAside(found: SyncCopy): Promise<SyncCopy | undefined> {
+    const { clock, log, replication, storages, syncCopies } = this.#parts;
+    this.#requireNoArrival(found.guest);
+    let copy: SyncCopy = { ...found, isConfirmed: false, use: "RecoveryPoint" };
+    if (!copy.isPromoted && !areCopies(await this.#inspect(copy.volumes), copy)) {
+      if (found.use === copy.use) return copy;
+      log.warn({ guest: copy.guest }, notSaved(this.#parts, copy).message);
+      await syncCopies.set(copy.guest, copy);
+      await this.#parts.report();
+      return copy;
+    }
+    await replication.abortReceives(copy.volumes[0]?.vmid ?? 0);
+    // The snapshots may be of a later run, and their stamp would make this content count as the newest.
+    const stamp = { run: copy.run, sequence: 1, dataTime: rfc3339(copy.askedWallMs) };
+    if (copy.isPromoted) await syncCopies.set(copy.guest, copy);
+    else copy = await this.#promote(copy, stamp);
+    for (const ref of copy.volumes) {
+      const storage = storages.of(ref.storage)?.replication;
+      await storage?.finishRecoveryPoint(ref);
+      const [base] = (await this.#inspect([ref])).map((volume) => baseToRestore(volume, copy));
+      if (base === undefined) continue;
+      const kept = await storage?.rollBackWithRecoveryPoint(ref, base.job, base, clock.wallMs(), true);
+      replication.onRecoveryPoint();
+      log.warn({ guest: copy.guest, kept }, "the synchronous copy may have writes that the guest lacks, and is kept");
+    }
+    return void (await this.#discard(copy.guest));
+  }
+
+  #requireNoArrival(name: string): void {
+    if (this.#parts.locks.isHeld(name, "Arrival"))
+      throw new QuorateError("Locked", "a live migration writes to its copies");
+  }
+
+  async #discard(name: string): Promise<void> {
+    const { syncCopies, report } = this.#parts;
+    const copy = (await syncCopies.all()).get(name);
+    this.#heldSince.delete(name);
+    syncCopies.noSpaceAt.delete(name);
+    if (copy) await syncCopies.set(name, undefined);
+    await this.#removeClones(name);
+    if (copy && !copy.isPromoted) await report();
+  }
+
+  /** Completes any promotion first. Failing to remove leftover clones must not keep the guest down. */
+  async #removeClones(name: string): Promise<void> {
+    const session = await this.#session(name);
+    if (session === undefined) return;
+    await this.#clones.discard(session).catch(async (error: unknown) => {
+      if ((await this.#session(name))?.state !== "Incomplete") throw error;
+      this.#parts.log.warn({ guest: name }, `its synchronous clones are not removed yet: ${classify(error).message}`);
+    });
+  }
+
+  async #session(name: string): Promise<TargetStatus | undefined> {
+    return (await this.#clones.observe()).find(({ guest }) => guest === name);
+  }
+
+  async #read(name: string, cluster: Cluster | undefined): Promise<{ guest: Guest | undefined; reading: Reading }> {
+    const { client, clock, host, namespace } = this.#parts;
+    const { status = "", lastTransitionTime = "" } = findCondition(cluster, STORE_WENT_BACK) ?? {};
+    const times = { askedAt: clock.elapsedMs(), askedWallMs: clock.wallMs() };
+    const reading = { ...times, bootId: await host.bootId(), restores: `${status} ${lastTransitionTime}` };
+    return { guest: await client.get(GUESTS, { namespace, name }), reading };
+  }
+
+  async #inspect(refs: readonly VolumeRef[]): Promise<VolumeState[]> {
+    const states = await Promise.all(refs.map((ref) => this.#parts.storages.of(ref.storage)?.inspect([ref]) ?? []));
+    return states.flat();
+  }
+}

@@ -1,0 +1,34 @@
+import { QuorateError } from "../../../lib/errors.ts";
+import type { ActiveVolume } from "./incoming.ts";
+import { type VolumeId, volumeName } from "./names.ts";
+import type { Snapshot } from "./snapshot.ts";
+import type { VolumeState } from "./volume-state.ts";
+
+/**
+ * The writable clones that synchronous replication writes to. A copy has at most one, and keeps receiving snapshots
+ * independently of it. Each operation can be interrupted and repeated.
+ */
+export interface SyncClones {
+  /**
+   * Creates a durable clone of the copy's newest snapshot, replacing any previous clone. Errors: `StaleData`
+   * @returns the clone, the snapshot's id, and the path of a second clone for test writes
+   */
+  create(id: VolumeId): Promise<ActiveVolume & { readonly version: string; readonly scratch: string }>;
+  /**
+   * Like `IncomingCopies.open`, but durably fills the disk with the clone's content. Writes to the clone must have
+   * stopped. Errors: `DataMissing`, `StaleData`
+   */
+  stage(id: VolumeId): Promise<void>;
+  remove(id: VolumeId): Promise<void>;
+}
+
+/** The newest snapshot of a copy. @throws QuorateError StaleData if the volume is not a copy, or has no snapshot */
+export function newestOfCopy({ id, replicaOf, versions }: VolumeState): Snapshot {
+  const newest = versions.at(-1);
+  if (replicaOf !== undefined && newest !== undefined) return newest;
+  throw new QuorateError("StaleData", `volume ${volumeName(id)} is no copy on this host`);
+}
+
+export function cloneMissing(clone: string): QuorateError {
+  return new QuorateError("DataMissing", `the synchronous copy ${clone} is not on this host`);
+}

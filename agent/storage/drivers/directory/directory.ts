@@ -1,0 +1,172 @@
+import type { PoolSpace } from "../../../../controllers/relay/index.ts";
+import type { StorageState } from "../../../../crds/index.ts";
+import { QuorateError } from "../../../../lib/errors.ts";
+import { type Host, suitsDirectIo } from "../../../host/index.ts";
+import { DISK_FILE, ensureDiskFile, fileSize, growDiskFile, isWritable } from "../disk-file.ts";
+import type { ActiveVolume, FoundVolume, NewVolume, StorageDriver, VolumeState } from "../driver.ts";
+import { otherGuest, requireGuest } from "../guest-mark.ts";
+import { folderHealth } from "../health.ts";
+import { checkedPath, checkedUid, type VolumeId, volumeName, volumeOf } from "../names.ts";
+import { folderSpace } from "../space.ts";
+import { foldersIn, GUEST_FILE, guestIn, removeFolder } from "./directory-folders.ts";
+import { DirectoryRecoveryPoints } from "./directory-recovery-points.ts";
+
+const TIMEOUT_MS = 30_000;
+
+/**
+ * Stores volumes as directories below a path, without snapshots or replication. Meant for a file system that all nodes
+ * share, or for guests that never move.
+ *
+ * A system call on a share whose server is down never returns, and would block the agent. So each operation starts with
+ * a subprocess, which can time out. The agent itself accesses only paths that a subprocess has just reached.
+ */
+export class DirectoryStorage implements StorageDriver {
+  readonly type = "Directory";
+  readonly name: string;
+  readonly shared: boolean;
+  readonly recoveryPoints: DirectoryRecoveryPoints;
+  readonly #host: Host;
+  readonly #path: string;
+
+  constructor(
+    host: Host,
+    config: { readonly name: string; readonly path: string; readonly shared?: boolean },
+    node: string,
+  ) {
+    this.#host = host;
+    this.name = config.name;
+    this.shared = config.shared ?? false;
+    this.#path = checkedPath(config.name, config.path);
+    this.recoveryPoints = new DirectoryRecoveryPoints(host, this.#path, node, this.shared);
+  }
+
+  async ensureVolume(id: VolumeId, options: NewVolume): Promise<{ path: string }> {
+    if (options.fileSystem !== undefined)
+      throw new QuorateError(
+        "NotSupported",
+        `storage "${this.name}" is a Directory, and has no file systems with a quota; put volume "${id.volume}" on ZFS or btrfs`,
+      );
+    const directory = this.#directory(id);
+    await this.#requireRoot();
+    const unsaid = (await this.#requireGuest(id, options.guest)) === undefined;
+    // This guest never had a disk, so this one belongs to another guest.
+    if (unsaid && (await this.#exists(id)))
+      throw otherGuest(directory, "holds a disk without the uid of a Guest object", this.#adopt(id, options.guest));
+    await this.#host.folders.make(directory, 0o700);
+    if (unsaid) await this.#writeOwner(id, options.guest);
+    return { path: await ensureDiskFile(this.#host, directory, options) };
+  }
+
+  async requireGuest(id: VolumeId, guest: string | undefined): Promise<void> {
+    await this.#requireGuest(id, guest);
+  }
+
+  async activate(id: VolumeId, guest?: string): Promise<ActiveVolume> {
+    const path = `${this.#directory(id)}/${DISK_FILE}`;
+    await this.#requireRoot();
+    if (!(await this.#exists(id))) {
+      throw new QuorateError(
+        "DataMissing",
+        `volume ${volumeName(id)} of storage "${this.name}" is not on this host: no ${path}`,
+      );
+    }
+    if (!(await isWritable(this.#host, path))) {
+      throw new QuorateError("NotWritable", `${path} cannot be written; is its file system mounted read-only?`);
+    }
+    if ((await this.#requireGuest(id, guest)) === undefined) await this.#writeOwner(id, guest);
+    return { path, direct: await suitsDirectIo(this.#host, path) };
+  }
+
+  async grow(id: VolumeId, sizeBytes: number): Promise<boolean> {
+    await this.#requireRoot();
+    return growDiskFile(this.#host, `${this.#directory(id)}/${DISK_FILE}`, sizeBytes);
+  }
+
+  async deactivate(): Promise<void> {}
+
+  async destroy(id: VolumeId): Promise<void> {
+    await this.#requireRoot();
+    await removeFolder(this.#host, this.#directory(id));
+  }
+
+  health(noteFree?: (bytes: number) => void): Promise<StorageState> {
+    return folderHealth(this.#host, this.#path, noteFree);
+  }
+
+  async space(): Promise<PoolSpace> {
+    const disks = (await this.list()).map(({ id }) => ({
+      vmid: id.vmid,
+      isCopy: false,
+      file: `${this.#directory(id)}/${DISK_FILE}`,
+    }));
+    const recoveryPoints = (await this.recoveryPoints.list()).reduce((sum, { bytes }) => sum + bytes, 0);
+    return { ...(await folderSpace(this.#host, this.#path, disks)), snapshots: 0, recoveryPoints };
+  }
+
+  async inspect(ids: readonly VolumeId[]): Promise<VolumeState[]> {
+    await this.#requireRoot();
+    return Promise.all(ids.map(async (id) => ({ id, exists: await this.#exists(id), versions: [] })));
+  }
+
+  async list(): Promise<FoundVolume[]> {
+    await this.#requireRoot();
+    const ids = (await foldersIn(this.#host, this.#path, "vm-*")).flatMap((name) => volumeOf(name) ?? []);
+    return Promise.all(
+      ids.map(async (id) => {
+        const guest = await this.#readOwner(id);
+        return { id, ...(guest === undefined ? {} : { guest }) };
+      }),
+    );
+  }
+
+  async changeOwner(id: VolumeId, from: readonly string[], to: string): Promise<boolean> {
+    const said = await this.#readOwner(id);
+    if (said === undefined || !from.includes(said)) return false;
+    await this.#writeOwner(id, to);
+    return true;
+  }
+
+  async #exists(id: VolumeId): Promise<boolean> {
+    const found = await foldersIn(this.#host, this.#path, volumeName(id));
+    return found.length > 0 && (await fileSize(this.#host, `${this.#directory(id)}/${DISK_FILE}`)) !== undefined;
+  }
+
+  /** Checks the volume's owner. @returns the stored Guest uid, or undefined if none is stored */
+  async #requireGuest(id: VolumeId, guest: string | undefined): Promise<string | undefined> {
+    const said = await this.#readOwner(id);
+    requireGuest(this.#directory(id), said, guest, this.#adopt(id, guest));
+    return said;
+  }
+
+  #readOwner(id: VolumeId): Promise<string | undefined> {
+    return guestIn(this.#host, this.#directory(id));
+  }
+
+  async #writeOwner(id: VolumeId, guest: string | undefined): Promise<void> {
+    if (guest === undefined) return;
+    await this.#host.writeFileAtomic(`${this.#directory(id)}/${GUEST_FILE}`, `${checkedUid(guest)}\n`, { mode: 0o600 });
+  }
+
+  #adopt(id: VolumeId, guest: string | undefined): string {
+    return `echo ${guest ?? "<uid>"} > ${this.#directory(id)}/${GUEST_FILE}`;
+  }
+
+  /** The storage's path itself is never created. Otherwise an unmounted share would look like an empty storage. */
+  async #requireRoot(): Promise<void> {
+    try {
+      await this.#host.run("find", [this.#path, "-maxdepth", "0", "-type", "d"], { timeoutMs: TIMEOUT_MS });
+    } catch (error) {
+      throw new QuorateError(
+        "StorageMissing",
+        `storage "${this.name}": ${this.#path} is not on this host; create or mount it`,
+        {
+          cause: error,
+        },
+      );
+    }
+  }
+
+  #directory(id: VolumeId): string {
+    return `${this.#path}/${volumeName(id)}`;
+  }
+}

@@ -1,0 +1,123 @@
+/**
+ * Container volumes, which are file systems with a quota. Their content is untrusted, so the host follows no symlinks
+ * in them and stores none of its own state there. File owners are stored as host ids, the same on every host.
+ */
+import { QuorateError } from "../../../lib/errors.ts";
+import { type Host, type RunOptions, UntrustedTree } from "../../host/index.ts";
+import { PATHS } from "../../runtime/index.ts";
+import { COPY_TIMEOUT_MS, runOnFile } from "./disk-file.ts";
+import { type IdMap, type Root, rangesOf, unpack } from "./unpack.ts";
+
+export interface FileSystem {
+  /** The container's uid and gid mapping. Absent for a privileged container. */
+  readonly idMap?: IdMap | undefined;
+  /** Set for a container's root volume. Used only when filling it from an archive. */
+  readonly root?: Root & { readonly isNewSystem: boolean };
+}
+
+/** Marker file in a new container's root, present until its first start has replaced the image's keys. */
+export const NEW_ROOT_MARK = "/.quorate-new";
+
+/** The root-only directory for mounting container volumes. It is outside any tree that is deleted recursively. */
+export const MOUNTS = PATHS.mounts;
+
+/** The usual host id range of unprivileged containers. Privileged containers are assumed not to use it. */
+const USUAL_RANGE = { hostId: 100_000, count: 65_536 };
+/** rsync flags for an exact copy. They compare checksums, because a changed file may keep its size and time. */
+const EXACTLY = ["-aHAXSx", "--numeric-ids", "--checksum", "--modify-window=-1"];
+
+/**
+ * Fills an empty file system from an image, and flushes it to disk.
+ * @param image a tar archive with container ids as owners, or a folder with host ids
+ * @throws QuorateError ImageMissing, ImageRefused, ImageTooLarge
+ */
+export async function fillFileSystem(
+  host: Host,
+  folder: string,
+  { idMap, root }: FileSystem,
+  image: string | undefined,
+): Promise<void> {
+  const run = (command: string, ...args: string[]) => host.run(command, args, { timeoutMs: COPY_TIMEOUT_MS });
+  const rootOf = (type: "User" | "Group") =>
+    rangesOf(idMap ?? [], type).find(({ containerId }) => containerId === 0)?.hostId ?? 0;
+  await run("chown", `+${rootOf("User")}:+${rootOf("Group")}`, "--", folder);
+  await run("chmod", "0755", "--", folder);
+  if (image !== undefined) {
+    const type = await runOnFile(host, "stat", ["-L", "-c", "%F"], image);
+    if (type === undefined)
+      throw new QuorateError(
+        "ImageMissing",
+        `image ${image} is not on this host; put it there or correct the guest's image`,
+      );
+    if (type.trim() === "directory") {
+      await requireOwners(host, image, { idMap });
+      await run("cp", "--archive", "--reflink=auto", "--no-target-directory", "--", image, folder);
+    } else {
+      await unpack(host, image, folder, idMap, root);
+      const owner = { uid: rootOf("User"), gid: rootOf("Group") };
+      if (root?.isNewSystem) await new UntrustedTree(host.path(folder), owner).write(NEW_ROOT_MARK, "", 0o644);
+    }
+  }
+  await run("sync", "--file-system", "--", folder);
+}
+
+/**
+ * Checks that the top folder's owner fits the container's id map. Unmapped files would belong to `nobody` inside it.
+ * @throws QuorateError ImageRefused
+ */
+export async function requireOwners(host: Host, folder: string, { idMap }: FileSystem): Promise<void> {
+  const owner = Number(await runOnFile(host, "stat", ["-c", "%u"], folder));
+  const isIn = ({ hostId, count }: typeof USUAL_RANGE) => owner >= hostId && owner < hostId + count;
+  if (idMap === undefined ? !isIn(USUAL_RANGE) : rangesOf(idMap, "User").some(isIn)) return;
+  throw new QuorateError(
+    "ImageRefused",
+    `${folder} belongs to uid ${owner} of the host, which the container does not have; give it the id map, or the privilege, with which these files were made`,
+  );
+}
+
+/**
+ * Makes a file system equal to another, and writes only the files that differ. No container may use it. It can be
+ * interrupted and repeated.
+ */
+export function copyDifferences(host: Host, source: string, folder: string, signal?: AbortSignal): Promise<void> {
+  return rsync(host, source, folder, [], signal ? { signal } : {});
+}
+
+/** Like `copyDifferences`, but between different storages, and with progress reports. */
+export function copyAcross(
+  host: Host,
+  source: string,
+  folder: string,
+  signal: AbortSignal,
+  onProgress: (copiedBytes: number) => void,
+): Promise<void> {
+  const onOutput = (text: string) => {
+    for (const [, bytes] of text.matchAll(/\r +(\d+) +\d+%/g)) onProgress(Number(bytes));
+  };
+  // Nested subvolumes become plain folders. Exclude btrfs.* attributes, which only btrfs accepts, and system.*, because
+  // any filter disables rsync's default exclusion of them.
+  const flags = ["--no-one-file-system", "--filter=-x btrfs.*", "--filter=-x system.*"];
+  return rsync(host, source, folder, [...flags, "--info=progress2", "--no-human-readable"], { signal, onOutput });
+}
+
+async function rsync(
+  host: Host,
+  source: string,
+  folder: string,
+  flags: readonly string[],
+  options: Partial<RunOptions>,
+): Promise<void> {
+  const run = (command: string, ...args: string[]) =>
+    host.run(command, args, { timeoutMs: 24 * COPY_TIMEOUT_MS, ...options });
+  // rsync creates hard links but never breaks existing ones, so remove all multiply linked files first.
+  await run("find", folder, "-xdev", "!", "-type", "d", "-links", "+1", "-exec", "rm", "-f", "--", "{}", "+");
+  await run("rsync", ...EXACTLY, ...flags, "--delete-before", "--", `${source}/`, `${folder}/`);
+  await run("sync", "--file-system", "--", folder);
+}
+
+/** Total size of the files in `folder` that are missing or different in `base`. Reads both trees in full. */
+export async function differingBytes(host: Host, folder: string, base: string, signal: AbortSignal): Promise<number> {
+  const args = [...EXACTLY, "--dry-run", "--stats", "--no-human-readable", "--", `${folder}/`, `${base}/`];
+  const { stdout } = await host.run("rsync", args, { timeoutMs: 24 * COPY_TIMEOUT_MS, signal });
+  return Number(/^Total transferred file size: (\d+)/m.exec(stdout)?.[1] ?? 0);
+}

@@ -1,0 +1,20 @@
+import { createHash } from "node:crypto";
+import type { Host } from "../../host/index.ts";
+import { runOnFile } from "./disk-file.ts";
+import type { NewVolume } from "./driver.ts";
+
+/** Volumes with the same key can be clones of one prepared image. `bytes` is the size of the file. */
+export async function imageKey(
+  host: Host,
+  { image, sizeBytes, fileSystem }: NewVolume & { readonly image: string },
+): Promise<{ key: string; bytes: number }> {
+  // Include the inode and times in the key, because an image file may be replaced under the same name.
+  const identity = (await runOnFile(host, "stat", ["-L", "-c", "%s %i %y %z"], image)) ?? "";
+  // An unpacked archive is specific to its id map, and is only known to fit the quota it was unpacked with.
+  const shape =
+    fileSystem === undefined
+      ? ""
+      : JSON.stringify([fileSystem.idMap, sizeBytes, ...(fileSystem.root ? [fileSystem.root] : [])]);
+  const key = createHash("sha256").update(`${image} ${identity}${shape}`).digest("hex").slice(0, 16);
+  return { key, bytes: Number.parseInt(identity, 10) };
+}

@@ -1,0 +1,71 @@
+import type { RecoveryPointCause } from "../../../crds/index.ts";
+import { QuorateError } from "../../../lib/errors.ts";
+import { compactTime, timeInName, type VolumeId, volumeName, volumeOf } from "./names.ts";
+
+/** A recovery point: data that a guest's volume no longer has. It shares unchanged blocks with the volume. */
+export interface StoredRecoveryPoint extends RecoveryPointName {
+  /** The uid of the Guest object. */
+  readonly guest?: string | undefined;
+  readonly cause: RecoveryPointCause;
+  /** The space used exclusively by the recovery point. */
+  readonly bytes: number;
+  /** The recovery point contains something that Quorate did not create, such as an administrator's snapshot. */
+  readonly hasForeignData: boolean;
+}
+
+export interface RecoveryPointName {
+  /** For example `kept-vm-100-root-20261121T000000Z`. Never a valid volume name, so guests and jobs ignore it. */
+  readonly name: string;
+  readonly volume: VolumeId;
+  /** When the recovery point was created, in milliseconds since the epoch. */
+  readonly keptAt: number;
+}
+
+/** Host paths of an opened recovery point's read-only disks. */
+export interface OpenRecoveryPoint {
+  readonly path: string;
+  /** The disk's content when the recovery point diverged from the volume, if still available. */
+  readonly basePath?: string;
+}
+
+/**
+ * Manages a storage's recovery points. Each operation can be interrupted and repeated. A name that is not a recovery
+ * point's is refused (`NotOurs`).
+ */
+export interface RecoveryPointStorage {
+  /** Errors: `StorageMissing`. */
+  list(): Promise<StoredRecoveryPoint[]>;
+  /** The size of the pool, used and free. */
+  poolBytes(): Promise<number>;
+  /** Atomically replaces an active disk's content with that at `source`. The old content becomes a recovery point. */
+  replace(id: VolumeId, source: string, wallMs: number): Promise<void>;
+  /**
+   * Turns a disk or copy into a recovery point with the cause `Moved`, after its volume has moved to another storage.
+   * Succeeds if it is missing.
+   */
+  retire(id: VolumeId, wallMs: number): Promise<void>;
+  /** Creates a recovery point from the named snapshot of a copy, for inspection. The copy is unchanged. */
+  show(id: VolumeId, snapshot: string, wallMs: number): Promise<void>;
+  open(name: string): Promise<OpenRecoveryPoint>;
+  /** Undoes `open`. Errors: `Locked` while the recovery point is in use. */
+  close(name: string): Promise<void>;
+  /** Errors: `Locked` while the recovery point is in use, has a hold, or has dependent clones. */
+  destroy(name: string): Promise<void>;
+}
+
+export function recoveryPointName(id: VolumeId, wallMs: number): string {
+  return `kept-${volumeName(id)}-${compactTime(wallMs)}`;
+}
+
+/** The reverse of `recoveryPointName`; undefined for any other name. */
+export function parseRecoveryPointName(name: string): RecoveryPointName | undefined {
+  const volume = volumeOf(/^kept-(.+)-\d{8}T\d{6}Z$/.exec(name)?.[1] ?? "");
+  const keptAt = timeInName(name);
+  return volume === undefined || Number.isNaN(keptAt) ? undefined : { name, volume, keptAt };
+}
+
+/** @throws QuorateError NotOurs */
+export function checkedRecoveryPoint(name: string): string {
+  if (parseRecoveryPointName(name) !== undefined) return name;
+  throw new QuorateError("NotOurs", `${JSON.stringify(name)} is not the name of a kept branch`);
+}

@@ -1,0 +1,20 @@
+import type { ClusterStorage } from "../../../crds/index.ts";
+import type { Host } from "../../host/index.ts";
+import { openBtrfs } from "./btrfs/index.ts";
+import { openDirectory } from "./directory/index.ts";
+import type { StorageDriver } from "./driver.ts";
+import { openZfs } from "./zfs/index.ts";
+
+/**
+ * Opens a storage of `Cluster.spec.storages` on this host. Touches nothing yet. Undefined if a required setting is
+ * missing.
+ * @throws QuorateError InvalidDataset, InvalidPath (user)
+ */
+export type OpenStorage = (host: Host, storage: ClusterStorage, node: string) => StorageDriver | undefined;
+
+/** Drivers by `spec.storages[].type`. */
+export const STORAGE_DRIVERS: Readonly<Record<string, OpenStorage>> = {
+  ZFS: openZfs,
+  Btrfs: openBtrfs,
+  Directory: openDirectory,
+};

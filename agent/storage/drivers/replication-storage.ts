@@ -1,0 +1,194 @@
+import type { QuorateError } from "../../../lib/errors.ts";
+import type { JobId, VolumeId } from "./names.ts";
+import type { CopyMark, Snapshot, SnapshotRef } from "./snapshot.ts";
+import type { Stamp } from "./stamp.ts";
+import type { VolumeState } from "./volume-state.ts";
+
+/** A command and its arguments: never a shell string. */
+export interface Command {
+  readonly command: string;
+  readonly args: readonly string[];
+}
+
+/** One stream of a replication run: incremental from snapshot `from` to `to`, or a full stream without `from`. */
+export interface SendStep {
+  readonly from?: SnapshotRef;
+  readonly to: SnapshotRef;
+  /** The stream format, which both source and target must support. */
+  readonly form?: "Compressed" | "Raw" | "LargeBlocks";
+  /** Resumes an interrupted stream. The token comes from the target, so `send` validates it. */
+  readonly resumeToken?: string;
+  /** The snapshot `to` was taken outside Quorate, and the user has asked to replicate such snapshots. */
+  readonly isForeign?: true;
+  /** The target first removes empty snapshots that other tools took after `from`. */
+  readonly removesEmpty?: true;
+}
+
+/** Describes the stream that a receiver expects, by snapshot ids. The names are in the stream itself. */
+export interface ExpectedStream {
+  readonly from?: string;
+  readonly to: string;
+  /** Overrides the snapshot name in the stream, because the guest has a different vmid at another site. */
+  readonly name?: string;
+  /** The stream resumes an interrupted receive. If unset, partially received data is discarded. */
+  readonly resumes?: true;
+  /** First removes snapshots that other tools took of the copy after `from`, if they are known to be empty. */
+  readonly removesEmpty?: true;
+  /** The volume is a file system, so symlinks and devices are allowed. Set by the receiver, never by the source. */
+  readonly isFileSystem?: true;
+}
+
+/** What a volume must record after a stream has arrived. */
+export interface ReceiveMetadata {
+  /** The replication job that maintains this copy from now on. */
+  readonly job: JobId;
+  /** The uid of the owning Guest. Absent if the sender is an older agent. */
+  readonly guest?: string | undefined;
+  readonly marks?: readonly CopyMark[] | undefined;
+  /** The stamp to store on the received snapshot. */
+  readonly stamp?: Stamp | undefined;
+}
+
+/** A receive in progress. Finish it with `commit` or `discard`, after its command has exited. */
+export interface Receiving {
+  /** The receive command, which reads the stream from standard input. */
+  readonly command: Command;
+  /** The number of leading bytes of the stream that `check` needs. */
+  readonly headBytes: number;
+  /**
+   * Validates the first `headBytes` of the stream (or all, if shorter) before they reach the command, because the
+   * source may be compromised. Throws `StreamRefused` unless `send` could have produced it for the requested snapshot.
+   */
+  check(head: Buffer): void;
+  /** Validates each later chunk, if the header is not sufficient. The buffer is reused, so copy what you keep. */
+  checkMore?(piece: Buffer): void;
+  /**
+   * Call this after the command has succeeded. Verifies that the snapshot exists (`StreamBroken`), holds it for the job
+   * that took it, and stores the `ReceiveMetadata`. After a full stream, the volume gets its final name only then.
+   */
+  commit(arrival: ReceiveMetadata): Promise<void>;
+  /** Removes the received data, unless the stream can be resumed. */
+  discard(): Promise<void>;
+}
+
+export interface Observed {
+  readonly state: VolumeState;
+  /** The disk is known to be unchanged since its newest snapshot. */
+  readonly isUnchanged: boolean;
+}
+
+/** The operations that a storage needs for replication, as source and as target. */
+export interface ReplicationStorage {
+  /** False when snapshots of several volumes are made one after the other. Then the guest must be paused meanwhile. */
+  atomicSnapshots(): Promise<boolean>;
+
+  /**
+   * Snapshots all the volumes under one name, at the same instant if `atomicSnapshots` is true.
+   * @param newestOn a node for which `mark` will be called next. The driver may set that mark now, to save a command
+   */
+  snapshot(ids: readonly VolumeId[], name: string, job: JobId, stamp?: Stamp, newestOn?: string): Promise<void>;
+
+  /**
+   * Sets or removes a snapshot's stamp, or the disk's if `snapshot` is omitted. On a copy, the disk's stamp takes
+   * effect at `activate`.
+   */
+  stamp(id: VolumeId, stamp: Stamp | undefined, snapshot?: SnapshotRef): Promise<void>;
+
+  /** Turns an unused disk into this job's copy. Errors: `TargetModified` if it is known to have data after `newest`. */
+  becomeCopy(id: VolumeId, job: JobId, newest: SnapshotRef): Promise<void>;
+
+  /**
+   * Reports for each disk whether it is unchanged since its newest snapshot, counting all writes before this call. The
+   * number of commands does not grow with the disks. Without this method, disks always count as changed.
+   * @param how `Fresh` bypasses caches. Use it if the result may declare a copy to have the guest's last writes
+   */
+  observe?(ids: readonly VolumeId[], how?: "Fresh"): Promise<Observed[]>;
+
+  /** Whether two snapshots are known to have the same content. Without this method, they count as different. */
+  isSame?(id: VolumeId, earlier: SnapshotRef, later: SnapshotRef): Promise<boolean>;
+
+  /** The command that writes the step's stream to standard output. Intermediate snapshots are not included. */
+  send(id: VolumeId, step: SendStep): Command;
+
+  /**
+   * Prepares to receive. A full stream goes to a staging name, and an incremental one is applied atomically. Errors:
+   * `NameTaken` (full stream, but the volume exists), `DataMissing` (incremental, but it does not), `Locked`.
+   */
+  receive(id: VolumeId, stream: ExpectedStream): Promise<Receiving>;
+
+  /**
+   * Records which snapshot each node's copy ends with. `marked` (base-tracker.ts) merges these with the existing marks.
+   * @param snapshots the current snapshots, if known, to save a listing
+   */
+  mark(id: VolumeId, marks: readonly CopyMark[], snapshots?: readonly Snapshot[]): Promise<void>;
+
+  /**
+   * Creates a cursor (ZFS bookmark) at `to`, then removes the `old` ones. A cursor takes no space, and remains a valid
+   * incremental base after its snapshot is destroyed. Requires the ability `Cursors`. Errors: `NameTaken`.
+   */
+  moveCursor?(id: VolumeId, to: SnapshotRef | undefined, old: readonly SnapshotRef[]): Promise<void>;
+
+  /** Lists the jobs' holds on the named snapshots, if the storage can report them. */
+  holdsOn?(id: VolumeId, names: readonly string[]): Promise<{ name: string; job: JobId }[]>;
+
+  /** Places the job's hold on the named snapshots, whoever took them. Idempotent. */
+  hold(id: VolumeId, job: JobId, names: readonly string[]): Promise<void>;
+
+  /** Releases the job's hold on the named snapshots. A missing hold or snapshot is not an error. */
+  release(id: VolumeId, job: JobId, names: readonly string[]): Promise<void>;
+
+  /**
+   * Destroys the `old` snapshots, after releasing the holds of this job and of the job that took each. Missing ones are
+   * skipped. Returns the ones kept because of another hold or a dependent recovery point. Throws `NotOurs` up front if
+   * a snapshot is not from one of the guest's jobs, or if its id does not match.
+   * @param snapshots the current snapshots, if known, to save a listing
+   */
+  discard(
+    id: VolumeId,
+    job: JobId,
+    old: readonly SnapshotRef[],
+    snapshots?: readonly Snapshot[],
+  ): Promise<{ kept: readonly string[] }>;
+
+  /**
+   * Rolls a copy back to a snapshot, and destroys the newer ones. Throws `NotOurs` if the volume is not a copy, or if a
+   * newer snapshot is not from one of the guest's jobs.
+   */
+  rollBack(id: VolumeId, job: JobId, to: SnapshotRef): Promise<void>;
+
+  /**
+   * Rolls a copy back to a snapshot, and keeps all later data as a recovery point, whose path or dataset is returned.
+   * Throws `NotOurs` if the volume is not a copy.
+   * @param ranElsewhere also accept the guest's former disk, and make it a copy: the guest has since run elsewhere
+   */
+  rollBackWithRecoveryPoint(
+    id: VolumeId,
+    job: JobId,
+    to: SnapshotRef,
+    wallMs: number,
+    ranElsewhere?: boolean,
+  ): Promise<string>;
+
+  /**
+   * Completes a `rollBackWithRecoveryPoint` that was interrupted between its renames. @returns whether there was one
+   */
+  finishRecoveryPoint(id: VolumeId): Promise<boolean>;
+
+  /** Turns a whole diverged copy into a recovery point, and returns its path or dataset. */
+  setAside(id: VolumeId, wallMs: number): Promise<string>;
+
+  /**
+   * Destroys the volume if it is this job's copy, else throws `NotOurs`. Succeeds if it is missing. Its recovery points
+   * remain, without Quorate's holds.
+   */
+  remove(id: VolumeId, job: JobId): Promise<void>;
+
+  /** Space used by a volume, its snapshots and any partially received stream. Needed to receive mirrors. */
+  usedBytes?(id: VolumeId): Promise<number>;
+
+  /** The stream position in a resume token, for detecting progress. Without this method, tokens are compared. */
+  positionOf?(token: string): string;
+
+  /** Translates the failure of a sending or receiving command into an error with one of our reasons. */
+  failure(error: QuorateError): QuorateError;
+}

@@ -1,0 +1,91 @@
+/**
+ * A stamp records how recent the data of a disk or snapshot is: which run of the guest (counted by its starts) wrote
+ * it, and how far into that run it reaches. Drivers store stamps, and never interpret them.
+ */
+import { rfc3339 } from "../../../lib/kube/index.ts";
+
+export interface Stamp {
+  /** The guest run that wrote the data: `Guest.status.run.number`, which counts the guest's starts. */
+  readonly run: number;
+  /** Orders the snapshots within one guest run, from 1. It is 0 on the disk that the guest itself writes to. */
+  readonly sequence: number;
+  /** The data includes every write of that guest run. */
+  readonly final?: true;
+  /** The data includes all guest writes up to this time. With sequence 0, this is when the guest run began. */
+  readonly dataTime: string;
+  /** Of a mirror's snapshot: `dataTime` by the clock of the site that made it, if that differs. */
+  readonly sourceDataTime?: string;
+  /** Set on a disk received by live migration: the earlier guest run whose writes it fully includes. */
+  readonly continues?: number;
+  /** For a mirror's snapshot: `GuestMirror.status.epoch` at the site that took it. */
+  readonly epoch?: number;
+  /** For a mirror's snapshot: the number of volumes that have it once the mirror run is complete. */
+  readonly volumes?: number;
+}
+
+/** The limit on run numbers, so that placement can pack a run and a sequence into one safe integer. */
+const MAX_RUN = 2 ** 21 - 1;
+const MAX_SEQUENCE = 2 ** 32 - 2;
+
+/** The stamp of a disk that the guest is about to write to. */
+export function stampOfRun(run: number, wallMs: number, continues?: number): Stamp {
+  return { run, sequence: 0, dataTime: rfc3339(wallMs), ...(continues !== undefined && { continues }) };
+}
+
+/**
+ * The stamp for a disk salvaged from a live migration that never handed over, or from a synchronous copy. Sequences
+ * advance once a second, so adding `secondsSince` ranks the disk above the snapshots taken in that time.
+ */
+export function stampOfSalvaged({ run, sequence }: Stamp, dataTime: string, secondsSince = 0): Stamp {
+  return { run, sequence: Math.min(sequence + secondsSince + 1, MAX_SEQUENCE), dataTime };
+}
+
+interface Stamped {
+  readonly stamp?: Stamp | undefined;
+}
+
+/**
+ * The stamp for the next snapshot of a guest's disks. Undefined if the disks' stamps are missing or disagree.
+ * @param atRest the guest was neither running nor starting at some time after `disks` were read
+ */
+export function nextStamp(
+  disks: readonly (Stamped & { readonly versions: readonly Stamped[] })[],
+  { atRest, wallMs }: { readonly atRest: boolean; readonly wallMs: number },
+): Stamp | undefined {
+  const own = disks[0]?.stamp;
+  if (own === undefined || disks.some(({ stamp }) => stamp?.run !== own.run || stamp.sequence !== own.sequence))
+    return undefined;
+  // The disks were activated from a copy and the guest has not run on them, so the copy's stamp still applies.
+  if (own.sequence > 0) return own;
+  const { run } = own;
+  const taken = disks.flatMap(({ versions }) => versions.map(({ stamp }) => (stamp?.run === run ? stamp.sequence : 0)));
+  // Counting seconds keeps sequences increasing even if a deleted job's newer snapshots survive only on its copy.
+  const seconds = Math.floor((wallMs - Date.parse(own.dataTime)) / 1000);
+  const sequence = Math.min(Math.max(Math.max(0, ...taken) + 1, seconds), MAX_SEQUENCE);
+  return { run, sequence, ...(atRest && { final: true }), dataTime: rfc3339(wallMs) };
+}
+
+/** Validates a stamp read from a disk or received from another node. Undefined if it is malformed. */
+export function asStamp(value: unknown): Stamp | undefined {
+  const { run, sequence, final, dataTime, sourceDataTime, epoch, volumes, continues } = (value ?? {}) as Record<
+    string,
+    unknown
+  >;
+  const [time, sourceTime] = [timeOf(dataTime), timeOf(sourceDataTime)];
+  if (!isWithin(run, 1, MAX_RUN) || !isWithin(sequence, 0, MAX_SEQUENCE) || Number.isNaN(time)) return undefined;
+  const ofMirror = isWithin(epoch, 1, Number.MAX_SAFE_INTEGER) && {
+    epoch,
+    ...(isWithin(volumes, 1, MAX_RUN) && { volumes }),
+    ...(!Number.isNaN(sourceTime) && sourceTime !== time && { sourceDataTime: rfc3339(sourceTime) }),
+  };
+  const ofMigration = isWithin(continues, 1, MAX_RUN) && { continues };
+  return { run, sequence, ...(final === true && { final }), dataTime: rfc3339(time), ...ofMirror, ...ofMigration };
+}
+
+function timeOf(value: unknown): number {
+  return typeof value === "string" && /^\d{4}-/.test(value) ? Date.parse(value) : Number.NaN;
+}
+
+function isWithin(value: unknown, least: number, most: number): value is number {
+  return typeof value === "number" && Number.isInteger(value) && value >= least && value <= most;
+}

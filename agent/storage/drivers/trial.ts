@@ -1,0 +1,82 @@
+/** Runs a storage's self-test (trial) under a host lock, and records the result. Shared by the agent and `check`. */
+import { createHash } from "node:crypto";
+import type { ClusterStorage } from "../../../crds/index.ts";
+import { named } from "../../../lib/named.ts";
+import { type Host, takeHostLock } from "../../host/index.ts";
+import { optional, PATHS, record, StateFile, text } from "../../runtime/index.ts";
+import { STORAGE_DRIVERS } from "./registry.ts";
+import { runTrial, type TrialOutcome } from "./trial-steps.ts";
+
+/** Stored state of a storage's self-test. Without `passedWith`, a test is due and scratch volumes may remain. */
+export interface TrialRecord {
+  readonly storage: ClusterStorage;
+  /** A digest of the versions of the kernel, ZFS and the agent. */
+  readonly passedWith?: string | undefined;
+  /** Why the last conclusive self-test failed. */
+  readonly problem?: string | undefined;
+}
+
+export const TRIAL = new StateFile<TrialRecord>(
+  record({ storage: record({ name: text, type: text }), passedWith: optional(text) }),
+  { use: undefined },
+);
+
+export const TRIAL_REMEDY =
+  "Snapshots and replication may fail on this host. Remove the cause, or return to the previous version of the kernel, ZFS or Quorate";
+
+export function digest(...values: readonly unknown[]): string {
+  return createHash("sha256").update(JSON.stringify(values)).digest("hex").slice(0, 16);
+}
+
+/** The path of a storage's self-test record. It depends on the settings, so changing them causes a new test. */
+export function recordPath({ type, dataset, path, volumeFormat = "File", keyFile }: ClusterStorage): string {
+  return `${PATHS.storageTrials}/${digest(type, dataset, path, volumeFormat, keyFile)}.json`;
+}
+
+/**
+ * @param versions the software digest to record if the self-test passes. If absent, an earlier one is kept
+ * @returns undefined if the driver has no self-test, or `Busy` while another one runs on the host
+ */
+export async function tryStorage(
+  host: Host,
+  storage: ClusterStorage,
+  { versions, signal }: { readonly versions?: string; readonly signal?: AbortSignal } = {},
+): Promise<TrialOutcome | "Busy" | undefined> {
+  const driver = open(host, storage);
+  if (driver?.trialArea === undefined) return undefined;
+  const lock = await takeLock(host);
+  if (typeof lock === "string") return "Busy";
+  await using _held = lock;
+  const path = recordPath(storage);
+  const before = await TRIAL.read(host, path);
+  await TRIAL.write(host, path, { storage, problem: before?.problem });
+  const outcome = await runTrial(host, driver, driver.trialArea, signal);
+  const passedWith = versions ?? before?.passedWith;
+  if (outcome.result === "Failed") await TRIAL.write(host, path, { storage, problem: outcome.message });
+  if (outcome.result === "Passed")
+    await (passedWith === undefined ? host.removeFile(path) : TRIAL.write(host, path, { storage, passedWith }));
+  return outcome;
+}
+
+/** Removes the self-test record and leftovers of a storage that was removed from the Cluster. */
+export async function forgetTrial(host: Host, path: string): Promise<void> {
+  const lock = await takeLock(host);
+  if (typeof lock === "string") return;
+  await using _held = lock;
+  const found = await TRIAL.read(host, path);
+  try {
+    if (found !== undefined && found.passedWith === undefined) await open(host, found.storage)?.trialArea?.remove();
+  } finally {
+    // Remove the record even if the cleanup fails, because the pool may be permanently lost.
+    await host.removeFile(path);
+  }
+}
+
+function takeLock(host: Host) {
+  return takeHostLock(host, PATHS.trialLock, "a trial of a storage");
+}
+
+/** Opens the driver directly, because drivers from `Storages` would report scratch volumes to the inventory. */
+function open(host: Host, storage: ClusterStorage) {
+  return named(STORAGE_DRIVERS, storage.type)?.(host, storage, "");
+}

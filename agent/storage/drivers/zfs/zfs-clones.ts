@@ -1,0 +1,93 @@
+import { flushDisk, writeDifferences } from "../../../host/index.ts";
+import { type ByteRange, changesFrom } from "../change-stream.ts";
+import { cloneMissing, newestOfCopy, type SyncClones } from "../clones.ts";
+import { type VolumeId, volumeName } from "../names.ts";
+import { zfsChanges } from "./zfs-changes.ts";
+import { AUTO_SNAPSHOT_PROPERTY, asOptions } from "./zfs-cli.ts";
+import type { ZfsIncoming } from "./zfs-incoming.ts";
+import { datasetOf } from "./zfs-names.ts";
+import type { ZfsParts } from "./zfs-parts.ts";
+import { stateOf } from "./zfs-state.ts";
+
+/**
+ * Clones for synchronous replication. A clone never replaces its copy, which would lose all later snapshots, including
+ * user snapshots and other nodes' bases. Instead, `stage` writes the ranges that changed in either back to the copy.
+ */
+export class ZfsClones implements SyncClones {
+  readonly #parts: ZfsParts;
+  readonly #incoming: ZfsIncoming;
+
+  constructor(parts: ZfsParts, incoming: ZfsIncoming) {
+    this.#parts = parts;
+    this.#incoming = incoming;
+  }
+
+  async create(id: VolumeId): ReturnType<SyncClones["create"]> {
+    const { zfs, format, keys } = this.#parts;
+    const { own, newest, snapshot } = await this.#copy(id);
+    await this.remove(id);
+    await keys.load(own);
+    const settings = { ...format.atRest, readonly: "off", [AUTO_SNAPSHOT_PROPERTY]: "false" };
+    const make = async (clone: string) => {
+      await zfs.change("clone", ...asOptions(settings), snapshot, clone);
+      return this.#open(clone);
+    };
+    const [path, scratch] = [await make(this.#of(id)), await make(`${this.#of(id)}.scratch`)];
+    return { path, scratch, direct: format.type === "volume", version: newest.id };
+  }
+
+  async stage(id: VolumeId): Promise<void> {
+    const { host, zfs, dataset: parent } = this.#parts;
+    const { signal } = new AbortController();
+    await this.#incoming.drop(id);
+    const { state, newest, snapshot } = await this.#copy(id);
+    const disk = await this.#open(this.#of(id));
+    await flushDisk(host, disk);
+    const last = `${this.#of(id)}@closed`;
+    if ((await zfs.own(last)) === undefined) await zfs.change("snapshot", last);
+    const origin = (await zfs.origins(parent)).get(this.#of(id));
+    const ranges = origin && !state.writtenBytes ? await this.#changed(origin, [last, snapshot], signal) : undefined;
+    const { path } = await this.#incoming.open(id, newest.id);
+    await writeDifferences(host, disk, path, signal, undefined, ranges);
+  }
+
+  async remove(id: VolumeId): Promise<void> {
+    const { zfs, dataset: parent } = this.#parts;
+    const present = await zfs.datasets(parent, 1);
+    for (const clone of [this.#of(id), `${this.#of(id)}.scratch`])
+      if (present.has(clone)) await zfs.change("destroy", "-r", clone);
+  }
+
+  /** The ranges that changed between `origin` and any of the snapshots. Undefined if they cannot be determined. */
+  async #changed(origin: string, snapshots: readonly string[], signal: AbortSignal): Promise<ByteRange[] | undefined> {
+    let ranges: ByteRange[] = [];
+    for (const snapshot of snapshots.filter((each) => each !== origin)) {
+      const send = { command: "zfs", args: ["send", "-i", origin, snapshot] };
+      const changes = await changesFrom(this.#parts.host, send, zfsChanges(), signal);
+      if (changes === undefined) return undefined;
+      ranges = ranges.concat(changes.written, changes.freed);
+    }
+    return ranges;
+  }
+
+  /** Opens the clone for writing, which replays its intent log after a crash. @returns the disk's path */
+  async #open(clone: string): Promise<string> {
+    const { zfs, format, keys } = this.#parts;
+    const own = await zfs.own(clone);
+    if (own === undefined) throw cloneMissing(clone);
+    await keys.load(own);
+    return format.open(clone, own, "Writable");
+  }
+
+  async #copy(id: VolumeId) {
+    const dataset = datasetOf(this.#parts.dataset, id);
+    const known = await this.#parts.zfs.properties([dataset]);
+    const state = stateOf(id, dataset, known);
+    const newest = newestOfCopy(state);
+    return { own: known.get(dataset), state, newest, snapshot: `${dataset}@${newest.name}` };
+  }
+
+  #of(id: VolumeId): string {
+    return `${this.#parts.dataset}/sync-${volumeName(id)}`;
+  }
+}

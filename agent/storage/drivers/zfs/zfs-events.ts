@@ -1,0 +1,26 @@
+/**
+ * OpenZFS posts an event for each change of a pool, a dataset, a snapshot or a property, but not for written data. One
+ * `zpool events` for each storage follows them.
+ */
+import type { Host } from "../../../host/index.ts";
+
+/** The state of the running `zpool events` processes, by abort signal and pool. */
+const followers = new WeakMap<AbortSignal, Map<string, { revision: number }>>();
+let revisions = 0;
+
+/** A number that changes with each event of the pool, and whenever events may have been missed. */
+export function poolRevision(host: Host, pool: string, signal: AbortSignal): number {
+  const pools = followers.get(signal) ?? new Map<string, { revision: number }>();
+  const running = pools.get(pool);
+  if (running !== undefined) return running.revision;
+  // `zpool events` first prints the kernel's buffered events, so none is lost during its startup.
+  const child = host.spawn("zpool", ["events", "-H", "-f", pool], { stdio: ["ignore", "pipe", "ignore"], signal });
+  const follower = { revision: ++revisions };
+  followers.set(signal, pools.set(pool, follower));
+  child.stdout?.on("data", () => {
+    follower.revision = ++revisions;
+  });
+  const ended = () => pools.get(pool) === follower && pools.delete(pool);
+  child.on("error", ended).on("exit", ended);
+  return follower.revision;
+}

@@ -1,0 +1,49 @@
+import { QuorateError } from "../../../../lib/errors.ts";
+import type { Properties, Settings, ZfsCli } from "./zfs-cli.ts";
+
+/**
+ * Manages the encryption of a storage's volumes. Each volume is its own encryption root: a raw stream carries its
+ * wrapped key, and would make a dataset unreadable if its parent's passphrase had changed (OpenZFS issue 12614). Only
+ * `zfs` reads the key file.
+ */
+export class ZfsKeys {
+  readonly #zfs: ZfsCli;
+  readonly #location: string | undefined;
+
+  /** @param keyFile an absolute path on the host. Absent: Quorate encrypts nothing */
+  constructor(zfs: ZfsCli, keyFile: string | undefined) {
+    this.#zfs = zfs;
+    this.#location = keyFile === undefined ? undefined : `file://${keyFile}`;
+  }
+
+  /**
+   * The encryption properties for a new volume below `parent`.
+   * @throws QuorateError StorageMissing if the pool cannot encrypt. There is no fallback to plaintext
+   */
+  async ofNewVolume(parent: string): Promise<Settings> {
+    if (this.#location === undefined) return {};
+    if ((await this.#zfs.abilities(parent)).includes("Raw"))
+      return { encryption: "on", keyformat: "passphrase", keylocation: this.#location };
+    throw new QuorateError(
+      "StorageMissing",
+      `the storage has a keyFile, but the pool of ${parent} cannot encrypt; use ZFS in the kernel, and zpool upgrade`,
+    );
+  }
+
+  /** Whether the dataset may send and receive raw streams. @param own its properties, if it exists */
+  allowRaw(dataset: string, own: Properties | undefined): boolean {
+    return this.#location !== undefined && (own === undefined || own.get("encryptionroot")?.value === dataset);
+  }
+
+  /** Loads the key of a dataset that needs it. @throws QuorateError KeyNotLoaded */
+  async load(own: Properties | undefined): Promise<void> {
+    if (own?.get("keystatus")?.value !== "unavailable") return;
+    const root = own.get("encryptionroot")?.value ?? "";
+    if (this.#location === undefined)
+      throw new QuorateError("KeyNotLoaded", `the key of ${root} is not loaded: zfs load-key ${root}`);
+    await this.#zfs.change("load-key", "-L", this.#location, root).catch(async (error: unknown) => {
+      // Volumes that share an encryption root are activated concurrently.
+      if ((await this.#zfs.own(root))?.get("keystatus")?.value !== "available") throw error;
+    });
+  }
+}

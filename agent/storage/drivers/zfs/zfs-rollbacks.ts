@@ -1,0 +1,154 @@
+import { QuorateError } from "../../../../lib/errors.ts";
+import type { VolumeState } from "../driver.ts";
+import { checkedUid, type JobId, type VolumeId } from "../names.ts";
+import type { SnapshotRef } from "../snapshot.ts";
+import { asOptions, GUEST_PROPERTY, type Properties, REPLICA_PROPERTY, type ZfsCli } from "./zfs-cli.ts";
+import type { ZfsHolds } from "./zfs-holds.ts";
+import { datasetOf, isRecoveryPointOf, recoveryPointDataset, STAGING, stagedOf } from "./zfs-names.ts";
+import type { ZfsParts } from "./zfs-parts.ts";
+import { dropPartial } from "./zfs-resume.ts";
+import type { ZfsStaging } from "./zfs-staging.ts";
+
+/** Rolls copies back to an earlier snapshot, and keeps the later data as recovery points. */
+export class ZfsRollbacks {
+  readonly #zfs: ZfsCli;
+  readonly #holds: ZfsHolds;
+  readonly #staging: ZfsStaging;
+  readonly #dataset: string;
+  readonly #formatOf: ZfsParts["formatOf"];
+  readonly #keys: ZfsParts["keys"];
+
+  constructor(parts: ZfsParts) {
+    this.#zfs = parts.zfs;
+    this.#holds = parts.holds;
+    this.#staging = parts.staging;
+    this.#dataset = parts.dataset;
+    this.#formatOf = parts.formatOf;
+    this.#keys = parts.keys;
+  }
+
+  /**
+   * Clones the snapshot and promotes the clone, which takes over the earlier history. So no data are copied. If this is
+   * interrupted before the promotion, the copy is missing under its name, and the next run sends everything. After the
+   * promotion, `finishRename` completes it.
+   */
+  async rollBackWithRecoveryPoint(
+    id: VolumeId,
+    job: JobId,
+    state: VolumeState,
+    to: SnapshotRef,
+    wallMs: number,
+  ): Promise<string> {
+    const dataset = datasetOf(this.#dataset, id);
+    const base = requireSnapshot(dataset, state, to);
+    if (state.encrypted) await this.#keys.load(await this.#zfs.own(dataset));
+    const staged = await this.#staging.prepare(id);
+    const local = asOptions({ ...this.#formatOf(undefined, state.isFileSystem).atRest, [REPLICA_PROPERTY]: job });
+    if (state.guest !== undefined) local.push("-o", `${GUEST_PROPERTY}=${checkedUid(state.guest)}`);
+    await this.#zfs.change("clone", ...local, `${dataset}@${base.name}`, staged);
+    // Release Quorate's holds, so that an administrator can destroy the recovery point. Do it before the rename,
+    // because nothing revisits the dataset later.
+    const beyond = state.versions.filter(({ order }) => order > base.order);
+    await this.#holds.releaseAll(beyond.map(({ name, holds }) => ({ snapshot: `${dataset}@${name}`, holds })));
+    return this.swap(id, wallMs);
+  }
+
+  /**
+   * Replaces a volume with its staged clone, which takes over the snapshots up to its origin.
+   * @returns the dataset of the recovery point that the old volume becomes
+   */
+  async swap(id: VolumeId, wallMs: number): Promise<string> {
+    const [dataset, staged] = [datasetOf(this.#dataset, id), stagedOf(this.#dataset, id)];
+    const kept = await this.setAside(id, wallMs);
+    await this.#zfs.change("promote", staged);
+    await this.#zfs.rename(staged, dataset);
+    return kept;
+  }
+
+  async setAside(id: VolumeId, wallMs: number): Promise<string> {
+    const kept = recoveryPointDataset(this.#dataset, id, wallMs);
+    const dataset = datasetOf(this.#dataset, id);
+    const own = await this.#zfs.own(dataset);
+    if (own !== undefined) await this.#formatOf(own).close(dataset, own);
+    await dropPartial(this.#zfs, dataset, own);
+    await this.#zfs.rename(dataset, kept);
+    return kept;
+  }
+
+  /**
+   * Completes a `rollBackWithRecoveryPoint` that was interrupted between its renames. @returns whether there was one
+   */
+  async finish(id: VolumeId): Promise<boolean> {
+    const staged = await this.#nameless(id);
+    if (staged === undefined) return false;
+    // Before the promotion, the clone depends on the copy that was set aside. An interrupted receive does not.
+    const origin = (await this.#zfs.origins(`${this.#dataset}/${STAGING}`)).get(staged)?.split("@")[0] ?? "";
+    if (isRecoveryPointOf(this.#dataset, id, origin)) await this.#zfs.change("promote", staged);
+    return this.finishRename(id);
+  }
+
+  /** Gives a staged clone that is already promoted its volume's name. @returns whether there was one */
+  async finishRename(id: VolumeId): Promise<boolean> {
+    const staged = await this.#nameless(id);
+    if (staged === undefined) return false;
+    const promoted = [...(await this.#zfs.origins(this.#dataset)).values()].some((of) => of.startsWith(`${staged}@`));
+    if (promoted) await this.#zfs.rename(staged, datasetOf(this.#dataset, id));
+    return promoted;
+  }
+
+  /** Promotes a copy's recovery points, so that they keep the shared snapshots. Call it before destroying the copy. */
+  async promoteRecoveryPoints(id: VolumeId): Promise<void> {
+    const dataset = datasetOf(this.#dataset, id);
+    for (const [point, origin] of await this.#zfs.origins(this.#dataset)) {
+      const ours = isRecoveryPointOf(this.#dataset, id, point) && origin.startsWith(`${dataset}@`);
+      if (ours) await this.#zfs.change("promote", point);
+    }
+    await this.releaseHolds(id);
+  }
+
+  /** See `StorageDriver.destroy`. Never -R: a clone may be another guest's disk. */
+  async destroyVolume(id: VolumeId): Promise<void> {
+    await this.finish(id);
+    await this.#staging.discard(id);
+    await this.releaseHolds(id);
+    const dataset = datasetOf(this.#dataset, id);
+    const known = await this.#zfs.properties([dataset]);
+    const own = known.get(dataset);
+    if (own === undefined) return;
+    await this.#formatOf(own).close(dataset, own);
+    await dropPartial(this.#zfs, dataset, own);
+    await this.#holds.releaseAll(snapshotsIn(known));
+    await this.#zfs.change("destroy", "-r", dataset);
+  }
+
+  /**
+   * Releases Quorate's holds on the volume's recovery points, left by an interrupted `rollBackWithRecoveryPoint` or a
+   * promotion.
+   */
+  async releaseHolds(id: VolumeId): Promise<void> {
+    const here = await this.#zfs.datasets(this.#dataset, 1);
+    const known = await this.#zfs.properties(
+      [...here].filter((dataset) => isRecoveryPointOf(this.#dataset, id, dataset)),
+    );
+    await this.#holds.releaseAll(snapshotsIn(known));
+  }
+
+  /** The staged dataset of the volume, if no dataset has the volume's name. */
+  async #nameless(id: VolumeId): Promise<string | undefined> {
+    const staged = stagedOf(this.#dataset, id);
+    const here = await this.#zfs.datasets(this.#dataset, 2);
+    return here.has(staged) && !here.has(datasetOf(this.#dataset, id)) ? staged : undefined;
+  }
+}
+
+export function snapshotsIn(known: ReadonlyMap<string, Properties>): { snapshot: string; holds: number }[] {
+  const snapshots = [...known].filter(([name]) => name.includes("@"));
+  return snapshots.map(([snapshot, of]) => ({ snapshot, holds: Number(of.get("userrefs")?.value ?? 0) }));
+}
+
+/** @throws QuorateError DataMissing */
+export function requireSnapshot(dataset: string, { versions }: VolumeState, to: SnapshotRef) {
+  const base = versions.find(({ id }) => id === to.id);
+  if (base !== undefined) return base;
+  throw new QuorateError("DataMissing", `${dataset} has no snapshot ${to.name} (GUID ${to.id}) to go back to`);
+}

@@ -1,0 +1,101 @@
+import { QuorateError } from "../../../../lib/errors.ts";
+import { writeDifferences } from "../../../host/index.ts";
+import { copyDifferences } from "../file-system.ts";
+import {
+  checkedJobOfSnapshot,
+  checkedLabel,
+  checkedUid,
+  snapshotName,
+  type VolumeId,
+  volumeName,
+  volumeOf,
+} from "../names.ts";
+import type { RestoreOrder, SnapshotAccess } from "../snapshot-access.ts";
+import { asOptions, GUEST_PROPERTY, REPLACED_PROPERTY, type Settings } from "./zfs-cli.ts";
+import { liftQuota } from "./zfs-file-system.ts";
+import { datasetOf, recoveryPointDataset } from "./zfs-names.ts";
+import type { ZfsParts } from "./zfs-parts.ts";
+import { localOf } from "./zfs-state.ts";
+
+const RESTORE = "restore";
+
+/** Exposes snapshots through clones, because userland ZFS has no `.zfs` folder and copies are never mounted. */
+export class ZfsSnapshots implements SnapshotAccess {
+  readonly #parts: ZfsParts;
+
+  constructor(parts: ZfsParts) {
+    this.#parts = parts;
+  }
+
+  async open(id: VolumeId, snapshotName: string, user: string): Promise<string> {
+    const { zfs, formatOf, keys } = this.#parts;
+    const view = this.#viewOf(id, user);
+    await this.#clone(id, snapshotName, view, {});
+    const own = (await zfs.own(view)) ?? new Map();
+    await keys.load(own);
+    return formatOf(own).open(view, own, "ReadOnly");
+  }
+
+  async close(id: VolumeId, user: string): Promise<void> {
+    const view = this.#viewOf(id, user);
+    if ((await this.#parts.zfs.own(view)) !== undefined) await this.#parts.zfs.change("destroy", "-r", view);
+  }
+
+  async closeAll(user: string): Promise<void> {
+    const { zfs, dataset: parent } = this.#parts;
+    const prefix = `${parent}/open-`;
+    for (const view of await zfs.datasets(parent, 1)) {
+      const id = volumeOf(view.slice(prefix.length, view.lastIndexOf(".")));
+      if (id !== undefined && view === this.#viewOf(id, user)) await this.close(id, user);
+    }
+  }
+
+  /**
+   * Restores by writing only the blocks that differ, which keeps the next incremental stream small. A ZFS rollback
+   * would destroy the newer snapshots.
+   */
+  async restore(id: VolumeId, { version, disk, keptAt, signal }: RestoreOrder): Promise<void> {
+    const { host, zfs, formatOf, dataset: parent } = this.#parts;
+    const [dataset, kept] = [datasetOf(parent, id), recoveryPointDataset(parent, id, keptAt)];
+    // No job has the id <vmid>-0, so replication prunes this snapshot once the recovery point is deleted.
+    const present = snapshotName(`${id.vmid}-0`, keptAt, new Set());
+    if ((await zfs.own(`${dataset}@${present}`)) === undefined) await zfs.change("snapshot", `${dataset}@${present}`);
+    const own = (await zfs.own(dataset)) ?? new Map();
+    const [format, guest] = [formatOf(own), localOf(own, GUEST_PROPERTY)];
+    const marks = { [REPLACED_PROPERTY]: "yes", ...(guest !== undefined && { [GUEST_PROPERTY]: checkedUid(guest) }) };
+    await this.#clone(id, present, kept, marks);
+    // Userland ZFS mounts every new clone.
+    await format.close(kept, (await zfs.own(kept)) ?? new Map());
+    // An abandoned restore may have left a different snapshot open.
+    await this.close(id, RESTORE);
+    // Lift the quota, because a file needs space twice while it is replaced.
+    const quota = format.isFileSystem ? await liftQuota(zfs, dataset) : 0;
+    try {
+      const write = format.isFileSystem ? copyDifferences : writeDifferences;
+      await write(host, await this.open(id, version, RESTORE), disk, signal);
+    } finally {
+      await this.close(id, RESTORE);
+      if (quota > 0) await format.grow(dataset, own, quota);
+    }
+  }
+
+  async link(to: VolumeId, guest: string, id: VolumeId, snapshotName: string): Promise<void> {
+    await this.#clone(id, snapshotName, datasetOf(this.#parts.dataset, to), { [GUEST_PROPERTY]: checkedUid(guest) });
+  }
+
+  async #clone(id: VolumeId, snapshotName: string, name: string, marks: Settings): Promise<void> {
+    const { zfs, formatOf, keys } = this.#parts;
+    checkedJobOfSnapshot(id, snapshotName);
+    const dataset = datasetOf(this.#parts.dataset, id);
+    const snapshot = `${dataset}@${snapshotName}`;
+    const known = await zfs.propertiesOnlyOf([dataset, snapshot, name]);
+    if (known.has(name)) return;
+    if (!known.has(snapshot)) throw new QuorateError("DataMissing", `${snapshot} is not on this host`);
+    await keys.load(known.get(dataset));
+    await zfs.change("clone", ...asOptions({ ...formatOf(known.get(dataset)).atRest, ...marks }), snapshot, name);
+  }
+
+  #viewOf(id: VolumeId, user: string): string {
+    return `${this.#parts.dataset}/open-${volumeName(id)}.${checkedLabel("user of a snapshot", user)}`;
+  }
+}

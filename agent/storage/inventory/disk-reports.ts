@@ -1,0 +1,114 @@
+/** Turns the states of a guest's volumes on this node into the entries of its DiskInventory. Pure. */
+import { type DiskReport, type Guest, nodeOfDisk, pendingVolumes, volumesOf } from "../../../crds/index.ts";
+import { rfc3339 } from "../../../lib/kube/index.ts";
+import { type HandoverRecord, newestCompleteSet } from "../../replication/jobs/index.ts";
+import { isOwnerId, latestSet, mirrorEpochOn, type Snapshot, type Stamp, type VolumeState } from "../drivers/index.ts";
+
+export interface HeldVolume {
+  readonly storageName: string;
+  readonly state: VolumeState;
+}
+
+/**
+ * @param held all volumes of one vmid
+ * @param guest the Guest with that vmid, if there is one
+ * @param isStandby its Guest has the volumes of its last stay at this site, not those that the peer sends
+ */
+export function diskReports(held: readonly HeldVolume[], guest: Guest | undefined, isStandby = false): DiskReport[] {
+  const copies = held.map(({ state }) => state).filter(({ replicaOf }) => replicaOf !== undefined);
+  const together =
+    isStandby || (guest === undefined && copies.every(({ replicaOf }) => isOwnerId(replicaOf)))
+      ? (latestSet(copies)?.volumes ?? [])
+      : startSet(held, guest);
+  return held.map(({ storageName, state }) => {
+    const { id, guest: uid, replicaOf } = state;
+    const mirrorEpoch = mirrorEpochOn([state]);
+    const place = {
+      vmid: id.vmid,
+      volume: id.volume,
+      storageName,
+      ...(uid !== undefined && { uid }),
+      ...(mirrorEpoch > 0 && { mirrorEpoch }),
+    };
+    if (replicaOf === undefined) return { ...place, role: "Own", ...ofOwnDisk(state) };
+    const { name } = newestCompleteSet(together.includes(state) ? together : [state]) ?? {};
+    const snapshot = state.versions.find((each) => each.name === name);
+    return snapshot === undefined
+      ? { ...place, role: "Incomplete" }
+      : { ...place, role: "Copy", ...ofSnapshot(snapshot) };
+  });
+}
+
+/** The copies from which the guest would start. A pending volume follows the others, and never holds them back. */
+function startSet(held: readonly HeldVolume[], guest: Guest | undefined): VolumeState[] {
+  if (guest === undefined) return [];
+  const isUsed = ({ storageName, state }: HeldVolume) =>
+    volumesOf(guest).some((it) => it.replicate && it.name === state.id.volume && it.storageName === storageName);
+  const replicated = held
+    .filter((each) => each.state.replicaOf !== undefined && isUsed(each))
+    .map(({ state }) => state);
+  const pending = pendingVolumes(guest);
+  if (pending.size === 0) return replicated;
+  const set = newestCompleteSet(replicated.filter(({ id }) => !pending.has(id.volume)));
+  return replicated.filter(
+    ({ id, versions }) => !pending.has(id.volume) || versions.some(({ name }) => name === set?.name),
+  );
+}
+
+/**
+ * Copies that were rolled back after a live migration get their last state back at a failover, so they rank with that.
+ * @param recoveryPoints the names of those on this node
+ */
+export function withHandover(
+  reports: readonly DiskReport[],
+  held: readonly HeldVolume[],
+  { volumes, dataTime }: HandoverRecord,
+  recoveryPoints: readonly string[],
+): readonly DiskReport[] {
+  // By the stamp, which also holds after a run back that reached only some volumes, and after an interrupted start.
+  const isAt = (volume: string, snapshot: string) => {
+    const { versions } = held.find(({ state }) => state.id.volume === volume)?.state ?? {};
+    const { stamp } = versions?.find(({ id }) => id === snapshot) ?? {};
+    const report = reports.find((each) => each.volume === volume);
+    return stamp !== undefined && report?.run === stamp.run && report.sequence === stamp.sequence;
+  };
+  if (!volumes.every(({ ref, version, branch }) => isAt(ref.volume, version) && recoveryPoints.includes(branch)))
+    return reports;
+  return reports.map((report) => {
+    const isKept = volumes.some(({ ref }) => ref.volume === report.volume);
+    return isKept && dataTime !== undefined ? { ...report, final: true, dataTime } : report;
+  });
+}
+
+/** The guest's volumes that it last ran with on this node, and that a storage which could be read does not have. */
+export function missingDisks(
+  guest: Guest,
+  node: string,
+  has: (storage: string, volume: string) => boolean,
+): DiskReport[] {
+  const { vmid, volumes = [] } = guest.status ?? {};
+  if (vmid === undefined) return [];
+  return volumesOf(guest)
+    .filter(({ name }) => volumes.some((known) => known.name === name) && nodeOfDisk(guest, name) === node)
+    .filter(({ name, storageName }) => !has(storageName, name))
+    .map(({ name: volume, storageName }) => ({ vmid, volume, storageName, role: "Missing" }));
+}
+
+type Lineage = Partial<Stamp> & Pick<DiskReport, "snapshotName">;
+
+function ofSnapshot({ name, stamp, createdAt }: Snapshot): Lineage {
+  return { snapshotName: name, dataTime: rfc3339(createdAt * 1000), ...(stamp && withoutEpoch(stamp)) };
+}
+
+function ofOwnDisk({ stamp, versions }: VolumeState): Lineage {
+  const newest = versions.at(-1);
+  if (stamp === undefined) return {};
+  // It was taken over from a copy, and has not been run with.
+  if (stamp.sequence > 0) return { ...withoutEpoch(stamp), ...(newest && { snapshotName: newest.name }) };
+  const { dataTime } = newest?.stamp?.run === stamp.run ? newest.stamp : stamp;
+  return { run: stamp.run, final: true, dataTime };
+}
+
+function withoutEpoch({ epoch: _, volumes: _count, sourceDataTime: _time, ...stamp }: Stamp): Lineage {
+  return stamp;
+}

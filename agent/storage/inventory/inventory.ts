@@ -1,0 +1,324 @@
+import { isDeepStrictEqual } from "node:util";
+import {
+  conditionOf,
+  DISK_INVENTORIES,
+  type DiskInventory,
+  type DiskInventoryStatus,
+  type DiskRemoval,
+  type DiskReport,
+  dataByNode,
+  type Finding,
+  findCondition,
+  type Guest,
+  type NodeData,
+  STORE_WENT_BACK,
+  type StorageReport,
+} from "../../../crds/index.ts";
+import { classify, QuorateError } from "../../../lib/errors.ts";
+import { gauge, rfc3339, type WatchCache } from "../../../lib/kube/index.ts";
+import type { NodeCaches } from "../../caches.ts";
+import type { NodeAgentOptions } from "../../options.ts";
+import { readHandover } from "../../replication/jobs/index.ts";
+import type { SyncCopies } from "../../replication/sync/index.ts";
+import { type GuestLocks, KeyedMutex, watchOf, writeStatus } from "../../runtime/index.ts";
+import type { StorageChange, Storages } from "../drivers/index.ts";
+import { diskReports, missingDisks, withHandover } from "./disk-reports.ts";
+import { removeDisks } from "./removal.ts";
+import { StorageObserver } from "./storage-observer.ts";
+
+export interface InventoryOptions
+  extends Pick<NodeAgentOptions, "node" | "namespace" | "host" | "client" | "clock" | "log" | "random"> {
+  readonly caches: NodeCaches;
+  readonly storages: Storages;
+  readonly locks: GuestLocks;
+  readonly syncCopies?: Pick<SyncCopies, "shownIn">;
+  /** How many members this host's corosync has. */
+  readonly members: () => number;
+  /** See `removeDisks`. */
+  readonly isInUse: (vmid: number) => Promise<boolean>;
+  readonly forget: (removal: DiskRemoval) => Promise<void>;
+}
+
+/** A copy that only advances is reported this often, or three times within its guest's `maxDataAgeSeconds`. */
+const ADVANCE_MS = 60_000;
+/** For so long after a change of the members, HA may be about to choose a copy. */
+const ALERT_MS = 60_000;
+const REMOVE_AGAIN_MS = 5_000;
+const MOST_DISKS = 4096;
+
+const storageAvailable = gauge(
+  "quorate_storage_available",
+  "1 for each local storage that guests can use; 0 when it has been missing, suspended or full for a minute.",
+  ["namespace", "storage"],
+);
+
+const storageFree = gauge("quorate_storage_free_bytes", "Free space on each local storage.", ["namespace", "storage"]);
+
+/** Reads what this node's storages hold, and reports it in the node's DiskInventory. */
+export class Inventory {
+  readonly #options: InventoryOptions;
+  readonly #object: WatchCache<DiskInventory>;
+  readonly #observers = new Map<string, StorageObserver>();
+  readonly #mutex = new KeyedMutex();
+  /** Vmids with changes that are not reported yet. */
+  readonly #advanced = new Set<number>();
+  readonly #fulfilled = new WeakSet<DiskRemoval>();
+  #isUrgent = true;
+  #reportedAt = -Infinity;
+  #removeAt = -Infinity;
+  #members = { count: 0, since: -Infinity };
+  #written: DiskInventory | undefined;
+  #restoredAt: string | undefined;
+  #disks: readonly DiskReport[] = [];
+
+  constructor(options: InventoryOptions) {
+    const { node, storages } = options;
+    this.#options = options;
+    const fieldSelector = `metadata.name=${node}`;
+    this.#object = watchOf(options, DISK_INVENTORIES, { name: "agent-inventory", fieldSelector });
+    storages.onChange((change) => this.#changed(change));
+  }
+
+  /** The local storages, as they are reported. */
+  get storages(): StorageReport[] {
+    return [...this.#observers.values()].map(({ report }) => report);
+  }
+
+  /** What is known here of a guest, without a new read. */
+  disksOf({ status }: Guest): DiskReport[] {
+    return this.#disks.filter(({ vmid, role }) => vmid === status?.vmid && role !== "Branch");
+  }
+
+  /** Whether a local storage is known to have no recovery point, without a new read. */
+  hasNoRecoveryPoints(storage: string): boolean {
+    return this.#observers.get(storage)?.hasNoRecoveryPoints === true;
+  }
+
+  /** Reports what is due, and removes what a person wants removed. Called about once a second. */
+  async reconcile(): Promise<void> {
+    const { caches, clock, members } = this.#options;
+    if (!caches.continues() || (caches.cluster()?.spec.storages ?? []).length === 0) return;
+    this.#object.start().catch(() => undefined);
+    const now = clock.elapsedMs();
+    if (members() !== this.#members.count) this.#members = { count: members(), since: now };
+    this.#handleRestore();
+    const isLate = this.#advanced.size > 0 && (now - this.#reportedAt >= ADVANCE_MS || this.#isAwaited(now));
+    const isLost = this.#object.synced && this.#stored()?.status === undefined;
+    if (this.#isUrgent || isLate || isLost || this.#local().some(({ observer }) => observer.isCheckDue))
+      await this.#report();
+    const requests = this.#stored()?.spec.remove ?? [];
+    if (requests.length === 0 || now < this.#removeAt) return;
+    // A command on a failed pool could hold up the reports.
+    const reachable = this.#disks.filter(({ storageName }) => this.#observers.get(storageName)?.isWell);
+    this.#removeAt = now + REMOVE_AGAIN_MS;
+    await removeDisks(requests, reachable, this.#fulfilled, this.#options);
+  }
+
+  /** Reports all changes so far. If the API server is away, `reconcile` does that later. */
+  async flush(): Promise<void> {
+    this.#isUrgent = true;
+    await this.#report().catch((error: unknown) =>
+      this.#options.log.warn(`disks not reported: ${classify(error).message}`),
+    );
+  }
+
+  /**
+   * What the guest would start from here, read from the storages.
+   * @returns undefined while one of them does not work, and is not reported as failed yet
+   */
+  async dataOf(guest: Guest, storageNames: readonly string[]): Promise<NodeData | undefined> {
+    const { caches, clock, node } = this.#options;
+    const used = this.#local().filter(({ name }) => storageNames.includes(name));
+    for (const { observer } of used) observer.changed(guest.status?.vmid);
+    await Promise.all(used.map(({ observer, driver }) => observer.read(driver, true)));
+    const cluster = caches.cluster();
+    if (cluster === undefined || used.some(({ observer }) => !observer.isWell && observer.state === "Available"))
+      return undefined;
+    const inventories = [
+      { metadata: { name: node }, status: { storages: this.storages, disks: await this.#reports([guest]) } },
+    ];
+    return dataByNode(guest, [node], { cluster, inventories, jobs: [], wallMs: clock.wallMs() }).get(node);
+  }
+
+  async close(): Promise<void> {
+    for (const observer of this.#observers.values()) observer.close();
+    await this.#object.stop();
+  }
+
+  /** A restored object shows the disks of the time of the backup. */
+  #handleRestore(): void {
+    const { status, lastTransitionTime } = findCondition(this.#options.caches.cluster(), STORE_WENT_BACK) ?? {};
+    if (status !== "True" || lastTransitionTime === this.#restoredAt) return;
+    this.#restoredAt = lastTransitionTime;
+    this.#written = undefined;
+    this.#isUrgent = true;
+  }
+
+  #changed({ storage, vmid, snapshots }: StorageChange): void {
+    this.#observers.get(storage)?.changed(vmid);
+    if (vmid === undefined || snapshots === undefined) {
+      this.#observers.get(storage)?.recoveryPointsChanged();
+      this.#isUrgent = true;
+      return;
+    }
+    this.#advanced.add(vmid);
+    const { stamp } = snapshots;
+    const shown = this.#disks.find((disk) => disk.vmid === vmid && disk.role !== "Branch");
+    if (stamp === undefined) this.#isUrgent ||= shown?.run === undefined;
+    else if (shown?.role !== "Copy" || shown.run !== stamp.run || shown.final !== stamp.final) this.#isUrgent = true;
+    else this.#isUrgent ||= Date.parse(stamp.dataTime) - Date.parse(shown.dataTime ?? "") >= this.#periodOf(vmid);
+  }
+
+  #periodOf(vmid: number): number {
+    const { caches } = this.#options;
+    const name = caches.guests().find(({ status }) => status?.vmid === vmid)?.metadata.name ?? "";
+    return Math.min(ADVANCE_MS, ((caches.resource(name)?.spec.maxDataAgeSeconds ?? Infinity) * 1000) / 3);
+  }
+
+  /** HA is about to choose among the copies, or may be. */
+  #isAwaited(now: number): boolean {
+    const { caches } = this.#options;
+    if (now - this.#members.since < ALERT_MS) return true;
+    return caches.resources().some(({ metadata, status }) => {
+      const isChosenFor = status?.state === "Fence" || status?.state === "Recovery";
+      return isChosenFor && this.#advanced.has(caches.guest(metadata.name)?.status?.vmid ?? 0);
+    });
+  }
+
+  #local() {
+    const { caches, storages, clock } = this.#options;
+    const local = (caches.cluster()?.spec.storages ?? []).flatMap(({ name }) => {
+      const driver = storages.of(name);
+      if (driver === undefined || driver.shared) return [];
+      const observer = this.#observers.get(name) ?? new StorageObserver(name, clock);
+      this.#observers.set(name, observer);
+      return [{ name, driver, observer }];
+    });
+    for (const [storage, { state, freeBytes }] of this.#observers) {
+      const labels = { namespace: this.#options.namespace, storage };
+      const isLocal = local.some(({ name }) => name === storage);
+      if (isLocal && freeBytes !== undefined && state !== "Missing") storageFree.set(labels, freeBytes);
+      else storageFree.remove(labels);
+      if (isLocal) storageAvailable.set(labels, state === "Available" ? 1 : 0);
+      else {
+        this.#observers.get(storage)?.close();
+        this.#observers.delete(storage);
+        storageAvailable.remove(labels);
+      }
+    }
+    return local;
+  }
+
+  #report(): Promise<void> {
+    return this.#mutex.run("report", async () => {
+      const { caches, clock } = this.#options;
+      const isAll =
+        this.#isUrgent || clock.elapsedMs() - this.#reportedAt >= ADVANCE_MS || this.#isAwaited(clock.elapsedMs());
+      this.#isUrgent = false;
+      if (isAll) this.#advanced.clear();
+      try {
+        await Promise.all(this.#local().map(({ observer, driver }) => observer.read(driver, false)));
+        const disks = await this.#reports(caches.guests());
+        // A check of the pools must not turn into a report of each copy that has advanced.
+        const isSame = this.#stored()?.status !== undefined && roles(disks) === roles(this.#disks);
+        if (!isAll && isSame && isDeepStrictEqual(this.storages, this.#written?.status?.storages)) return;
+        this.#disks = disks;
+        await this.#write(disks);
+        this.#reportedAt = clock.elapsedMs();
+      } catch (error) {
+        this.#isUrgent = true;
+        throw error;
+      }
+    });
+  }
+
+  async #reports(guests: readonly Guest[]): Promise<DiskReport[]> {
+    const observers = [...this.#observers];
+    const byVmid = new Map(guests.map((guest) => [guest.status?.vmid, guest]));
+    const held = observers.flatMap(([storageName, { volumes }]) =>
+      [...volumes.values()].flat().map((state) => ({ storageName, state })),
+    );
+    const missing = guests.flatMap((guest) =>
+      missingDisks(guest, this.#options.node, (storage, volume) => {
+        const observer = this.#observers.get(storage);
+        return (
+          observer?.isWell !== true ||
+          (observer.volumes.get(guest.status?.vmid ?? 0) ?? []).some(({ id }) => id.volume === volume)
+        );
+      }),
+    );
+    const recoveryPoints = observers.flatMap(([, observer]) => observer.recoveryPoints);
+    const recoveryPointNames = observers.flatMap(([, observer]) => observer.recoveryPointNames);
+    const found: DiskReport[] = [];
+    for (const [vmid, all] of Map.groupBy(held, ({ state }) => state.id.vmid)) {
+      const guest = byVmid.get(vmid);
+      const plain = diskReports(all, guest, guest && this.#options.locks.isHeld(guest.metadata.name, "Standby"));
+      const reports = (guest && (await this.#options.syncCopies?.shownIn(plain, guest))) ?? plain;
+      const hasRecoveryPoint = recoveryPoints.some((point) => point.vmid === vmid);
+      // A start reports a damaged record.
+      const handover = hasRecoveryPoint
+        ? await readHandover(this.#options.host, vmid).catch(() => undefined)
+        : undefined;
+      found.push(...(handover === undefined ? reports : withHandover(reports, all, handover, recoveryPointNames)));
+    }
+    return [...found, ...missing, ...recoveryPoints].sort((a, b) => a.vmid - b.vmid);
+  }
+
+  #stored(): DiskInventory | undefined {
+    return this.#object.get(`${this.#options.namespace}/${this.#options.node}`);
+  }
+
+  async #write(disks: DiskReport[]): Promise<void> {
+    const { client, clock, caches, namespace, node: name } = this.#options;
+    const { uid } = caches.self()?.metadata ?? {};
+    if (uid === undefined)
+      throw new QuorateError("ClusterNotFound", `there is no ClusterNode "${name}" to report disks for`);
+    const before = this.#stored();
+    const status = statusOf(this.storages, disks, before, rfc3339(clock.wallMs()));
+    if (isDeepStrictEqual(status, before?.status) && isDeepStrictEqual(status, this.#written?.status)) return;
+    if (before === undefined && (await client.get(DISK_INVENTORIES, { namespace, name })) === undefined) {
+      const ownerReferences = [{ apiVersion: DISK_INVENTORIES.apiVersion, kind: "ClusterNode", name, uid }];
+      await client.create(DISK_INVENTORIES, { metadata: { namespace, name, ownerReferences }, spec: {} });
+    }
+    const inventory = { metadata: { namespace, name }, spec: {} } as DiskInventory;
+    this.#written = await writeStatus(this.#options, DISK_INVENTORIES, inventory, status);
+  }
+}
+
+function roles(disks: readonly DiskReport[]): string {
+  return disks
+    .map(
+      ({ vmid, volume, storageName, role, run, final }) => `${vmid} ${volume} ${storageName} ${role} ${run} ${final}`,
+    )
+    .join();
+}
+
+function statusOf(
+  storages: StorageReport[],
+  disks: DiskReport[],
+  before: DiskInventory | undefined,
+  wall: string,
+): DiskInventoryStatus {
+  const count = (role: DiskReport["role"]) => disks.filter((disk) => disk.role === role).length;
+  const isCut = disks.length > MOST_DISKS;
+  const { generation = 1 } = before?.metadata ?? {};
+  return {
+    summary: `disks: ${count("Own")}, copies: ${count("Copy")}, branches: ${count("Branch")}`,
+    storages,
+    // Recovery points go first: no guest starts from them.
+    disks: isCut
+      ? disks.toSorted((a, b) => Number(a.role === "Branch") - Number(b.role === "Branch")).slice(0, MOST_DISKS)
+      : disks,
+    conditions: [conditionOf(readyOf(storages, disks.length), before?.status?.conditions, generation, wall)],
+  };
+}
+
+function readyOf(storages: readonly StorageReport[], disks: number): Finding {
+  const type = "Ready";
+  const failed = storages.find(({ state }) => state !== "Available");
+  if (failed !== undefined)
+    return { type, status: "False", reason: "StorageFailed", message: `storage "${failed.name}" is ${failed.state}` };
+  if (disks <= MOST_DISKS) return { type, status: "True", reason: "Reported", message: "all storages were read" };
+  const message = `the node has ${disks} disks, copies and recovery points, and only ${MOST_DISKS} are listed; HA uses no others. Remove recovery points or guests`;
+  return { type, status: "False", reason: "TooManyDisks", message };
+}

@@ -1,0 +1,48 @@
+/** Destroys the data of a guest that a person has removed by name. */
+import type { DiskRemoval, DiskReport } from "../../../crds/index.ts";
+import type { Logger } from "../../../lib/log.ts";
+import type { NodeCaches } from "../../caches.ts";
+import type { Storages } from "../drivers/index.ts";
+
+interface RemovalParts {
+  readonly caches: Pick<NodeCaches, "guests" | "readable">;
+  readonly storages: Storages;
+  readonly log: Logger;
+  /** Whether a guest with this vmid may have a process or synchronous clones on this host. */
+  readonly isInUse: (vmid: number) => Promise<boolean>;
+  /** Removes the host's records of the guest, so that its name can be used again. */
+  readonly forget: (removal: DiskRemoval) => Promise<void>;
+}
+
+/**
+ * Nothing is removed of a vmid that a Guest has or a process uses, and only what records the named uid.
+ * @param fulfilled the wishes that were carried out. They cost nothing more, until a disk of theirs shows up or their
+ * object is read again.
+ */
+export async function removeDisks(
+  requests: readonly DiskRemoval[],
+  disks: readonly DiskReport[],
+  fulfilled: WeakSet<DiskRemoval>,
+  parts: RemovalParts,
+): Promise<void> {
+  const { caches, storages, log, isInUse, forget } = parts;
+  for (const request of requests) {
+    const { vmid, uid } = request;
+    const doomed = disks.filter((disk) => disk.vmid === vmid && disk.uid === uid && disk.role !== "Missing");
+    if (!caches.readable || (doomed.length === 0 && fulfilled.has(request))) continue;
+    if (caches.guests().some(({ spec, status }) => (status?.vmid ?? spec.vmid) === vmid) || (await isInUse(vmid)))
+      continue;
+    for (const storageName of new Set(doomed.map((disk) => disk.storageName))) {
+      const driver = storages.of(storageName);
+      if (driver === undefined) continue;
+      // Recovery points may be clones of the volumes.
+      for (const { name, volume, guest } of (await driver.recoveryPoints?.list()) ?? [])
+        if (volume.vmid === vmid && guest === uid) await driver.recoveryPoints?.destroy(name);
+      for (const { id, guest } of await driver.list())
+        if (id.vmid === vmid && guest === uid) await driver.destroy?.(id);
+    }
+    await forget(request);
+    fulfilled.add(request);
+    if (doomed.length > 0) log.warn({ vmid, uid }, "the disks of a removed guest are destroyed");
+  }
+}

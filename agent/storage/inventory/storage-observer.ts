@@ -1,0 +1,196 @@
+/** What one local storage holds, as it was last read. Only what has changed is read again. */
+import type { DiskReport, StorageReport, StorageState } from "../../../crds/index.ts";
+import type { Clock } from "../../../lib/clock.ts";
+import { classify } from "../../../lib/errors.ts";
+import { rfc3339 } from "../../../lib/kube/index.ts";
+import type { FoundVolume, StorageDriver, VolumeState } from "../drivers/index.ts";
+
+/** A pool may be imported a while after the boot, or be full for a moment. Guests leave it only after this. */
+const FAILS_AFTER_MS = 60_000;
+const HEALTH_EVERY_MS = 20_000;
+const WHILE_UNWELL_MS = 3_000;
+/** Changes that others made are found within this time. */
+const LIST_EVERY_MS = 120_000;
+/** Commands on a suspended pool may never return. */
+const HANGS_AFTER_MS = 20_000;
+
+export class StorageObserver {
+  /** By vmid. */
+  volumes = new Map<number, VolumeState[]>();
+  recoveryPoints: DiskReport[] = [];
+  recoveryPointNames: readonly string[] = [];
+  /** As of the last check of its health. */
+  freeBytes: number | undefined;
+  readonly #name: string;
+  readonly #clock: Clock;
+  /** Vmids whose volumes have changed, or all. */
+  #stale: Set<number> | "All" = "All";
+  #areRecoveryPointsStale = true;
+  #isListed = true;
+  #found: StorageState | undefined;
+  #unwellSince: number | undefined;
+  /**
+   * Since when the storage itself has answered with this state. A check that fails or hangs does not show that guests
+   * cannot write.
+   */
+  #answer: { readonly state: StorageState; readonly time: string } | undefined;
+  #checkedAt = -Infinity;
+  #listedAt = -Infinity;
+  /** `StorageDriver.revision` before the last full listing, unless a part of that or of a later one failed. */
+  #revision: string | undefined;
+  readonly #closed = new AbortController();
+  #reading: Promise<void> | undefined;
+
+  constructor(name: string, clock: Clock) {
+    this.#name = name;
+    this.#clock = clock;
+  }
+
+  /** It worked when it was last read, so `volumes` are true. */
+  get isWell(): boolean {
+    return this.#found === "Available" && this.#isListed;
+  }
+
+  get hasNoRecoveryPoints(): boolean {
+    return (
+      this.isWell && this.#revision !== undefined && !this.#areRecoveryPointsStale && this.recoveryPoints.length === 0
+    );
+  }
+
+  /** As it is reported. */
+  get state(): StorageState {
+    const hasFailed = this.#clock.elapsedMs() - (this.#unwellSince ?? Infinity) >= FAILS_AFTER_MS;
+    return hasFailed ? (this.#found ?? "Suspended") : "Available";
+  }
+
+  get report(): StorageReport {
+    const { state } = this;
+    const failureTime = state !== "Available" && this.#answer?.state === state ? this.#answer.time : undefined;
+    return { name: this.#name, state, ...(failureTime !== undefined && { failureTime }) };
+  }
+
+  get isCheckDue(): boolean {
+    return this.#clock.elapsedMs() - this.#checkedAt >= (this.isWell ? HEALTH_EVERY_MS : WHILE_UNWELL_MS);
+  }
+
+  /** @param vmid absent: any volume or recovery point */
+  changed(vmid?: number): void {
+    if (vmid === undefined) this.#stale = "All";
+    else if (this.#stale !== "All") this.#stale.add(vmid);
+  }
+
+  recoveryPointsChanged(): void {
+    this.#areRecoveryPointsStale = true;
+  }
+
+  close(): void {
+    this.#closed.abort();
+  }
+
+  /** Reads all changes that were told before this call. Never throws, and does not wait for a storage that hangs. */
+  async read(driver: StorageDriver, checksHealth: boolean): Promise<void> {
+    const over = new AbortController();
+    const began = this.#clock.elapsedMs();
+    const turn = async () => {
+      while (this.#reading !== undefined)
+        await Promise.race([this.#reading, hung]).then(() => over.signal.throwIfAborted());
+      this.#reading = this.#read(driver, checksHealth || this.isCheckDue).finally(() => {
+        this.#reading = undefined;
+      });
+      await this.#reading;
+    };
+    const hung = this.#clock.sleep(HANGS_AFTER_MS, over.signal).then(
+      () => {
+        this.#answer = undefined;
+        this.#isFound("Suspended", began);
+        over.abort();
+      },
+      () => undefined,
+    );
+    await Promise.race([turn().catch(() => undefined), hung]);
+    over.abort();
+  }
+
+  async #read(driver: StorageDriver, checksHealth: boolean): Promise<void> {
+    const began = this.#clock.elapsedMs();
+    const isListDue = began - this.#listedAt >= LIST_EVERY_MS;
+    let stale = !this.isWell ? "All" : this.#stale;
+    this.#stale = new Set();
+    const noteFree = (bytes: number) => {
+      this.freeBytes = bytes;
+    };
+    try {
+      const state = checksHealth ? ((await driver.health?.(noteFree)) ?? "Available") : (this.#found ?? "Available");
+      if (checksHealth) this.#checkedAt = began;
+      if (checksHealth && this.#answer?.state !== state) this.#answer = { state, time: rfc3339(this.#clock.wallMs()) };
+      if (state === "Missing" || state === "Suspended") return this.#isFound(state, began);
+      if (isListDue || stale === "All") {
+        const revision = await driver.revision?.(this.#closed.signal).catch(() => undefined);
+        if (revision === undefined || revision !== this.#revision) stale = "All";
+        this.#revision = revision;
+        this.#listedAt = began;
+      }
+      try {
+        if (stale === "All" || stale.size > 0) await this.#list(driver, stale);
+        this.#isListed = true;
+      } catch (error) {
+        // A listing may fail on a busy pool. Starts wait for the next one, but only the pool's health ends running
+        // guests.
+        if (driver.health === undefined || classify(error).reason === "StorageMissing") throw error;
+        this.#isListed = false;
+      }
+      this.#isFound(state, began);
+    } catch (error) {
+      this.#answer = undefined;
+      this.#checkedAt = began;
+      this.#isFound(classify(error).reason === "StorageMissing" ? "Missing" : "Suspended", began);
+    }
+  }
+
+  async #list(driver: StorageDriver, stale: Set<number> | "All"): Promise<void> {
+    const isStale = (vmid: number) => stale === "All" || stale.has(vmid);
+    const found = (await driver.list()).filter(({ id }) => isStale(id.vmid));
+    const listAgain = (): undefined => {
+      this.#revision = undefined;
+    };
+    const states = found.length === 0 ? [] : await inspectAll(driver, found, listAgain);
+    const listsRecoveryPoints = stale === "All" || this.#areRecoveryPointsStale;
+    this.#areRecoveryPointsStale = false;
+    // No guest starts from a recovery point, so a damaged one says nothing about the pool.
+    const recoveryPoints = listsRecoveryPoints ? await driver.recoveryPoints?.list().catch(listAgain) : undefined;
+    const owned = states.map((state, i) => ({ ...found[i], ...state })).filter(({ exists }) => exists);
+    const kept = [...this.volumes].filter(([vmid]) => !isStale(vmid));
+    this.volumes = new Map([...kept, ...Map.groupBy(owned, ({ id }) => id.vmid)]);
+    if (recoveryPoints === undefined) return;
+    this.recoveryPointNames = recoveryPoints.map(({ name }) => name);
+    this.recoveryPoints = recoveryPoints.map(({ volume: { vmid, volume }, guest: uid }) => {
+      return { vmid, volume, storageName: this.#name, role: "Branch", ...(uid !== undefined && { uid }) };
+    });
+  }
+
+  #isFound(state: StorageState, since: number): void {
+    this.#found = state;
+    this.#unwellSince = state === "Available" ? undefined : (this.#unwellSince ?? since);
+  }
+}
+
+/**
+ * One damaged volume is no failure of its pool, which would end all guests on it. It is reported without a lineage, so
+ * no start is chosen for it.
+ */
+async function inspectAll(
+  driver: StorageDriver,
+  found: readonly FoundVolume[],
+  onDamage: () => void,
+): Promise<VolumeState[]> {
+  try {
+    return await driver.inspect(found.map(({ id }) => id));
+  } catch (error) {
+    if (!["StorageFailed", "UnreadableGuid"].includes(classify(error).reason)) throw error;
+    onDamage();
+    if (found.length === 1) return found.map(({ id }) => ({ id, exists: true, versions: [] }));
+    const states: VolumeState[] = [];
+    for (const volume of found) states.push(...(await inspectAll(driver, [volume], onDamage)));
+    return states;
+  }
+}

@@ -1,0 +1,361 @@
+/**
+ * One attempt to move volumes of a guest. The guest uses its old disks, and its jobs replicate them, until the new
+ * disks and their copies are complete. The last run to each target has both, so a failover finds a copy whichever
+ * storage the status names.
+ */
+import { isDeepStrictEqual } from "node:util";
+import { bytesOf, currentRun, type Guest, nodeOfDisk, type VolumeMove, volumeMoves } from "../../../crds/index.ts";
+import { classify, QuorateError } from "../../../lib/errors.ts";
+import { type Disk, type DiskMirrors, type GuestDefinition, guestDefinition } from "../../guests/drivers/index.ts";
+import { runsHere } from "../../guests/owner/index.ts";
+import { requireNoRestore } from "../../protection/snapshots/index.ts";
+import { type ReplicationParts, targetOf } from "../../replication/jobs/index.ts";
+import type { GuestLock } from "../../runtime/index.ts";
+import { type GuestVolume, stampOfRun } from "../drivers/index.ts";
+import type { CopyOptions, DiskPair, SyncMode } from "./disk-copier.ts";
+import type { Journal, Journals } from "./journal.ts";
+import { copyingJobs, type MoveView, obstacleTo, obstacleToRuns, waiting } from "./obstacles.ts";
+import { adoptLeftover, driverOf, type MoveParts, retire } from "./parts.ts";
+import { requireSpace, type Source, sourceOf } from "./preflight.ts";
+import type { Obstacle } from "./reports.ts";
+import { confirmedView } from "./view.ts";
+
+const POLL_MS = 250;
+/** A machine is paused only when its mirrors have no more than this left. */
+const CONVERGED_BYTES = 8 * 2 ** 20;
+const PAUSE_LIMIT_MS = 10_000;
+/** Jobs pause during the last runs. So the new disks are sent again until that is quick, or this often. */
+const [QUICK_RUN_MS, MOST_ROUNDS] = [10_000, 4];
+/** The local copy is worth this many tries of the runs. */
+const [TRIES, RETRY_MS] = [6, 20_000];
+const STOP_WITHIN_MS = 600_000;
+
+export class Attempt {
+  /** Fewer than were asked for, if a running guest cannot switch all. */
+  moves: readonly VolumeMove[];
+  readonly #parts: MoveParts;
+  readonly #journals: Journals;
+  readonly #guest: Guest;
+  readonly #definition: GuestDefinition;
+  readonly #lock: GuestLock;
+  #sources: readonly Source[] = [];
+  #disks: Disk[] = [];
+  #mirrors: DiskMirrors | undefined;
+  /** Those of the last runs. */
+  #targets: readonly string[] = [];
+
+  constructor(parts: MoveParts, journals: Journals, guest: Guest, lock: GuestLock) {
+    this.moves = volumeMoves(guest);
+    this.#parts = parts;
+    this.#journals = journals;
+    this.#guest = guest;
+    this.#definition = guestDefinition(guest, parts.namespace);
+    this.#lock = lock;
+  }
+
+  get hasSharedTarget(): boolean {
+    return this.moves.some(({ targetStorageName }) => this.#parts.storages.of(targetStorageName)?.shared);
+  }
+
+  /** Ends with a journal that says what to do next, or fails before there is one. */
+  async run(): Promise<void> {
+    const { drivers } = this.#parts;
+    const isRunning = await runsHere(drivers, this.#definition);
+    const isContainer = this.#guest.spec.container !== undefined;
+    const sizes = isRunning && !isContainer ? await this.#chooseLive() : undefined;
+    const journal = await this.#begin(await this.#confirm(), isRunning, sizes);
+    const switcher = drivers.switcher(this.#definition);
+    using mirrors =
+      journal.mirrorId === undefined ? undefined : await switcher?.open(this.#definition, journal.mirrorId);
+    this.#mirrors = mirrors;
+    await this.#copy(isRunning);
+    if (mirrors !== undefined) await this.#retrying(() => this.#seed().then(() => this.#lastRuns()));
+    else {
+      await this.#retrying(() => this.#seed(isRunning));
+      if (isRunning) await this.#syncStopped();
+      await this.#lastRuns();
+    }
+    await this.#commit(journal);
+  }
+
+  /** @returns the sizes of the machine's disks */
+  async #chooseLive(): Promise<ReadonlyMap<string, number>> {
+    const sizes = (await this.#parts.drivers.switcher(this.#definition)?.volumes(this.#definition)) ?? new Map();
+    const live = this.moves.filter(({ name }) => sizes.has(name));
+    if (live.length === 0) {
+      const { name, namespace } = this.#definition;
+      const volumes = this.moves.map((move) => `"${move.name}"`).join(", ");
+      throw new QuorateError(
+        "WaitingForStop",
+        `volume ${volumes} moves only while the guest is stopped: kubectl quorate stop ${name} -n ${namespace}`,
+      );
+    }
+    this.moves = live;
+    return sizes;
+  }
+
+  /** @throws QuorateError if the objects do not ask for these moves, or forbid them */
+  async #confirm(): Promise<MoveView> {
+    const view = await confirmedView(this.#parts, this.#guest);
+    const wanted = volumeMoves(view.guest);
+    const isWanted = this.moves.every((move) => wanted.some((other) => isDeepStrictEqual(move, other)));
+    const obstacle = isWanted
+      ? (obstacleTo(this.moves, view) ?? obstacleToRuns(view))
+      : waiting("the spec has changed");
+    if (obstacle !== undefined) throw failure(obstacle);
+    this.#lock.signal.throwIfAborted();
+    return view;
+  }
+
+  async #begin(view: MoveView, isRunning: boolean, sizes: ReadonlyMap<string, number> | undefined): Promise<Journal> {
+    const [parts, { guest }, { namespace, name, driver, unit, uid = "" }] = [this.#parts, view, this.#definition];
+    const pairs = this.#definition.volumes.flatMap(({ vmid, volume, storage, sizeBytes, fileSystem }): DiskPair[] => {
+      const target = this.moves.find((move) => move.name === volume)?.targetStorageName;
+      const from = { vmid, volume, storage, guest: uid };
+      if (target === undefined) return [];
+      const size = Math.max(sizeBytes, sizes?.get(volume) ?? 0);
+      return [{ from, to: { ...from, storage: target }, sizeBytes: size, fileSystem }];
+    });
+    await requireNoRestore(parts.host, this.#definition.vmid);
+    this.#sources = await Promise.all(pairs.map((pair) => sourceOf(parts, view, pair)));
+    await requireSpace(parts, this.#sources);
+    for (const { to } of pairs) await adoptLeftover(parts, guest, to);
+    // It is from an earlier move. If that was complete on a node that then failed, it has the guest's last writes
+    // there.
+    for (const { to } of pairs) if ((await driverOf(parts, to).inspect([to]))[0]?.exists) await retire(parts, to);
+    await (isRunning ? parts.memory.keepRunning(guest) : parts.memory.keep(await parts.memory.complete(guest, false)));
+    const run = guest.status?.run?.number ?? 0;
+    const countOf = (volume: string) => guest.status?.volumes?.find((each) => each.name === volume)?.moveCount ?? 0;
+    return this.#journals.set({
+      phase: "Copying",
+      process: { namespace, name, driver, unit },
+      guestUid: uid,
+      run,
+      mirrorId: sizes && parts.clock.wallMs().toString(36),
+      pairs: pairs.map(({ from, to }) => ({ from, to })),
+      disks: [],
+      moved: pairs.map(({ to }) => ({
+        name: to.volume,
+        storageName: to.storage,
+        moveCount: countOf(to.volume) + 1,
+        movedInRun: run,
+      })),
+      isFromShared: pairs.some(({ from }) => driverOf(parts, from).shared),
+    });
+  }
+
+  async #copy(isRunning: boolean): Promise<void> {
+    const [{ copier, clock }, mirrors, { signal }] = [this.#parts, this.#mirrors, this.#lock];
+    this.#show("Copying");
+    for (const { pair, snapshots } of this.#sources) {
+      if (this.hasSharedTarget) await this.#confirm();
+      this.#disks.push(await copier.create(pair, snapshots, this.#copying(pair, "Copying")));
+      // A run stamps its snapshots only if all disks record the same run.
+      const run = currentRun(this.#guest);
+      const [own] = await driverOf(this.#parts, pair.from).inspect([pair.from]);
+      const stamp = own?.stamp ?? (run === undefined ? undefined : stampOfRun(run, clock.wallMs()));
+      await driverOf(this.#parts, pair.to).replication?.stamp(pair.to, stamp);
+    }
+    // A full mirror would rewrite the blocks that the disk shares with its snapshots.
+    const synced = this.#sources.filter(({ snapshots }) => mirrors === undefined || snapshots.length > 0);
+    await mirrors?.hold(
+      synced.map(({ pair }) => pair.from.volume),
+      signal,
+    );
+    const source = mirrors ? "Tracked" : isRunning ? "Snapshot" : "AtRest";
+    await this.#sync(synced, source, "Copying");
+    await mirrors?.start(this.#disks);
+    await this.#converge("Copying");
+  }
+
+  async #converge(phase?: "Copying"): Promise<void> {
+    const { clock, copier, moveReports } = this.#parts;
+    while (this.#mirrors !== undefined) {
+      const progress = [...(await this.#mirrors.progress())];
+      for (const [volume, { leftBytes, totalBytes }] of phase === undefined ? [] : progress) {
+        const copiedBytes = Math.max(0, totalBytes - leftBytes);
+        moveReports.progress(this.#definition.name, volume, { phase: "Copying", copiedBytes, totalBytes });
+      }
+      if (progress.reduce((sum, [, { leftBytes }]) => sum + leftBytes, 0) <= CONVERGED_BYTES)
+        // Little is then left to flush while the machine is paused.
+        return void (await Promise.all(this.#disks.map((disk) => copier.flush(disk))));
+      await clock.sleep(POLL_MS, this.#lock.signal);
+    }
+  }
+
+  /**
+   * Sends the new disks alone, while the jobs continue.
+   * @param isBehind the guest writes to the old disks, and no mirror follows
+   */
+  async #seed(isBehind = false): Promise<void> {
+    const { clock, replication, slots, moveReports } = this.#parts;
+    const [view, { signal }] = [await this.#confirm(), this.#lock];
+    const volumes = this.#replicated(view);
+    const onProgress: ReplicationParts["onProgress"] = ({ volume, bytes: copiedBytes, totalBytes }) =>
+      moveReports.progress(this.#definition.name, volume, { phase: "Replicating", copiedBytes, totalBytes });
+    // Only mirrors write to the new disks. A stamp must not call them final before the last sync.
+    const quiesce = this.#mirrors ? () => this.#pauseInSync() : async () => async () => undefined;
+    const own = { quiesce, onProgress, isAtRest: async () => false };
+    for (let round = 0; round < MOST_ROUNDS && volumes.length > 0; round++) {
+      const began = clock.elapsedMs();
+      for (const job of copyingJobs(view)) {
+        this.#show("Replicating");
+        using _slot = await slots.take("Full", signal);
+        await this.#converge();
+        // A copy is dated by its run.
+        if (isBehind) await this.#sync(this.#sources, "Snapshot", "Copying").then(() => this.#show("Replicating"));
+        // What the target has on that storage is from an earlier move.
+        const settings = { setAsideOnNodeName: targetOf(job) };
+        const limit = job.spec.bandwidth !== undefined && { bytesPerSecond: bytesOf(job.spec.bandwidth) };
+        // Disks that are of different moments must not form a set.
+        for (const set of isBehind ? volumes.map((volume) => [volume]) : [volumes])
+          await replication.sendMoved(job, view.guest, { volumes: set, settings, ...limit }, own, signal);
+      }
+      if (this.#mirrors === undefined || clock.elapsedMs() - began < QUICK_RUN_MS) return;
+    }
+  }
+
+  /** A controller restarts the container when the status shows this phase. The lock then delays its start. */
+  async #syncStopped(): Promise<void> {
+    const { clock, guests } = this.#parts;
+    const { name, namespace } = this.#definition;
+    await this.#untilOnlyRuns();
+    await this.#lock.convert({ operation: "VolumeMoveRestart" });
+    this.#show("WaitingForRestart");
+    for (const until = clock.elapsedMs() + STOP_WITHIN_MS; guests.running(name) !== false; ) {
+      const message = `the container was not restarted for the final sync: kubectl quorate restart ${name} -n ${namespace}`;
+      if (clock.elapsedMs() > until) throw new QuorateError("WaitingForStop", message);
+      await clock.sleep(POLL_MS, this.#lock.signal);
+    }
+    await this.#requireStopped();
+    this.#show("Switching");
+    await this.#sync(this.#sources, "AtRest", "Switching");
+  }
+
+  async #sync(sources: readonly Source[], mode: SyncMode, phase: "Copying" | "Switching"): Promise<void> {
+    for (const { pair } of sources) {
+      if (this.hasSharedTarget) await confirmedView(this.#parts, this.#guest);
+      await this.#parts.copier.sync(pair, mode, this.#copying(pair, phase));
+    }
+  }
+
+  /**
+   * Afterwards nothing else uses the disks, and each target has a snapshot of the old and the new ones at one moment.
+   */
+  async #lastRuns(): Promise<void> {
+    const { node, replication, storages } = this.#parts;
+    await this.#untilOnlyRuns();
+    await this.#confirm();
+    await this.#untilOnlyRuns(() => this.#lock.convert({ operation: "VolumeSwitch" }));
+    this.#show("Switching");
+    // The run that the lock has aborted may count as failed.
+    const view = await confirmedView(this.#parts, this.#guest);
+    const [{ guest }, moved] = [view, this.#replicated(view)];
+    const present = storages.replicatedVolumes(guest).filter(({ volume }) => nodeOfDisk(guest, volume) === node);
+    const own = this.#mirrors ? { quiesce: () => this.#pauseInSync() } : {};
+    this.#targets = copyingJobs(view).map(targetOf);
+    for (const job of moved.length === 0 ? [] : copyingJobs(view)) {
+      await this.#converge();
+      // The new disks come first, so a copy that has this snapshot of the others has it of them too.
+      await replication.sendMoved(job, guest, { volumes: [...moved, ...present] }, own, this.#lock.signal);
+    }
+  }
+
+  async #commit(journal: Journal): Promise<void> {
+    await this.#converge();
+    const view = await confirmedView(this.#parts, this.#guest);
+    const obstacle = obstacleTo(this.moves, view);
+    if (obstacle !== undefined) throw failure(obstacle);
+    for (const { pair, snapshots } of this.#sources)
+      if (!isDeepStrictEqual((await sourceOf(this.#parts, view, pair)).snapshots, snapshots))
+        throw failure(waiting(`the snapshots of volume "${pair.from.volume}" have changed; it is copied again`));
+    const late = copyingJobs(view).find((job) => !this.#targets.includes(targetOf(job)));
+    if (late !== undefined) throw failure(waiting(`ReplicationJob "${late.metadata.name}" lacks the new disks`));
+    if ((view.guest.status?.run?.number ?? 0) !== journal.run) throw failure(waiting("the guest was restarted"));
+    if (this.#mirrors === undefined) await this.#requireStopped();
+    this.#lock.signal.throwIfAborted();
+    await this.#journals.set({ ...journal, phase: this.#mirrors ? "Switching" : "Switched", disks: this.#disks });
+    await this.#mirrors?.switchOver(this.#limited());
+  }
+
+  /** A hold after which the new disks equal the old ones. */
+  async #pauseInSync(): ReturnType<ReplicationParts["quiesce"]> {
+    const { drivers, copier } = this.#parts;
+    const release = await drivers.quiesce(this.#definition, "Pause");
+    try {
+      await this.#mirrors?.drain(this.#limited());
+      await Promise.all(this.#disks.map((disk) => copier.flush(disk)));
+      return release;
+    } catch (error) {
+      await release();
+      throw error;
+    }
+  }
+
+  /** `convert` waits for no holder that it cannot abort. @param then is called in the same turn as the check */
+  async #untilOnlyRuns(then?: () => Promise<void>): Promise<void> {
+    const { clock, locks } = this.#parts;
+    const { name } = this.#definition;
+    while (locks.isHeld(name, "Backup", "BackupUpload", "VolumeChange", "Removal", "Rewind"))
+      await clock.sleep(POLL_MS, this.#lock.signal);
+    this.#lock.signal.throwIfAborted();
+    await then?.();
+  }
+
+  async #retrying(work: () => Promise<void>): Promise<void> {
+    const { clock, moveReports } = this.#parts;
+    const [{ name }, { signal }] = [this.#definition, this.#lock];
+    for (let attempt = 1; ; attempt++) {
+      try {
+        return await work();
+      } catch (error) {
+        await this.#lock.convert({ operation: "VolumeMove" });
+        if (attempt === TRIES || signal.aborted || classify(error).class === "user") throw error;
+        // A failed mirror ends the attempt.
+        await this.#mirrors?.progress();
+        moveReports.obstacle(name, classify(error));
+        await clock.sleep(RETRY_MS, signal);
+        moveReports.obstacle(name, undefined);
+      }
+    }
+  }
+
+  async #requireStopped(): Promise<void> {
+    if (await runsHere(this.#parts.drivers, this.#definition)) throw failure(waiting("the guest was started"));
+  }
+
+  /** The new disks that jobs are going to replicate. */
+  #replicated({ guest }: MoveView): GuestVolume[] {
+    const moved = this.#sources.map(({ pair }) => pair.to);
+    const volumes = guest.status?.volumes?.map((each) => {
+      const { storage } = moved.find(({ volume }) => volume === each.name) ?? {};
+      return storage === undefined ? each : { ...each, storageName: storage };
+    });
+    const after = { ...guest, status: { ...guest.status, volumes: volumes ?? [] } };
+    return this.#parts.storages.replicatedVolumes(after).filter((ref) => moved.some((to) => to.volume === ref.volume));
+  }
+
+  #limited(): AbortSignal {
+    const late = new AbortController();
+    const stalled = new QuorateError("Stalled", "the new disks do not keep up with the guest; check their storage");
+    this.#parts.clock.sleep(PAUSE_LIMIT_MS, this.#lock.signal).then(
+      () => late.abort(stalled),
+      (reason: unknown) => late.abort(reason),
+    );
+    return late.signal;
+  }
+
+  #show(phase: "Copying" | "Replicating" | "WaitingForRestart" | "Switching"): void {
+    for (const { name } of this.moves) this.#parts.moveReports.progress(this.#definition.name, name, { phase });
+  }
+
+  #copying({ to }: DiskPair, phase: "Copying" | "Switching"): CopyOptions {
+    const onProgress = (copiedBytes: number, totalBytes?: number) =>
+      this.#parts.moveReports.progress(this.#definition.name, to.volume, { phase, copiedBytes, totalBytes });
+    return { signal: this.#lock.signal, onProgress };
+  }
+}
+
+function failure({ reason, message }: Obstacle): QuorateError {
+  return new QuorateError({ class: reason === "Waiting" ? "transient" : "user", reason }, message);
+}

@@ -1,0 +1,101 @@
+/**
+ * What a storage move may have left on this host. It is written before each step, and removed when nothing is left to
+ * do.
+ */
+import type { GuestVolumeStatus } from "../../../crds/index.ts";
+import { classify, type QuorateError } from "../../../lib/errors.ts";
+import type { Disk, GuestProcess } from "../../guests/drivers/index.ts";
+import type { Host } from "../../host/index.ts";
+import { count, list, PATHS, record, StateFile, text, textThat } from "../../runtime/index.ts";
+import type { DiskPair } from "./disk-copier.ts";
+
+/**
+ * `Copying`: the old disks count. `Switching`: a machine may be paused, and then only QEMU knows which disks it has.
+ * `Switched`: the new disks count. `Recorded`: the host's record of the guest says so.
+ */
+const PHASES = ["Copying", "Switching", "Switched", "Recorded"] as const;
+
+export interface Journal {
+  readonly phase: (typeof PHASES)[number];
+  readonly process: GuestProcess;
+  readonly guestUid: string;
+  /** `Guest.status.run.number`. */
+  readonly run: number;
+  /** See `DiskSwitcher.open`. Absent: the guest has no mirrors. */
+  readonly mirrorId?: string | undefined;
+  readonly pairs: readonly Pick<DiskPair, "from" | "to">[];
+  /** The new disks, from `Switching` on. */
+  readonly disks: readonly Disk[];
+  /** What changes in `Guest.status.volumes`. */
+  readonly moved: readonly GuestVolumeStatus[];
+  /** Other nodes can start the guest from an old disk. */
+  readonly isFromShared: boolean;
+}
+
+const REF = record({ vmid: count, volume: text, storage: text });
+export const JOURNAL = new StateFile<Journal>(
+  record({
+    phase: textThat((phase) => PHASES.some((known) => known === phase)),
+    process: record({ namespace: text, name: text, driver: text, unit: text }),
+    guestUid: text,
+    run: count,
+    pairs: list(record({ from: REF, to: REF })),
+    disks: list(record({ path: text })),
+    moved: list(record({ name: text })),
+  }),
+  { remedy: "Check that status.volumes of the Guest names the storage with its newest data, then remove the file" },
+);
+
+export class Journals {
+  readonly #host: Host;
+  readonly #namespace: string;
+  readonly #known = new Map<string, Journal>();
+  /** By guest: why its journal cannot be read. */
+  readonly damaged = new Map<string, QuorateError>();
+
+  constructor(host: Host, namespace: string) {
+    this.#host = host;
+    this.#namespace = namespace;
+  }
+
+  async load(): Promise<void> {
+    const prefix = `${this.#namespace}.`;
+    for (const file of await this.#host.folders.list(PATHS.volumeMoves))
+      if (file.startsWith(prefix) && file.endsWith(".json"))
+        await this.read(file.slice(prefix.length, -".json".length));
+  }
+
+  /** A damaged journal holds its guest, and must not end the agent. */
+  async read(guest: string): Promise<void> {
+    try {
+      const journal = await JOURNAL.read(this.#host, this.#fileOf(guest));
+      if (journal !== undefined) this.#known.set(guest, journal);
+      this.damaged.delete(guest);
+    } catch (error) {
+      this.damaged.set(guest, classify(error));
+    }
+  }
+
+  get(guest: string): Journal | undefined {
+    return this.#known.get(guest);
+  }
+
+  guests(): string[] {
+    return [...this.#known.keys()];
+  }
+
+  async set(journal: Journal): Promise<Journal> {
+    await JOURNAL.write(this.#host, this.#fileOf(journal.process.name), journal);
+    this.#known.set(journal.process.name, journal);
+    return journal;
+  }
+
+  async remove(guest: string): Promise<void> {
+    await this.#host.removeFile(this.#fileOf(guest));
+    this.#known.delete(guest);
+  }
+
+  #fileOf(guest: string): string {
+    return `${PATHS.volumeMoves}/${this.#namespace}.${guest}.json`;
+  }
+}

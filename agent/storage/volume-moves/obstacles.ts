@@ -1,0 +1,93 @@
+/** Why the volumes of a guest cannot move at present, as far as its objects say. Pure. */
+import { resolve } from "node:path";
+import {
+  type Cluster,
+  type ClusterNode,
+  findCondition,
+  type Guest,
+  type HAResource,
+  nodeOfDisk,
+  pendingVolumes,
+  type ReplicationJob,
+  STORE_WENT_BACK,
+  type VolumeMove,
+  volumesOf,
+  whyNotMovable,
+} from "../../../crds/index.ts";
+import { copyOnTarget, targetOf } from "../../replication/jobs/index.ts";
+import type { Obstacle } from "./reports.ts";
+
+export interface MoveView {
+  readonly node: string;
+  readonly guest: Guest;
+  readonly cluster: Cluster;
+  readonly nodes: readonly ClusterNode[];
+  /** Those of the guest. */
+  readonly jobs: readonly ReplicationJob[];
+  readonly record: HAResource["status"];
+  readonly isMirrored: boolean;
+}
+
+export function waiting(why: string): Obstacle {
+  return { reason: "Waiting", message: `the move waits: ${why}` };
+}
+
+/** A move that has begun ends for these too. */
+export function obstacleTo(moves: readonly VolumeMove[], view: MoveView): Obstacle | undefined {
+  const { node, guest, record } = view;
+  const refusal = moves.flatMap((move) => whyNotMovable(guest, move, view) ?? [])[0];
+  if (refusal !== undefined) return refusal;
+  const alias = moves.find((move) => areOnePlace(view.cluster, move.sourceStorageName, move.targetStorageName));
+  if (alias !== undefined) {
+    const { name, sourceStorageName: from, targetStorageName: to } = alias;
+    const message = `volume "${name}" cannot move to storage "${to}": it has the dataset or path of "${from}"; choose another`;
+    return { reason: "NotSupported", message };
+  }
+  // After a failover, it would start the guest from the incomplete disk on the spec's storage.
+  const old = view.nodes.find(({ status }) => status?.agent !== undefined && status.agent.movesVolumes !== true);
+  if (old !== undefined) return waiting(`the agent of ${old.metadata.name} is of an earlier release; upgrade it`);
+  if (findCondition(view.cluster, STORE_WENT_BACK)?.status === "True")
+    return waiting(`etcd was restored; see the Cluster's condition ${STORE_WENT_BACK}`);
+  if ((record?.targetNodeName ?? node) !== node) return waiting("the guest is being migrated");
+  const elsewhere = moves.find(({ name }) => nodeOfDisk(guest, name) !== node || guest.status?.lastNodeName !== node);
+  if (elsewhere === undefined) return undefined;
+  return waiting(`the guest has not run on ${node} with volume "${elsewhere.name}"; start it`);
+}
+
+/** Such storages show the same disks, so removing a disk from one removes it from both. */
+export function areOnePlace({ spec }: Pick<Cluster, "spec">, ...names: [string, string]): boolean {
+  const [one, other] = names.map((name) => {
+    const { dataset, path } = spec.storages?.find((storage) => storage.name === name) ?? {};
+    return dataset ?? (path && resolve(path));
+  });
+  return one !== undefined && one === other;
+}
+
+/** The jobs that must have the new disks before the switch. */
+export function copyingJobs({ node, jobs }: Pick<MoveView, "node" | "jobs">): ReplicationJob[] {
+  return jobs.filter(
+    (job) =>
+      job.metadata.deletionTimestamp === undefined &&
+      !job.spec.suspend &&
+      (job.status?.sourceNodeName !== node || targetOf(job) !== node),
+  );
+}
+
+/** Snapshots wait during a move, so it begins only if its last runs are likely to be short. */
+export function obstacleToRuns(view: MoveView): Obstacle | undefined {
+  const { node, guest, cluster } = view;
+  const pending = volumesOf(guest).find(({ name }) => pendingVolumes(guest).has(name))?.name;
+  if (pending !== undefined) return waiting(`volume "${pending}" is being added`);
+  const isLocal = (storage: string) => !cluster.spec.storages?.some(({ name, shared }) => name === storage && shared);
+  const hasCopies = volumesOf(guest).some(({ replicate, storageName }) => replicate && isLocal(storageName));
+  const job = copyingJobs(view).find(
+    (each) =>
+      each.status?.sourceNodeName !== node ||
+      each.status.jobId === undefined ||
+      (hasCopies && (copyOnTarget(each) === undefined || (each.status.failCount ?? 0) > 0)),
+  );
+  return (
+    job &&
+    waiting(`ReplicationJob "${job.metadata.name}" needs a successful run; repair it, or suspend it and lose its copy`)
+  );
+}

@@ -1,0 +1,59 @@
+import type { Guest } from "../../../crds/index.ts";
+import { QuorateError } from "../../../lib/errors.ts";
+import type { NodeCaches } from "../../caches.ts";
+import type { GuestRecords, Guests, GuestWatch } from "../../guests/drivers/index.ts";
+import type { NodeAgentOptions } from "../../options.ts";
+import type { NodeReplication } from "../../replication/jobs/index.ts";
+import type { GuestLocks, TransferSlots } from "../../runtime/index.ts";
+import type { StorageDriver, Storages, VolumeRef } from "../drivers/index.ts";
+import type { Inventory } from "../inventory/index.ts";
+import type { DiskCopier } from "./disk-copier.ts";
+import type { MoveReports } from "./reports.ts";
+
+export interface MoveParts extends Pick<NodeAgentOptions, "node" | "namespace" | "host" | "client" | "clock" | "log"> {
+  readonly caches: Pick<
+    NodeCaches,
+    "cluster" | "continues" | "guest" | "guests" | "jobs" | "nodes" | "readable" | "record"
+  >;
+  readonly storages: Pick<Storages, "of" | "replicatedVolumes">;
+  readonly drivers: Pick<Guests, "quiesce" | "states" | "switcher">;
+  readonly guests: Pick<GuestWatch, "latest" | "reportNow" | "running">;
+  readonly memory: GuestRecords;
+  readonly inventory: Pick<Inventory, "disksOf">;
+  readonly locks: GuestLocks;
+  readonly slots: TransferSlots;
+  readonly replication: Pick<NodeReplication, "sendMoved">;
+  readonly copier: DiskCopier;
+  readonly moveReports: MoveReports;
+  /** A RecoveryPoint is due. */
+  readonly onRetired: () => void;
+}
+
+/** @throws QuorateError StorageMissing */
+export function driverOf({ storages, node }: MoveParts, { storage }: VolumeRef): StorageDriver {
+  const driver = storages.of(storage);
+  if (driver !== undefined) return driver;
+  throw new QuorateError("StorageMissing", `storage "${storage}" is not on ${node}; see Cluster.spec.storages`);
+}
+
+/** Keeps a disk or copy as a RecoveryPoint. */
+export async function retire(parts: MoveParts, ref: VolumeRef & { readonly guest?: string }): Promise<void> {
+  const driver = driverOf(parts, ref);
+  await driver.requireGuest(ref, ref.guest);
+  await driver.recoveryPoints?.retire(ref, parts.clock.wallMs());
+  parts.onRetired();
+}
+
+export function storageInStatus({ status }: Guest, volume: string): string | undefined {
+  return status?.volumes?.find(({ name }) => name === volume)?.storageName;
+}
+
+/** An adoption renews the uid only on the storage that a volume is on, and a move may have left a disk on another. */
+export async function adoptLeftover(
+  parts: MoveParts,
+  { metadata: { uid }, status }: Guest,
+  ref: VolumeRef,
+): Promise<void> {
+  if (uid === undefined || !status?.adoptedFrom?.length) return;
+  await parts.storages.of(ref.storage)?.changeOwner(ref, status.adoptedFrom, uid);
+}

@@ -1,0 +1,71 @@
+/** What the storages of this host say against a move. */
+import { GUEST_SNAPSHOTS, keepsSnapshots } from "../../../crds/index.ts";
+import { QuorateError } from "../../../lib/errors.ts";
+import { isUserId, type VolumeState } from "../drivers/index.ts";
+import type { DiskPair } from "./disk-copier.ts";
+import type { MoveView } from "./obstacles.ts";
+import { driverOf, type MoveParts } from "./parts.ts";
+
+const MIB = 2 ** 20;
+const MOST_NAMES = 10;
+
+export interface Source {
+  readonly pair: DiskPair;
+  readonly state: VolumeState;
+  /** The snapshots of its GuestSnapshots, oldest first. */
+  readonly snapshots: readonly string[];
+}
+
+/** @throws QuorateError DataMissing, SnapshotsInTheWay */
+export async function sourceOf(parts: MoveParts, { cluster, guest }: MoveView, pair: DiskPair): Promise<Source> {
+  const { from, to } = pair;
+  const [state] = await driverOf(parts, from).inspect([from]);
+  if (state?.exists !== true || state.replicaOf !== undefined)
+    throw new QuorateError("DataMissing", `${cannot(pair)}: its disk is not on ${parts.node}; start the guest once`);
+  const snapshots = state.versions.filter(({ job, holds }) => isUserId(job) && holds > 0).map(({ name }) => name);
+  const [source, target] = [from, to].map((ref) => cluster.spec.storages?.find(({ name }) => name === ref.storage));
+  if (snapshots.length === 0 || (source && target && keepsSnapshots(source, target))) return { pair, state, snapshots };
+  const { items } = await parts.client.list(GUEST_SNAPSHOTS, { namespace: parts.namespace });
+  const own = items.filter(({ spec }) => spec.guestName === guest.metadata.name);
+  const names = snapshots.map((name) => own.find(({ status }) => status?.snapshotName === name)?.metadata.name ?? name);
+  const more = names.length > MOST_NAMES ? ` and ${names.length - MOST_NAMES} more` : "";
+  throw new QuorateError(
+    "SnapshotsInTheWay",
+    `${cannot(pair)}: snapshots move only between storages of one type, format and key. Delete the GuestSnapshots ${names.slice(0, MOST_NAMES).join(", ")}${more}, or revert storageName`,
+  );
+}
+
+/** A pool that fills up would pause all of its guests. @throws QuorateError NoSpace, StorageMissing */
+export async function requireSpace(parts: MoveParts, sources: readonly Source[]): Promise<void> {
+  for (const group of Map.groupBy(sources, ({ pair }) => pair.to.storage).values()) {
+    const pair = group[0]?.pair;
+    if (pair === undefined) continue;
+    let [needed, free] = [0, Infinity];
+    for (const source of group) needed += await usedBytes(parts, source);
+    const health = await driverOf(parts, pair.to).health?.((bytes) => {
+      free = bytes;
+    });
+    if (health !== undefined && health !== "Available" && health !== "Full")
+      throw new QuorateError(
+        "StorageMissing",
+        `${cannot(pair)}: it is ${health.toLowerCase()} on ${parts.node}; repair it`,
+      );
+    if (health !== "Full" && needed <= free) continue;
+    const figures = free === Infinity ? "it is full" : `it has ${Math.floor(free / MIB)} MiB free`;
+    throw new QuorateError(
+      "NoSpace",
+      `${cannot(pair)}: ${Math.ceil(needed / MIB)} MiB are needed on ${parts.node}, and ${figures}; free space, or revert storageName`,
+    );
+  }
+}
+
+async function usedBytes(parts: MoveParts, { pair: { from, fileSystem }, state, snapshots }: Source): Promise<number> {
+  const { replication, incoming } = driverOf(parts, from);
+  // `incoming` measures only disks, and without their snapshots.
+  const measure = snapshots.length > 0 || fileSystem !== undefined ? replication : incoming;
+  return (await measure?.usedBytes?.(from)) ?? state.referencedBytes ?? 0;
+}
+
+function cannot({ to }: DiskPair): string {
+  return `volume "${to.volume}" cannot move to storage "${to.storage}"`;
+}

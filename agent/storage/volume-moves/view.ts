@@ -1,0 +1,22 @@
+import { GUEST_MIRRORS, GUESTS, type Guest } from "../../../crds/index.ts";
+import { QuorateError } from "../../../lib/errors.ts";
+import type { MoveView } from "./obstacles.ts";
+import type { MoveParts } from "./parts.ts";
+
+/** From the caches, which do not tell whether the guest is mirrored. */
+export function viewOf({ node, caches }: MoveParts, guest: Guest): MoveView {
+  const [{ name }, cluster] = [guest.metadata, caches.cluster()];
+  if (cluster === undefined) throw new QuorateError("ClusterNotFound", "the Cluster is not known on this node");
+  const jobs = caches.jobs().filter(({ spec }) => spec.guestName === name);
+  return { node, guest, cluster, nodes: caches.nodes(), jobs, record: caches.record(name), isMirrored: false };
+}
+
+/** With the Guest and its GuestMirror read with quorum. @throws QuorateError WrongNode */
+export async function confirmedView(parts: MoveParts, { metadata: { name, uid } }: Guest): Promise<MoveView> {
+  const { client, namespace, node, caches } = parts;
+  const key = { namespace, name };
+  const [guest, mirror] = await Promise.all([client.get(GUESTS, key), client.get(GUEST_MIRRORS, key)]);
+  if (guest === undefined || guest.metadata.uid !== uid || guest.status?.nodeName !== node || !caches.continues())
+    throw new QuorateError("WrongNode", `Guest "${name}" is not bound to ${node}`);
+  return { ...viewOf(parts, guest), isMirrored: mirror !== undefined };
+}

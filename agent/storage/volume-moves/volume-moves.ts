@@ -1,0 +1,199 @@
+import { isDeepStrictEqual } from "node:util";
+import { findCondition, type Guest, STORE_WENT_BACK, volumeMoves } from "../../../crds/index.ts";
+import { classify, QuorateError } from "../../../lib/errors.ts";
+import { TaskRunner } from "../../../lib/kube/index.ts";
+import { guestDefinition } from "../../guests/drivers/index.ts";
+import { runsHere } from "../../guests/owner/index.ts";
+import type { GuestLock } from "../../runtime/index.ts";
+import { Attempt } from "./attempt.ts";
+import { Journals } from "./journal.ts";
+import { obstacleTo, obstacleToRuns, waiting } from "./obstacles.ts";
+import { type MoveParts, storageInStatus } from "./parts.ts";
+import type { Obstacle } from "./reports.ts";
+import { decide, finish } from "./settle.ts";
+import { sweep, sweepFingerprint } from "./sweep.ts";
+import { viewOf } from "./view.ts";
+
+const MOVE = { operation: "VolumeMove" } as const;
+/** An attempt may copy for hours before it fails, and snapshots wait meanwhile. */
+const AFTER_COPY = { baseMs: 20_000, maxMs: 3_600_000 };
+const OTHERWISE = { baseMs: 2_000, maxMs: 30_000 };
+/** These end an attempt before it copies, or are no fault of it. */
+const CHEAP = ["Waiting", "Aborted", "WrongNode", "NoSpace", "SnapshotsInTheWay", "Mirrored", "StorageMissing"];
+
+/** Schedules the storage moves of this node's guests, and the removal of what moves have left here. */
+export class VolumeMoves {
+  readonly #parts: MoveParts;
+  readonly #journals: Journals;
+  readonly #moves: TaskRunner;
+  readonly #settles: TaskRunner;
+  readonly #sweeps: TaskRunner;
+  readonly #attempts = new Map<string, Attempt>();
+  #begun: Promise<void> | undefined;
+
+  constructor(parts: MoveParts) {
+    const { host, namespace, node, clock, caches, locks, log } = parts;
+    const onEnd = (guest: string, { error, abort }: { error?: Error; abort: AbortController }) => {
+      if (error !== undefined && !abort.signal.aborted) log.warn({ guest }, `storage move: ${error.message}`);
+      locks.refresh();
+    };
+    const backoff = ({ reason }: { reason: string }) => (CHEAP.includes(reason) ? OTHERWISE : AFTER_COPY);
+    this.#parts = parts;
+    this.#journals = new Journals(host, namespace);
+    const onMoveEnd: typeof onEnd = (guest, task) => {
+      // A machine that ends right after the switch keeps its old disks, so the same move may be due again.
+      if (task.error === undefined) void this.#moves.cancel(guest);
+      onEnd(guest, task);
+    };
+    this.#moves = new TaskRunner({ name: "volume-moves", clock, backoff, onEnd: onMoveEnd });
+    this.#settles = new TaskRunner({ name: "volume-move-ends", clock, backoff: () => OTHERWISE, onEnd });
+    this.#sweeps = new TaskRunner({ name: "volume-sweeps", clock, onEnd });
+    locks.addState((name) => {
+      const [guest, damage] = [caches.guest(name), this.#journals.damaged.get(name)];
+      return guest?.status?.nodeName === node && (damage || this.#isUnfinished(guest))
+        ? { operation: "UnfinishedSwitch", name: damage && `(${damage.message})` }
+        : undefined;
+    });
+  }
+
+  /**
+   * Before any other operation, and without the API server: resumes the machines that an earlier agent has left paused.
+   */
+  begin(): Promise<void> {
+    this.#begun ??= this.#journals.load().then(async () => {
+      // `tick` repeats what fails.
+      await Promise.allSettled(this.#journals.guests().map((name) => this.#decide(name)));
+    });
+    return this.#begun;
+  }
+
+  /** Called about once a second. */
+  async tick(isQuorate: boolean, signal: AbortSignal): Promise<void> {
+    const { node, caches, guests, locks, moveReports } = this.#parts;
+    for (const [name, damage] of [...this.#journals.damaged]) {
+      moveReports.obstacle(name, damage);
+      await this.#journals.read(name);
+      locks.refresh();
+    }
+    for (const name of this.#journals.guests()) this.#settleLater(name);
+    for (const name of this.#moves.keys()) if (caches.guest(name)?.status?.nodeName !== node) this.#cancel(name);
+    for (const name of this.#sweeps.keys()) if (caches.guest(name) === undefined) void this.#sweeps.cancel(name);
+    if (!isQuorate || !caches.continues() || !caches.readable) {
+      // Another node may get the guest, and create a disk at the same path.
+      for (const [name, attempt] of this.#attempts) if (attempt.hasSharedTarget) this.#cancel(name);
+      return;
+    }
+    const isRestored = findCondition(caches.cluster(), STORE_WENT_BACK)?.status === "True";
+    for (const guest of caches.guests()) {
+      const { name } = guest.metadata;
+      if (guest.status?.nodeName === node) await this.#reconcile(guests.latest(guest), signal);
+      const fingerprint = isRestored || this.#isBusy(name) ? undefined : sweepFingerprint(this.#parts, guest);
+      if (fingerprint !== undefined && this.#sweeps.isDue(name, fingerprint))
+        this.#sweeps.start(name, fingerprint, () => sweep(this.#parts, guest));
+    }
+  }
+
+  /** To be called after the signal has aborted. */
+  async idle(): Promise<void> {
+    await Promise.all([this.#moves.idle(), this.#settles.idle(), this.#sweeps.idle()]);
+  }
+
+  async #reconcile(guest: Guest, signal: AbortSignal): Promise<void> {
+    const { guests, locks, memory, moveReports } = this.#parts;
+    const { name, generation } = guest.metadata;
+    const moves = volumeMoves(guest);
+    if (moves.length === 0) return this.#cancel(name);
+    const view = viewOf(this.#parts, guest);
+    const attempt = this.#attempts.get(name);
+    if (attempt !== undefined) {
+      const isWanted = attempt.moves.every((move) => moves.some((other) => isDeepStrictEqual(move, other)));
+      if (!isWanted || obstacleTo(attempt.moves, view) !== undefined) this.#cancel(name);
+      return;
+    }
+    const isRunning = guests.running(name);
+    const isKnown =
+      isRunning !== "unknown" && isDeepStrictEqual(moves, volumeMoves(await memory.complete(guest, isRunning)));
+    if (!isKnown || this.#isBusy(name)) return;
+    const fingerprint = JSON.stringify([moves, generation, isRunning]);
+    // A synchronous session ends only when the lock is requested.
+    const busy = locks.isHeld(name, "Synchronous") ? undefined : locks.whyBusy(name, MOVE);
+    const obstacle =
+      obstacleTo(moves, view) ?? obstacleToRuns(view) ?? (busy === undefined ? undefined : waiting(busy));
+    const lock = obstacle === undefined && this.#moves.isDue(name, fingerprint);
+    if (lock) this.#moves.start(name, fingerprint, (stop) => this.#move(guest, AbortSignal.any([signal, stop])));
+    moveReports.obstacle(name, obstacle ?? this.#lastFailure(name, fingerprint));
+  }
+
+  #lastFailure(name: string, fingerprint: string): Obstacle | undefined {
+    const task = this.#moves.get(name);
+    const error = task?.fingerprint === fingerprint ? task.error : undefined;
+    return error?.reason === "Aborted" ? waiting(error.message) : error;
+  }
+
+  async #move(guest: Guest, signal: AbortSignal): Promise<void> {
+    const { drivers, locks, moveReports, namespace } = this.#parts;
+    const { name } = guest.metadata;
+    using lock: GuestLock = await locks.acquire(name, MOVE, signal);
+    try {
+      const attempt = new Attempt(this.#parts, this.#journals, guest, lock);
+      this.#attempts.set(name, attempt);
+      await attempt.run();
+    } catch (error) {
+      if (lock.signal.aborted) throw classify(lock.signal.reason);
+      const hadMirrors = this.#journals.get(name)?.mirrorId !== undefined;
+      const hasEnded = hadMirrors && !(await runsHere(drivers, guestDefinition(guest, namespace)).catch(() => true));
+      throw hasEnded ? new QuorateError("Aborted", "the machine has stopped") : error;
+    } finally {
+      this.#attempts.delete(name);
+      // What fails here is left to `#settleLater`. Removing the new disks needs no lock, so a start does not wait for
+      // it.
+      const journal = await this.#decide(name).catch(() => undefined);
+      if (journal?.phase === "Recorded") await finish(this.#parts, this.#journals, journal).catch(() => undefined);
+      moveReports.ended(name);
+    }
+  }
+
+  #settleLater(name: string): void {
+    const { guests, locks, moveReports } = this.#parts;
+    const journal = this.#journals.get(name);
+    const isWaiting = this.#settles.get(name)?.error !== undefined && !this.#settles.isDue(name, "");
+    if (journal === undefined || isWaiting || this.#moves.isRunning(name) || this.#settles.isRunning(name)) return;
+    // The mirrors of a migration have the same names. A switch holds the guest by its state. A node that the guest has
+    // left never gets the lock.
+    const needsLock = journal.phase === "Copying" && journal.mirrorId !== undefined && guests.running(name) !== false;
+    const lock = needsLock ? locks.tryAcquire(name, MOVE) : undefined;
+    if (needsLock && lock === undefined) return;
+    this.#settles.start(name, "", async () => {
+      try {
+        const decided = await decide(this.#parts, this.#journals, journal).finally(() => lock?.release());
+        await finish(this.#parts, this.#journals, decided);
+      } catch (error) {
+        moveReports.obstacle(name, classify(error));
+        throw error;
+      }
+    });
+  }
+
+  async #decide(name: string) {
+    const journal = this.#journals.get(name);
+    return journal && decide(this.#parts, this.#journals, journal);
+  }
+
+  /** The switch has begun, or a start would use a half-copied disk because another node has completed the move. */
+  #isUnfinished(guest: Guest): boolean {
+    const { name } = guest.metadata;
+    const { phase = "Copying", pairs = [] } = this.#journals.get(name) ?? {};
+    const isNamed = pairs.some(({ to }) => storageInStatus(guest, to.volume) === to.storage);
+    return phase !== "Copying" || (isNamed && this.#parts.guests.running(name) !== true);
+  }
+
+  #isBusy(name: string): boolean {
+    const hasJournal = this.#journals.get(name) !== undefined || this.#journals.damaged.has(name);
+    return hasJournal || this.#moves.isRunning(name) || this.#sweeps.isRunning(name);
+  }
+
+  #cancel(name: string): void {
+    void this.#moves.cancel(name);
+    this.#parts.moveReports.obstacle(name, undefined);
+  }
+}

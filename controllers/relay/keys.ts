@@ -1,0 +1,35 @@
+import { createPublicKey, diffieHellman, generateKeyPairSync, hkdfSync } from "node:crypto";
+import { QuorateError } from "../../lib/errors.ts";
+
+/** The values that the user and the agent derive from their key exchange. */
+export interface SessionSecret {
+  /** Identifies the session to the relay, which pairs connections by it. It cannot decrypt or authenticate. */
+  readonly token: string;
+  /** The TLS pre-shared key, known only to the two ends. */
+  readonly psk: Buffer;
+}
+
+export interface SessionKey {
+  /** X25519, in base64url. It goes into the ConsoleSession, where admission checks who writes it. */
+  readonly publicKey: string;
+  /** @throws QuorateError ProtocolError */
+  secretWith(publicKey: string): SessionSecret;
+}
+
+/** Generates a key pair for one session. The private key never leaves the process. */
+export function sessionKey(): SessionKey {
+  const { privateKey, publicKey } = generateKeyPairSync("x25519");
+  return {
+    publicKey: publicKey.export({ type: "spki", format: "der" }).subarray(-32).toString("base64url"),
+    secretWith(x) {
+      try {
+        const other = createPublicKey({ key: { kty: "OKP", crv: "X25519", x }, format: "jwk" });
+        const shared = diffieHellman({ privateKey, publicKey: other });
+        const derive = (use: string) => Buffer.from(hkdfSync("sha256", shared, "", `quorate console ${use}`, 32));
+        return { token: derive("token").toString("hex"), psk: derive("psk") };
+      } catch (cause) {
+        throw new QuorateError("ProtocolError", "the publicKey of the other end is no X25519 key", { cause });
+      }
+    },
+  };
+}

@@ -1,3 +1,0 @@
-/** Test helpers for `kube/` and the code that uses it. */
-export { errorOfAnswer } from "../api-errors.ts";
-export { ManualClock } from "./manual-clock.ts";

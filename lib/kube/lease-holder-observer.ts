@@ -1,0 +1,102 @@
+import type { Clock } from "../clock.ts";
+import type { Lease } from "./core-types.ts";
+import { leaseEpoch, leaseHolder } from "./leases.ts";
+
+/**
+ * Tracks how long another process's Lease has been unchanged, on the local clock. Only continuous observation counts:
+ * during a gap, another process may have led, and a restore of etcd may have brought the old Lease back.
+ */
+export class LeaseHolderObserver {
+  readonly #clock: Clock;
+  readonly #self: string;
+  readonly #leaseMs: number;
+  readonly #gapMs: number;
+  #observedMs = Number.NEGATIVE_INFINITY;
+  #lease: Lease | undefined;
+  #holder = "";
+  #holderLeaseMs = 0;
+  #sinceMs = 0;
+  /** Until this time, a leader whose Lease was lost in a restore of etcd may still be leading. */
+  #othersUntilMs = Number.NEGATIVE_INFINITY;
+
+  /** @param gapMs a longer gap between two observations restarts the wait */
+  constructor(clock: Clock, self: string, leaseMs: number, gapMs: number) {
+    this.#clock = clock;
+    this.#self = self;
+    this.#leaseMs = leaseMs;
+    this.#gapMs = gapMs;
+  }
+
+  get lease(): Lease | undefined {
+    return this.#lease;
+  }
+
+  /** The last known holder of the Lease; "" if nobody held it. */
+  get holder(): string {
+    return this.#holder;
+  }
+
+  /** Records a watch event, unless a direct read has already returned that revision or a newer one. */
+  observe(lease: Lease | undefined): void {
+    if (lease === undefined && this.#lease === undefined) return;
+    if (lease !== undefined && this.#lease !== undefined && revision(lease) <= revision(this.#lease)) return;
+    this.#know(lease);
+    this.#observedMs = this.#clock.elapsedMs();
+  }
+
+  /** Records a direct read of the Lease. A revision older than the known one means that etcd was restored. */
+  read(lease: Lease | undefined): void {
+    const known = this.#lease;
+    const now = this.#clock.elapsedMs();
+    const missed = now - this.#observedMs > this.#gapMs;
+    this.#observedMs = now;
+    if (lease === undefined ? known === undefined : this.#isAsSeen(lease)) {
+      if (missed) this.#sinceMs = now;
+      return;
+    }
+    this.#know(lease);
+    if (known !== undefined && lease !== undefined && revision(lease) <= revision(known))
+      this.#othersUntilMs = this.#sinceMs + this.#longestMs();
+  }
+
+  /** The time since the Lease was last observed. */
+  observedAgeMs(): number {
+    return this.#clock.elapsedMs() - this.#observedMs;
+  }
+
+  /** How long to wait before the Lease may be taken: our own duration, or the one in the Lease, whichever is longer. */
+  leftMs(): number {
+    const isOurs = this.#holder === "" || this.#holder === this.#self;
+    const untilMs = isOurs ? this.#othersUntilMs : Math.max(this.#othersUntilMs, this.#sinceMs + this.#longestMs());
+    return Math.max(0, untilMs - this.#clock.elapsedMs());
+  }
+
+  /** Whether the Lease is unchanged. The resourceVersion is not enough, because a restored etcd reuses them. */
+  #isAsSeen(lease: Lease): boolean {
+    const seen = this.#lease;
+    return (
+      seen !== undefined &&
+      revision(lease) === revision(seen) &&
+      leaseHolder(lease) === leaseHolder(seen) &&
+      leaseEpoch(lease) === leaseEpoch(seen) &&
+      lease.spec?.renewTime === seen.spec?.renewTime
+    );
+  }
+
+  #know(lease: Lease | undefined): void {
+    this.#lease = lease;
+    this.#sinceMs = this.#clock.elapsedMs();
+    // Remember the holder of a deleted Lease: it may keep leading until its next renewal.
+    if (lease === undefined) return;
+    this.#holder = leaseHolder(lease);
+    this.#holderLeaseMs = (lease.spec?.leaseDurationSeconds ?? 0) * 1000;
+  }
+
+  #longestMs(): number {
+    return Math.max(this.#leaseMs, this.#holderLeaseMs);
+  }
+}
+
+function revision(lease: Lease): bigint {
+  return BigInt(lease.metadata.resourceVersion ?? "0");
+}

@@ -1,0 +1,276 @@
+import { type Clock, systemClock } from "../clock.ts";
+import { QuorateError } from "../errors.ts";
+import { ConflictError } from "./api-errors.ts";
+import type { CallOptions, KubeApi } from "./client.ts";
+import { LEASES, type Lease } from "./core-types.ts";
+import { microTime } from "./micro-time.ts";
+import { formatKey, type ObjectKey, type OwnerReference } from "./resource.ts";
+
+type LeaseApi = Pick<KubeApi, "get" | "create" | "replace">;
+
+/** Who holds the Lease; "" when nobody does. */
+export function leaseHolder(lease: Lease): string {
+  return lease.spec?.holderIdentity ?? "";
+}
+
+/** The Lease's epoch, which grows with each change of holder. A holder with an older epoch has lost the Lease. */
+export function leaseEpoch(lease: Lease): number {
+  return lease.spec?.leaseTransitions ?? 0;
+}
+
+/** The holder and epoch as one string. In a node's Lease, it identifies one boot of the host. */
+export function leaseTerm(lease: Lease): string {
+  return `${leaseHolder(lease)}@${leaseEpoch(lease)}`;
+}
+
+export interface LeaseClaim {
+  holder: string;
+  /** Written to `leaseDurationSeconds`: whole seconds, at least 1. */
+  durationSeconds: number;
+  /** Merged into the Lease's existing annotations. */
+  annotations?: Record<string, string>;
+  /** Labels and owner references are set only when the Lease is created. */
+  labels?: Record<string, string>;
+  ownerReferences?: OwnerReference[];
+}
+
+/**
+ * @param claim `epoch` defaults to 1. If the Lease may have existed before, it must exceed every known epoch
+ * @throws ConflictError (AlreadyExists) if another process created the Lease first
+ */
+export async function createLease(
+  client: LeaseApi,
+  key: Required<ObjectKey>,
+  claim: LeaseClaim & { epoch?: number },
+  options: CallOptions & { clock?: Clock } = {},
+): Promise<Lease> {
+  const now = microTime((options.clock ?? systemClock).wallMs());
+  const metadata = {
+    name: key.name,
+    namespace: key.namespace,
+    ...(claim.annotations === undefined ? {} : { annotations: claim.annotations }),
+    ...(claim.labels === undefined ? {} : { labels: claim.labels }),
+    ...(claim.ownerReferences === undefined ? {} : { ownerReferences: claim.ownerReferences }),
+  };
+  const spec = {
+    holderIdentity: claim.holder,
+    leaseDurationSeconds: claim.durationSeconds,
+    acquireTime: now,
+    renewTime: now,
+    leaseTransitions: claim.epoch ?? 1,
+  };
+  return client.create(LEASES, { metadata, spec }, options);
+}
+
+/**
+ * Updates `renewTime`, provided that `lease` is still the current revision.
+ * @throws ConflictError otherwise; reread the Lease to find its holder
+ */
+export async function renewLease(
+  client: LeaseApi,
+  lease: Lease,
+  change: Pick<Partial<LeaseClaim>, "annotations" | "durationSeconds"> = {},
+  options: CallOptions & { clock?: Clock } = {},
+): Promise<Lease> {
+  const renewTime = microTime((options.clock ?? systemClock).wallMs());
+  const duration = change.durationSeconds === undefined ? {} : { leaseDurationSeconds: change.durationSeconds };
+  const spec = { ...lease.spec, ...duration, renewTime };
+  return client.replace(LEASES, { ...withAnnotations(lease, change.annotations), spec }, options);
+}
+
+/**
+ * Passes the Lease to another holder and begins a new epoch, if `lease` is still the current revision. The caller
+ * decides whether that is allowed: a node's Lease may be taken only under the fencing rules.
+ * @param claim `epoch` is a lower bound, for callers that know of later epochs than a restored etcd shows
+ * @throws ConflictError if the Lease has changed; the caller must decide again
+ */
+export async function takeLease(
+  client: LeaseApi,
+  lease: Lease,
+  claim: LeaseClaim & { epoch?: number },
+  options: CallOptions & { clock?: Clock } = {},
+): Promise<Lease> {
+  const now = microTime((options.clock ?? systemClock).wallMs());
+  const spec = {
+    ...lease.spec,
+    holderIdentity: claim.holder,
+    leaseDurationSeconds: claim.durationSeconds,
+    acquireTime: now,
+    renewTime: now,
+    leaseTransitions: Math.max(leaseEpoch(lease) + 1, claim.epoch ?? 0),
+  };
+  return client.replace(LEASES, { ...withAnnotations(lease, claim.annotations), spec }, options);
+}
+
+/** Clears the Lease's holder, and keeps its epoch. @throws ConflictError if the Lease has changed */
+export async function releaseLease(
+  client: LeaseApi,
+  lease: Lease,
+  options: CallOptions & { clock?: Clock } = {},
+  annotations?: LeaseClaim["annotations"],
+): Promise<Lease> {
+  const now = microTime((options.clock ?? systemClock).wallMs());
+  const spec = { ...lease.spec, holderIdentity: "", leaseDurationSeconds: 1, renewTime: now };
+  return client.replace(LEASES, { ...withAnnotations(lease, annotations), spec }, options);
+}
+
+/** The Lease was deleted, or its holder or epoch has changed. All work that relies on it must stop. */
+export class LeaseLostError extends QuorateError {
+  readonly holder: string;
+  readonly epoch: number;
+
+  constructor(key: ObjectKey, holder: string, epoch: number) {
+    const now = holder === "" ? "nobody holds it" : `"${holder}" holds it`;
+    super("LeaseLost", `Lease ${formatKey(key)} is lost: ${now}, epoch ${epoch}`);
+    this.name = "LeaseLostError";
+    this.holder = holder;
+    this.epoch = epoch;
+  }
+}
+
+export interface HeldLeaseOptions {
+  client: LeaseApi;
+  key: Required<ObjectKey>;
+  /** Must be unique to this process instance or host boot, so that no two can share a Lease. */
+  holder: string;
+  durationSeconds: number;
+  /** Labels and owner references are set only when the Lease is created. */
+  labels?: Record<string, string>;
+  ownerReferences?: OwnerReference[];
+  clock?: Clock;
+}
+
+/**
+ * Holds a Lease over an unreliable network. It recognizes its own renewal even if the response was lost. The Lease's
+ * validity is measured from just before the last successful request was sent.
+ */
+export class HeldLease {
+  readonly #options: HeldLeaseOptions;
+  readonly #clock: Clock;
+  #lease: Lease | undefined;
+  #renewedMs: number | undefined;
+  #lastEpoch = 0;
+
+  constructor(options: HeldLeaseOptions) {
+    this.#options = options;
+    this.#clock = options.clock ?? systemClock;
+  }
+
+  /** The Lease as last written by us; undefined when it is not held. */
+  get lease(): Lease | undefined {
+    return this.#lease;
+  }
+
+  get epoch(): number | undefined {
+    return this.#lease === undefined ? undefined : leaseEpoch(this.#lease);
+  }
+
+  /**
+   * `elapsedMs` just before the last successful request was sent. Others can only see that renewal later. So a process
+   * that waits a time `t` after it saw the renewal does not act before `renewedMs + t`.
+   */
+  get renewedMs(): number | undefined {
+    return this.#renewedMs;
+  }
+
+  /**
+   * Takes the Lease if it is absent, free or already ours, or if `mayTake` allows it. Otherwise returns undefined.
+   * @param mayTake called with the current Lease if another process holds it
+   * @throws ConflictError if another process wrote first
+   */
+  async acquire(
+    annotations: Record<string, string> | undefined,
+    mayTake: (current: Lease) => boolean,
+    options: CallOptions & { seen?: Lease } = {},
+  ): Promise<Lease | undefined> {
+    const { client, key, holder } = this.#options;
+    const call = { ...options, clock: this.#clock };
+    const sentMs = this.#clock.elapsedMs();
+    const current = options.seen ?? (await client.get(LEASES, key, options));
+    if (current === undefined) {
+      const claim = { ...this.#claim(annotations), epoch: this.#lastEpoch + 1 };
+      return this.#holds(await createLease(client, key, claim, call), sentMs);
+    }
+    const owner = leaseHolder(current);
+    if (owner === holder) return this.#holds(await renewLease(client, current, this.#claim(annotations), call), sentMs);
+    if (owner !== "" && !mayTake(current)) return undefined;
+    return this.#holds(await takeLease(client, current, this.#claim(annotations), call), sentMs);
+  }
+
+  /**
+   * Renews the Lease, and merges `annotations` into it.
+   * @throws LeaseLostError if this process has lost it. After any other error the outcome is unknown, and the Lease
+   * stays valid for as long as `renewedMs` allows
+   */
+  async renew(annotations: Record<string, string> | undefined, options: CallOptions = {}): Promise<Lease> {
+    const { client, key, holder } = this.#options;
+    const held = this.#lease;
+    if (held === undefined) throw new QuorateError("NotTheHolder", `renew Lease ${formatKey(key)}: it is not held`);
+    const call = { ...options, clock: this.#clock };
+    const sentMs = this.#clock.elapsedMs();
+    try {
+      return this.#holds(await renewLease(client, held, this.#claim(annotations), call), sentMs);
+    } catch (error) {
+      if (!(error instanceof ConflictError) && !isGoneObject(error)) throw error;
+    }
+    // The Lease has changed since we wrote it: by another process, or by our own renewal whose answer was lost.
+    const againMs = this.#clock.elapsedMs();
+    const current = await client.get(LEASES, key, options);
+    if (current === undefined || leaseHolder(current) !== holder || leaseEpoch(current) !== leaseEpoch(held)) {
+      this.#lease = undefined;
+      this.#renewedMs = undefined;
+      throw new LeaseLostError(
+        key,
+        current === undefined ? "" : leaseHolder(current),
+        current === undefined ? 0 : leaseEpoch(current),
+      );
+    }
+    return this.#holds(await renewLease(client, current, this.#claim(annotations), call), againMs);
+  }
+
+  /** Releases the Lease at once, so that the next holder need not wait. Does nothing when it is not held. */
+  async release(options: CallOptions = {}): Promise<void> {
+    const held = this.#lease;
+    this.#lease = undefined;
+    this.#renewedMs = undefined;
+    if (held === undefined) return;
+    const { client, key, holder } = this.#options;
+    const call = { ...options, clock: this.#clock };
+    try {
+      await releaseLease(client, held, call);
+    } catch (error) {
+      if (!(error instanceof ConflictError)) throw error;
+      const current = await client.get(LEASES, key, options);
+      if (current !== undefined && leaseHolder(current) === holder && leaseEpoch(current) === leaseEpoch(held)) {
+        await releaseLease(client, current, call);
+      }
+    }
+  }
+
+  #claim(annotations: Record<string, string> | undefined): LeaseClaim {
+    const { holder, durationSeconds, labels, ownerReferences } = this.#options;
+    return {
+      holder,
+      durationSeconds,
+      ...(annotations === undefined ? {} : { annotations }),
+      ...(labels === undefined ? {} : { labels }),
+      ...(ownerReferences === undefined ? {} : { ownerReferences }),
+    };
+  }
+
+  #holds(lease: Lease, sentMs: number): Lease {
+    this.#lease = lease;
+    this.#renewedMs = sentMs;
+    this.#lastEpoch = leaseEpoch(lease);
+    return lease;
+  }
+}
+
+function isGoneObject(error: unknown): boolean {
+  return error instanceof QuorateError && error.reason === "NotFound";
+}
+
+function withAnnotations(lease: Lease, annotations: Record<string, string> | undefined): Lease {
+  if (annotations === undefined) return lease;
+  return { ...lease, metadata: { ...lease.metadata, annotations: { ...lease.metadata.annotations, ...annotations } } };
+}
