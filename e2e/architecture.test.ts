@@ -203,6 +203,17 @@ describe("the architecture rules", () => {
     assert.deepEqual(found, []);
   });
 
+  it("product code and test equipment do not import each other in a circle of folders", () => {
+    const importable = sources.filter(({ file }) => !file.endsWith(".test.ts"));
+    const graph = new Map<string, string[]>();
+    for (const [layer, files] of Map.groupBy(importable, ({ file }) => layerOf(file))) {
+      const imported = new Set(files.flatMap(({ imports }) => imports.map(({ of }) => layerOf(of))));
+      imported.delete(layer);
+      graph.set(layer, [...imported]);
+    }
+    assert.deepEqual(circles(graph), []);
+  });
+
   it("doubles live in folders named testing", () => {
     const found = sources
       .filter(({ file }) => !isTest(file))
@@ -275,6 +286,14 @@ function bypassesIndex(file: string, of: string): boolean {
   if (isIn(file, dirname(of))) return false;
   if (/\/(index|main|command)\.ts$/.test(of) || /(^|\/)generate\.ts$/.test(file)) return false;
   return existsSync(join(root, dirname(of), "index.ts"));
+}
+
+/** The product is one layer. So is each folder of equipment, and so are the doubles of each top-level folder. */
+function layerOf(file: string): string {
+  const [top, second] = file.split("/");
+  if (END_TO_END.test(file)) return "e2e";
+  if (top === "e2e" || top === "hack") return `${top}/${second}`;
+  return isTest(file) ? `${top}/**/testing` : "the product";
 }
 
 function circles(graph: ReadonlyMap<string, readonly string[]>): string[] {
