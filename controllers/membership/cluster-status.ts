@@ -8,7 +8,6 @@ import {
   findCondition,
   type OverrideRisk,
   type ReplicationJob,
-  type RequiredPort,
   STORAGE_IN_USE,
 } from "../../crds/index.ts";
 import { conditionsOf, type Finding } from "../conditions.ts";
@@ -19,8 +18,8 @@ import type { DisconnectedPair } from "./disconnected-pairs.ts";
 import { overrideRisk } from "./override-risk.ts";
 import type { Problem } from "./problem.ts";
 import { deviceVotes, qdeviceConnected, qdeviceStatus } from "./qdevice-status.ts";
-import { FIRST_LINK_PORT } from "./render.ts";
 import { type Agreement, countVotes } from "./reports.ts";
+import { requiredPorts } from "./required-ports.ts";
 import type { Decision } from "./rollout.ts";
 import type { Published } from "./rollout-types.ts";
 import { judgeTopology } from "./topology.ts";
@@ -39,10 +38,6 @@ export const CLUSTER_STATUS_KEYS = [
   "qdevice",
   "keyRecipient",
 ] as const satisfies (keyof ClusterStatus)[];
-
-/** The maximum number of replication and migration networks listed in `status.requiredPorts`. */
-const TRANSFER_NETWORKS = 16;
-const SYNC_NETWORKS = 6;
 
 export const CLUSTER_CONDITIONS = [
   "Ready",
@@ -371,48 +366,4 @@ function rolloutStatus(
     ...(version === undefined ? {} : { configVersion: version }),
     startTime: before?.startTime ?? now,
   };
-}
-
-function requiredPorts(
-  cluster: Cluster,
-  nodes: readonly ClusterNode[],
-  jobs: readonly ReplicationJob[],
-  device: CorosyncConfig["qdevice"],
-): RequiredPort[] {
-  const ports: RequiredPort[] = cluster.spec.links.map(({ number, network }, index) => {
-    const link = number ?? index;
-    const where = network ?? "nodes";
-    return {
-      protocol: "UDP",
-      ports: String(FIRST_LINK_PORT + link),
-      from: where,
-      to: where,
-      purpose: `corosync, link ${link}`,
-    };
-  });
-  if (device !== undefined)
-    ports.push({ protocol: "TCP", ports: String(device.port), from: "nodes", to: device.host, purpose: "QDevice" });
-  const ways = [cluster.spec.migration, ...jobs.map(({ spec }) => spec.transfer)];
-  const networks = ways.flatMap(({ network }) => network ?? []);
-  const places = [...[...new Set(networks)].sort().slice(0, TRANSFER_NETWORKS), "nodes"];
-  const transfer = new Set(
-    nodes.map(({ status }) => status?.agent?.transferEndpoint?.port).filter((port) => port !== undefined),
-  );
-  for (const port of [...transfer].sort((a, b) => a - b)) {
-    for (const where of places)
-      ports.push({
-        protocol: "TCP",
-        // Unencrypted transfers use the next port.
-        ports: ways.some(({ type }) => type === "Insecure") ? `${port}-${port + 1}` : String(port),
-        from: where,
-        to: where,
-        purpose: "agents: replication and migration",
-      });
-  }
-  const synchronous = jobs.flatMap(({ spec }) =>
-    spec.mode === "Synchronous" ? (spec.transfer.network ?? cluster.spec.migration.network ?? "nodes") : [],
-  );
-  for (const where of [...new Set(synchronous)].sort().slice(0, SYNC_NETWORKS))
-    ports.push({ protocol: "TCP", ports: "8480-8607", from: where, to: where, purpose: "synchronous replication" });
-  return ports;
 }

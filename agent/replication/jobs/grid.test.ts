@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Snapshot, VolumeState } from "../../storage/drivers/index.ts";
+import { planCleanup } from "./cleanup-plan.ts";
 import { keptUntilNow } from "./grid.ts";
-import { planCleanup } from "./planner.ts";
 
 const job = "100-2";
 const retention = { source: 1, target: 1, sourceGrid: "2x2h", targetGrid: "3x1h|3x1d" };

@@ -4,7 +4,8 @@ import { LONG } from "../../../lib/testing/long.ts";
 import { fc } from "../../../lib/testing/properties.ts";
 import { ANY_NODE, BaseTracker, markUpdates, type Snapshot, type VolumeState } from "../../storage/drivers/index.ts";
 import { snapshotFixture } from "../../storage/drivers/testing/snapshot-fixture.ts";
-import { leftovers, planCleanup, planVolume } from "./planner.ts";
+import { leftovers, planCleanup } from "./cleanup-plan.ts";
+import { planVolume } from "./planner.ts";
 
 /**
  * Models one volume's snapshots on four nodes. A run follows the same plans as `replicate`, and can be interrupted

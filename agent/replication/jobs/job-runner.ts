@@ -19,6 +19,7 @@ import {
   type TransferSlots,
   writeStatus,
 } from "../../runtime/index.ts";
+import type { Retention } from "./cleanup-plan.ts";
 import { FirstCopies, type Sender } from "./first-copies.ts";
 import { IntervalScheduler } from "./interval-scheduler.ts";
 import {
@@ -33,7 +34,6 @@ import {
   withLog,
   withVolumes,
 } from "./job-status.ts";
-import type { Retention } from "./planner.ts";
 import { ProgressReporter } from "./progress-reporter.ts";
 import { type RemovalOptions, Removals } from "./removal.ts";
 import type { ReplicationParts, ReplicationRequest, ReplicationResult } from "./request.ts";

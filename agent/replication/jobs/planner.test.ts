@@ -4,7 +4,8 @@ import { fc } from "../../../lib/testing/properties.ts";
 import { ANY_NODE, type Snapshot, type VolumeState } from "../../storage/drivers/index.ts";
 import { snapshotFixture } from "../../storage/drivers/testing/snapshot-fixture.ts";
 import { isAddedAfterBase } from "./added-volumes.ts";
-import { leftovers, newestCompleteSet, planCleanup, planVolume, stepsOf } from "./planner.ts";
+import { leftovers, planCleanup } from "./cleanup-plan.ts";
+import { newestCompleteSet, planVolume, stepsOf } from "./planner.ts";
 
 const id = { vmid: 100, volume: "root" };
 const job = "100-0";

@@ -5,7 +5,7 @@ import type { ReleaseHold } from "../../guests/drivers/index.ts";
 import type { Host } from "../../host/index.ts";
 import type { GuestVolume, JobId, StorageDriver } from "../../storage/drivers/index.ts";
 import type { ChangeCheck } from "./change-check.ts";
-import type { Retention } from "./planner.ts";
+import type { Retention } from "./cleanup-plan.ts";
 import type { Progress } from "./progress.ts";
 import type { ReplicationTarget } from "./target.ts";
 

@@ -16,15 +16,9 @@ import {
   type VolumeState,
   volumeName,
 } from "../../storage/drivers/index.ts";
+import type { Retention } from "./cleanup-plan.ts";
 import { conflictsToSetAside } from "./conflicting-copies.ts";
-import {
-  type ConflictReason,
-  epochOn,
-  newestCompleteSet,
-  planVolume,
-  type Retention,
-  type VolumePlan,
-} from "./planner.ts";
+import { type ConflictReason, epochOn, newestCompleteSet, planVolume, type VolumePlan } from "./planner.ts";
 import type { ReplicationParts, ReplicationRequest, ReplicationResult, ReplicationSuccess } from "./request.ts";
 import { RunLog } from "./run-log.ts";
 import { SnapshotMutex } from "./snapshot-mutex.ts";

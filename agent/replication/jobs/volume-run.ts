@@ -14,16 +14,8 @@ import {
   type VolumeState,
   volumeName,
 } from "../../storage/drivers/index.ts";
-import {
-  bothCan,
-  leftovers,
-  mayCreateRecoveryPoint,
-  planCleanup,
-  planMirrorCleanup,
-  type Retention,
-  stepsOf,
-  type VolumePlan,
-} from "./planner.ts";
+import { leftovers, planCleanup, planMirrorCleanup, type Retention } from "./cleanup-plan.ts";
+import { bothCan, mayCreateRecoveryPoint, stepsOf, type VolumePlan } from "./planner.ts";
 import { ProgressMeter } from "./progress.ts";
 import type { ReplicationParts, ReplicationRequest, ReplicationSuccess } from "./request.ts";
 import type { RunLog } from "./run-log.ts";

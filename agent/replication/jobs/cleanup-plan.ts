@@ -1,0 +1,162 @@
+import {
+  isNeeded,
+  isOwnerId,
+  isUserId,
+  type JobId,
+  neededBy,
+  type OtherNodes,
+  type Snapshot,
+  type SnapshotRef,
+  type VolumeState,
+} from "../../storage/drivers/index.ts";
+import { keptByGrid } from "./grid.ts";
+import { ALL_NODES, baseOf, inOrder, isAnotherJobs, newestCommon, ref, snapshotsOfJob } from "./planner.ts";
+
+/** How many of a job's snapshots to keep on each side, including the base: at least 1. */
+export interface Retention {
+  readonly source: number;
+  readonly target: number;
+  /** Retention grids such as `24x1h|7x1d`, which keep snapshots in addition to the counts. */
+  readonly sourceGrid?: string | undefined;
+  readonly targetGrid?: string | undefined;
+}
+
+/**
+ * The snapshots that failed runs of this job left on the source: taken on this node, missing on the target, and beyond
+ * the retention. Remove them before the next snapshot, so that repeated failures do not fill the pool, but only if the
+ * plan has no conflict. Retention applies because, if the target's copy is gone, they may be from successful runs.
+ */
+export function leftovers(
+  job: JobId,
+  source: VolumeState,
+  target: VolumeState,
+  retention: Retention,
+  others: OtherNodes = ALL_NODES,
+): SnapshotRef[] {
+  const base = baseOf(source, target);
+  if (base === undefined && target.exists) return [];
+  const newer = inOrder(source.versions).filter(({ order }) => base === undefined || order > base.order);
+  const own = newer.filter((snapshot) => snapshot.job === job && !isTakenOver(snapshot, source));
+  // The base counts as one of the retained snapshots.
+  const spared = Math.max(1, retention.source) - (base === undefined ? 0 : 1);
+  const inGrid = keptByGrid(snapshotsOfJob(source, job), retention.sourceGrid);
+  return own
+    .slice(0, Math.max(0, own.length - spared))
+    .filter((snapshot) => !inGrid.has(snapshot) && !isNeeded(snapshot, source, others))
+    .map(ref);
+}
+
+/** Whether the snapshot was already here when the guest took over this copy, and so is not from a failed run. */
+function isTakenOver({ order }: Snapshot, { tookOverAt }: VolumeState): boolean {
+  return tookOverAt !== undefined && order <= tookOverAt;
+}
+
+/**
+ * Lists the snapshots to remove after a successful, recorded run. Always kept: the newest common snapshot, everything
+ * newer, users' snapshots, other nodes' bases, and on the source the snapshots of other existing jobs. The target loses
+ * another job's snapshot once the source lacks it. Snapshots that the source received while it was the target stay
+ * until the new target has as many as its retention requires.
+ * @param jobs the guest's jobs; if unknown, no snapshot of another job is removed
+ * @param deleted the snapshot names of deleted GuestSnapshots, which a target that was unreachable may still have
+ */
+export function planCleanup(
+  job: JobId,
+  source: VolumeState,
+  target: VolumeState,
+  retention: Retention,
+  others: OtherNodes = ALL_NODES,
+  jobs?: readonly JobId[],
+  deleted: readonly string[] = [],
+): { source: SnapshotRef[]; target: SnapshotRef[] } {
+  const base = newestCommon(source.versions, target.versions);
+  if (base === undefined) return { source: [], target: [] };
+  const onSource = new Set(source.versions.map((snapshot) => snapshot.id));
+  const own = (snapshot: Snapshot) => snapshot.job === job;
+  const orphan = (snapshot: Snapshot) =>
+    isAnotherJobs(snapshot, job) && !isOwnerId(snapshot.job) && jobs?.includes(snapshot.job ?? "") === false;
+  const stale = (snapshot: Snapshot) =>
+    (!isUserId(snapshot.job) || deleted.includes(snapshot.name)) &&
+    (jobs !== undefined || isOwnerId(snapshot.job)) &&
+    isAnotherJobs(snapshot, job) &&
+    !onSource.has(snapshot.id);
+  const olderOnSource = before(source.versions, base);
+  const olderOnTarget = before(target.versions, base);
+  const inGrid = keptByGrids(job, source, target, retention);
+  // The target's record of other nodes' bases dates from the start of this run, so apply the source's too.
+  const bases = new Set(neededBy(source, others).map(({ id }) => id));
+  const removed = (volume: VolumeState, ...old: readonly Snapshot[][]) =>
+    old
+      .flat()
+      .filter((snapshot) => !inGrid.has(snapshot) && !bases.has(snapshot.id) && !isNeeded(snapshot, volume, others))
+      .map(ref);
+  const takenOver = olderOnSource.filter((snapshot) => own(snapshot) && isTakenOver(snapshot, source));
+  // The base is on the target as well.
+  const stillNeeded = retention.target - olderOnTarget.filter(own).length;
+  const onlyHere = takenOver.filter(({ id }) => !target.versions.some((there) => there.id === id));
+  const recoveryPoints = new Set(onlyHere.slice(beyond(onlyHere, stillNeeded).length));
+  return {
+    source: removed(
+      source,
+      beyond(olderOnSource.filter(own), retention.source).filter((snapshot) => !recoveryPoints.has(snapshot)),
+      olderOnSource.filter(orphan),
+    ),
+    target: removed(
+      target,
+      beyond(olderOnTarget.filter(own), retention.target),
+      olderOnTarget.filter((snapshot) => stale(snapshot) || orphan(snapshot)),
+    ),
+  };
+}
+
+/**
+ * Like `planCleanup`, for a mirror. The sites share only the mirror's snapshots. Both sites therefore also keep each
+ * one that is the newest on some other node of either site: it becomes the base after a failover to that node.
+ * @param target its `newestOn` fields name the other nodes of the standby site
+ */
+export function planMirrorCleanup(
+  job: JobId,
+  source: VolumeState,
+  target: VolumeState,
+  retention: Retention,
+  others: OtherNodes,
+): ReturnType<typeof planCleanup> {
+  const bases = (side: VolumeState, other: VolumeState, ends: readonly Snapshot[]) =>
+    ends.map((end) => newestCommon([...before(side.versions, end), end], other.versions)?.id);
+  const marked = target.versions.filter(({ newestOn = [] }) => newestOn.length > 0);
+  const kept = new Set([...bases(source, target, neededBy(source, others)), ...bases(target, source, marked)]);
+  const own = new Set([...snapshotsOfJob(source, job), ...snapshotsOfJob(target, job)].map(({ id }) => id));
+  const goes = ({ id }: SnapshotRef) => own.has(id) && !kept.has(id);
+  const old = planCleanup(job, source, target, retention, others);
+  return { source: old.source.filter(goes), target: old.target.filter(goes) };
+}
+
+/**
+ * The snapshots that the retention grids keep on both sides. After a job reverses its direction, the older history is
+ * on the wrong side and cannot be sent, so it stays there for as long as its grid would have kept it.
+ */
+function keptByGrids(
+  job: JobId,
+  source: VolumeState,
+  target: VolumeState,
+  { sourceGrid, targetGrid }: Retention,
+): ReadonlySet<Snapshot> {
+  const [here, there] = [snapshotsOfJob(source, job), snapshotsOfJob(target, job)];
+  const kept = (own: Snapshot[], other: Snapshot[], grid: string | undefined) => [
+    ...keptByGrid(own, grid),
+    ...keptByGrid(
+      [...own, ...other].sort((a, b) => a.createdAt - b.createdAt),
+      grid,
+    ),
+  ];
+  return new Set([...kept(here, there, sourceGrid), ...kept(there, here, targetGrid)]);
+}
+
+function before(snapshots: readonly Snapshot[], base: Snapshot): Snapshot[] {
+  const here = snapshots.find((snapshot) => snapshot.id === base.id);
+  return here === undefined ? [] : inOrder(snapshots).filter((snapshot) => snapshot.order < here.order);
+}
+
+/** The snapshots that exceed a retention of `keep`: all but the newest `keep - 1`, because the base counts as one. */
+function beyond(older: readonly Snapshot[], keep: number): Snapshot[] {
+  return older.slice(0, Math.max(0, older.length - Math.max(0, keep - 1)));
+}
