@@ -1,4 +1,4 @@
-import { QuorateError } from "../../../lib/errors.ts";
+import { NO_SPACE, QuorateError } from "../../../lib/errors.ts";
 import type { Host } from "../../host/index.ts";
 import { type Compression, compressionOf, type Format, formatOf, refused } from "./formats.ts";
 import { Sandbox } from "./sandbox.ts";
@@ -55,7 +55,7 @@ export class Converter {
     const { exitCode, stdout, stderr } = await this.#sandbox.run(folder, program, signal);
     if (exitCodes.includes(exitCode)) return stdout;
     const said = stderr.trim().split("\n")[0]?.replaceAll(`${folder}/`, "").slice(0, 300) || `exit code ${exitCode}`;
-    if (/No space left|quota exceeded/i.test(stderr))
+    if (NO_SPACE.test(stderr))
       throw new QuorateError("NoSpace", `the file system of ${folder} is full; free some space there`);
     throw refused(`${program[0]} cannot read it (${said}); it may be truncated or damaged, so get it again`);
   }

@@ -1,5 +1,5 @@
 import { dirname, relative } from "node:path";
-import { classify, QuorateError, type Reason } from "../../../../lib/errors.ts";
+import { classify, NO_SPACE, QuorateError, type Reason } from "../../../../lib/errors.ts";
 import {
   FILE_SYSTEM_TYPES,
   fileSystemUse,
@@ -189,7 +189,7 @@ export class BtrfsCli {
 }
 
 const FAILURES: readonly (readonly [printed: RegExp, reason: Reason, next: string])[] = [
-  [/no space left|quota exceeded/i, "NoSpace", "free space in the file system or enlarge it"],
+  [NO_SPACE, "NoSpace", "free space in the file system or enlarge it"],
   [/resource busy|send in progress/i, "Locked", "something on this host uses it"],
   [/unexpected EOF|short read|crc32 mismatch|empty stream/i, "StreamBroken", "the next run sends again"],
 ];
