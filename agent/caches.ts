@@ -29,16 +29,13 @@ import type { NodeAgentOptions } from "./options.ts";
 import { watchOf } from "./runtime/index.ts";
 
 /**
- * The agent begins nothing when one of its caches is older than this. A quiet stream ends after 30 s and is followed by
- * a list, so an older cache has lost the API server. A server that is away is noticed earlier, by the renewals of the
- * Lease. And before each start, everything that matters is read with quorum.
+ * The agent starts no operation while a cache is older than this. An idle watch is relisted after 30 s, so an older
+ * cache has lost the API server. Failed Lease renewals reveal an outage sooner, and each guest start also makes quorum
+ * reads.
  */
 const STORE_FRESH_MS = 35_000;
 
-/**
- * The objects of one cluster that its agents read. Everything below is what the caches hold now; nothing asks the
- * server.
- */
+/** Watch caches of the cluster objects that an agent reads. The getters never query the API server. */
 export class NodeCaches {
   readonly #node: string;
   readonly #namespace: string;
@@ -49,7 +46,7 @@ export class NodeCaches {
   readonly #jobs: WatchCache<ReplicationJob>;
   readonly #config: WatchCache<ConfigMap>;
   readonly #catchingUp = new Set<object>();
-  /** The cache returns the same list as long as nothing has changed. */
+  /** Memoized by the identity of the Guest list, which the cache keeps until a Guest changes. */
   #unitOwners: { readonly guests: readonly Guest[]; readonly byUnit: Map<string | undefined, string> } | undefined;
   #distinctJobs: { readonly all: readonly ReplicationJob[]; readonly jobs: readonly ReplicationJob[] } | undefined;
 
@@ -72,7 +69,7 @@ export class NodeCaches {
     this.#config = cache(CONFIG_MAPS, { fieldSelector: `metadata.name=${COROSYNC_CONFIG}` });
   }
 
-  /** @returns when all have the server's list. */
+  /** Starts the watches, and resolves when every cache has its initial list. */
   async start(): Promise<void> {
     await Promise.all(this.#all.map((each) => each.start()));
   }
@@ -81,7 +78,7 @@ export class NodeCaches {
     await Promise.all(this.#all.map((each) => each.stop()));
   }
 
-  /** Calls back when the Cluster, its configuration, a Guest or a job has changed. @returns what ends that */
+  /** Subscribes to changes of the Cluster, its corosync configuration, Guests and jobs. @returns the unsubscriber */
   subscribe(onChange: () => void): () => void {
     const ends = [this.#clusters, this.#config, this.#guests, this.#jobs].map((cache) => cache.subscribe(onChange));
     return () => {
@@ -89,7 +86,7 @@ export class NodeCaches {
     };
   }
 
-  /** The caches that admission needs: it must know how stale they are. */
+  /** The caches themselves, because admission of a request must check their age. */
   get admission(): { readonly nodes: WatchCache<ClusterNode>; readonly guests: WatchCache<Guest> } {
     return { nodes: this.#nodes, guests: this.#guests };
   }
@@ -109,10 +106,7 @@ export class NodeCaches {
       }
   }
 
-  /**
-   * Reads with quorum all objects that decide where guests run.
-   * @returns when a list that began after this call is in.
-   */
+  /** Refreshes HAResources and Guests with quorum reads that begin after this call. */
   async relist(): Promise<void> {
     await Promise.all([this.#resources.relist(), this.#guests.relist()]);
   }
@@ -138,9 +132,7 @@ export class NodeCaches {
     return this.#guests.get(`${this.#namespace}/${name}`);
   }
 
-  /**
-   * The name of the Guest that owns this systemd unit. Of several, the oldest counts; of equal age, the first by name.
-   */
+  /** The name of the Guest that owns a systemd unit. If several claim it, the oldest wins, then the first by name. */
   guestOfUnit(unit: string): string | undefined {
     const guests = this.guests();
     if (this.#unitOwners?.guests !== guests) {
@@ -177,7 +169,7 @@ export class NodeCaches {
 
   jobs(): readonly ReplicationJob[] {
     const all = this.#jobs.list(this.#namespace);
-    // A duplicate whose twin is gone is about to take over the copy, so its snapshots must stay.
+    // A duplicate job takes over the copy once the original job is gone, so its snapshots must stay.
     const counts = (job: ReplicationJob) => !isDuplicateJob(job) || twinOf(job, all) === undefined;
     if (this.#distinctJobs?.all !== all) this.#distinctJobs = { all, jobs: all.filter(counts) };
     return this.#distinctJobs.jobs;
@@ -189,17 +181,14 @@ export class NodeCaches {
   }
 
   /**
-   * Whether the published configuration belongs to the present Cluster object. If not, nothing is begun on this host: a
-   * restored object does not know where its guests run.
+   * Whether the published corosync configuration belongs to the current Cluster object. If not, the agent starts no
+   * operation, because a restored Cluster does not know where its guests run.
    */
   continues(): boolean {
     return this.cluster() !== undefined && this.corosyncConfig() !== undefined;
   }
 
-  /**
-   * The Cluster that could adopt this host, with a person's consent: the oldest one, when the Cluster of the
-   * configuration is gone.
-   */
+  /** This host's Cluster or, if that is gone, the oldest Cluster, which may adopt the host after confirmation. */
   claimant(): Cluster | undefined {
     return this.cluster() ?? theCluster(this.#clusters.list(this.#namespace), undefined);
   }

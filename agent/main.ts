@@ -27,27 +27,22 @@ Metrics and health are served on ADDRESS (127.0.0.1) and PORT (9808).
 
 export const API_SERVERS = new StateFile<readonly string[]>(list(text), { use: undefined });
 
-/** The LRM makes a round every second. After this long without a round, the agent counts as hung. */
+/** The liveness probe fails if the LRM loop, which runs every second, has not run for this long. */
 const HANGS_AFTER_MS = 60_000;
 
-/** Less than the pod's terminationGracePeriodSeconds. */
+/** Time allowed for the host's shutdown policy. Less than the pod's terminationGracePeriodSeconds. */
 const HOST_ENDS_WITHIN_MS = 80_000;
 
-/** After its assignment, a host begins to serve its cluster within this time. */
+/** How often an unassigned host checks whether it has been assigned to a cluster. */
 const ASSIGNED_WITHIN_MS = 2_000;
 const STILL_ASSIGNED_EVERY_MS = 1_000;
-/**
- * One lock for all agents of the host: a pod that was deleted by force but still runs, its successor, or a systemd
- * unit.
- */
+/** Excludes other agents on this host, such as a force-deleted pod that still runs, or a systemd unit. */
 const LOCK_PATH = PATHS.agentLock;
 const LOCK_EVERY_MS = 1_000;
 const SIGN_IN_EVERY_MS = 5_000;
-/**
- * After this time everything is loaded and the keeper is installed. Memory that only the start needed can be released.
- */
+/** Delay before releasing memory that only startup needed. By then all code is loaded and the keeper is installed. */
 const STARTED_AFTER_MS = 30_000;
-/** The default of a hundred times a second would be most of the cost of an idle agent. */
+/** Sampling interval for event loop lag. The default of 10 ms would dominate an idle agent's CPU use. */
 const LAG_EVERY_MS = 1_000;
 
 interface Settings {
@@ -76,7 +71,7 @@ export async function main(args: string[]): Promise<void> {
   if (lock !== undefined) await agents.run(stop.signal);
 }
 
-/** @returns undefined when there is nothing to run: help was asked for, or the arguments are wrong, which is said */
+/** @returns undefined after printing the usage, for `--help` or invalid arguments */
 function settingsOf(args: string[]): Settings | undefined {
   const { values } = parseArgs({
     args,
@@ -114,16 +109,14 @@ function settingsOf(args: string[]): Settings | undefined {
   return undefined;
 }
 
-/**
- * The process that runs this host's agent. When the host is assigned to another cluster, it runs a new agent for that.
- */
+/** Runs this host's NodeAgent, and replaces it when the host is assigned to another cluster. */
 class AgentProcess {
   readonly #settings: Settings;
   readonly #host: Host;
   readonly #log: Logger;
   #agent: NodeAgent | undefined;
   #resuming: Promise<void> | undefined;
-  /** See `#settleMoves`. */
+  /** The agent that `#settleMoves` created before the API server was reachable. */
   #early: { readonly namespace: string; readonly agent: NodeAgent; readonly unused: AbortController } | undefined;
 
   constructor(settings: Settings, host: Host, log: Logger) {
@@ -133,8 +126,8 @@ class AgentProcess {
   }
 
   /**
-   * Ends the agent. Usually this does not affect the host. But the host may be going down: a kubelet may stop pods
-   * before systemd begins. Then the agent first carries out the cluster's shutdown policy, as long as there is time.
+   * Handles a termination signal. If the host is shutting down, applies the cluster's shutdown policy first, because a
+   * kubelet may stop pods before systemd stops units.
    */
   async end(): Promise<void> {
     if (this.#agent !== undefined && (await isPreparingForShutdown(this.#host)))
@@ -189,7 +182,7 @@ class AgentProcess {
     log.info("agent ended; guests, corosync and the keeper run on");
   }
 
-  /** An agent does this itself. But there is none until the API server has answered. */
+  /** Resumes guests left paused by a snapshot while there is no NodeAgent, which needs the API server. */
   #resumeWithoutAgent(signal: AbortSignal): Promise<void> {
     const guests = new Guests({ host: this.#host, storage: () => undefined });
     const resume = async () => {
@@ -200,8 +193,8 @@ class AgentProcess {
   }
 
   /**
-   * A live migration may keep a guest paused. Its mark names the cluster, so that one's agent is made before the API
-   * server has answered.
+   * Resolves interrupted live migrations, which may have left a guest paused. Their marker files name the cluster, so
+   * its agent can be created without the API server.
    */
   async #settleMoves(client: KubeClient): Promise<void> {
     const namespace = await namespaceWithMoves(this.#host);
@@ -237,12 +230,12 @@ class AgentProcess {
       this.#log.warn(`guests keep their default priority: ${classify(error).message}`),
     );
     const watch = setInterval(() => {
-      // The ClusterNode is gone, so this host has left the cluster. One that was applied again needs a new agent, too.
+      // The host has left the cluster if its ClusterNode is gone. A recreated ClusterNode also needs a new agent.
       if (mine.synced && mine.get(`${namespace}/${node}`)?.metadata.uid !== self.metadata.uid) ended.abort();
       else void assignment.tell(namespace);
     }, STILL_ASSIGNED_EVERY_MS);
     try {
-      // It would take a hold of the new agent for a forgotten one.
+      // Wait for a resume in progress, which could otherwise resume a guest that the new agent has just paused.
       await this.#resuming?.catch(() => {});
       await agent.run(AbortSignal.any([stop, ended.signal]));
     } finally {

@@ -18,10 +18,7 @@ const SYNC_MS = 250;
 const STATUS_MS = 2_000;
 const LOAD_MS = 10_000;
 const TRANSFER_MS = 5_000;
-/**
- * A host without guests is checked for guests this often. This is shorter than the time after which such an answer is
- * too old.
- */
+/** How often a host without guests is scanned for them. Shorter than the time after which a scan is stale. */
 const EMPTY_MS = 3_000;
 
 /**
@@ -37,7 +34,7 @@ export class NodeAgent {
   #aliveAt: number;
   #guestsObservedAt = Number.NEGATIVE_INFINITY;
 
-  /** @param makeParts for a host whose guests are others than this version runs */
+  /** @param makeParts lets a simulated host substitute its own parts */
   constructor(options: NodeAgentOptions, makeParts: (options: PartsOptions) => NodeParts = nodeParts) {
     const log = options.log.child({ namespace: options.namespace });
     this.#options = options;
@@ -67,19 +64,16 @@ export class NodeAgent {
     this.#parts.locks.refresh();
     this.#parts.moves?.poke();
     this.#parts.fencing.reconcile();
-    // A loop repeats this, and logs failures.
+    // The "ledger" loop retries the save and logs failures.
     if (guest !== undefined) this.#parts.ledger.save().catch(() => undefined);
   }
 
-  /** When the LRM last made a round, on the clock's elapsedMs. The liveness probe checks its age. */
+  /** When the LRM loop last ran, in `clock.elapsedMs()`. The liveness probe checks its age. */
   get aliveAt(): number {
     return this.#aliveAt;
   }
 
-  /**
-   * Prepares the shutdown of the host, as the cluster's policy wants it.
-   * @returns when that is done, or when the time is over
-   */
+  /** Applies the cluster's shutdown policy. Resolves when that is done, or after `limitMs`. */
   async endHost(limitMs: number): Promise<void> {
     const { clock } = this.#options;
     const until = clock.elapsedMs() + limitMs;
@@ -88,8 +82,8 @@ export class NodeAgent {
   }
 
   /**
-   * Before `run`, and without the API server: ends the live migrations that an earlier process has left. Abort the
-   * signal only if no `run` follows.
+   * Resolves live migrations and volume moves that a previous process left unfinished. Called before `run`, and needs
+   * no API server. Abort the signal only if `run` will not be called.
    */
   async settleMoves(signal: AbortSignal): Promise<void> {
     const { moves, replication, drivers } = this.#parts;
@@ -112,7 +106,7 @@ export class NodeAgent {
     this.#aliveAt = this.#options.clock.elapsedMs();
     const bootId = await this.#options.host.bootId();
     await reset.read();
-    // A guest that stands still must not wait for the API server. A loop repeats this, and logs failures.
+    // A paused guest must not wait for the API server. The "paused-guests" loop retries and logs failures.
     await resumeHeldGuests(this.#parts.drivers, this.#log).catch(() => {});
     await this.#parts.moves?.begin(signal);
     await this.#parts.volumeMoves.begin();
@@ -220,7 +214,7 @@ export class NodeAgent {
     });
   }
 
-  /** @returns see `KeeperCareOptions.announce` */
+  /** Publishes the node's status, then reads the Cluster afresh. @returns the cluster's watchdog timeout in seconds */
   async #announceWatchdog(): Promise<number | undefined> {
     const { client, host, namespace } = this.#options;
     const name = this.#parts.caches.cluster()?.metadata.name;
@@ -231,7 +225,7 @@ export class NodeAgent {
     return cluster?.status?.config?.watchdogTimeoutSeconds;
   }
 
-  /** The LRM begins when it is known which guests run on the host. */
+  /** Retries until the guests on this host have been listed once. The LRM must not start before that. */
   async #observeFirst(signal: AbortSignal): Promise<void> {
     while (!signal.aborted) {
       try {
@@ -252,7 +246,7 @@ export class NodeAgent {
     const isFresh = guests.isFresh();
     const running = caches.guests().filter(({ metadata }) => guests.running(metadata.name, isFresh) === true);
     const reading = await load.measure(running);
-    // The scheduler's load must not wait for the graphs.
+    // Not awaited: recording the usage history must not delay the load report for the scheduler.
     void history?.record(reading, running);
   }
 

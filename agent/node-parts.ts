@@ -52,15 +52,15 @@ import { type OpenStorage, Storages, StorageTrials } from "./storage/drivers/ind
 import { Inventory } from "./storage/inventory/index.ts";
 import { type DiskCopier, HostCopier, MoveReports, VolumeMoves } from "./storage/volume-moves/index.ts";
 
-/** Functions of the LRM that the parts need. The LRM begins after them. */
+/** Adds callbacks into the LRM, which is created after the parts. */
 export interface PartsOptions extends NodeAgentOptions {
-  /** Something changed: the LRM looks at once. */
+  /** Wakes the LRM after a change. */
   readonly onChange: () => void;
   /** Replaces `onChange` where only the Guest or HAResource of this name has changed. */
   readonly onGuestChange: (guest: string) => void;
-  /** See `KeeperCareOptions.announce`. */
+  /** Publishes the node's status. @returns the cluster's current watchdog timeout in seconds */
   readonly announce: () => Promise<number | undefined>;
-  /** See `SleepWatchOptions.renewedAt`. */
+  /** When this node's Lease was last renewed. */
   readonly renewedAt: () => number | undefined;
   readonly permit: () => StartPermit;
   /** See `Lrm.renewLeaseNow`. */
@@ -69,7 +69,7 @@ export interface PartsOptions extends NodeAgentOptions {
 
 export type NodeParts = HostParts & GuestParts & ReturnType<typeof reportParts>;
 
-/** The functions of guests that the agent and its reports need. */
+/** The guest-related parts that the agent's loops and reports use. */
 export interface GuestParts {
   readonly locks: GuestLocks;
   readonly storages: Storages;
@@ -95,9 +95,8 @@ export interface GuestParts {
 }
 
 /**
- * Makes the parts of an agent in order: first the host, then its guests, then the reports. Each part can use the
- * earlier ones.
- * @param makeGuests for a host whose guests are others than this version runs
+ * Creates the agent's parts in dependency order: host, guests, reports.
+ * @param makeGuests lets a simulated host substitute its own guest parts
  */
 export function nodeParts(options: PartsOptions, makeGuests: typeof guestParts = guestParts): NodeParts {
   const host = hostParts(options);
@@ -128,7 +127,7 @@ function hostParts({ announce, onChange, ...options }: PartsOptions) {
   return { events, reset, caches, corosync, shutdown, keeper, qdevice, ledger: new Ledger({ ...options, caches }) };
 }
 
-/** What a simulated host has in place of its storages, its guests and its network for copies. */
+/** A simulated host's replacements for storage drivers, guest drivers and the replication network. */
 interface Replaced {
   readonly storageDrivers?: Readonly<Record<string, OpenStorage>>;
   readonly guestDrivers?: readonly GuestDriver[];
@@ -180,7 +179,7 @@ function startsWithoutReport(name: string, caches: HostParts["caches"]): boolean
   return !isAwaited && TO_START.has(caches.record(name)?.state ?? "Queued");
 }
 
-/** What runs on the host, and what its disks hold. */
+/** Creates the parts that observe the host's guests and disks. */
 function observedParts(options: PartsOptions & Replaced, parts: HostParts) {
   const { clock, host, log, namespace } = options;
   const { caches, events } = parts;
@@ -229,7 +228,7 @@ function observedParts(options: PartsOptions & Replaced, parts: HostParts) {
   return { ...made, consoles, history, load, memory, health, guests, inventory, marks, moveReports };
 }
 
-/** What all operations on guests share. */
+/** Creates the parts that all guest operations share. */
 function sharedParts(given: PartsOptions & Replaced, host: HostParts) {
   const { replication: _, ...options } = given;
   const { caches, events, ledger } = host;

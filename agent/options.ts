@@ -11,9 +11,9 @@ export interface NodeAgentOptions {
   readonly client: KubeClient;
   readonly clock: Clock;
   readonly log: Logger;
-  /** For machines. `Auto` uses KVM if the host has it. */
+  /** QEMU's accelerator. `Auto` uses KVM if the host has it. */
   readonly accelerator: "Auto" | "KVM" | "TCG";
   readonly release: Release;
-  /** In [0, 1), so that not all agents list at one moment [Math.random]. */
+  /** Source of jitter in [0, 1), so that agents do not all relist at once. Defaults to `Math.random`. */
   readonly random?: () => number;
 }

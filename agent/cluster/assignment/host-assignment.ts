@@ -28,7 +28,7 @@ export interface HostAssignmentOptions {
 }
 
 const FIELD_MANAGER = "quorate-agent-assignment";
-/** A host without a ClusterNode looks for one that may be meant for it this often. */
+/** How often a host without a ClusterNode checks for one with a similar name. */
 const OTHER_NAME_EVERY_MS = 60_000;
 
 /**
@@ -45,7 +45,7 @@ export class HostAssignment {
     this.#options = options;
   }
 
-  /** @throws ApiError while the API server cannot be asked */
+  /** The ClusterNode that this host should serve, if any. @throws ApiError if the API server is unreachable */
   async choose(): Promise<ClusterNode | undefined> {
     const { client, node, nodes } = this.#options;
     const found = [...nodes()].sort(byAge);
@@ -95,7 +95,7 @@ export class HostAssignment {
     return configured ?? (await client.get(NODES, { name: node }))?.metadata.labels?.[CLUSTER_NAMESPACE_LABEL];
   }
 
-  /** A ClusterNode `n1` does not get the host `n1.example.com`. Only this agent knows both names. */
+  /** Warns if a ClusterNode matches only this host's short name, such as `n1` for `n1.example.com`. */
   async #reportOtherName(): Promise<void> {
     const { client, clock, node, log } = this.#options;
     if (clock.elapsedMs() - this.#namesSeenAtMs < OTHER_NAME_EVERY_MS) return;
@@ -115,7 +115,7 @@ export class HostAssignment {
   async #write(object: ClusterNode, finding: Finding): Promise<void> {
     const { clock } = this.#options;
     const before = findCondition(object, HOST_ASSIGNED);
-    // As long as nobody else claims the host, there is nothing to say.
+    // Omit the condition as long as no other cluster has claimed the host.
     if (before === undefined && finding.reason === HOST_ASSIGNED) return;
     if (before?.status === finding.status && before.message === finding.message) return;
     const condition = conditionOf(finding, object.status?.conditions, undefined, rfc3339(clock.wallMs()));
@@ -124,7 +124,7 @@ export class HostAssignment {
   }
 }
 
-/** What the ClusterNode says about its host. */
+/** The ClusterNode's HostAssigned condition. */
 function findingFor({ metadata: { namespace } }: ClusterNode, node: string, refused: readonly Refusal[]): Finding {
   const type = HOST_ASSIGNED;
   const refusal = refused.find((each) => each.namespace === namespace);

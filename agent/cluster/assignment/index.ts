@@ -1,2 +1,2 @@
-/** Which cluster this host serves. The only way in. */
+/** Chooses the one cluster that this host serves. The host stays in it until its ClusterNode is deleted. */
 export { HostAssignment } from "./host-assignment.ts";

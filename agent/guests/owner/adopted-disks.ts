@@ -2,10 +2,9 @@ import { type Guest, volumesOf } from "../../../crds/index.ts";
 import type { StorageDriver } from "../../storage/drivers/index.ts";
 
 /**
- * Gives the guest its disks and copies on this host after an adoption. They still name the uid of an earlier Guest
- * object (`Guest.status.adoptedFrom`), and get the present uid. Disks with any other uid stay as they are, and are
- * refused later.
- * @returns the names of the volumes that were given
+ * After an adoption, writes the Guest's uid to the local disks and copies that carry a uid from `status.adoptedFrom`.
+ * Disks with any other uid are left alone, and a start refuses them.
+ * @returns the names of the reassigned volumes
  */
 export async function reassignAdoptedDisks(
   guest: Guest,

@@ -1,4 +1,4 @@
-/** An interrupted run leaves a guest's copies at different moments. Together they are a state that never existed. */
+/** Restores consistency after an interrupted replication run has left a guest's volumes at different snapshots. */
 import { type FoundDisk, type Guest, rankOf, volumesOf } from "../../../crds/index.ts";
 import type { Clock } from "../../../lib/clock.ts";
 import type { Logger } from "../../../lib/log.ts";
@@ -17,7 +17,7 @@ interface Parts {
   readonly log: Logger;
 }
 
-/** Rolls the copies that are ahead back to the set. Their newer data are kept as recovery points. */
+/** Rolls back the copies that are newer than the common snapshot. Their newer data become recovery points. */
 export async function rollBackCopies(
   set: { readonly name: string; readonly ahead: readonly VolumeState[] },
   job: JobId,
@@ -39,9 +39,10 @@ export async function rollBackCopies(
 }
 
 /**
- * Rolls back the copies that an administrator chose for a guest without a node, as a failover would. The controllers
- * bind it only to copies of one moment, so nothing can use them earlier. It can be interrupted and repeated.
- * @param found what this host has of the guest
+ * Rolls the copies that an administrator chose for an unbound guest back to their common snapshot, as a failover would.
+ * The controllers bind the guest only to consistent copies, so they are unused until then. Safe to interrupt and
+ * repeat.
+ * @param found the guest's disks on this host
  * @returns whether the disks have changed
  */
 export async function alignChosenCopies(
@@ -56,10 +57,10 @@ export async function alignChosenCopies(
   );
   const { vmid, uid, replicaOf: job } = disks[0] ?? {};
   if (vmid === undefined || job === undefined) return false;
-  // A mirror decides itself from which data its standby starts.
+  // Mirror copies are excluded, because the mirror chooses the data from which its standby starts.
   const isCopy = ({ replicaOf }: FoundDisk) => replicaOf !== undefined && replicaOf !== ownerId(vmid, "mirror");
   if (!disks.every((disk) => disk.vmid === vmid && disk.uid === uid && isCopy(disk))) return false;
-  // An agent may have died while it rolled a volume back. Then the volume has lost its name.
+  // Finish a rollback that an agent crash interrupted, which leaves the volume under another name.
   for (const { name: volume, storageName } of volumes)
     if (await parts.storage(storageName)?.replication?.finishRecoveryPoint({ vmid, volume })) return true;
   if (new Set(disks.map(rankOf)).size === 1) return false;

@@ -2,11 +2,11 @@ import type { HAResource } from "../../../crds/index.ts";
 import type { Clock } from "../../../lib/clock.ts";
 import type { GuestLock, GuestLocks, LockRequest, TransferSlots } from "../../runtime/index.ts";
 
-/** Other transfers may hold their slots for hours, and a drain must not wait for them. */
+/** Longest wait for a transfer slot. Other transfers may hold theirs for hours, which must not block a drain. */
 const SLOT_WITHIN_MS = 30_000;
-/** Most migrations end within this time after their last snapshot, and leave nothing to roll back on other copies. */
+/** How long a cutover blocks replication. Most migrations end sooner, so other copies need no rollback. */
 const RUNS_WAIT_MS = 10_000;
-/** If the first run of a live migration takes longer, jobs continue, and another run is its final sync. */
+/** A live migration's first transfer counts as its final sync if it ends within this time. */
 const ONLY_RUN_WITHIN_MS = 3_000;
 
 /** The tracking of a machine's writes, which must begin before the snapshot of its final sync. */
@@ -27,7 +27,7 @@ export interface DeparturesOptions {
 /** The locks of migrations from this node, live or with a restart. */
 export class Departures {
   readonly #options: DeparturesOptions;
-  /** By guest, the uid of the command whose final sync is complete. The record shows that a moment later. */
+  /** By guest: the uid of the move command whose final sync is complete, before the CRM's record shows it. */
   readonly #completed = new Map<string, string | undefined>();
 
   constructor(options: DeparturesOptions) {
@@ -59,7 +59,7 @@ export class Departures {
   ): Promise<GuestLock> {
     const { locks } = this.#options;
     const name = `to ${target}`;
-    // The slot comes first, so that the job with the same target runs until there is one.
+    // Take the slot before the lock, so that the job with the same target keeps running during the wait.
     using held = new DisposableStack();
     held.use(bulk && (await this.#takeSlot(signal)));
     using transfer = await locks.acquire(guest, { operation: "MigrationTransfer", name, target }, signal);
@@ -74,7 +74,7 @@ export class Departures {
     return { ...cutover, release, [Symbol.dispose]: release };
   }
 
-  /** @returns the lock if the run was quick. Otherwise the lock is released while the run continues */
+  /** Tries the first transfer as the final sync. @returns the lock, or undefined if a slow transfer released it */
   async #tryAsFinal(
     cutover: GuestLock,
     tracking: WriteTracking,
@@ -131,7 +131,7 @@ export class Departures {
     );
   }
 
-  /** Call it before the lock is released, when the target has all data. */
+  /** Records that the target has all data. Call it before releasing the cutover lock. */
   complete(guest: string): void {
     this.#completed.set(guest, this.#options.record(guest)?.command?.uid);
   }

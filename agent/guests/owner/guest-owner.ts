@@ -21,51 +21,45 @@ import { isAfterLastRun, readTakeOver, removeTakeOver, takenOver } from "./take-
 import { withoutUnusedGaps } from "./unused-volumes.ts";
 import { dataHere, type LocalInventory, requireChosen } from "./wrong-data.ts";
 
-/** Short, because copies refuse transfers until they have the new uid. */
+/** Backoff for writing an adopted Guest's new uid to its disks. Short, because copies refuse transfers until then. */
 const REASSIGN_BACKOFF = { baseMs: 2_000, maxMs: 15_000 };
 
 export interface GuestOwnerOptions extends StartDisksOptions, StoppedGuestsOptions {
   readonly drivers: Pick<Guests, "canPause" | "provision" | "start" | "states" | "stop">;
   readonly departures: Departures;
-  /** Absent: no start is checked, and no disk is taken over without one. */
+  /** Without an inventory, a start does not verify its data, and disks are taken over only by a start. */
   readonly inventory?: LocalInventory;
   /** @throws StartRefused while the guest's disks are being filled or restored */
   readonly requireDisks?: (guest: Guest) => Promise<void>;
-  /** The guest's CDs and seed disk [none]. @throws StartRefused while one is not ready */
+  /** Provides the guest's CDs and seed disk. @throws StartRefused while one is not ready */
   readonly media?: (guest: Guest, signal: AbortSignal) => Promise<Media>;
-  /** A start has ended, with its error if it failed, or the guest was stopped. */
+  /** Called after a start or a stop. `error` is set if the start failed. */
   readonly onOutcome?: (name: string, error?: unknown) => void;
-  /**
-   * Whether the present Cluster object has taken over this host. A restored object has not, until a person consents
-   * [true].
-   */
+  /** Whether the current Cluster object owns this host. A restored one needs confirmation first. Defaults to true. */
   readonly isAdopted?: () => boolean;
-  /** Other Guests with the same vmid [none]. */
+  /** Finds other Guests with the same vmid. */
   readonly twinsOf?: (name: string) => VmidTwins | undefined;
   /** Ends all transfers that still write to this guest's volumes on this host. */
   readonly abortReceives: (vmid: number) => Promise<void>;
   /** Makes a synchronous copy on this host the guest's disks, if there is one. */
   readonly promote?: (name: string) => Promise<void>;
-  /** Sends the volumes to the target, with the last difference. The guest does not run. */
+  /** Brings the target's copies of the guest's volumes up to date. */
   readonly sendVolumes: (guest: Guest, target: string, signal: AbortSignal) => Promise<void>;
-  /** Sends the last difference to each node that has a copy and is reached. Never throws. */
+  /** Sends the remaining changes to each reachable node that has a copy. Never throws. */
   readonly finalSync: (guest: Guest, signal: AbortSignal) => Promise<void>;
   readonly permit: () => StartPermit;
 }
 
-/**
- * The checks and announcements that each start needs. Each one throws StartRefused when the guest may not be started
- * now.
- */
+/** The checks and announcements that precede each start. They throw StartRefused if the guest may not start. */
 export interface StartPermit {
   /**
-   * Reads the present state with quorum.
-   * @param before as returned earlier in this start.
-   * @param assumed replaces the read of the Guest. Only for a call that `intend` follows.
-   * @returns the Guest as it is
+   * Confirms with quorum reads that the command still allows this node to start the guest.
+   * @param before the result of an earlier call in this start
+   * @param assumed used instead of reading the Guest. Safe only if `intend` follows.
+   * @returns the current Guest
    */
   confirm(guest: string, command: string, before?: Guest, assumed?: Guest): Promise<Guest>;
-  /** This node's Lease names the guest from now on. */
+  /** Adds the guest to this node's Lease. */
   announce(guest: string, signal: AbortSignal): Promise<void>;
   /**
    * Writes into Guest.status that the guest runs here, since when and with which volumes. Fails if the Guest object has
@@ -73,7 +67,7 @@ export interface StartPermit {
    * @returns the number of the run
    */
   intend(guest: Guest): Promise<number | undefined>;
-  /** The start is over, with any result. From now on the state on the host counts again. */
+  /** Called when the start has succeeded or failed. Afterwards the guest's observed state is reported again. */
   ended(guest: string): void;
 }
 
@@ -171,9 +165,7 @@ export class GuestOwner {
     await removeTakeOver(host, namespace, name);
   }
 
-  /**
-   * @returns once the guest is gone from this host for certain, and the copies that are reached have all that it wrote.
-   */
+  /** Resolves when the guest has verifiably stopped and the final sync to its reachable copies has ended. */
   async stop(name: string, options: { timeoutSeconds?: number }, signal: AbortSignal): Promise<void> {
     await this.#end(name, options, signal);
     const { node, guest: guestOf, finalSync } = this.#options;
@@ -196,10 +188,9 @@ export class GuestOwner {
   }
 
   /**
-   * Moves a guest: sends its data while it runs, stops it, sends the rest, and releases its disks here. Then the new
-   * owner starts it. Steps that may fail or take hours come before the stop.
-   * @param signal gives the move up. The guest still belongs to this node then, and is started here again if it was
-   * stopped already.
+   * Relocates a guest: sends its data while it runs, stops it, sends the rest, and deactivates its local disks. The
+   * target then starts it. Steps that may fail or take hours come before the stop.
+   * @param signal aborts the move. The guest stays bound to this node, and is restarted here if already stopped.
    * @param beforeStop awaited right before the guest is stopped
    */
   async move(
@@ -210,7 +201,7 @@ export class GuestOwner {
     beforeStop?: () => Promise<void>,
   ): Promise<void> {
     const { node, namespace, departures, drivers, sendVolumes, locks } = this.#options;
-    // These would refuse the update of the lineage, but a migration waits for them.
+    // Wait for a restore or promotion to end: its lock would make `#settle` fail.
     if (locks.isHeld(name, "Restore", "Promotion"))
       (await locks.acquire(name, { operation: "MigrationTransfer", name: `to ${target}` }, signal)).release();
     await this.#settle(this.#owned(name));
@@ -239,17 +230,16 @@ export class GuestOwner {
   }
 
   /**
-   * Ends the guest at once, for it is about to start on another node, and this host can't be asked later. What the
-   * copies lack is sent to the nodes that are reached. @returns once the guest is gone for certain, and nothing is sent
-   * any more
+   * Kills the guest and makes a final sync to the reachable copies, because it is about to start on another node.
+   * Resolves when the guest has verifiably stopped and all transfers have ended.
    */
   async handOver(name: string, signal: AbortSignal): Promise<void> {
     await this.stop(name, { timeoutSeconds: 0 }, signal);
   }
 
   /**
-   * Keeps the lineage on the disks of this node's guests true. Called about once a second.
-   * @param isStopped HA has decided that it does not run
+   * Keeps the run numbers on the disks of this node's guests up to date. Called about once a second.
+   * @param isStopped whether the CRM's state for the guest is Stopped
    */
   async keepLineage(guests: readonly Guest[], isStopped: (name: string) => boolean): Promise<void> {
     const { node, inventory, locks, guest: latest } = this.#options;
@@ -267,8 +257,8 @@ export class GuestOwner {
   }
 
   /**
-   * Stamps the guest's disks where that is missing. If it ended elsewhere and all its data are here, they become its
-   * own, as in a start.
+   * Writes missing run numbers to the guest's disks. If the guest stopped on another node and the local copies have all
+   * its data, activates them as its disks, as a start would.
    */
   async #settle(guest: Guest): Promise<void> {
     const { node, host, namespace, inventory, holds, locks, storages } = this.#options;
@@ -282,7 +272,7 @@ export class GuestOwner {
     } else if ((await dataHere(guest, inventory)).is === "Newest" && currentRun(guest) !== undefined) {
       await this.#options.abortReceives(vmidOf(guest));
       await this.#options.promote?.(name);
-      // The promotion has read the record afresh.
+      // Check again: promoting the synchronous copy has reread its record.
       if (guest.status?.synchronous && (await dataHere(guest, inventory)).is !== "Newest") return;
       const present = await withoutUnusedGaps(guest, this.#options);
       await takeOver(present, this.#options, true);
@@ -300,15 +290,13 @@ export class GuestOwner {
     return storages.localVolumes(guest).filter(({ volume }) => isNewestOn(node, guest, volume));
   }
 
-  /** From now on, the disks here are copies: another node has all that is on them. */
+  /** Deactivates the local disks, which are only copies once the target has all their data. */
   async #release(guest: Guest, volumes: readonly GuestVolume[]): Promise<void> {
     const vmid = vmidOf(guest);
     for (const { storage, volume } of volumes) await this.#options.storages.of(storage)?.deactivate({ vmid, volume });
   }
 
-  /**
-   * Removes the take-over marks of guests that have run on another node since, or may have. Called about once a second.
-   */
+  /** Removes the takeover markers of guests that may have run on another node since. Called about once a second. */
   async forgetTakeOvers(): Promise<void> {
     const { host, namespace, node } = this.#options;
     for (const name of await takenOver(host, namespace)) {

@@ -41,7 +41,7 @@ import { activateAll, type StartDisksOptions } from "./start-disks.ts";
 
 /** A change that has failed is retried after this long, or when the spec changes. */
 const RETRY_MS = 20_000;
-/** A change that makes no progress ends a synchronous session only this often. */
+/** Minimum interval at which retries of a stalled volume change may interrupt synchronous replication. */
 const LEAVE_AGAIN_MS = 600_000;
 
 export interface HotVolumesOptions extends StartDisksOptions {
@@ -59,23 +59,23 @@ export interface HotVolumesOptions extends StartDisksOptions {
 
 export class HotVolumes {
   readonly #options: HotVolumesOptions;
-  /** By guest, generation and volume. */
+  /** Recent failures, keyed by Guest uid, generation and volume. */
   readonly #failed = new Map<string, { readonly until: number; readonly fault: GuestFault }>();
-  /** By guest: its last attempt, if that was incomplete. */
+  /** The last incomplete volume change of each guest. */
   readonly #stuck = new Map<string, { readonly state: string; readonly until: number; readonly fault: GuestFault }>();
 
   constructor(options: HotVolumesOptions) {
     this.#options = options;
   }
 
-  /** Call it every few seconds for a guest that runs here. @returns why a change is not in effect */
+  /** Advances the volume changes of a running guest. Called every few seconds. @returns why a change is pending */
   async change(name: string, changes: VolumeChanges): Promise<GuestFault | undefined> {
     const { node, caches, clock, locks, memory, storages } = this.#options;
     const shown = caches.guest(name);
     if (shown?.status?.nodeName !== node) return undefined;
     const inSpec = volumesOf(shown).map((volume) => volume.name);
     const known = await memory.complete(shown, true);
-    // A live migration may have brought an unused volume that its machine cannot get.
+    // Include unused volumes: a live migration may have brought one that cannot be hot-plugged.
     const add = inSpec.filter((volume) => changes.add.includes(volume) || unusedVolumes(known).has(volume));
     const kept = (await memory.keepsDevices(shown, caches.cluster())) ? changes.attached : [];
     const wanted = [...inSpec, ...kept];
@@ -131,8 +131,8 @@ export class HotVolumes {
   }
 
   /**
-   * The disk stays on this node. The status says so first, because the guest may migrate as soon as it has lost the
-   * volume.
+   * Detaches a volume, whose disk stays on this node. The status must record that node first, because the guest may
+   * migrate as soon as the volume is detached.
    */
   async #remove(shown: Guest, volume: string): Promise<GuestFault | undefined> {
     const { drivers, namespace } = this.#options;
@@ -143,7 +143,7 @@ export class HotVolumes {
       : notReleased(`volume "${volume}"`);
   }
 
-  /** @param shown as the API server has it */
+  /** @param shown the Guest as cached from the API server, without additions from the host's record */
   async #add(shown: Guest, volume: string, { add }: VolumeChanges): Promise<GuestFault | undefined> {
     const { host, namespace, node, drivers, memory, storages } = this.#options;
     let known = await memory.complete(shown, true);
@@ -174,7 +174,7 @@ export class HotVolumes {
     return undefined;
   }
 
-  /** Gives a volume that the guest never had a disk of this node's own, and records it. @returns the Guest with it */
+  /** Creates or activates the local disk of a never-used volume. @returns the Guest with that volume in its status */
   async #prepare(guest: Guest, volume: string): Promise<Guest> {
     const { namespace, caches, memory, storages } = this.#options;
     const definition = guestDefinition(guest, namespace);
@@ -190,7 +190,7 @@ export class HotVolumes {
     const withEntry = (all: readonly GuestVolumeStatus[]) =>
       all.some(({ name }) => name === volume) ? all : [...all, entry];
     const next = { ...guest, status: { ...guest.status, volumes: [...withEntry(guest.status?.volumes ?? [])] } };
-    // A live migration has brought it as a copy.
+    // An existing disk is a copy that a live migration brought here.
     if (isRecorded && state?.exists)
       await activateAll([{ ...ref, guest: guest.metadata.uid ?? "" }], guest, this.#options);
     else await this.#create(next, volume, state?.exists === true);
@@ -199,7 +199,7 @@ export class HotVolumes {
     return next;
   }
 
-  /** A failure leaves no disk, unless one `existed`. */
+  /** Creates a volume's disk. On failure the disk is destroyed, unless it `existed` before. */
   async #create(guest: Guest, volume: string, existed: boolean): Promise<void> {
     const { namespace, drivers, log, storages } = this.#options;
     const definition = guestDefinition(guest, namespace);
@@ -209,7 +209,7 @@ export class HotVolumes {
       const health = (await storage.health?.()) ?? "Available";
       if (health !== "Available")
         throw new QuorateError("NoSpace", `storage "${ref.storage}" is ${health.toLowerCase()} on this node`);
-      // Each run would fail, also for the other volumes.
+      // A volume that cannot be replicated would fail every run, also for the other volumes.
       if (storage.replication === undefined && this.#jobsFor(guest, volume).length > 0)
         throw new QuorateError(
           "StorageNotReplicable",
@@ -254,7 +254,7 @@ export class HotVolumes {
 }
 
 /**
- * A volume that has left the spec stays on this node, and one that the guest has follows it.
+ * Updates a volume's `lastNodeName`: set to this node when it leaves the spec, cleared when it is attached again.
  * @returns the same object if nothing changes
  */
 function withLastNode(
@@ -263,7 +263,7 @@ function withLastNode(
   { attached, add, remove }: VolumeChanges,
 ): GuestVolumeStatus {
   const { name, lastNodeName } = volume;
-  // An agent that does not know the field has started the guest with it.
+  // An older agent, which ignores `unused`, has started the guest with this volume.
   if (volume.unused === true && attached.includes(name)) return { ...volume, unused: false };
   if (!inSpec.includes(name)) {
     if (lastNodeName !== undefined || !attached.includes(name)) return volume;
@@ -274,7 +274,7 @@ function withLastNode(
   return volume.detached === true ? volume : { ...volume, detached: true };
 }
 
-/** Left out, the `detached` of another node's field manager would stay. */
+/** Marks a volume as moving with its guest. An omitted `detached` would keep another field manager's value. */
 function following({ lastNodeName: _, ...volume }: GuestVolumeStatus): GuestVolumeStatus {
   return { ...volume, ...(volume.detached && { detached: false }) };
 }

@@ -1,4 +1,7 @@
-/** The operations of a node on the guests that it owns. */
+/**
+ * Starts, stops and moves the guests that are bound to this node, and prepares their disks. A guest starts only after a
+ * quorum read has confirmed its binding, and the start is recorded in the Lease and the Guest before it can write.
+ */
 
 export { alignChosenCopies } from "./common-snapshot.ts";
 export { Departures } from "./departures.ts";

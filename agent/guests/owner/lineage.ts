@@ -19,7 +19,7 @@ interface Parts {
   readonly storages: Pick<Storages, "of" | "localVolumes">;
 }
 
-/** Call it when the Guest has the run, and before its disks change. */
+/** Writes the run number to the disks. Call it after the Guest's status has that number, and before any write. */
 export async function stampRun(
   volumes: readonly GuestVolume[],
   run: number | undefined,
@@ -32,10 +32,7 @@ export async function stampRun(
   });
 }
 
-/**
- * The newest disks of a guest that lack the stamp of its run: nobody had counted its start, or an agent died in
- * between.
- */
+/** The guest's current disks that lack its run number, because the start was not counted or the agent crashed. */
 export function unstamped(guest: Guest, disks: readonly DiskReport[], { node, storages }: Parts): GuestVolume[] {
   const run = currentRun(guest);
   const behind = disks.filter((disk) => disk.role === "Own" && run !== undefined && (disk.run ?? 0) < run);
@@ -48,10 +45,9 @@ export function unstamped(guest: Guest, disks: readonly DiskReport[], { node, st
 }
 
 /**
- * Turns disks that the guest left here in an earlier run into a copy of their last state. So the guest restarts from
- * them as from any copy, and what other nodes have of later runs becomes a recovery point. It can be interrupted and
- * repeated.
- * @param copyOf whose copy they become [that of a move without a job]
+ * Converts disks that the guest left here in an earlier run into a copy of their last state. The guest can then start
+ * from them as from any copy, and later data on other nodes become recovery points. Safe to interrupt and repeat.
+ * @param copyOf the job that owns the copy. Defaults to the id used for moves without a job.
  */
 export async function turnIntoCopy(
   disks: readonly (readonly [GuestVolume, VolumeState])[],

@@ -14,7 +14,7 @@ export interface MediaParts {
   readonly events: Pick<EventRecorder, "event">;
 }
 
-/** Tell which guests are being started, arrive by a live migration, or have a process here. */
+/** Sources of the guests that need their seed disk: starting, arriving by live migration, or running. */
 interface SeedUsers {
   readonly owner: { busy(): readonly string[] };
   readonly moves?: { incoming(): readonly string[] } | undefined;
@@ -24,7 +24,7 @@ interface SeedUsers {
 /** The images, CDs and seed disks of this node's guests. */
 export class GuestMedia {
   readonly #parts: MediaParts;
-  /** Guests that may have a seed on this host. A seed may hold secrets, so it goes with the guest's process. */
+  /** Guests that may have a seed disk on this host. Seeds may hold secrets, so they are removed when a guest stops. */
   readonly #seeded = new Set<string>();
 
   constructor(parts: MediaParts) {
@@ -35,12 +35,12 @@ export class GuestMedia {
     return this.#parts.seeds;
   }
 
-  /** @throws StartRefused while it is not ready */
+  /** The local path of an image. @throws StartRefused while the image is not ready */
   image(name: string, kind?: "Disk" | "Archive"): Promise<string> {
     return this.#parts.images.resolve(name, AbortSignal.timeout(RESOLVE_WITHIN_MS), kind);
   }
 
-  /** What the guest needs at each start. @throws StartRefused while something is not ready */
+  /** Prepares the guest's CDs and seed disk for a start. @throws StartRefused while one is not ready */
   async of(guest: Guest, signal: AbortSignal): Promise<Media> {
     const cds: Record<string, string> = {};
     for (const drive of guest.spec.machine?.cdDrives ?? []) {
@@ -67,7 +67,7 @@ export class GuestMedia {
     return this.#parts.images.close();
   }
 
-  /** An installer that was left in its drive must not keep a guest down. Undefined: the drive stays empty. */
+  /** The path of a CD's image, or undefined for an empty drive: a lost installer image must not block a restart. */
   async #cd(guest: Guest, { name, image }: GuestCDDrive, signal: AbortSignal): Promise<string | undefined> {
     const { node, images, events } = this.#parts;
     try {

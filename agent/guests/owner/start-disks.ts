@@ -1,7 +1,4 @@
-/**
- * The disks with which a guest starts on this node: its own, copies that it restarts from, and empty ones for new
- * volumes.
- */
+/** Prepares the disks for a start: the guest's own disks, copies after a failover, and empty disks for new volumes. */
 
 import {
   type Guest,
@@ -38,12 +35,10 @@ export interface StartDisksOptions {
 }
 
 /**
- * Makes an empty disk for each volume that never had one. For any other volume, a missing disk is a loss, and is
- * reported.
- * @param told with all volumes in its status that the guest is known to have run with
- * @param chosen given if the disks here are the data that the start was chosen for, even if they are from an earlier
- * run
- * @returns whether the guest goes on from copies
+ * Takes over copies, and creates an empty disk for each new volume. Any other missing disk is reported as data loss.
+ * @param told the Guest, whose status must list every volume that it is known to have used
+ * @param chosen set if the CRM chose the local data for this start, even if they are from an earlier run
+ * @returns whether the guest starts from copies
  * @throws QuorateError DataMissing, StaleData, StorageMissing, OtherGuest, and those of `StorageDriver.ensureVolume`
  */
 export async function prepareDisks(
@@ -54,7 +49,7 @@ export async function prepareDisks(
   const guest = await withoutUnusedGaps(await withCopies(told, options), options);
   const fresh = new Set(newVolumes(guest));
   let isFromCopies = false;
-  // The disks that there must be come first. If one is missing, nothing is made.
+  // Check the existing volumes first, so that no disk is created if one is missing.
   if (fresh.size < volumesOf(guest).length) {
     await requireOwn(guest, options);
     isFromCopies = await takeOver(guest, options, chosen !== undefined);
@@ -87,8 +82,8 @@ async function withCopies(guest: Guest, { storages }: StartDisksOptions): Promis
 }
 
 /**
- * The volumes that may begin empty. What is here of them from an earlier stay of the guest does not fit its other data,
- * and is removed.
+ * Returns the volumes with `ifMissing: CreateEmpty`, after destroying their stale local disks, which would be
+ * inconsistent with the guest's other data.
  */
 async function emptied(guest: Guest, { node, storages }: StartDisksOptions): Promise<string[]> {
   const volumes = volumesOf(guest).filter(({ ifMissing }) => ifMissing === "CreateEmpty");
@@ -100,7 +95,7 @@ async function emptied(guest: Guest, { node, storages }: StartDisksOptions): Pro
   return volumes.map(({ name }) => name);
 }
 
-/** Another guest may have had this vmid. Its disks are never used for this guest. */
+/** Rejects disks that belong to another guest with the same vmid. */
 async function requireOwn(guest: Guest, { storages }: StartDisksOptions): Promise<void> {
   const vmid = vmidOf(guest);
   for (const { name, storageName } of volumesOf(guest))
@@ -108,9 +103,8 @@ async function requireOwn(guest: Guest, { storages }: StartDisksOptions): Promis
 }
 
 /**
- * Volumes with which the guest last ran on another node start only from replicated copies, all from the same run. An
- * old disk that it left here lacks everything that it wrote since. And volumes of two runs would be a mixture that
- * never existed.
+ * Takes over the volumes that the guest last used on another node. They must be copies with a common snapshot, or they
+ * would be mutually inconsistent. A stale disk that the guest left here is used only if `isChosen`.
  * @returns whether there are such volumes
  */
 export async function takeOver(guest: Guest, options: StartDisksOptions, isChosen: boolean): Promise<boolean> {
@@ -123,7 +117,7 @@ export async function takeOver(guest: Guest, options: StartDisksOptions, isChose
   const refOf = ({ id }: VolumeState) => storages.localVolumes(guest).filter(({ volume }) => volume === id.volume);
   if (isChosen && replicas.some(({ replicaOf }) => replicaOf === undefined)) {
     const own = replicas.filter(({ replicaOf }) => replicaOf === undefined);
-    // All get one snapshot, so a copy among them becomes a disk for a moment.
+    // All volumes need a common snapshot, so the copies among them are activated temporarily.
     if (own.length < replicas.length) await activateAll(replicas.flatMap(refOf), guest, options);
     const disks = (await fromElsewhere(guest, options)).flatMap((state) =>
       refOf(state).map((ref) => [ref, state] as const),
@@ -194,7 +188,7 @@ async function volumesHere(guest: Guest, { node, storages }: StartDisksOptions):
     if (storage === undefined)
       throw new QuorateError("StorageMissing", `${cannot}: storage "${ref.storage}" is not on this node`);
     let [state] = await storage.inspect([ref]);
-    // An agent may have died while it rolled the volume back. Then the volume has lost its name.
+    // Finish a rollback that an agent crash interrupted, which leaves the volume under another name.
     if (state?.exists !== true && (await storage.replication?.finishRecoveryPoint(ref)) === true)
       [state] = await storage.inspect([ref]);
     if (state?.exists !== true)
@@ -204,7 +198,7 @@ async function volumesHere(guest: Guest, { node, storages }: StartDisksOptions):
   return states;
 }
 
-/** Why no empty disk is made in its place, and what to do. */
+/** The error text for a missing disk: its likely cause and the remedy. */
 function missingDisk(guest: Guest, volume: string, node: string): string {
   const { name, namespace } = guest.metadata;
   const lost = `volume "${volume}" is not there`;

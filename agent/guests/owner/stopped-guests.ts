@@ -21,20 +21,20 @@ export interface StoppedGuestsOptions extends Omit<StartDisksOptions, "drivers">
   readonly guest: (name: string) => Guest | undefined;
 }
 
-/** While one of these holds the lock, the guest may get a process, or its disks may change. */
+/** Lock operations that may start the guest or change its disks. */
 export const CHANGING = ["Start", "Lineage", "Restore"] as const;
-/** A run that is aborted ends within seconds. */
+/** Timeout for the guest lock. An aborted replication run releases it within seconds. */
 const LOCK_WITHIN_MS = 60_000;
 const CACHE_MS = 1_000;
 
-/** What other operations may do with guests that have no process on this host. */
+/** Access to guests that have no process on this host. */
 export interface StoppedGuests {
   /** Whether the guest has no process here, and is neither being started nor restored. */
   readonly isAtRest: (guest: Guest) => Promise<boolean>;
   /**
-   * Replaces disks of a guest. Meanwhile it is neither started, nor moved, nor replicated.
-   * @param restore its name in messages; see `Holder` for `isRepair`
-   * @param signal ends the wait for the lock
+   * Runs `work`, which replaces disks, under a lock that excludes starts, moves and replication of the guest.
+   * @param restore identifies the lock holder; see `Holder`
+   * @param signal aborts the wait for the lock
    * @throws QuorateError NotStopped, Locked, NotPrimary, GuestNotFound
    */
   readonly whileStopped: (
@@ -56,7 +56,7 @@ export function stoppedGuests(options: StoppedGuestsOptions): StoppedGuests {
   };
   const beginRun = async (name: string) => {
     const guest = knownGuest(options, name);
-    // A new run here would make old disks count as the newest.
+    // On any other node, a new run number would make stale disks rank as the newest.
     if (guest.status?.nodeName !== node || guest.status.lastNodeName !== node) return;
     const volumes = storages.localVolumes(guest).filter(({ volume }) => isNewestOn(node, guest, volume));
     await stampRun(volumes, await options.holds?.(guest, true), options);
@@ -64,18 +64,18 @@ export function stoppedGuests(options: StoppedGuestsOptions): StoppedGuests {
   return {
     isAtRest: async (guest) => {
       const isChanging = () => locks.isHeld(guest.metadata.name, ...CHANGING);
-      // A start may end between the host's answer and the check after it.
+      // Check the lock before the query too: a start could finish between the query and the second check.
       if (isChanging()) return false;
       const [status] = await drivers.states([guestDefinition(guest, namespace)]);
       return status?.state === "Stopped" && !isChanging();
     },
     whileStopped: async (name, restore, work, signal) => {
-      // Also before the lock, so that a refused restore aborts no run.
+      // Check before locking too, so that a refused restore does not abort a replication run.
       await requireStopped(name);
       using _lock = await locks.acquire(name, { ...restore, operation: "Restore", timeoutMs: LOCK_WITHIN_MS }, signal);
       await requireStopped(name);
       signal?.throwIfAborted();
-      // The agent's own report of a lock may have changed the Guest a moment ago.
+      // Retry a conflict once: the agent may just have written the lock into the Guest's status.
       await beginRun(name).catch(async (error: unknown) => {
         if (!(error instanceof ConflictError)) throw error;
         await options.clock.sleep(CACHE_MS);
@@ -86,7 +86,7 @@ export function stoppedGuests(options: StoppedGuestsOptions): StoppedGuests {
   };
 }
 
-/** Asks the host, because an earlier answer may be older than a start. @throws StartRefused if it cannot tell */
+/** Queries the host, because a cached state may predate a start. @throws StartRefused if the state is unknown */
 export async function runsHere(drivers: Pick<Guests, "states">, definition: GuestDefinition): Promise<boolean> {
   const [status] = await drivers.states([definition]);
   if (status?.state === "Stopped") return false;

@@ -4,9 +4,8 @@ import { list, PATHS, record, StateFile, text } from "../../runtime/index.ts";
 import type { VolumeState } from "../../storage/drivers/index.ts";
 
 /**
- * The mark of a take-over. A node writes it when it takes over a lost node's guest, and keeps it until the guest has
- * started. It distinguishes disks that were taken over from an old disk of the node's own. So it holds only for these
- * disks and this loss.
+ * A marker file that a node keeps from taking over a guest's copies until the guest has started. It distinguishes these
+ * disks from stale ones that the guest left here, and is valid only for these disks and this failover.
  */
 export interface TakeOver {
   readonly guest: string;
@@ -16,11 +15,11 @@ export interface TakeOver {
   readonly startedAt?: string;
   /** The snapshot from which all volumes continue. */
   readonly set: string;
-  /** The disks get back the writes before a live migration. That gives a zvol another identity. */
+  /** Set when writes from before a live migration are recovered into the disks, which changes a zvol's guid. */
   readonly isReplaced?: true;
   readonly volumes: readonly {
     readonly volume: string;
-    /** The identity of the volume. A copy that was sent anew has another one. */
+    /** The volume's identity, which changes when the copy is sent again in full. */
     readonly guid: string;
     /** The id of the common snapshot. */
     readonly snapshot: string;
@@ -33,9 +32,7 @@ const TAKEOVER = new StateFile<TakeOver>(
   { use: undefined },
 );
 
-/**
- * The part of the volumes' state that the mark keeps. Volumes without a known identity are left out, and never match.
- */
+/** Builds the takeover marker. Volumes without a known identity are omitted, so they never match. */
 export function takeOverOf(guest: Guest, set: string, volumes: readonly VolumeState[]): TakeOver {
   const { metadata, status } = guest;
   return {
@@ -68,19 +65,19 @@ export function isTakenOver(mark: TakeOver | undefined, guest: Guest, volumes: r
   });
 }
 
-/** Whether the guest has run nowhere since the take-over, as far as its status says. */
+/** Whether the Guest's status shows no start since the takeover. */
 export function isAfterLastRun({ uid, lastOn, startedAt }: TakeOver, { metadata, status }: Guest): boolean {
   return uid === metadata.uid && lastOn === status?.lastNodeName && startedAt === status.startTime;
 }
 
-/** The names of all guests with a mark on this host. */
+/** The names of the guests with a takeover marker on this host. */
 export async function takenOver(host: Host, namespace: string): Promise<string[]> {
   const files = await host.folders.list(PATHS.takeovers);
   const prefix = `${namespace}.`;
   return files.filter((file) => file.startsWith(prefix)).map((file) => file.slice(prefix.length));
 }
 
-/** @returns also undefined for an unreadable mark, such as one of an earlier version */
+/** @returns undefined if the marker is missing or unreadable, such as one of an earlier release */
 export async function readTakeOver(host: Host, namespace: string, guest: string): Promise<TakeOver | undefined> {
   const mark = await TAKEOVER.read(host, fileOf(namespace, guest));
   return mark?.guest === guest ? mark : undefined;

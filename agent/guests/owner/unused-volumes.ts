@@ -10,8 +10,8 @@ interface Parts {
 }
 
 /**
- * The Guest with those `unused` volumes as new ones whose disk here does not belong with its other disks. The guest has
- * never written to them, so it loses nothing. A copy that is in the way of the new disk becomes a recovery point.
+ * Returns the Guest with an `unused` volume treated as new if its local disk is missing or inconsistent with the
+ * others. No data are lost, because the guest never wrote to it. An existing copy becomes a recovery point.
  */
 export async function withoutUnusedGaps(guest: Guest, { node, clock, storages }: Parts): Promise<Guest> {
   const unused = unusedVolumes(guest);

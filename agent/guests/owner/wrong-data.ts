@@ -1,4 +1,4 @@
-/** The check before a start: the disks here must be the data that the command names. */
+/** Verifies before a start that the local disks hold the data that the CRM chose. */
 import { type ChosenData, type Guest, isChosenData, type NodeData, volumesOf } from "../../../crds/index.ts";
 import { QuorateError } from "../../../lib/errors.ts";
 import type { Storages } from "../../storage/drivers/index.ts";
@@ -8,8 +8,8 @@ import { StartRefused } from "../drivers/index.ts";
 export type LocalInventory = Pick<Inventory, "dataOf" | "disksOf" | "flush">;
 
 /**
- * What the guest would start from on this node.
- * @throws StartRefused while a storage does not work, and may still come back
+ * Classifies the local data from which the guest would start.
+ * @throws StartRefused while a storage is unavailable but may still recover
  */
 export async function dataHere(guest: Guest, inventory: LocalInventory): Promise<NodeData> {
   const names = volumesOf(guest).map(({ storageName }) => storageName);
@@ -21,7 +21,7 @@ export async function dataHere(guest: Guest, inventory: LocalInventory): Promise
   );
 }
 
-/** @throws QuorateError WrongData, after the node has reported what it has; StartRefused */
+/** @throws QuorateError WrongData, after publishing the inventory, if the local data are not `chosen`; StartRefused */
 export async function requireChosen(
   guest: Guest,
   chosen: ChosenData,
@@ -30,7 +30,7 @@ export async function requireChosen(
 ): Promise<void> {
   let data = await dataHere(guest, inventory);
   if (data.is === "NoCopy") {
-    // An agent may have died while it rolled a volume back. Then the volume has lost its name.
+    // Finish a rollback that an agent crash interrupted, which leaves the volume under another name.
     for (const volume of storages.localVolumes(guest))
       await storages
         .of(volume.storage)

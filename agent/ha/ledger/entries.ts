@@ -1,4 +1,4 @@
-/** How an entry follows its Guest. A restored Guest takes nothing from it. Pure. */
+/** Updates ledger entries from Guests. A Guest from an etcd backup never moves an entry back. Pure. */
 import {
   type Guest,
   type LedgerEntry,
@@ -41,7 +41,7 @@ export function withMirror(entry: LedgerEntry, guest: Guest): LedgerEntry {
   };
 }
 
-/** For a Lease, where only the releases that the Guest has matter. */
+/** The entry as published in the Lease. Of the used release annotations, it lists only those still on the Guest. */
 export function published({ releases: _, spent = [], ...entry }: LedgerEntry, guest: Guest): LedgerEntry {
   const present = releasesOf(guest).filter((release) => spent.includes(release));
   return { ...entry, ...(present.length > 0 && { spent: present }) };

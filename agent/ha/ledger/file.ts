@@ -4,13 +4,13 @@ import type { Host } from "../../host/index.ts";
 import { count, list, longText, optional, PATHS, record, StateFile, text } from "../../runtime/index.ts";
 
 export interface StoredLedger {
-  /** See `RENEWALS_ANNOTATION`. */
+  /** The highest renewal count seen in this node's Lease; see `RENEWALS_ANNOTATION`. */
   readonly renewals: number;
-  /** The boot in which enough hosts have verified the objects. */
+  /** The boot in which enough hosts have ruled out an etcd restore. */
   readonly verifiedBootId?: string | undefined;
-  /** The nodes that were no members when this host last had quorum. Unset until its first verification. */
+  /** The nodes outside the membership when this host last had quorum. Unset until its first verification. */
   readonly absent?: readonly string[] | undefined;
-  /** The least recently changed first. */
+  /** One entry per Guest, least recently changed first. */
   readonly guests: readonly LedgerEntry[];
 }
 
@@ -28,7 +28,7 @@ const LEDGER = new StateFile<StoredLedger>(
   ON_DAMAGE,
 );
 
-/** The only file that release 0.2.0 reads and writes. It is kept current for a rollback, and merged after one. */
+/** Release 0.2.0's file of used mirror release annotations. Kept current for a downgrade, and merged after one. */
 export const SPENT_RELEASES = new StateFile<{
   releases: readonly { uid: string; key: string; value: string; isSpent?: true }[];
 }>(record({ releases: list(record({ uid: text, key: text, value: longText(256 * 1024) })) }), ON_DAMAGE);

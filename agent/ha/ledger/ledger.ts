@@ -29,9 +29,9 @@ type Verification = Pick<StoredLedger, "verifiedBootId" | "absent">;
 
 /** While nothing changes, the count of renewals is stored this often. */
 const IDLE_MS = 60_000;
-/** Entries outlive their Guests, because a restore brings those back. */
+/** How many entries of deleted Guests are kept, because an etcd restore can bring those Guests back. */
 const MOST_DELETED = 1_000;
-/** Annotations have 256 KiB together. Further entries follow as Guests are repaired. */
+/** Size limit of the ledger annotation; an object may have 256 KiB. Omitted entries follow as Guests are repaired. */
 const LONGEST_ANNOTATION = 100_000;
 
 /**
@@ -42,12 +42,12 @@ export class Ledger {
   readonly #options: LedgerOptions;
   #header: Omit<StoredLedger, "guests"> = { renewals: 0 };
   readonly #entries = new Map<string, LedgerEntry>();
-  /** By uid: each Guest as it was last entered. */
+  /** By uid: the last revision of each Guest that was merged into the ledger. */
   #guests = new Map<string, Guest>();
   #list: readonly Guest[] | undefined;
   #published: string | undefined;
   #isChanged = false;
-  /** Only a renewal after the last change exposes every backup that lacks it, so that count is stored too. */
+  /** The renewal count that triggers another save. Only a count from after a change reveals every older backup. */
   #countToStore = 0;
   #saved = { renewals: 0, at: -Infinity };
 
@@ -55,12 +55,12 @@ export class Ledger {
     this.#options = options;
   }
 
-  /** Call this first, when the caches are filled. */
+  /** Reads the ledger file. Call it first, once the caches are filled. */
   async load(): Promise<void> {
     const { host, namespace, caches, log } = this.#options;
     const { guests, ...header } = await readLedger(host, namespace).catch((error: unknown): StoredLedger => {
       log.error(`cannot read the ledger: ${classify(error).message}`);
-      // Any release may be spent, and any host may have run alone.
+      // Assume the worst: each annotation that releases a guest from its mirror is used up, and any host ran alone.
       const entries = caches.guests().map((guest) => ({ uid: guest.metadata.uid ?? "", spent: releasesOf(guest) }));
       return { renewals: 0, absent: [], guests: entries };
     });
@@ -68,7 +68,7 @@ export class Ledger {
     for (const entry of guests) this.#entries.set(entry.uid, entry);
   }
 
-  /** Enters the cached Guests, and writes the file if that is due. */
+  /** Merges the cached Guests into the ledger, and writes the file when due. */
   readonly save = sharedCall(async (): Promise<void> => {
     const { host, namespace, clock } = this.#options;
     this.#enterGuests();
@@ -98,7 +98,7 @@ export class Ledger {
     this.#changed();
   }
 
-  /** For the next write to this node's Lease. */
+  /** The annotations for the next Lease write: the renewal count, and the entries that are ahead of their Guests. */
   annotations(): Record<string, string> {
     this.#enterGuests();
     const ahead = (guest: Guest) =>
@@ -107,7 +107,7 @@ export class Ledger {
     return { [RENEWALS_ANNOTATION]: `${this.#header.renewals + 1}`, [LEDGER_ANNOTATION]: this.#published };
   }
 
-  /** Takes this node's Lease from a quorum read or a write. @returns whether it is older than one seen before */
+  /** Records the renewal count of this node's freshly read or written Lease. @returns whether the count went back */
   observeLease({ metadata: { annotations = {} } }: Lease): boolean {
     const renewals = Number(/^\d{1,15}$/.exec(annotations[RENEWALS_ANNOTATION] ?? "")?.[0] ?? 0);
     if (renewals < this.#header.renewals) return BEAT_ANNOTATION in annotations;
@@ -130,7 +130,7 @@ export class Ledger {
     for (const { key } of RELEASE_ANNOTATIONS) {
       const value = annotations[key];
       if (value === undefined) continue;
-      // The end of a mirror names that mirror, so it is recognized under any uid.
+      // The mirror-ended annotation contains the mirror's id, so it is matched in the entries of all uids.
       const entries = key === MIRROR_ENDED_ANNOTATION ? [...this.#entries.values()] : this.#entriesOf(guest);
       if (entries.some(({ spent }) => spent?.includes(releaseName(key, value)))) delete annotations[key];
     }
@@ -166,7 +166,7 @@ export class Ledger {
 
   #changed(): void {
     this.#isChanged = true;
-    // The next renewal may have been written already.
+    // Add two, because the next renewal may already be in flight.
     this.#countToStore = this.#header.renewals + 2;
   }
 }

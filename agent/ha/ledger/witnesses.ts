@@ -8,10 +8,10 @@ export interface WitnessReport {
   readonly node: string;
   /** See `leaseTerm`. */
   readonly term: string;
-  /** Its agent has renewed it since this agent began to renew its own. */
+  /** The node's agent has renewed its Lease since this agent's own renewals began. */
   readonly isRenewed: boolean;
   readonly reportsRestore: boolean;
-  /** Of the membership that it reports. */
+  /** The corosync ring id in the node's membership report. */
   readonly ringId: string | undefined;
 }
 
@@ -26,13 +26,13 @@ interface WitnessesOptions {
 }
 
 /**
- * A host that was off may have missed everything that a restore has undone. So once in each boot, and again after a
- * restore, it waits until hosts with a majority of the votes have compared the objects with their ledgers. A QDevice
- * has no ledger, and does not count.
+ * Rules out an undetected etcd restore. A host that was off may have missed every change that the restore undid. So
+ * after each boot or restore, starts wait until hosts with a majority of the votes have compared the objects with their
+ * ledgers. A QDevice has no ledger, and does not count.
  */
 export class Witnesses {
   readonly #options: WitnessesOptions;
-  /** By node: its confirmation as off when the wait began. */
+  /** By node: its `confirm-off` annotation when the wait began. */
   #confirmations: ReadonlyMap<string, string | undefined> | undefined;
   /** By node: the last ring that this host shared with it during the wait. */
   readonly #rings = new Map<string, string>();
@@ -45,7 +45,7 @@ export class Witnesses {
     return this.#options.ledger.verification.verifiedBootId === this.#options.bootId;
   }
 
-  /** Call this about once a second. @param ringId undefined unless this host has quorum, and holds its Lease */
+  /** Tracks the membership, once a second. @param ringId undefined unless this host has quorum and its Lease */
   observe(ringId: string | undefined): void {
     const { caches, members } = this.#options;
     if (!this.isVerified)
@@ -55,14 +55,14 @@ export class Witnesses {
     else for (const node of members()) this.#rings.set(node, ringId);
   }
 
-  /** Call this during a restore. A restored Lease may report the same ring. */
+  /** Discards the recorded ring ids after an etcd restore, because a restored Lease may report the same one. */
   forget(): void {
     this.#rings.clear();
   }
 
   /**
-   * Call this after a gap in renewals, which can hide both a backup and its restore. A pair is exempt, because it would
-   * start nothing while one agent is down.
+   * Requires a new verification after a gap in Lease renewals, which can hide both a backup and its restore. Two-node
+   * clusters are exempt, because they could then start nothing while one agent is down.
    */
   expire(): void {
     const { caches, ledger } = this.#options;
@@ -91,7 +91,7 @@ export class Witnesses {
     return [...new Set([...members, ...mayKnowMore])].filter((node) => !heard.has(node));
   }
 
-  /** Whether a host that is no member left before this one did, reported after its return, or was given up. */
+  /** Whether an absent host need not report: it left before this one, shared a ring since, or was declared off. */
   #isExcused({ node: name, term, ringId }: WitnessReport): boolean {
     const { caches, clock, ledger } = this.#options;
     const node = caches.nodes().find(({ metadata }) => metadata.name === name);
@@ -99,7 +99,7 @@ export class Witnesses {
     if (ringId !== undefined && ringId === this.#rings.get(name)) return true;
     if (Date.parse(caches.cluster()?.spec.quorumOverride?.expirationTime ?? "") > clock.wallMs()) return true;
     const said = offConfirmationOf(node);
-    // The fence that follows a confirmation changes the term.
+    // Accept a new confirmation for any Lease term, because the fence that follows it changes the term.
     const isNew = this.#confirmations !== undefined && said !== this.#confirmations.get(name);
     return said === term || (said !== undefined && isNew);
   }

@@ -7,10 +7,7 @@ const ORDER = new StateFile<BootOrder>(record({ turns: list(list(text)), since: 
   use: NOBODY_LEFT,
 });
 
-/**
- * Keeps which guests are still to be started in this boot. A restarted agent finds it there, and a reset of the host
- * deletes it.
- */
+/** Stores which guests are still to start in this boot. The file survives an agent restart, but not a reboot. */
 export class BootFile {
   readonly #host: Host;
   #kept: BootOrder["turns"] | undefined;
@@ -24,7 +21,7 @@ export class BootFile {
     return ORDER.read(this.#host, PATHS.bootOrder).catch(() => NOBODY_LEFT);
   }
 
-  /** Writes only when a guest has had its turn. @throws what the host's file system says */
+  /** Writes the boot order if its list of waiting guests has changed. */
   async keep(order: BootOrder | undefined): Promise<void> {
     if (order === undefined || order.turns === this.#kept) return;
     await ORDER.write(this.#host, PATHS.bootOrder, order);

@@ -13,19 +13,19 @@ import {
 import { named } from "../../../lib/named.ts";
 import type { BootGuest, LrmGuestView, LrmState } from "./step/index.ts";
 
-/** Whether each guest of this cluster runs on this host, as systemd and the drivers said last. */
+/** Whether a guest runs on this host, as last reported by systemd and the drivers. */
 export type RunningHere = (guest: string) => boolean | "unknown";
 
 export interface GuestsHere {
   readonly guests: Readonly<Record<string, LrmGuestView>>;
   readonly strays: readonly string[];
-  /** The strays that HA has given to no node yet: it has just heard of them. */
+  /** The subset of `strays` for which the CRM has not yet decided on a node. */
   readonly undecided: readonly string[];
 }
 
 /**
- * The implicit resource of a guest without HA. One without a record is stopped, so it starts with its host while the
- * controllers are away. Controllers of an earlier release write no record, and ask for a start with `migrationUid`.
+ * The implicit HAResource of a guest without HA. Without a CRM record it counts as stopped, so `onBoot` works while the
+ * controllers are down. Older controllers write no record, and request a start with `migrationUid`.
  */
 export function standingResource(guest: Guest): AnyResource {
   const resource = implicitResource(guest);
@@ -38,12 +38,12 @@ export function standingResource(guest: Guest): AnyResource {
   return { ...resource, status: { ...status, nodeName } };
 }
 
-/** The resources of all guests. */
+/** The HAResource of every guest, explicit or implicit. */
 export function commanded(guests: readonly Guest[], resources: readonly HAResource[]): AnyResource[] {
   return resourcesOf({ guests, resources }).map((each) => (each.guest ? standingResource(each.guest) : each));
 }
 
-/** For a guest without an HAResource. */
+/** Whether a guest without an HAResource starts when its host boots. */
 export function hasOnBoot({ spec }: Guest): boolean {
   return spec.onBoot && isOnDemand(spec.runStrategy ?? "Unset");
 }

@@ -1,4 +1,8 @@
-/** The shell of the HA part of an agent: the node's Lease, the work on guests, and the loop around the pure step. */
+/**
+ * The LRM: holds the node's Lease and executes the CRM's commands. `step/` decides, and this folder does the I/O. An HA
+ * guest starts only with quorum, the Lease and an armed watchdog. If the Lease is taken while one runs, the host
+ * resets.
+ */
 
 export { otherMembers, readInputs } from "./inputs.ts";
 export { LeaseFile } from "./lease-file.ts";

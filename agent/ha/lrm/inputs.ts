@@ -53,7 +53,7 @@ export function readInputs(parts: LrmInputSources): LrmInputs {
   return {
     quorate: corosync.quorate(),
     membership: corosync.membership(self?.status?.nodeId ?? 0),
-    // Named before it has a process, so that a start elsewhere waits for the end of the migration.
+    // An incoming guest is listed before it has a process, so that a start elsewhere waits for the migration.
     processes: new Map([...incoming.map((name) => [name, ""] as const), ...guests.listed()]),
     ...(moves && { moves: formatMoves(moves.reports((name) => keeper.isGuarding && isUnderHa(name))) }),
     receives: incoming.some(isUnderHa),
@@ -79,9 +79,8 @@ export function readInputs(parts: LrmInputSources): LrmInputs {
 }
 
 /**
- * An armed keeper that does not know the Lease resets the host without quorum, whatever the cluster wants. Without a
- * Cluster that the host follows (it was deleted, or applied again and not adopted yet), nobody could take over, so the
- * host runs on.
+ * The effective isolation policy. An armed keeper that ignores the Lease resets a host without quorum, regardless of
+ * the Cluster. If the Cluster is deleted or not yet adopted, no node could take over, so the host keeps running.
  */
 function isolationOf({ caches, keeper, membership }: LrmInputSources): IsolationPolicy {
   const needsQuorum = keeper.status?.armed === true && keeper.status.leaseMaxAgeMs === undefined;

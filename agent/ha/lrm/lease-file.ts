@@ -11,10 +11,7 @@ const LEASE = new StateFile<LeaseHistory & { readonly bootId: string; readonly l
   },
 );
 
-/**
- * Keeps what this boot of the host knows of its node's Lease. A restarted agent finds it there, and a reset of the host
- * deletes it.
- */
+/** Stores this boot's Lease history in a file that survives an agent restart, but not a reboot. */
 export class LeaseFile {
   readonly #host: Host;
   readonly #lease: string;
@@ -24,7 +21,7 @@ export class LeaseFile {
     this.#lease = `${namespace}/${lease}`;
   }
 
-  /** @returns undefined where this boot knows nothing of this Lease. @throws QuorateError LeaseFileUnreadable */
+  /** @returns undefined if this boot has no history of the Lease. @throws QuorateError LeaseFileUnreadable */
   async read(bootId: string): Promise<LeaseHistory | undefined> {
     const kept = await LEASE.read(this.#host, PATHS.lease);
     if (kept?.bootId !== bootId || kept.lease !== this.#lease) return undefined;
@@ -32,7 +29,6 @@ export class LeaseFile {
     return { epoch, beat, ...(lost === undefined ? {} : { lost }) };
   }
 
-  /** @throws what the host's file system says */
   async write(bootId: string, past: LeaseHistory): Promise<void> {
     await LEASE.write(this.#host, PATHS.lease, { bootId, lease: this.#lease, ...past });
   }

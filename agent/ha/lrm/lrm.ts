@@ -32,22 +32,20 @@ import {
 } from "./step/index.ts";
 import type { WorkTable } from "./work.ts";
 
-/** The input of an LRM step, without its Lease and its work. Everything is read at one moment. */
+/** The inputs of an LRM step, other than the Lease and running operations. All are read at the same instant. */
 export interface LrmInputs {
-  /** A fresh answer of this host's corosync says that it is quorate. */
+  /** This host's corosync has recently reported quorum. */
   readonly quorate: boolean;
   /** The membership report for the Lease. */
   readonly membership: string;
-  /** The guests of this cluster that have, or may have, a process on this host. No such guest is ever missing here. */
+  /** Every guest of this cluster that has, or may have, a process on this host. */
   readonly processes: RunningGuests;
   /** The report of live migrations for the Lease. Absent: this host takes part in none. */
   readonly moves?: string;
   readonly receives?: boolean;
-  /**
-   * The controllers know that the store went back, and compare the records with what runs. Nothing is begun meanwhile.
-   */
+  /** The controllers are reconciling the objects with the hosts after an etcd restore. No operation may start. */
   readonly storeWentBack: boolean;
-  /** The caches hear from the API server. */
+  /** The watch caches are up to date. */
   readonly storeReadable: boolean;
   readonly watchdog: LrmView["watchdog"];
   readonly guests: LrmView["guests"];
@@ -59,7 +57,7 @@ export interface LrmInputs {
   readonly maintenance: boolean;
   /** This host has left its cluster. */
   readonly hasLeft?: boolean;
-  /** What this host does without quorum. `Reset`: also when its keeper does not let it live by its Lease. */
+  /** What this host does without quorum. Also `Reset` if its keeper does not accept Lease renewals in its place. */
   readonly isolation: IsolationPolicy;
   readonly shutdown?: LrmView["shutdown"];
 }
@@ -75,20 +73,14 @@ export interface LrmOptions {
   readonly observe: () => Promise<LrmInputs>;
   /** Reads all objects of guests with quorum, so that `observe` is up to date. */
   readonly relist: () => Promise<void>;
-  /**
-   * Whether the agent may go on after the store went back. Called once a round while the agent's Lease shows the
-   * return.
-   */
+  /** Whether the agent may resume after an etcd restore. Called once a round while its Lease reports the restore. */
   readonly mayResume: (since: string) => Promise<boolean>;
   /**
-   * Whether others have quorum without this host. Called once a round while it has none itself.
-   * @param isNewLoss it had quorum since the last call
+   * Whether the other hosts have quorum without this one. Called once a round while this host has no quorum.
+   * @param isNewLoss whether this host had quorum since the last call
    */
   readonly isReplaced: (isNewLoss: boolean) => Promise<boolean>;
-  /**
-   * Ends the strays that certainly run on another node, too. Calls `expire` if that fails. Called once a round. Does
-   * not wait.
-   */
+  /** Kills, in the background, local guests that verifiably also run on another node. Calls `expire` if that fails. */
   readonly endStrays: (strays: readonly string[], expire: (why: string) => Promise<void>) => void;
   readonly keeper: {
     arm(): Promise<unknown>;
@@ -102,11 +94,9 @@ export interface LrmOptions {
   readonly onEvent: (event: LrmEvent, type: EventInput["type"]) => void;
   readonly parameters: () => LrmParameters;
   readonly renewIntervalMs: number;
-  /** How long the agent may act after a renewal, measured from before it was sent. At most L of the fencing rule. */
+  /** How long the agent may act after sending a renewal. At most the Lease duration that fencing assumes. */
   readonly leaseMs: () => number;
-  /**
-   * The delays of the timings in force after which a majority's reports prove a node gone; undefined: not known yet.
-   */
+  /** The delays after which the majority's reports prove a lost node fenced. Undefined until they are known. */
   readonly proofDelays: () => { readonly fenceMs: number | undefined; readonly silenceMs: number | undefined };
   /** Results that earlier runs of this agent have written: guest -> uid and outcome. */
   readonly knownResults: LrmState["done"];
@@ -115,19 +105,19 @@ export interface LrmOptions {
 export interface CommandResult {
   readonly uid: string;
   readonly outcome: Outcome;
-  /** Who answers. */
+  /** The node that executed the command. */
   readonly nodeName: string;
-  /** The watchdog was armed when the answer was decided. */
+  /** Whether the watchdog was armed when the result was determined. */
   readonly armed: boolean;
   readonly message?: string;
 }
 
 const ROUND_MS = 1_000;
-/** Between two looks of a host without quorum at whether others have it. */
+/** How often a host without quorum checks whether the other hosts have it. */
 const ISOLATED_ROUND_MS = 500;
-/** Used as the abort reason. Otherwise an error with a stack would be made each time. */
+/** A constant abort reason, which avoids creating an error with a stack trace at each wake-up. */
 const WOKEN = "woken";
-/** Steps within one round: acquire, arm and start follow each other at once. */
+/** Maximum steps per round. Several are needed to acquire the Lease, arm and start without a pause. */
 const STEPS_A_ROUND = 8;
 const RESULTS_AT_ONCE = 4;
 
@@ -143,19 +133,19 @@ export class Lrm {
   #lastRound = Number.NEGATIVE_INFINITY;
   #lastBeat = Number.NEGATIVE_INFINITY;
   #lastReport = "";
-  /** The report of a renewal that is under way. It needs no second one. */
+  /** The report in the Lease renewal that is in flight, so that it is not sent twice. */
   #pendingReport: string | undefined;
   #membership = "";
-  /** When its report of the membership last changed. A later change may be no change of members, so several count. */
+  /** Times of the last changes of the membership report. Several are kept, because not each one is a node's loss. */
   #changedAt: readonly number[] = [];
-  /** Since when each silent peer is silent. */
+  /** When each silent corosync peer stopped responding. */
   #silentSince: readonly number[] = [];
   readonly #unreported = new Map<string, CommandResult>();
   #mode: ReportedMode = "Idle";
   /** The epoch of the Lease for which the guests have been read with quorum, and the read that is under way. */
   #listedEpoch: number | undefined;
   #listing: Promise<void> | undefined;
-  /** This host had no quorum in the last round, and lives by its Lease. */
+  /** This host had no quorum in the last round, so only Lease renewals prevent its reset. */
   #isIsolated = false;
   #hadQuorum = false;
   readonly #end: ShutdownEnd;
@@ -171,14 +161,14 @@ export class Lrm {
     return this.#state;
   }
 
-  /** The ordered stop is complete. No guest under HA needs this agent any more. */
+  /** Whether the orderly shutdown is complete, so that no HA guest needs this agent. */
   get exited(): boolean {
     return this.#end.isOver;
   }
 
   /**
-   * Renews the Lease now, with the present state.
-   * @throws QuorateError LeaseNotHeld, or the error of the write. Then nothing may be begun.
+   * Renews the Lease immediately with the current report.
+   * @throws QuorateError LeaseNotHeld, or the write's error. The caller must then not proceed.
    */
   async renewLeaseNow(signal: AbortSignal): Promise<void> {
     const { lease, node } = this.#options;
@@ -187,7 +177,7 @@ export class Lrm {
       throw new QuorateError("LeaseNotHeld", `the Lease of ${node} is no longer held by its agent`);
   }
 
-  /** Something changed: look at once. */
+  /** Starts the next round immediately. */
   poke(): void {
     this.#poked = true;
     this.#wake?.();
@@ -287,9 +277,8 @@ export class Lrm {
   }
 
   /**
-   * Whether the view of the Lease is fresh enough. After an old renewal nothing may be begun. A Lease that is missing
-   * or held by somebody else cannot be renewed here. Then the last read counts, because this host must know that its
-   * Lease was taken.
+   * Whether the Lease was renewed recently enough to act. If it is missing or has another holder, the time of the last
+   * read counts instead, so that the step can react to its loss.
    */
   #observationIsFresh(now: number): boolean {
     const { holder, renewedAt, readAt } = this.#options.lease.observation;
@@ -306,7 +295,7 @@ export class Lrm {
     });
   }
 
-  /** Settles differences between the records and what runs, before anything is begun. */
+  /** Kills duplicate guest processes or, after an etcd restore, tries to resume. Runs before each round's step. */
   async #heal(around: Observed, signal: AbortSignal): Promise<void> {
     const { lease, endStrays, mayResume } = this.#options;
     const { wentBackSince, lost } = lease.observation;
@@ -336,8 +325,8 @@ export class Lrm {
   }
 
   /**
-   * Without quorum, only a boot that lives by its Lease renews it. The others must be able to prove that a host is gone
-   * that is to be reset, and that an earlier boot is, whose guests ended with it.
+   * Without quorum, a held Lease is renewed only if this boot holds it and the isolation policy is not `Reset`.
+   * Otherwise renewals would prevent the proof that this host, or its earlier boot, is fenced.
    */
   #mayRenew({ quorate, isolation }: Observed): boolean {
     return quorate || (isolation !== "Reset" && this.#options.lease.isHeld);
@@ -347,13 +336,10 @@ export class Lrm {
     return this.#state.epoch !== undefined && this.#listedEpoch === this.#state.epoch;
   }
 
-  /**
-   * The caches may be older than the acquisition of the Lease. Guests that they show here may belong to other nodes by
-   * now.
-   */
+  /** Relists the objects once per Lease epoch: guests may have moved to other nodes before the Lease was acquired. */
   #listOnce({ storeWentBack }: Observed): void {
     const { epoch } = this.#state;
-    // The corrections of the controllers are read when they are complete.
+    // After an etcd restore, relist only when the controllers have finished their corrections.
     if (epoch === undefined || storeWentBack) this.#listedEpoch = undefined;
     if (epoch === undefined || storeWentBack || this.#isListed || this.#listing !== undefined) return;
     this.#listing = this.#attempt("read what is to run here", async () => {
@@ -388,7 +374,7 @@ export class Lrm {
         );
       case "releaseLease":
         if (effect.cause === "shutdown") this.#end.owe(effect.type);
-        // Nothing keeps this host alive without its Lease. If the watchdog can't be closed now, both are tried again.
+        // An armed host without quorum resets once its Lease is released, so disarm first. A failure retries both.
         if (effect.cause === "isolation" && !(await this.#disarm())) return false;
         return this.#release(around, signal);
       case "renewLease":
@@ -492,15 +478,12 @@ export class Lrm {
     while (results.length > 0) await Promise.all(results.splice(0, RESULTS_AT_ONCE).map(write));
   }
 
-  /**
-   * A node left the membership or fell silent some time ago, and the proof that it is gone may now need just one more
-   * report of this host.
-   */
+  /** Whether a lost node's fence delay has just elapsed, so that fencing may need only this host's next report. */
   #isClosing(): boolean {
     return this.#closings(this.#options.clock.elapsedMs()).some((since) => since >= 0 && since < CLOSING_MS);
   }
 
-  /** For each such proof, the milliseconds since it could be complete. Negative before that. */
+  /** Milliseconds since each pending fence or silence delay elapsed. Negative if it has not yet. */
   #closings(now: number): number[] {
     const { fenceMs, silenceMs } = this.#options.proofDelays();
     return [
@@ -527,8 +510,8 @@ export class Lrm {
   }
 
   /**
-   * Sends the heartbeat. It reports the state right before it is sent: the round may have begun long ago.
-   * @param known of a step that did nothing. If no time has passed, it decides whether one is due.
+   * Renews the Lease if the interval has elapsed or the report has changed. The report is read right before sending.
+   * @param known the inputs of a step without effects, reused for that check if no time has passed
    */
   async #beatIfDue(signal: AbortSignal, known?: Observed): Promise<void> {
     const now = this.#options.clock.elapsedMs();
@@ -538,7 +521,7 @@ export class Lrm {
     this.#silentSince = silencesIn(around.membership).map((silentMs) => now - silentMs);
     this.#membership = membership;
     const { renewIntervalMs, lease, keeper } = this.#options;
-    // Without quorum, the host lives by these renewals alone.
+    // Without quorum, only these renewals prevent a reset, so they are sent twice as often.
     const usual = around.quorate ? renewIntervalMs : renewIntervalMs / 2;
     const interval = this.#isClosing() ? CLOSING_RENEWAL_MS : usual;
     const isReported = this.#reportOf(around) === (this.#pendingReport ?? this.#lastReport);
@@ -549,7 +532,7 @@ export class Lrm {
         await this.#renew(signal);
         return lease.isHeld && lease.observation.renewedAt !== renewedAt;
       });
-      // The store may have gone back meanwhile. So everything is read anew, as after an acquisition.
+      // etcd may have been restored during a gap in renewals, so relist as after acquiring the Lease.
       if (now - this.#lastBeat > this.#options.leaseMs()) this.#listedEpoch = undefined;
       this.#lastBeat = now;
       return false;
@@ -573,9 +556,7 @@ export class Lrm {
     return around;
   }
 
-  /**
-   * A change of this is reported at once. The start times of guests decide nothing, so they wait for the next renewal.
-   */
+  /** The parts of the report whose change triggers an immediate renewal. Guests' start times can wait. */
   #reportOf({ membership, processes, moves }: Observed): string {
     return `${reportWithoutAge(membership)}\n${this.#mode}\n${[...processes.keys()].sort()}\n${moves}`;
   }

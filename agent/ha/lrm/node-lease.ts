@@ -37,7 +37,7 @@ export interface Beat {
    * and may report.
    */
   readonly onlyIfFree?: boolean;
-  /** See `VACATED_ANNOTATION`. */
+  /** The guests that cannot start on this host without its agent; see `VACATED_ANNOTATION`. */
   readonly vacated?: readonly string[] | undefined;
 }
 
@@ -49,14 +49,14 @@ export interface NodeLeaseOptions {
   readonly bootId: string;
   readonly leaseSeconds: number;
   /**
-   * How long after a renewal was sent a deleted Lease is recreated under the same epoch. This is the longest L of any
-   * node. A shorter L of this node does no harm: the CRM takes the Lease of an armed host only after its reset.
+   * For this long after a renewal was sent, a deleted Lease is recreated with the same epoch. It is the longest Lease
+   * duration of any node, which is safe because the CRM takes an armed host's Lease only after its reset.
    */
   readonly renewalGoodMs: () => number;
   readonly clock: Clock;
-  /** What the host remembers across boots [nothing]. */
+  /** The host's persistent record, which reveals an etcd restore even after a reboot. */
   readonly ledger: Pick<Ledger, "annotations" | "observeLease" | "setVerification">;
-  /** What this boot knows of its Lease, kept on the host. */
+  /** Stores this boot's Lease history on the host. */
   readonly file: {
     read(bootId: string): Promise<LeaseHistory | undefined>;
     write(bootId: string, past: LeaseHistory): Promise<void>;
@@ -69,9 +69,9 @@ export interface LeaseObservation {
   readonly epoch: number;
   /** How the Lease compares with what this boot remembers. */
   readonly word: LeaseVerdict;
-  /** Why this boot never holds it again. */
+  /** Set if this boot has lost the Lease permanently: the reason. */
   readonly lost?: string;
-  /** When this agent noticed that the store went back (RFC 3339). */
+  /** When this agent detected an etcd restore (RFC 3339). */
   readonly wentBackSince?: string;
   /** `elapsedMs` just before the last successful write of this agent was sent. */
   readonly renewedAt?: number;
@@ -80,12 +80,11 @@ export interface LeaseObservation {
 }
 
 /**
- * The agent's side of the node's Lease. Every beat writes the heartbeat and the membership report. While the LRM holds
- * the Lease, it is also a lock. A beat never changes the holder. Every write is a compare-and-swap on the last revision
- * that was seen. One call at a time.
+ * The agent's side of the node's Lease, which is a heartbeat with a membership report and, while held, a lock. A
+ * heartbeat never changes the holder. Writes are serialized, and each is a compare-and-swap.
  *
- * The host remembers what this boot held. So even a restarted agent knows whether its boot was fenced, and whether the
- * store went back in time. An acquired Lease counts only when the host has stored it.
+ * The Lease counts as acquired only once its epoch is stored on the host. From that history, even a restarted agent
+ * detects that its boot was fenced, or that etcd was restored.
  */
 export class NodeLease {
   readonly #options: NodeLeaseOptions;
@@ -124,13 +123,13 @@ export class NodeLease {
     return { holder: holder === "earlier" || !isKept ? "none" : holder, epoch, word, ...past, ...seen };
   }
 
-  /** This boot holds the Lease under the acquired epoch, and the store has not gone back. */
+  /** Whether this boot holds the Lease under the epoch that it acquired, with no etcd restore pending. */
   get isHeld(): boolean {
     const { holder, word, lost, wentBackSince } = this.observation;
     return holder === "self" && word === "known" && lost === undefined && wentBackSince === undefined;
   }
 
-  /** The Lease says that this host is vacated, or has not been read. */
+  /** Whether the Lease has `VACATED_ANNOTATION`, or has not been read yet. */
   get mayBeVacated(): boolean {
     return this.#readAt === undefined || parseVacated(this.#lease?.metadata.annotations) !== undefined;
   }
@@ -163,17 +162,16 @@ export class NodeLease {
           `Lease "${this.#key.name}" is held by "${name}", which is not this host: two hosts must not have one name; stop the agent on one of them`,
         );
       }
-      // Until it has quorum, a host that returns stays vacated: its agent may not get that far.
+      // A rebooted host keeps its vacated annotation until it has quorum, because its agent may fail before then.
       const stays = beat.onlyIfFree === true ? parseVacated(lease.metadata.annotations) : undefined;
       return renewLease(this.#options.client, lease, { annotations: this.#annotationsFor(beat, stays) }, call);
     }, signal);
   }
 
   /**
-   * Makes this boot of the host the holder, with a new epoch. Takes the Lease only if nobody holds it, or an earlier
-   * boot of the same host, whose guests ended with it. Never takes it from the CRM, in a boot that lost it, or while
-   * the store is known to have gone back. After somebody took it, it is acquired again only where no guest may run.
-   * @returns whether it is held now.
+   * Makes this boot the holder, with a new epoch, if the Lease is free or held by an earlier boot of this host. Refuses
+   * if this boot has lost it permanently, during an etcd restore, or if it was taken while guests may still run here.
+   * @returns whether the Lease is held
    */
   async acquire(beat: Beat & { readonly guestsMayRun: boolean }, signal?: AbortSignal): Promise<boolean> {
     await this.#write(async (lease, call) => {
@@ -192,9 +190,9 @@ export class NodeLease {
   }
 
   /**
-   * Ends the state "the store went back". Acquires the Lease again, under an epoch above all that this boot has seen
-   * before and after the return. Does nothing while the CRM holds the Lease, or after this boot lost it.
-   * @returns whether it is held now.
+   * Reacquires the Lease after an etcd restore, with an epoch above any that this boot has seen. Does nothing while the
+   * CRM holds the Lease, or if this boot has lost it permanently.
+   * @returns whether the Lease is held
    */
   async resume(beat: Beat, signal?: AbortSignal): Promise<boolean> {
     if (this.#wentBackSince === undefined) return false;
@@ -215,8 +213,8 @@ export class NodeLease {
   }
 
   /**
-   * Notes that this boot never holds the Lease again, because it was taken while guests may have run here. @throws when
-   * the host can't store that
+   * Records that this boot may never hold the Lease again, because it was taken while guests may have run here.
+   * @throws if the record cannot be written
    */
   async lose(why: string): Promise<void> {
     await this.#exclusive(async () => {
@@ -230,7 +228,7 @@ export class NodeLease {
   release(beat: Beat, signal?: AbortSignal): Promise<void> {
     return this.#write(async (lease, call) => {
       if (lease === undefined || leaseHolder(lease) !== this.#holder) return lease;
-      // In one write: the CRM takes a free Lease at once, and would collide with a second one.
+      // Release and report in one write: a second write would conflict with the CRM, which takes a free Lease at once.
       return releaseLease(this.#options.client, lease, call, this.#annotationsFor(beat));
     }, signal);
   }
@@ -252,7 +250,7 @@ export class NodeLease {
     this.#lease = lease;
     this.#readAt = sentAt;
     if (lease !== undefined) this.#held = leaseHolder(lease) === this.#holder;
-    // The Lease itself also notes the return. So a restarted agent continues to wait.
+    // The Lease records a detected etcd restore, so that a restarted agent keeps waiting.
     const noted = lease?.metadata.annotations?.[STORE_WENT_BACK_ANNOTATION];
     if (noted !== undefined) this.#wentBackSince ??= noted;
     const { ledger, clock } = this.#options;
@@ -348,7 +346,7 @@ export class NodeLease {
     const call = { clock: this.#options.clock, ...(signal === undefined ? {} : { signal }) };
     await this.#exclusive(async () => {
       await this.#readPast();
-      // Tried twice: the known revision may be outdated by a write whose answer was lost, or by the CRM.
+      // Retry conflicts: the CRM, or a write whose response was lost, may have changed the Lease.
       for (let attempt = 1; ; attempt += 1) {
         const sentAt = this.#options.clock.elapsedMs();
         try {

@@ -16,7 +16,7 @@ import type { WitnessReport } from "../ledger/index.ts";
 import type { LeaseFact } from "./step/index.ts";
 
 export interface NodeLeaseFact extends LeaseFact, Omit<WitnessReport, "isRenewed"> {
-  /** See `LEDGER_ANNOTATION`. */
+  /** The ledger entries that the host publishes in its Lease; see `LEDGER_ANNOTATION`. */
   readonly entries: readonly LedgerEntry[];
 }
 

@@ -47,7 +47,7 @@ export interface NodeLrmOptions
   readonly observe: () => LrmInputs;
   /** The other nodes that this host's corosync has as members. */
   readonly members: () => readonly string[];
-  /** This host's corosync answers. */
+  /** Whether this host's corosync responds. */
   readonly corosyncAnswers: () => boolean;
   readonly onMode: (mode: ReportedMode, epoch: number | undefined) => void;
 }
@@ -137,7 +137,7 @@ export class NodeLrm {
     });
   }
 
-  /** Does not wait: the LRM's input must be of one moment. */
+  /** Records the inputs synchronously, because the LRM needs them all from the same instant. */
   #observed(around: LrmInputs): LrmInputs {
     this.#last = around;
     void this.#shutdowns.observe(around.guests);
@@ -145,7 +145,7 @@ export class NodeLrm {
   }
 
   #permitOf(gate: StartGate, { guests, clock, caches }: NodeLrmOptions): StartPermit {
-    // A single start does not wait. Where there are two, more usually follow.
+    // A single start proceeds at once. Two suggest that more follow, so they wait to share API requests.
     const gather = barrier(clock, () => (this.#work.starts < 2 ? 1 : parametersOf(caches.cluster()).maxWorkers));
     // The signals of all starts abort together, when the agent stops.
     const renew = sharedCall((signal: AbortSignal) => this.#lrm.renewLeaseNow(signal));
@@ -166,7 +166,7 @@ export class NodeLrm {
     };
   }
 
-  /** See `Witnesses`. Called about once a second. */
+  /** Uses the other hosts' Leases to rule out an undetected etcd restore. Called about once a second. */
   async verifyObjects(quorum: Quorum | undefined): Promise<void> {
     const isActive = quorum?.state === "Running" && quorum.quorate && this.#lease.isHeld;
     this.#witnesses.observe(isActive ? quorum.ringId : undefined);
@@ -178,7 +178,7 @@ export class NodeLrm {
     return this.#lrm.renewLeaseNow(signal);
   }
 
-  /** Begins a round at once. @param guest whose objects changed. One of another node waits for the periodic round. */
+  /** Starts a round immediately, unless `guest`, whose objects changed, concerns only other nodes. */
   poke(guest?: string): void {
     if (guest === undefined || this.#concerns(guest)) this.#lrm.poke();
   }
@@ -200,7 +200,7 @@ export class NodeLrm {
     return holder === "self" ? renewedAt : undefined;
   }
 
-  /** The host goes down, and the LRM has done all that is needed before. */
+  /** Whether the LRM has finished preparing the host's shutdown. */
   get ended(): boolean {
     return this.#lrm.exited;
   }
@@ -211,7 +211,7 @@ export class NodeLrm {
     await this.#lrm.run(signal);
   }
 
-  /** After `run`: ends running work. */
+  /** Aborts running operations. Call it after `run` has returned. */
   close(): void {
     this.#work.stop();
     this.#strays.stop();
@@ -224,7 +224,7 @@ function parametersOf(cluster: Cluster | undefined): LrmParameters {
   return { ...DEFAULT_LRM_PARAMETERS, maxWorkers: ha.maxWorkers, maxMoves: migration.maxParallel };
 }
 
-/** Only services have units that others can start. */
+/** Blocks starts of service guests only: no other guest has a unit that could start without the agent. */
 function startBar({ host, caches }: NodeLrmOptions): NonNullable<LrmOptions["startBar"]> {
   const bar = new StartBar(host);
   const unitsOf = (names: readonly string[]) => names.flatMap((name) => caches.guest(name)?.spec.service?.unit ?? []);
@@ -290,13 +290,13 @@ async function writeResult(
   const completed = { ...result, completionTime: rfc3339(clock.wallMs()) };
   const resource = caches.resource(guest);
   if (resource !== undefined) {
-    // The CRM has followed a live migration without this answer.
+    // After a live migration, the CRM may have rebound the guest without waiting for this result.
     if (resource.status?.nodeName !== node) return;
     await writeStatus({ client, node }, HA_RESOURCES, resource, { result: completed });
     return;
   }
   const object = caches.guest(guest);
   if (object?.status?.nodeName !== node || object.status.lifecycle?.command.uid !== result.uid) return;
-  // An apply by this manager would remove the rest of its status.
+  // Patch, because a server-side apply would remove this field manager's other status fields.
   await patchStatus({ client, node }, GUESTS, object, { commandResult: { message: null, ...completed } });
 }

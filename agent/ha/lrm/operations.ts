@@ -17,7 +17,7 @@ export interface OperationsParts {
   readonly sync?: Pick<NodeSync, "beforeMove"> | undefined;
 }
 
-/** Nothing is started or moved while a live migration of the guest is not settled on this host. */
+/** The LRM's guest operations. An unresolved live migration on this host blocks its guest's starts and moves. */
 export function operationsOf(parts: OperationsParts, shutdowns: SelfShutdowns): GuestOperations {
   const { owner, moves, guests, caches } = parts;
   const runsOnDemand = (guest: string) =>
@@ -51,7 +51,7 @@ export function operationsOf(parts: OperationsParts, shutdowns: SelfShutdowns): 
       shutdowns.forget(guest);
       if (staysOff) throw shutDown(guest);
       await owner.start(guest, ...how);
-      // The periodic report makes up for a failure.
+      // If this fails, the periodic report publishes the state.
       await guests.reportNow(guest).catch(() => undefined);
     },
     stop: (...asked) => owner.stop(...asked),

@@ -14,11 +14,11 @@ export interface OthersQuorumOptions {
   readonly namespace: string;
   readonly node: string;
   readonly clock: Clock;
-  /** This host's corosync answers. */
+  /** Whether this host's corosync responds. */
   readonly answers: () => boolean;
 }
 
-/** Finds out whether others have quorum without this host. Asked only while this host has none, once a round. */
+/** Determines whether the other hosts have quorum without this one. Polled while this host has no quorum. */
 export class OthersQuorum {
   readonly #options: OthersQuorumOptions;
   #known: Replacement | undefined;

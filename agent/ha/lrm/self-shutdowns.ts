@@ -2,7 +2,7 @@ import type { Host } from "../../host/index.ts";
 import { list, PATHS, record, StateFile, text } from "../../runtime/index.ts";
 import type { LrmGuestView } from "./step/index.ts";
 
-/** `Moving`: it ran when its move was ordered. `Stopped`: the move itself has stopped it. */
+/** `Ran`: the guest was seen running. `Moving`: it ran when its move was ordered. `Stopped`: the move stopped it. */
 type Phase = "Ran" | "Moving" | "Stopped";
 
 /** Without the file, a guest in a move is started again. */
@@ -11,8 +11,8 @@ export const FILE = new StateFile<{ name: string; phase: Phase }[]>(list(record(
 });
 
 /**
- * Tells a guest that has ended by itself during a move from one that the move has stopped. Only the latter is started
- * again if it runs on demand. The phases of moves are stored, because the agent may restart during one.
+ * Distinguishes a guest that shut itself down during a move from one that the move stopped. An on-demand guest is
+ * restarted only in the second case. The phases are stored, because the agent may restart during a move.
  */
 export class SelfShutdowns {
   readonly #host: Host;
@@ -42,12 +42,12 @@ export class SelfShutdowns {
     await this.#store();
   }
 
-  /** If the guest has no process now, it has ended by itself. */
+  /** Whether the guest ran when its move was ordered, and the move has not stopped it. */
   ranIntoMove(guest: string): boolean {
     return this.#phases.get(guest) === "Moving";
   }
 
-  /** The move is about to stop the running guest. */
+  /** Records that the move is about to stop the running guest. */
   async stopping(guest: string): Promise<void> {
     this.#phases.set(guest, "Stopped");
     await this.#store();

@@ -6,21 +6,21 @@ import type { Clock } from "../../../lib/clock.ts";
 
 type Debt = "disarmWatchdog" | "releaseLease" | "vacate";
 
-/** Keeps others than the agent from starting these guests, also after a reboot. */
+/** Prevents anything but the agent from starting the given guests, even after a reboot. */
 export interface StartBarring {
   set(guests: readonly string[]): Promise<void>;
-  /** Lets them start until the host reboots. */
+  /** Allows the guests to start until the host reboots. */
   lift(guests: readonly string[]): Promise<void>;
 }
 
 export interface ShutdownEndOptions {
   readonly clock: Clock;
   readonly startBar: StartBarring | undefined;
-  /** Logs a failure. @returns false after one */
+  /** Runs `effort`. If it throws, logs the error and returns false. */
   readonly attempt: (what: string, effort: () => Promise<boolean>) => Promise<boolean>;
 }
 
-/** How the debts are paid. The first two call `paid` when they succeed. */
+/** The final actions of a shutdown. `disarm` and `release` call `paid` when they succeed. */
 interface ShutdownActions {
   readonly disarm: () => Promise<unknown>;
   readonly release: () => Promise<unknown>;
@@ -29,7 +29,7 @@ interface ShutdownActions {
   readonly guestsUnderHa: readonly string[];
 }
 
-/** They are tried for this long. Then the host goes down without them. */
+/** How long the final actions are retried before the host shuts down without them. */
 const PENDING_MS = 15_000;
 
 export class ShutdownEnd {
@@ -42,7 +42,7 @@ export class ShutdownEnd {
     this.#options = options;
   }
 
-  /** The step has exited. */
+  /** Whether `lrmStep` has returned its `exit` effect. */
   get hasBegun(): boolean {
     return this.#exitedAt !== undefined;
   }

@@ -33,22 +33,19 @@ export interface StartGateOptions {
   readonly clock: Clock;
   /** The other nodes that this host's corosync has as members. */
   readonly members: () => readonly string[];
-  /** L: a host that is no member lives no longer than this after the last renewal of its Lease. */
+  /** The Lease duration: how long a renewal keeps the watchdog of a host outside the membership petted. */
   readonly leaseMs: () => number;
 }
 
-/** A member that has not renewed for this long has no running agent. Then the witnesses stand in for it. */
+/** How long a start waits for each member to renew its Lease. After that, only the check by `Witnesses` applies. */
 const HEARD_WITHIN_MS = 30_000;
 
-/** Decides starts on fresh reads. Caches may be older than a fence, or than a return of the store. */
+/** Authorizes starts from quorum reads, because the caches may predate a fence or an etcd restore. */
 export class StartGate {
   readonly #options: StartGateOptions;
-  /**
-   * The beats of all Leases, and when they were read. They are read when this agent's present series of renewals
-   * begins.
-   */
+  /** Every Lease's heartbeat when this agent's renewals began or resumed: the baseline for detecting renewals. */
   #began: { readonly beats: ReadonlyMap<string, string>; readonly at: number } | undefined;
-  /** By guest: its last attempt to start before the objects were verified. */
+  /** By guest: the last start attempt that was made before an etcd restore had been ruled out. */
   readonly #early = new Map<string, { readonly command: string; readonly at: number }>();
   readonly #readLeases = sharedCall(() => readNodeLeases(this.#options.client, this.#options.namespace));
 
@@ -67,7 +64,7 @@ export class StartGate {
     this.#note(await readNodeLeases(client, namespace));
   }
 
-  /** Verifies the objects ahead of any start, so that a failover does not wait for the lost host. @throws ApiError */
+  /** Rules out an etcd restore in advance, so that a failover need not wait for the lost host. @throws ApiError */
   async verify(): Promise<void> {
     const beats = this.#began?.beats;
     if (beats === undefined || this.#options.witnesses.isVerified) return;
@@ -75,13 +72,13 @@ export class StartGate {
     if (this.#options.lease.isHeld) this.#awaitedWitnesses(leases, beats);
   }
 
-  /** Call this during a restore. A restored Lease differs from the one that was noted, without being renewed. */
+  /** Discards the baseline after an etcd restore, because a restored Lease would look like a renewed one. */
   forget(): void {
     this.#options.witnesses.forget();
     this.#began = undefined;
   }
 
-  /** @param beats noted before the Leases were read */
+  /** The hosts that must still report to rule out an etcd restore. @param beats the baseline from before the read */
   #awaitedWitnesses(leases: readonly NodeLeaseFact[], beats: ReadonlyMap<string, string> | undefined): string[] {
     // The read may have outlasted a gap in renewals.
     const noted = beats === this.#began?.beats ? beats : undefined;
@@ -100,9 +97,9 @@ export class StartGate {
     const since = clock.elapsedMs() - at;
     if (since >= Math.max(HEARD_WITHIN_MS, leaseMs())) return [];
     const now = new Map(leases.map(({ node, beat }) => [node, beat === undefined ? undefined : formatBeat(beat)]));
-    // A member without a Lease has not reported either: the store may show a time before it joined.
+    // Also wait for members without a Lease: etcd may have been restored to a time before they joined.
     const awaited = new Set(since < HEARD_WITHIN_MS ? members() : []);
-    // An isolated host lives by its Lease.
+    // An isolated host is not a member, but may run guests as long as it renews its Lease.
     for (const { node, holder } of since < leaseMs() ? leases : [])
       if (node !== own && isAgentOf(node, holder)) awaited.add(node);
     return [...awaited].filter((node) => now.get(node) === beats.get(node)).sort();
@@ -172,12 +169,12 @@ export class StartGate {
     if (early?.command !== command || lastOn === node) return;
     const message = `Guest "${name}" is not started from its copy, because ${lastOn} is back`;
     if (members().includes(lastOn)) throw new QuorateError("WrongData", message);
-    // Its agent may report before its corosync has joined.
+    // The returning host's agent may renew its Lease before its corosync has joined.
     const isJoining = leases.some((lease) => lease.node === lastOn && isRenewed(lease, this.#began?.beats));
     if (isJoining && clock.elapsedMs() - early.at < HEARD_WITHIN_MS) throw new StartRefused("NotHeardYet", message);
   }
 
-  /** @throws StartRefused unless this site is the guest's primary, and has not been off since it knew that */
+  /** @throws StartRefused unless this site is the guest's primary, and has stayed up since that was confirmed */
   async #askMirror(guest: Guest, leases: readonly LeaseFact[]): Promise<void> {
     const { client, namespace, lease } = this.#options;
     const { name } = guest.metadata;

@@ -14,13 +14,13 @@ export interface StoreReturnOptions {
   readonly members: () => readonly string[];
   /** Discards what was read before the restore, so that the ledger is compared with the restored Guests. */
   readonly reread: () => Promise<void>;
-  /** Condition StoreWentBack of the Cluster, as last heard of. */
+  /** The Cluster's cached StoreWentBack condition. */
   readonly condition: () => ReturnFacts["condition"] | undefined;
 }
 
 const POLL_MS = 2_000;
 
-/** Finds out when the agent may go on after the store went back in time. */
+/** Determines when the agent may resume after an etcd restore. */
 export class StoreReturn {
   readonly #options: StoreReturnOptions;
   #since: string | undefined;
@@ -33,7 +33,7 @@ export class StoreReturn {
     this.#options = options;
   }
 
-  /** @param since when this agent noticed it, as in its Lease. @throws ApiError */
+  /** @param since when this agent detected the restore, as recorded in its Lease. @throws ApiError */
   async mayResume(since: string): Promise<boolean> {
     const { client, namespace, clock, log, members, condition } = this.#options;
     const isNew = since !== this.#since;

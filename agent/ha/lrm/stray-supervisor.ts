@@ -8,16 +8,16 @@ export interface StraySupervisorOptions {
   readonly node: string;
   readonly clock: Clock;
   readonly log: Logger;
-  /** Reads with quorum. */
+  /** Reads the guest's HAResource with a quorum read. */
   readonly read: (guest: string) => Promise<HAResource | undefined>;
-  /** Reads this node's Lease with quorum. True when the Lease shows that the store has not gone back. */
+  /** Reads this node's Lease with a quorum read. True if it exists and shows no etcd restore. */
   readonly isPresent: () => Promise<boolean>;
-  /** Ends the guest here at once. @returns when it is gone for certain */
+  /** Kills the guest on this host. Resolves when it has verifiably stopped. */
   readonly end: (guest: string, signal: AbortSignal) => Promise<void>;
   readonly onEnd: (guest: string, node: string, failure?: string) => void;
 }
 
-/** A guest that can't be ended for this long is left to the watchdog. */
+/** If a duplicate guest cannot be killed within this time, the watchdog resets the host. */
 const END_WITHIN_MS = 60_000;
 const RETRY_MS = 2_000;
 
@@ -35,7 +35,7 @@ export class StraySupervisor {
     this.#options = options;
   }
 
-  /** Called once a round; waits for nothing. */
+  /** Starts a background check of each guest that runs here but belongs elsewhere. Called once a round. */
   reconcile(strays: readonly string[], expire: (why: string) => Promise<void>): void {
     const now = this.#options.clock.elapsedMs();
     for (const [name, { runs }] of this.#tried) if (!runs && !strays.includes(name)) this.#tried.delete(name);
@@ -57,7 +57,7 @@ export class StraySupervisor {
     let other: string | undefined;
     try {
       const status = (await read(name))?.status;
-      // The Lease is read second: it shows whether the store went back before the first read.
+      // The Lease is read second, so that it reveals an etcd restore before the first read.
       if (await isPresent()) other = runsForCertainOn(node, factOf(status));
       if (other === undefined) since = undefined;
       else {

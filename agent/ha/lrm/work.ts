@@ -11,10 +11,10 @@ import type { LrmWork, Outcome } from "./step/index.ts";
  * the guest is gone from here.
  */
 export interface GuestOperations {
-  /** @param uid of the command that asks for it. @throws StartRefused when it may not be at present */
+  /** @param uid the start command's uid. @throws StartRefused if the guest may not start yet */
   start(guest: string, uid: string, signal: AbortSignal, chosen?: ChosenData): Promise<void>;
   stop(guest: string, options: { timeoutSeconds?: number }, signal: AbortSignal): Promise<void>;
-  /** Ends the guest at once, then sends what its copies lack to the nodes that are reached. */
+  /** Kills the guest, then makes a final sync to its reachable copies. */
   handOver(guest: string, signal: AbortSignal): Promise<void>;
   /** @returns a message for the result */
   move(guest: string, target: string, mode: "live" | "restart", signal: AbortSignal): Promise<string | undefined>;
@@ -23,10 +23,10 @@ export interface GuestOperations {
 /** Transient problems (an object not seen yet, a lock) are retried for this long. Then the work has failed. */
 const TRY_FOR_MS = 30_000;
 const RETRY_MS = 500;
-/** Refusals by a mirror. */
+/** The reasons with which a mirror refuses a start. Such starts are retried with backoff. */
 const HOLDS: ReadonlySet<string> = new Set(["WaitsForPeer", "MirrorMissing", "StaleEpoch"]);
 
-/** The running and ended work on this host's guests. One piece of work at a time for each guest. */
+/** The running and finished operations on this host's guests, at most one per guest. */
 export class WorkTable {
   readonly #clock: Clock;
   readonly #operations: GuestOperations;
@@ -107,7 +107,7 @@ export class WorkTable {
         return end("Ok");
       } catch (error) {
         const failure = classify(error);
-        // Only a start is asked for again. The CRM would wait for the end of a move for ever.
+        // Only refused starts are retried. A refused move must fail, or the CRM would wait for it forever.
         if (error instanceof StartRefused && task.action === "move") return end("Failed", resultMessage(failure));
         if (error instanceof StartRefused)
           return end("TryAgain", resultMessage(failure), {
@@ -143,8 +143,8 @@ function shown(task: Parameters<WorkTable["begin"]>[2]): Pick<LrmWork, "action" 
 }
 
 /**
- * An apply changes a Guest several times, and an image takes its time. An image that failed has that failure as the
- * cause.
+ * Whether a refusal needs no warning: the Guest was updated concurrently, or an image is still being fetched. A failed
+ * image has a `cause`.
  */
 function isRoutine({ reason, cause }: StartRefused): boolean {
   if (reason === "IntentNotWritten") return cause instanceof ConflictError;

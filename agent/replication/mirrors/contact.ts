@@ -7,24 +7,21 @@ import type { Peers, QueryLink } from "./network.ts";
 import type { MirrorParts } from "./parts.ts";
 import { failureOf } from "./status.ts";
 
-/** Changes are announced. This only finds what an announcement missed, and runs, which are not announced. */
+/** Fallback polling interval. Peers announce changes, but not completed runs, and an announcement can be lost. */
 const ASK_EVERY_MS = 15_000;
-/** However often a peer announces changes. */
+/** Minimum time between polls, however often a peer announces changes. */
 const LEAST_PAUSE_MS = 100;
 const AFTER_FAILURE_MS = 2_000;
 const CONTACT_SHOWN_EVERY_MS = 60_000;
 
-/**
- * This agent's contact with one peer: when to ask it, when to tell it of changes, and the node's entry in the
- * ClusterPeer.
- */
+/** Polls one peer, notifies it of local changes, and maintains this node's entry in the ClusterPeer's status. */
 export class Contact {
   readonly exchange: Exchange;
   readonly #parts: MirrorParts;
   readonly #links: Peers;
   readonly #peer: string;
   readonly #onContact: () => void;
-  /** On the clock's elapsedMs. */
+  /** When the next poll is due, in `clock.elapsedMs()`. */
   #askAt = 0;
   #asking: Promise<void> | undefined;
   #turn = 0;
@@ -42,7 +39,7 @@ export class Contact {
     this.#onContact = onContact;
   }
 
-  /** The peer has something new to say, or a link has changed. */
+  /** Makes the next poll due immediately. */
   askSoon(): void {
     this.#askAt = 0;
   }
@@ -87,11 +84,11 @@ export class Contact {
       if (await this.exchange.pollPeer(link)) this.askSoon();
       [this.#lastContactMs, this.#failure] = [clock.wallMs(), undefined];
     } catch (error) {
-      // Another host of the peer may reach its API server.
+      // Try the next link: another host of the peer may still reach its API server.
       this.#turn += 1;
       this.#failure = error;
       this.#askAt = Math.min(this.#askAt, clock.elapsedMs() + AFTER_FAILURE_MS);
-      // The failure above is the one that is shown.
+      // A failed probe is ignored, because the poll's failure is already reported.
       await this.exchange.probe(this.#links.of(this.#peer)).catch(() => undefined);
     }
     await clock.sleep(LEAST_PAUSE_MS);

@@ -37,7 +37,7 @@ export class Demotions {
     const { client, drivers, log, namespace } = this.#parts;
     const { name } = guest.metadata;
     try {
-      // With quorum: the cache may be older than a promotion of this site.
+      // Use a quorum read, because the cache may predate a promotion of this site.
       if ((await client.get(GUEST_MIRRORS, { namespace, name }))?.status?.phase !== "Demoting") return;
       log.warn({ guest: name }, "stopping the guest, because it was promoted at the peer");
       await drivers.stop(guestDefinition(guest, namespace), { timeoutSeconds: STOP_TIMEOUT_SECONDS, signal });

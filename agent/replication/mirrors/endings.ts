@@ -8,12 +8,12 @@ import { heldOf, isOwn } from "./roles.ts";
 import { SeenGuests } from "./seen-guests.ts";
 import { driverOf } from "./volumes.ts";
 
-/** A GuestMirror that a Mirror still wants is back within seconds, and needs its snapshots. */
+/** Delay before an ended mirror's snapshots are removed. A Mirror may recreate the GuestMirror, which needs them. */
 const GRACE_MS = 30_000;
 
 /**
- * Removes the snapshots of a mirror that has ended from the disks of a guest here. They would hold old data for ever.
- * It must have seen the end: objects that are only missing may be lost.
+ * Removes an ended mirror's snapshots from local disks, where they would retain old data forever. Acts only on guests
+ * that this node has seen mirrored, because objects may also be missing after a loss.
  */
 export class Endings {
   readonly #parts: MirrorParts;
@@ -60,12 +60,12 @@ export class Endings {
         const volumes = storages.replicatedVolumes(guest).filter(({ storage }) => storages.of(storage)?.replication);
         const held = await heldOf(volumes, this.#parts);
         const current = this.#parts.ledger.withoutSpentReleases(guest);
-        // A restore of etcd removes the annotation too. Then only these snapshots tell that it may run at the peer.
+        // An etcd restore also removes the annotation. Then only these snapshots show that the peer may run the guest.
         const hold = missingRecordHold(current, undefined, mirrorEpochOn(held.map(({ state }) => state)));
         if (hold !== undefined) throw new QuorateError("Locked", hold.message);
         for (const { volume, state } of held.filter(isOwn)) {
           const { replication } = driverOf(this.#parts, volume);
-          // One may be the only base of another node's copy.
+          // Keep any snapshot that is the only incremental base of another node's copy.
           const old = state.versions.filter((snapshot) => snapshot.job === job && !isNeeded(snapshot, state, others));
           kept.push(...(await replication.discard(volume, job, snapshotMutex.unused(old))).kept);
           await replication.moveCursor?.(volume, undefined, state.cursors?.filter((one) => one.job === job) ?? []);

@@ -31,14 +31,14 @@ import type { MirrorParts } from "./parts.ts";
 import { replacing } from "./status.ts";
 import { withVmid } from "./volumes.ts";
 
-/** Half of the longest message. The rest is told at the next question. */
+/** Limit on the statements in one response: half the maximum message size. The rest follow in the next poll. */
 const PAGE_BYTES = 2 * 1024 * 1024;
 const LONGEST_DEFINITION = 262_144;
-/** So many GuestMirrors a peer can have made here. */
+/** The maximum number of GuestMirrors that one peer can create at this site. */
 const MOST_GUESTS = 1024;
 
 const retention = record({ last: number, grid: optional(text) });
-/** The API server checks the values. */
+/** A site's statement: its view of one mirrored guest. Only types are checked here; the API server checks values. */
 const statement = record({
   role: optional(text),
   phase: optional(text),
@@ -71,27 +71,27 @@ const statement = record({
 const guestReport = record({
   name: textThat((value) => checkedLabel("guest name", value) === value),
   id: textThat((value) => checkedUid(value) === value),
-  /** Of the statement. Absent: the site has nothing to say yet. */
+  /** The statement's hash. Absent if the site has no statement yet. */
   digest: optional(text),
-  /** Absent if the asker knows it, or if the answer is full. */
+  /** Omitted if the requester already has this digest, or the response is full. */
   statement: optional(statement),
 });
 /**
- * `ended`: ids of the asker's records that the last answer lacked. `running`: those of them whose guests run without a
- * record.
+ * A poll. `known`: digests of the statements that the requester has. `ended`: ids of its mirrors that the last response
+ * lacked. The response lists under `running` the ended ids whose guests still run.
  */
 const question = record({ known: list(text), ended: optional(list(text)) });
 const answer = record({ guests: list(guestReport), running: optional(list(text)), time: optional(text) });
 
 type GuestReport = Of<typeof guestReport>;
 
-/** Carries statements between this site and one peer (docs/internals/mirror-protocol.md). */
+/** Exchanges statements, each site's view of its mirrors, with one peer (docs/internals/mirror-protocol.md). */
 export class Exchange {
   readonly #parts: MirrorParts;
   readonly #peer: string;
-  /** The last answer, by guest. */
+  /** The peer's last response, by guest. */
   #lastReports = new Map<string, GuestReport>();
-  /** What could not be recorded of it. */
+  /** The first error from recording the peer's last response. */
   refusal: QuorateError | undefined;
   readonly peerClock: RemoteClock;
 
@@ -101,7 +101,7 @@ export class Exchange {
     this.peerClock = new RemoteClock(parts.clock);
   }
 
-  /** From a read with quorum that began after the question. So an answer is never older than its question. */
+  /** Answers a peer's poll from a new quorum read, so that the response is never older than the request. */
   async answer(body: unknown): Promise<Of<typeof answer>> {
     const { client, namespace, caches, clock } = this.#parts;
     const asked = question(body, "question");
@@ -124,9 +124,9 @@ export class Exchange {
   }
 
   /**
-   * Asks the peer, and records its answer. Each write holds only for the revision that was read before the question. So
-   * what is on record never goes back in time, however many agents ask.
-   * @returns whether it must be asked again
+   * Polls the peer and records its statements. Each write is conditional on the revision read before the poll, so
+   * concurrent agents cannot replace a newer statement with an older one.
+   * @returns whether another poll is needed
    */
   async pollPeer(link: Pick<Link, "ask">): Promise<boolean> {
     const before = this.#ofPeer(this.#parts.mirrors());
@@ -154,7 +154,7 @@ export class Exchange {
     };
     for (const mirror of before) {
       const { metadata, spec } = mirror;
-      // Its record is gone since the last answer, so the peer was not asked whether it runs.
+      // The peer's GuestMirror has only just disappeared. Poll again to learn whether its guest still runs.
       if (!this.#lastReports.has(metadata.name) && !ended.includes(spec.id)) again = true;
       else await this.#record(mirror, running.includes(spec.id)).catch(failed(metadata.name));
     }
@@ -213,7 +213,7 @@ export class Exchange {
 
   async #create({ name, id }: GuestReport): Promise<void> {
     const { client, caches, mirrors, namespace, node } = this.#parts;
-    // The id is the uid on the volumes, by which they are told from those of other guests.
+    // The id must be unique, because it is the uid that identifies the guest's volumes.
     const isTaken =
       mirrors().some(({ metadata, spec }) => (metadata.name === name) !== (spec.id === id)) ||
       mirrors().some(({ metadata, spec }) => metadata.name === name && spec.peerName !== this.#peer) ||
@@ -233,7 +233,7 @@ export class Exchange {
   }
 }
 
-/** The peer has no record of the guest. Its definition stays, so that the copy can still be promoted. */
+/** The statement for a guest that the peer has no GuestMirror for. Keeps the definition, to allow a promotion. */
 function withoutRecord(running: boolean, { definition, settings, mirrorName }: Partial<PeerStatement> = {}): Statement {
   return {
     epoch: 0,

@@ -1,9 +1,9 @@
-/** What a peer may do here, from the objects of this site. Pure. */
+/** Decides from this site's objects what a peer may write here. Pure. */
 import { acceptsGuest, bytesOf, type ClusterPeer, type GuestMirror, receives } from "../../../crds/index.ts";
 import { QuorateError } from "../../../lib/errors.ts";
 import { mirroredVolumes, notAccepted, type SizedVolume } from "./volumes.ts";
 
-/** Who sends, as it says itself. Only `peer` is proven. */
+/** The identity that a sender claims. Only `peer` is authenticated. */
 export interface Sender {
   readonly peer: string;
   readonly name: string;
@@ -16,13 +16,13 @@ export interface Grant {
   readonly mirror: GuestMirror;
   readonly vmid: number;
   readonly volumes: readonly SizedVolume[];
-  /** What the peer's other guests leave of `accept.room`. Undefined: there is no limit. */
+  /** The part of the `accept.room` quota that the peer's other guests do not use. Undefined if unlimited. */
   readonly quotaBytes: number | undefined;
 }
 
 /**
- * @throws QuorateError NotAccepted, NotStandby, StaleEpoch; TargetNotReady, while the controllers here have yet to
- * answer
+ * Authorizes a sender to write a guest's standby copy on this node.
+ * @throws QuorateError NotAccepted, NameTaken, NotStandby, StaleEpoch; TargetNotReady until the controllers catch up
  */
 export function grantOf(
   sender: Sender,

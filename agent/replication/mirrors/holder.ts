@@ -18,7 +18,7 @@ import { activate, type HeldData, heldOf, isOwn, recordEpoch, release } from "./
 import { failureOf } from "./status.ts";
 import { isReleased, mirroredVolumes } from "./volumes.ts";
 
-/** Somebody may have changed a volume by hand. */
+/** How often unchanged mirrors' volumes are inspected, to detect manual changes. */
 const POLL_MS = 600_000;
 const AT_ONCE = 4;
 
@@ -29,11 +29,11 @@ const AT_ONCE = 4;
 export class Holder {
   readonly #parts: MirrorParts;
   readonly #reconciles: TaskRunner;
-  /** The key is the guest and the target. */
+  /** Tasks that forward standby copies to other nodes, keyed by guest and target node. */
   readonly #forwards: TaskRunner;
   /** By vmid: how often its volumes have changed. */
   readonly #changes = new Map<number, number>();
-  /** By the key of `#forwards`. */
+  /** The last forwarding failure, keyed by guest and target node. */
   readonly #failures = new Map<string, ReturnType<typeof failureOf>>();
 
   constructor(parts: MirrorParts, onEnd: () => void) {
@@ -46,7 +46,7 @@ export class Holder {
     this.#changes.set(vmid, (this.#changes.get(vmid) ?? 0) + 1);
   }
 
-  /** Begins what is due. */
+  /** Starts the role changes and forwarding tasks that are due. */
   reconcile(): void {
     const { node, clock, peer } = this.#parts;
     const mirrors = this.#parts
@@ -92,7 +92,7 @@ export class Holder {
     return first === this.#parts.node && receives(mirror) ? others : [];
   }
 
-  /** A site that does not accept the guest back must still let go of its disks. */
+  /** The mirror's volumes, or else the Guest's: a site that refuses the reverse mirror must still release its disks. */
   #volumesOf(mirror: GuestMirror): GuestVolume[] {
     const [volumes, guest] = [mirroredVolumes(mirror), this.#parts.guestOf(mirror)];
     return volumes.length > 0 || guest === undefined ? volumes : this.#parts.storages.replicatedVolumes(guest);
@@ -106,9 +106,9 @@ export class Holder {
     let entry: MirrorVolumes = { ...this.#entryOf(mirror), name: node };
     try {
       const volumes = this.#volumesOf(mirror);
-      // Of a guest that is refused, the last report stays.
+      // A refused guest has no accepted volumes, and keeps its last report.
       if (volumes.length === 0) return;
-      // This comes before the inspection, because it makes the copies disks for a moment.
+      // Save synchronous clones before inspecting, because that temporarily activates the copies.
       if (isReleased(mirror)) await replication.saveClones(vmid);
       let held = await this.#ours(mirror, volumes);
       entry = entryOf(node, held, volumes.length);
@@ -153,7 +153,7 @@ export class Holder {
     const parts = this.#parts;
     const { role, phase, epoch = 0, nodeNames = [] } = mirror.status ?? {};
     const states = held.map(({ state }) => state);
-    // The record is from a backup. The controllers correct it by this node's report.
+    // Disks with a later epoch mean that the GuestMirror is from a backup. The controllers correct it.
     if (nodeNames[0] !== parts.node || epochOn(states) > epoch) return false;
     const isBehind = states.some((state) => epochOn([state]) < epoch);
     if (role === "Primary" && phase === "Promoting") {
@@ -172,10 +172,7 @@ export class Holder {
     return true;
   }
 
-  /**
-   * Volumes that may begin empty are not mirrored. What an earlier stay has left of them does not fit the data that the
-   * peer has sent.
-   */
+  /** Destroys leftover disks of unmirrored `CreateEmpty` volumes, which are inconsistent with the peer's data. */
   async #removeUnsent(mirror: GuestMirror): Promise<void> {
     const guest = this.#parts.guestOf(mirror);
     const sent = mirroredVolumes(mirror).map(({ volume }) => volume);
@@ -187,7 +184,7 @@ export class Holder {
     }
   }
 
-  /** Does the work while nothing else uses the volumes, if a read with quorum still asks for it. */
+  /** Runs `work` with the guest locked and stopped, after a quorum read has confirmed the mirror's role and epoch. */
   async #atRest(mirror: GuestMirror, signal: AbortSignal, work: () => Promise<void>): Promise<void> {
     const { replication, client, locks, node, isAtRest } = this.#parts;
     const { metadata, status: { role, epoch, vmid = 0 } = {} } = mirror;
@@ -245,7 +242,7 @@ function entryOf(name: string, held: readonly HeldData[], wanted: number): Mirro
   if (used[0] === undefined) return { name };
   const role = used.every(isOwn) ? "Primary" : used.some(isOwn) ? undefined : "Standby";
   const { versions, tookOverAt } = used[0].state;
-  // Of disks: the snapshot from which the guest went on here.
+  // For active disks, report the snapshot from which the guest was taken over.
   const snapshotName = role === "Primary" ? versions.find(({ order }) => order === tookOverAt)?.name : set?.name;
   const times = used.flatMap(({ state }) => state.versions.filter((snapshot) => snapshot.name === snapshotName));
   const dataMs = Math.min(

@@ -34,7 +34,7 @@ import { isContainer, isReleased, mirroredGuest } from "./volumes.ts";
 
 const TICK_MS = 1_000;
 const IDENTITY_EVERY_MS = 30_000;
-/** As for the last run of a job. */
+/** How long a host shutdown waits for a mirror's final sync. Replication jobs have the same limit. */
 const LAST_WITHIN_MS = 60_000;
 const LAST_POLL_MS = 100;
 
@@ -133,8 +133,8 @@ export class NodeMirrors {
   }
 
   /**
-   * The objects may be lost, or from a backup.
-   * @throws StartRefused if the guest's volumes here know that it may run at the peer
+   * Checks the mirror state on the guest's disks, because the objects may be lost or restored from a backup.
+   * @throws StartRefused if the disks show that the guest may run at the peer
    */
   async requireDisks(guest: Guest): Promise<void> {
     const { client, storages, namespace, node } = this.#parts;
@@ -142,7 +142,7 @@ export class NodeMirrors {
     const volumes = storages.replicatedVolumes(guest).filter(({ storage }) => storages.of(storage)?.replication);
     const held = heldOf(volumes, this.#parts);
     if (annotations[MIRROR_ANNOTATION] === undefined) {
-      // A storage that fails is the matter of the start's next steps.
+      // Later steps of the start report a failed storage.
       const copies = await held.catch(() => []);
       const isStandby = copies.some(({ volume, state }) => state.replicaOf === ownerId(volume.vmid, "mirror"));
       const current = this.#parts.ledger.withoutSpentReleases(guest);
@@ -176,7 +176,7 @@ export class NodeMirrors {
     });
   }
 
-  /** Many changes come at once. */
+  /** Schedules one reconciliation for a burst of changes. */
   #wake(): void {
     if (this.#isWoken) return;
     this.#isWoken = true;
@@ -190,7 +190,7 @@ export class NodeMirrors {
     try {
       work();
     } catch {
-      // The loop meets the same error, and logs it.
+      // The periodic loop hits the same error and logs it.
     }
   }
 
@@ -208,7 +208,7 @@ export class NodeMirrors {
     this.#endings.reconcile();
   }
 
-  /** Only a host that shuts down waits for the run. Otherwise a slow link would delay each restart of the guest. */
+  /** Requests a final sync. Waits only during a host shutdown, so that a slow link does not delay guest restarts. */
   async #finalSync(guest: string, signal: AbortSignal): Promise<void> {
     const { clock, shutdown, mirror } = this.#parts;
     if (mirror(guest) === undefined) return;
@@ -220,7 +220,7 @@ export class NodeMirrors {
     while (waits() && !signal.aborted && clock.elapsedMs() < endMs) await clock.sleep(LAST_POLL_MS);
   }
 
-  /** A root is revoked at once, also while no new certificate is to be had. */
+  /** Updates the peer connections. Revoked trust roots take effect even while the own certificate cannot be renewed. */
   async #keepLinks(): Promise<void> {
     const { namespace, caches, clock, replication } = this.#parts;
     // Without a Cluster the revocations are unknown, so no peer is trusted.
@@ -239,7 +239,7 @@ export class NodeMirrors {
     });
     if (before === undefined) return renewal.then(() => this.#keepLinks());
     this.#identity = { ...before, atMs: clock.elapsedMs() };
-    // The transfer server asks as well, and logs a failure.
+    // The transfer server also renews the certificate, and logs failures.
     renewal.catch(() => undefined);
   }
 
@@ -267,14 +267,14 @@ export class NodeMirrors {
 
   #target(mirror: GuestMirror): ReplicationTarget {
     const { peerName } = mirror.spec;
-    // Until the peer has named one, any of its nodes can say why it does not receive.
+    // Until the peer names a receiving node, use any of its nodes, which will report why it refuses.
     const node = mirror.status?.peer?.nodeName ?? this.#links.of(peerName)[0]?.node;
     if (node !== undefined) return this.#links.target(mirror, node);
     const why = this.#links.failureOf(peerName)?.message ?? "see its status";
     throw new QuorateError("NetworkUnreachable", `no connection with ClusterPeer "${peerName}": ${why}`);
   }
 
-  /** Only the active primary may change a guest's disks. */
+  /** The implicit guest lock that the mirror's state imposes: only the active primary may change the disks. */
   #stateOf(name: string) {
     const [guest, mirror] = [this.#parts.caches.guest(name), this.#parts.mirror(name)];
     if (!this.#mirrors.synced && guest?.metadata.annotations?.[MIRROR_ANNOTATION] !== undefined)

@@ -21,7 +21,7 @@ export interface MirrorOptions
   readonly isAtRest: (guest: Guest) => Promise<boolean>;
   /** Resolves when the node has reported its disks. */
   readonly report: () => Promise<void>;
-  /** [`MIRROR_PORT`] */
+  /** Defaults to `MIRROR_PORT`. */
   readonly port?: number;
 }
 

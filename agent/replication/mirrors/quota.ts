@@ -3,15 +3,13 @@ import type { Grant, Sender } from "./grant.ts";
 import type { MirrorParts } from "./parts.ts";
 import { driverOf, notAccepted, type SizedVolume } from "./volumes.ts";
 
-/** A stream is longer than its data: with blocks of 4 KiB, by 8 %. */
+/** Allowed ratio of stream length to volume size. With 4 KiB blocks, a stream is 8 % longer than its data. */
 const OVERHEAD = 1.25;
-/** The files of a container may be stored compressed, and each has its own records in a stream. */
+/** The allowed ratio for containers, whose files may be stored compressed and each add records to the stream. */
 const FILES_OVERHEAD = 16;
 const SLACK_BYTES = 4 * 1024 * 1024;
 
-/**
- * Ends a peer's stream when it is longer than its volume, or than the room that the peer has left. Nothing of it stays.
- */
+/** Aborts and discards a peer's stream when it exceeds its volume's size or the peer's remaining quota. */
 export class Quota {
   readonly #parts: MirrorParts;
   /** The streams that are under way on this node. */
@@ -21,7 +19,7 @@ export class Quota {
     this.#parts = parts;
   }
 
-  /** The storage of the volume, as this sender may use it. */
+  /** The volume's storage driver, with `receive` limited by the sender's quota. */
   within(sender: Sender, grant: Grant, volume: SizedVolume): StorageDriver {
     const driver = driverOf(this.#parts, volume);
     const receive = (_: unknown, stream: ExpectedStream) => this.#receive(sender, grant, volume, stream);
@@ -66,7 +64,7 @@ export class Quota {
       discard: async () => {
         this.#streams.delete(counted);
         await receiving.discard();
-        // A stream that begins anew drops what was kept for resuming.
+        // Opening a stream from scratch drops the partial data that were kept for resuming.
         const { resumes: _, ...fromScratch } = stream;
         if (isRefused) await (await replication.receive(volume, fromScratch)).discard();
       },
@@ -74,7 +72,7 @@ export class Quota {
   }
 }
 
-/** The room that these volumes take on this node, with their recovery points: a peer can have those made. */
+/** The bytes that these volumes use on this node. Includes recovery points, because a peer can cause those. */
 export async function usedBy(
   volumes: readonly Pick<SizedVolume, "vmid" | "volume" | "storage">[],
   parts: MirrorParts,
@@ -90,7 +88,7 @@ export async function usedBy(
   return sum;
 }
 
-/** The target's own methods keep their `this`. */
+/** A proxy of `target` with some members replaced. Methods stay bound to `target`. */
 function overriding<T extends object>(target: T, members: Partial<T>): T {
   return new Proxy(target, {
     get: (_, key) => {

@@ -35,14 +35,14 @@ import { driverOf, isContainer, notAccepted, type SizedVolume, withVmid } from "
 
 /** A sender's first message. The connection serves this guest alone. */
 const introduction = record({ name: text, id: text, epoch: number, vmid: number });
-/** In place of the names of this site's nodes. */
+/** The placeholder that a peer sees instead of this site's node names. */
 const OTHER_NODE = "standby";
 
 type Change = Exclude<Request, { op: "describe" }>;
 
 /**
- * Serves the transfer protocol to peers. Each request is checked against `Grant`, and put into the names of this site.
- * Then it is carried out as that of a node would be.
+ * Serves the transfer protocol to peers. Each request is checked against `Grant`, translated to this site's vmid and
+ * storages, and then executed like a request from a node of this cluster.
  */
 export class Receiver {
   readonly #parts: MirrorParts;
@@ -50,9 +50,9 @@ export class Receiver {
   readonly #aheadMs: (peer: string) => number;
   readonly #receives = new Map<string, Receive>();
   readonly #quota: Quota;
-  /** By vmid. */
+  /** Serializes requests per vmid. */
   readonly #mutex = new KeyedMutex();
-  /** By vmid: what the last request has found, if that was a `describe`. */
+  /** By vmid: the result of the last request, if that was a `describe`. */
   readonly #described = new Map<number, VolumeState[] | undefined>();
 
   /**
@@ -72,12 +72,12 @@ export class Receiver {
     await serveRequests(connection, await next(), this.requests(sender, { connection }));
   }
 
-  /** Answers the requests of one connection. @param receiveStream in place of the connection's streams */
+  /** Creates the request handler for one connection. @param receiveStream replaces reading streams from it */
   requests(
     sender: Sender & { readonly vmid: number },
     { connection, ...streams }: Pick<Secured, "connection"> & Pick<ServedVolumes, "receiveStream">,
   ): (request: Request) => Promise<Result> {
-    /** Saves a query of the storage, if no other request has come since this connection's `describe`. */
+    /** This connection's last `describe` result. Reused if no other request has arrived since. */
     let known: VolumeState[] | undefined;
     const respond = async (request: Request) => {
       await this.#parts.replication.saveClones(this.#grant(sender).vmid);
@@ -94,15 +94,15 @@ export class Receiver {
       const carryOut = () => answer(local, sender.peer, connection, served, { receives: this.#receives });
       return this.#keepingMarks(local, volume, state, carryOut);
     };
-    // After a failover at the peer, two of its hosts may send. One must not remove the base to which the other has
-    // rolled the copy back. A stream only adds, and may take hours.
+    // After a failover at the peer, two of its hosts may send. The mutex keeps one from removing the base to which the
+    // other has rolled back. A `receive` is exempt: it only adds data, and may take hours.
     return async (request) =>
       request.op === "receive"
         ? respond(request)
         : this.#mutex.run(`${this.#grant(sender).vmid}`, () => respond(request));
   }
 
-  /** Ends the changes of a guest's volumes, or of all. */
+  /** Aborts incoming transfers for one vmid, or for all. */
   abort(vmid?: number): Promise<void> {
     return abortReceives(this.#receives, vmid);
   }
@@ -121,7 +121,7 @@ export class Receiver {
     return grant;
   }
 
-  /** The objects may be from a backup. The volumes say for themselves whose they are. */
+  /** Reads the volumes and verifies their owner and epoch on disk, because the objects may be from a backup. */
   async #inspect({ name, id, epoch }: Sender, { volumes }: Grant): Promise<VolumeState[]> {
     const states = await inspectVolumes(volumes, (volume) => driverOf(this.#parts, volume));
     for (const [i, { exists, guest, replicaOf, id: volume }] of states.entries()) {
@@ -138,7 +138,7 @@ export class Receiver {
     );
   }
 
-  /** In the names of the sender, whose guest has this vmid. */
+  /** Translates a volume's state for the sender. @param vmid the guest's vmid at the sender */
   #shown(whole: VolumeState, vmid: number): Result<"describe">[number] {
     const { id, stamp: _own, cursors: _cursors, guest: _guest, ...state } = whole;
     const { nodes, mayHave } = this.#parts.replication.retentionScope(id.vmid);
@@ -156,7 +156,7 @@ export class Receiver {
     return { ...state, versions, ...(state.replicaOf && { replicaOf: withVmid(vmid, state.replicaOf) }) };
   }
 
-  /** Only the mirror's own snapshots can be made, changed or removed. */
+  /** Translates a peer's request to local names, and restricts it to the mirror's own snapshots. */
   #translated(request: Change, context: Context): Change {
     const { sender, grant, volume, state } = context;
     const { vmid } = grant;
@@ -187,15 +187,15 @@ export class Receiver {
       case "discard": {
         const present = request.versions.filter(({ id }) => state.versions.some((snapshot) => snapshot.id === id));
         if (present.some(({ id }) => id === state.versions.at(-1)?.id)) throw refused("remove the newest snapshot");
-        // The sender asks again in each run, so these go when their time is over.
+        // Keep snapshots within `minimumRetention`. The sender repeats the request in each run, so they expire later.
         const history = state.versions.filter((snapshot) => snapshot.job === job);
         const kept = keptUntilNow(history, grant.peer.spec.accept?.minimumRetention ?? "", this.#parts.clock.wallMs());
-        // Another host of the peer may have rolled some volumes back since the sender has listed them.
+        // Keep the newest common snapshot: another peer host may have rolled volumes back since they were listed.
         const whole = latestSet(context.states)?.name;
         const keptIds = new Set([...kept, ...history.filter(({ name }) => name === whole)].map(({ id }) => id));
         return { op: "discard", ...target, versions: present.map(own).filter(({ id }) => !keptIds.has(id)) };
       }
-      // Nothing that a peer sends destroys what this site wrote.
+      // A peer must never destroy this site's writes, so its rollback keeps them as a recovery point.
       case "roll-back":
         return { op: "branch-off", ...target, to: own(request.to), unlessDuplicates: true };
       case "branch-off":
@@ -208,9 +208,9 @@ export class Receiver {
   }
 
   /**
-   * Each site counts the runs itself. After a split, the peer's numbers may be lower than those of the history that
-   * ended here. So all that it sends is one run after this site's last, ordered by the time in the name, which all
-   * volumes share.
+   * Builds the local stamp of a received snapshot. Each site numbers a guest's runs itself, and after a split brain the
+   * peer's numbers may be lower. So all snapshots of an epoch get this site's last run number plus one, and are ordered
+   * by the time in their names, which is the same for all volumes.
    */
   #stamp(name: string, told: Stamp | undefined, { sender, grant, states }: Context): Stamp {
     // A stream that is resumed may be of an earlier epoch.
@@ -219,7 +219,7 @@ export class Receiver {
     const snapshots = states.flatMap((state) => state.versions);
     const last = snapshots.reduce((most, { stamp }) => Math.max(most, stamp?.run ?? 0), 0);
     const hasCome = (one: Snapshot) => one.stamp?.epoch === sender.epoch && one.stamp.sequence === sequenceOf(one.name);
-    // The Guest's number follows the disks, so it counts only until something has come in this epoch.
+    // The Guest's run number follows its disks, so it is used only for the first snapshot of an epoch.
     const counted = this.#parts.guestOf(grant.mirror)?.status?.run?.number ?? 0;
     const run = snapshots.some((one) => hasCome(one) && one.stamp?.run === last) ? last : Math.max(counted, last) + 1;
     const { dataTime: sourceDataTime, volumes } = told;
@@ -250,7 +250,7 @@ export class Receiver {
     };
   }
 
-  /** A node whose newest snapshot moves into a recovery point still has the base of the next stream. */
+  /** Before a rollback, marks its target snapshot as the incremental base of the nodes that have later ones. */
   async #keepingMarks(request: Change, volume: SizedVolume, state: VolumeState, work: () => Promise<Result>) {
     if (request.op !== "branch-off") return work();
     const { id } = request.to;
@@ -271,11 +271,11 @@ interface Context {
   readonly grant: Grant;
   readonly volume: SizedVolume;
   readonly state: VolumeState;
-  /** Of all volumes of the guest. */
+  /** The states of all volumes of the guest. */
   readonly states: readonly VolumeState[];
 }
 
-/** A peer reaches only the volumes that this site has accepted. */
+/** Maps a peer's volume to the local one. Throws unless this site has accepted it. */
 function located(
   asked: Change["volume"],
   sender: Sender,

@@ -1,7 +1,4 @@
-/**
- * Changes the role of a mirror's volumes on this node. Each change can be interrupted and repeated. The guest has no
- * process.
- */
+/** Converts a stopped guest's local volumes between disks and mirror copies. Safe to interrupt and repeat. */
 import { QuorateError } from "../../../lib/errors.ts";
 import { turnIntoCopy } from "../../guests/owner/index.ts";
 import { journalFile, readJournal } from "../../protection/snapshots/index.ts";
@@ -22,7 +19,7 @@ export interface HeldData {
   readonly state: VolumeState;
 }
 
-/** Those of the volumes that are here. */
+/** The given volumes that exist on this node, with their state. */
 export async function heldOf(volumes: readonly GuestVolume[], parts: MirrorParts): Promise<HeldData[]> {
   const states = await inspectVolumes(volumes, (volume) => driverOf(parts, volume));
   return volumes.flatMap((volume, i) => (states[i]?.exists ? { volume, state: states[i] } : []));
@@ -33,8 +30,8 @@ export function isOwn({ state }: HeldData): boolean {
 }
 
 /**
- * Makes the guest's disks copies. What it wrote after their last snapshot gets one, and becomes a recovery point when
- * the peer sends.
+ * Converts the guest's disks into copies. Writes since the last snapshot get a new snapshot, and become a recovery
+ * point when the peer next sends.
  */
 export async function release(held: readonly HeldData[], parts: MirrorParts): Promise<void> {
   const vmid = held[0]?.volume.vmid;
@@ -63,7 +60,7 @@ export async function release(held: readonly HeldData[], parts: MirrorParts): Pr
  * snapshot.
  */
 async function abandonRestore(vmid: number, held: readonly HeldData[], parts: MirrorParts): Promise<void> {
-  // A restore itself takes snapshots under this id, one volume after the other.
+  // Ignore the restore's own snapshots, which it takes under this job id one volume at a time.
   const states = held.map(({ state }) => ({
     ...state,
     versions: state.versions.filter(({ job }) => job !== `${vmid}-0`),
@@ -72,7 +69,7 @@ async function abandonRestore(vmid: number, held: readonly HeldData[], parts: Mi
   for (const { volume, state } of held.filter(isOwn)) {
     const { replication } = driverOf(parts, volume);
     const snapshot = state.versions.find(({ name }) => name === set?.name);
-    // A recovery point is named after its second, and the restore may have made one a moment ago.
+    // Recovery point names have a resolution of one second, and the restore may just have created one.
     await parts.clock.sleep(1_000);
     if (snapshot === undefined) await replication.setAside(volume, parts.clock.wallMs());
     else
@@ -92,19 +89,17 @@ async function abandonRestore(vmid: number, held: readonly HeldData[], parts: Mi
 export async function recordEpoch(copies: readonly HeldData[], epoch: number, parts: MirrorParts): Promise<void> {
   for (const { volume, state } of copies) {
     const stamped = state.versions.filter(({ stamp }) => stamp !== undefined);
-    // The peer goes on from the mirror's snapshot. Later ones may go into a recovery point.
+    // Prefer the mirror's snapshot, which is the peer's next base. Later ones may move into a recovery point.
     const snapshot = stamped.findLast(({ job }) => job === ownerId(volume.vmid, "mirror")) ?? stamped.at(-1);
     if (snapshot?.stamp !== undefined && epochOn([state]) < epoch)
       await driverOf(parts, volume).replication.stamp(volume, { ...snapshot.stamp, epoch }, snapshot);
   }
 }
 
-/**
- * Makes the newest complete copy the guest's disks. Their epoch is in a snapshot, which jobs take along to other nodes.
- */
+/** Activates the newest complete copy as the guest's disks. A snapshot records the epoch, so that jobs replicate it. */
 export async function activate(volumes: readonly GuestVolume[], epoch: number, parts: MirrorParts): Promise<void> {
   const { clock, node, log, replication: ofNode } = parts;
-  // An agent may have died while it rolled a volume back. Then the volume has lost its name.
+  // Finish a rollback that an agent crash interrupted, which leaves the volume under another name.
   for (const volume of volumes) await driverOf(parts, volume).replication.finishRecoveryPoint(volume);
   const found = await heldOf(volumes, parts);
   const set = usableSet(
@@ -117,7 +112,7 @@ export async function activate(volumes: readonly GuestVolume[], epoch: number, p
   const job = ownerId(held[0].volume.vmid, "mirror");
   // Copies have replaced what an interrupted restore left. Its journal would block or roll back their data.
   if (!found.some(isOwn)) await parts.host.removeFile(journalFile(held[0].volume.vmid));
-  // It came with a run that did not complete, and would not fit the others.
+  // Set aside copies that arrived in an incomplete run, because they are inconsistent with the others.
   for (const { volume } of found.filter((one) => !held.includes(one) && !isOwn(one))) {
     await driverOf(parts, volume).replication.setAside(volume, clock.wallMs());
     ofNode.onRecoveryPoint();

@@ -2,7 +2,7 @@ import { list, record, StateFile, text } from "../../runtime/index.ts";
 import { BackgroundFile } from "./background-file.ts";
 import type { MirrorParts } from "./parts.ts";
 
-/** Without it, the snapshots of mirrors that have ended stay. */
+/** The uids of guests that were seen mirrored. If the file is lost, the snapshots of ended mirrors are not removed. */
 export const FILE = new StateFile<{ guests: readonly string[] }>(record({ guests: list(text) }), { use: undefined });
 
 /** The guests of this node that were seen mirrored. A file keeps them across restarts of the agent. */
@@ -18,7 +18,7 @@ export class SeenGuests {
     this.#file = new BackgroundFile(parts, FILE, parts.namespace);
   }
 
-  /** The first call adds the guests that an earlier agent has seen. */
+  /** Saves the list of guests. The first call also loads the stored list. */
   reconcile(): void {
     this.#file.update([this.#isLoaded, ...this.seenAt.keys()], ({ guests: stored } = { guests: [] }) => {
       if (!this.#isLoaded) for (const uid of stored) this.seenAt.set(uid, this.#clock.elapsedMs());

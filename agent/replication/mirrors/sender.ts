@@ -24,10 +24,10 @@ import type { MirrorParts } from "./parts.ts";
 import { failureOf } from "./status.ts";
 import { mirroredVolumes } from "./volumes.ts";
 
-/** The standby needs a moment for a new guest or epoch. For so many tries, that is shown as no failure. */
+/** Retries of TargetNotReady that are not reported as failures. A standby needs time to accept a guest or epoch. */
 const QUIET_RETRIES = 4;
 
-/** The planner's remedy is that of a job. */
+/** Replaces the remedy in replication errors, which names a ReplicationJob field, with the one for a Mirror. */
 const REMEDY = ["name the target in spec.setAsideOnNodeName", "set spec.setAside of the Mirror"] as const;
 
 const runs = counter("quorate_mirror_runs_total", "Runs that send a guest from this node to a peer.", [
@@ -44,17 +44,17 @@ const sentBytes = counter(
 
 export interface SenderOptions {
   readonly target: (mirror: GuestMirror) => ReplicationTarget;
-  /** Anything that is different when the peer may take what it has refused. */
+  /** A value whose change triggers an immediate retry of a failed run. */
   readonly news: (mirror: GuestMirror) => unknown;
   readonly onEnd: () => void;
   readonly onSent: (vmid: number) => void;
 }
 
-/** A run that has succeeded, as this agent knows it before the caches do. */
+/** A successful run, remembered because the cached status lags behind. */
 interface CompletedRun {
   readonly uid: string | undefined;
   readonly sent: MirrorRun;
-  /** When it began, on the clock's elapsedMs. */
+  /** When the run began, in `clock.elapsedMs()`. */
   readonly beganMs: number;
   readonly nextSyncTime: string | undefined;
 }
@@ -65,7 +65,7 @@ export class Sender {
   readonly #options: SenderOptions;
   readonly #tasks: TaskRunner;
   readonly #done = new Map<string, CompletedRun>();
-  /** By guest: what its present or last run was begun for. */
+  /** By guest: the `runKeyOf` value with which its current or last run started. */
   readonly #runKeys = new Map<string, string>();
   /** Guests that were stopped or restored since their last run began, with the time on the clock's elapsedMs. */
   readonly #last = new Map<string, number>();
@@ -76,7 +76,7 @@ export class Sender {
     this.#tasks = new TaskRunner({ name: "mirror-runs", clock: parts.clock, onEnd: options.onEnd });
   }
 
-  /** Begins the runs that are due, and ends those that are in the way of a handover. */
+  /** Starts the runs that are due, and cancels those made obsolete, such as by a handover. */
   reconcile(): void {
     const { locks, slots } = this.#parts;
     const ours = this.#parts.mirrors().flatMap((mirror) => {
@@ -91,7 +91,7 @@ export class Sender {
     for (const { mirror, guest, name } of ours.sort((a, b) => since(a) - since(b) || 0)) {
       const why = this.#why(mirror);
       const { phase, sent, peer } = mirror.status ?? {};
-      // A guest that is handed over is down, and does not wait. Nor does a host that shuts down.
+      // A handover, during which the guest is down, and a host shutdown do not wait for a transfer slot.
       const isUrgent = phase === "Sending" || (this.#parts.shutdown.requested && this.awaitsFinalSync(name));
       const kind = isUrgent ? "Final" : sent === undefined ? "Full" : "Incremental";
       const heard = [peer?.role, peer?.phase, peer?.epoch, peer?.nodeName, peer?.refusal, this.#options.news(mirror)];
@@ -116,13 +116,13 @@ export class Sender {
     }
   }
 
-  /** The guest was stopped or restored, so a run is due whatever the schedule says. */
+  /** Requests an unscheduled run after the guest was stopped or restored. */
   requestFinalSync(guest: string): void {
     const { phase, settings } = this.#parts.mirror(guest)?.status ?? {};
     if (phase === "Active" && settings?.suspend === false) this.#last.set(guest, this.#parts.clock.elapsedMs());
   }
 
-  /** Whether that run is pending and worth waiting for: it is no first copy, and runs do not fail. */
+  /** Whether a final sync is pending and worth waiting for: a copy exists, and the last transfer did not fail. */
   awaitsFinalSync(guest: string): boolean {
     const { sent, transfer } = this.#parts.mirror(guest)?.status ?? {};
     return this.#last.has(guest) && sent !== undefined && transfer?.state !== "Failed";
@@ -132,7 +132,7 @@ export class Sender {
     return this.#tasks.cancelAll();
   }
 
-  /** A guest that is bound here but has not started here has its newest data on its last node. */
+  /** Whether this node sends the guest. It must be bound here and have last run here, so its data are the newest. */
   #isSource({ metadata, status }: GuestMirror, guest: Guest): boolean {
     const { node } = this.#parts;
     const { nodeName, lastNodeName, volumes = [], vmid } = guest.status ?? {};
@@ -275,10 +275,10 @@ export class Sender {
 
 type RunTrigger = "Handover" | "Asked" | "Schedule" | "Interval";
 
-/** A merge patch leaves what it does not name. */
+/** Clears the transfer's fields explicitly, because a merge patch keeps omitted ones. */
 const NO_TRANSFER = { bytes: null, total: null, reason: null, message: null };
 
-/** A run ends when this changes. A full copy must not continue to a node that the peer has replaced. */
+/** A key whose change cancels the current run, so that a copy does not continue to a node that the peer replaced. */
 function runKeyOf({ metadata, status }: GuestMirror): string {
   return JSON.stringify([
     metadata.uid,

@@ -14,7 +14,7 @@ function isRecord(value: unknown): value is Readonly<Record<string, unknown>> {
   return typeof value === "object" && value !== null && !Array.isArray(value);
 }
 
-/** As a status takes it. Reason and message may come from a peer. */
+/** Sanitizes an error for a status field, because its reason and message may come from a peer. */
 export function failureOf(error: unknown): { reason: string; message: string } {
   const { reason, message } = classify(error);
   return {

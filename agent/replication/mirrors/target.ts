@@ -4,8 +4,8 @@ import { type ReplicationTarget, TransferClient } from "../jobs/index.ts";
 import type { Links } from "./link/index.ts";
 
 /**
- * The standby copy of a guest on this node of its peer. Each connection begins with the introduction that `Receiver`
- * reads.
+ * A replication target for the guest's standby copy on a node of the peer. Each connection begins with a message that
+ * identifies the mirror to `Receiver`.
  */
 export function targetAt(
   links: Links,

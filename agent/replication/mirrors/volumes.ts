@@ -28,7 +28,7 @@ export function mirroredVolumes(mirror: GuestMirror): SizedVolume[] {
   });
 }
 
-/** Whether the accepted volumes are file systems, and no disks. */
+/** Whether the mirrored guest is a container, whose volumes are file systems rather than disks. */
 export function isContainer({ status }: GuestMirror): boolean {
   try {
     return JSON.parse(status?.peer?.definition ?? "").spec.container !== undefined;
@@ -37,18 +37,18 @@ export function isContainer({ status }: GuestMirror): boolean {
   }
 }
 
-/** Whether the volumes are to be copies. Unlike `receives`, it also holds while the guest is refused. */
+/** Whether this site's volumes should be standby copies. Unlike `receives`, also true while the guest is refused. */
 export function isReleased({ status }: GuestMirror): boolean {
   return status?.role === "Standby" && status.phase !== "Demoting";
 }
 
-/** For both sites: the standby's administrators decide. */
+/** The error for something that `spec.accept` does not allow, worded so that it makes sense at both sites. */
 export function notAccepted(peer: string, what: string, field: string): QuorateError {
   const message = `the standby site does not accept ${what}; there, see spec.accept.${field} of ClusterPeer "${peer}"`;
   return new QuorateError("NotAccepted", message);
 }
 
-/** The name of a snapshot, or the id of a job, for the guest with this vmid. Each site has its own. */
+/** Replaces the vmid in a snapshot name or job id. Each site assigns its own vmid. */
 export function withVmid(vmid: number, name: string): string {
   return name.replace(/^(quorate-)?[0-9]+-/, `$1${vmid}-`);
 }

@@ -12,7 +12,7 @@ export interface HeldVolume {
 /**
  * @param held all volumes of one vmid
  * @param guest the Guest with that vmid, if there is one
- * @param isStandby its Guest has the volumes of its last stay at this site, not those that the peer sends
+ * @param isStandby this site is the standby, so the Guest may list other volumes than the peer sends
  */
 export function diskReports(held: readonly HeldVolume[], guest: Guest | undefined, isStandby = false): DiskReport[] {
   const copies = held.map(({ state }) => state).filter(({ replicaOf }) => replicaOf !== undefined);
@@ -39,7 +39,7 @@ export function diskReports(held: readonly HeldVolume[], guest: Guest | undefine
   });
 }
 
-/** The copies from which the guest would start. A pending volume follows the others, and never holds them back. */
+/** The copies from which the guest would start. A volume being added counts only if it has their common snapshot. */
 function startSet(held: readonly HeldVolume[], guest: Guest | undefined): VolumeState[] {
   if (guest === undefined) return [];
   const isUsed = ({ storageName, state }: HeldVolume) =>
@@ -56,8 +56,9 @@ function startSet(held: readonly HeldVolume[], guest: Guest | undefined): Volume
 }
 
 /**
- * Copies that were rolled back after a live migration get their last state back at a failover, so they rank with that.
- * @param recoveryPoints the names of those on this node
+ * Reports copies that were rolled back after a live migration with their state before the rollback, because a failover
+ * restores that state from their recovery points.
+ * @param recoveryPoints the names of the recovery points on this node
  */
 export function withHandover(
   reports: readonly DiskReport[],
@@ -65,7 +66,7 @@ export function withHandover(
   { volumes, dataTime }: HandoverRecord,
   recoveryPoints: readonly string[],
 ): readonly DiskReport[] {
-  // By the stamp, which also holds after a run back that reached only some volumes, and after an interrupted start.
+  // Compare stamps, which stay valid after a partial reverse replication run or an interrupted start.
   const isAt = (volume: string, snapshot: string) => {
     const { versions } = held.find(({ state }) => state.id.volume === volume)?.state ?? {};
     const { stamp } = versions?.find(({ id }) => id === snapshot) ?? {};
@@ -80,7 +81,7 @@ export function withHandover(
   });
 }
 
-/** The guest's volumes that it last ran with on this node, and that a storage which could be read does not have. */
+/** Reports the volumes that the guest last used on this node, but that are missing from a readable storage. */
 export function missingDisks(
   guest: Guest,
   node: string,
@@ -103,7 +104,7 @@ function ofSnapshot({ name, stamp, createdAt }: Snapshot): Lineage {
 function ofOwnDisk({ stamp, versions }: VolumeState): Lineage {
   const newest = versions.at(-1);
   if (stamp === undefined) return {};
-  // It was taken over from a copy, and has not been run with.
+  // The disk was taken over from a copy, and the guest has not run on it yet.
   if (stamp.sequence > 0) return { ...withoutEpoch(stamp), ...(newest && { snapshotName: newest.name }) };
   const { dataTime } = newest?.stamp?.run === stamp.run ? newest.stamp : stamp;
   return { run: stamp.run, final: true, dataTime };

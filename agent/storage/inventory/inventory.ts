@@ -32,16 +32,16 @@ export interface InventoryOptions
   readonly storages: Storages;
   readonly locks: GuestLocks;
   readonly syncCopies?: Pick<SyncCopies, "shownIn">;
-  /** How many members this host's corosync has. */
+  /** The number of other members in this host's corosync membership. */
   readonly members: () => number;
-  /** See `removeDisks`. */
+  /** Whether a guest with this vmid may have a process or synchronous clones on this host. */
   readonly isInUse: (vmid: number) => Promise<boolean>;
   readonly forget: (removal: DiskRemoval) => Promise<void>;
 }
 
-/** A copy that only advances is reported this often, or three times within its guest's `maxDataAgeSeconds`. */
+/** How often a copy's routine progress is reported. Capped at a third of its guest's `maxDataAgeSeconds`. */
 const ADVANCE_MS = 60_000;
-/** For so long after a change of the members, HA may be about to choose a copy. */
+/** After a membership change, progress is reported immediately for this long, because a failover may follow. */
 const ALERT_MS = 60_000;
 const REMOVE_AGAIN_MS = 5_000;
 const MOST_DISKS = 4096;
@@ -84,7 +84,7 @@ export class Inventory {
     return [...this.#observers.values()].map(({ report }) => report);
   }
 
-  /** What is known here of a guest, without a new read. */
+  /** The guest's disks and copies in the last report. Does not read the storages. */
   disksOf({ status }: Guest): DiskReport[] {
     return this.#disks.filter(({ vmid, role }) => vmid === status?.vmid && role !== "Branch");
   }
@@ -94,7 +94,7 @@ export class Inventory {
     return this.#observers.get(storage)?.hasNoRecoveryPoints === true;
   }
 
-  /** Reports what is due, and removes what a person wants removed. Called about once a second. */
+  /** Publishes the inventory when due, and executes `spec.remove`. Called about once a second. */
   async reconcile(): Promise<void> {
     const { caches, clock, members } = this.#options;
     if (!caches.continues() || (caches.cluster()?.spec.storages ?? []).length === 0) return;
@@ -114,7 +114,7 @@ export class Inventory {
     await removeDisks(requests, reachable, this.#fulfilled, this.#options);
   }
 
-  /** Reports all changes so far. If the API server is away, `reconcile` does that later. */
+  /** Publishes all pending changes. If that fails, `reconcile` retries later. */
   async flush(): Promise<void> {
     this.#isUrgent = true;
     await this.#report().catch((error: unknown) =>
@@ -123,8 +123,8 @@ export class Inventory {
   }
 
   /**
-   * What the guest would start from here, read from the storages.
-   * @returns undefined while one of them does not work, and is not reported as failed yet
+   * Reads the storages and classifies the local data from which the guest would start.
+   * @returns undefined while a storage is unavailable, but not yet reported as failed
    */
   async dataOf(guest: Guest, storageNames: readonly string[]): Promise<NodeData | undefined> {
     const { caches, clock, node } = this.#options;
@@ -145,7 +145,7 @@ export class Inventory {
     await this.#object.stop();
   }
 
-  /** A restored object shows the disks of the time of the backup. */
+  /** Forces a new report after an etcd restore, which has reverted the DiskInventory. */
   #handleRestore(): void {
     const { status, lastTransitionTime } = findCondition(this.#options.caches.cluster(), STORE_WENT_BACK) ?? {};
     if (status !== "True" || lastTransitionTime === this.#restoredAt) return;
@@ -175,7 +175,7 @@ export class Inventory {
     return Math.min(ADVANCE_MS, ((caches.resource(name)?.spec.maxDataAgeSeconds ?? Infinity) * 1000) / 3);
   }
 
-  /** HA is about to choose among the copies, or may be. */
+  /** Whether a failover may be about to choose a copy, and so needs a current report. */
   #isAwaited(now: number): boolean {
     const { caches } = this.#options;
     if (now - this.#members.since < ALERT_MS) return true;
@@ -219,7 +219,7 @@ export class Inventory {
       try {
         await Promise.all(this.#local().map(({ observer, driver }) => observer.read(driver, false)));
         const disks = await this.#reports(caches.guests());
-        // A check of the pools must not turn into a report of each copy that has advanced.
+        // A periodic health check must not publish routine replication progress ahead of its interval.
         const isSame = this.#stored()?.status !== undefined && roles(disks) === roles(this.#disks);
         if (!isAll && isSame && isDeepStrictEqual(this.storages, this.#written?.status?.storages)) return;
         this.#disks = disks;
@@ -255,7 +255,7 @@ export class Inventory {
       const plain = diskReports(all, guest, guest && this.#options.locks.isHeld(guest.metadata.name, "Standby"));
       const reports = (guest && (await this.#options.syncCopies?.shownIn(plain, guest))) ?? plain;
       const hasRecoveryPoint = recoveryPoints.some((point) => point.vmid === vmid);
-      // A start reports a damaged record.
+      // Ignore a damaged handover record here. Starting the guest reports it.
       const handover = hasRecoveryPoint
         ? await readHandover(this.#options.host, vmid).catch(() => undefined)
         : undefined;
@@ -305,7 +305,7 @@ function statusOf(
   return {
     summary: `disks: ${count("Own")}, copies: ${count("Copy")}, branches: ${count("Branch")}`,
     storages,
-    // Recovery points go first: no guest starts from them.
+    // When truncating, drop recovery points first, because no guest starts from them.
     disks: isCut
       ? disks.toSorted((a, b) => Number(a.role === "Branch") - Number(b.role === "Branch")).slice(0, MOST_DISKS)
       : disks,

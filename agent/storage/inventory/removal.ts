@@ -1,4 +1,4 @@
-/** Destroys the data of a guest that a person has removed by name. */
+/** Destroys the guest data that an administrator has listed in `DiskInventory.spec.remove`. */
 import type { DiskRemoval, DiskReport } from "../../../crds/index.ts";
 import type { Logger } from "../../../lib/log.ts";
 import type { NodeCaches } from "../../caches.ts";
@@ -15,9 +15,8 @@ interface RemovalParts {
 }
 
 /**
- * Nothing is removed of a vmid that a Guest has or a process uses, and only what records the named uid.
- * @param fulfilled the wishes that were carried out. They cost nothing more, until a disk of theirs shows up or their
- * object is read again.
+ * Destroys the disks that match each request's vmid and uid, unless a Guest or a process uses that vmid.
+ * @param fulfilled completed requests, which are skipped until a matching disk appears or the object is reread
  */
 export async function removeDisks(
   requests: readonly DiskRemoval[],

@@ -1,25 +1,25 @@
-/** What one local storage holds, as it was last read. Only what has changed is read again. */
+/** Caches the contents and health of one local storage, and rereads only what has changed. */
 import type { DiskReport, StorageReport, StorageState } from "../../../crds/index.ts";
 import type { Clock } from "../../../lib/clock.ts";
 import { classify } from "../../../lib/errors.ts";
 import { rfc3339 } from "../../../lib/kube/index.ts";
 import type { FoundVolume, StorageDriver, VolumeState } from "../drivers/index.ts";
 
-/** A pool may be imported a while after the boot, or be full for a moment. Guests leave it only after this. */
+/** Grace period before a storage is reported as failed. A pool may be imported late after a boot, or briefly full. */
 const FAILS_AFTER_MS = 60_000;
 const HEALTH_EVERY_MS = 20_000;
 const WHILE_UNWELL_MS = 3_000;
-/** Changes that others made are found within this time. */
+/** How often the storage is checked for changes made outside the agent. */
 const LIST_EVERY_MS = 120_000;
-/** Commands on a suspended pool may never return. */
+/** A read that takes this long marks the storage Suspended, because commands on such a pool may never return. */
 const HANGS_AFTER_MS = 20_000;
 
 export class StorageObserver {
-  /** By vmid. */
+  /** The storage's volumes, by vmid. */
   volumes = new Map<number, VolumeState[]>();
   recoveryPoints: DiskReport[] = [];
   recoveryPointNames: readonly string[] = [];
-  /** As of the last check of its health. */
+  /** Free space at the last health check. */
   freeBytes: number | undefined;
   readonly #name: string;
   readonly #clock: Clock;
@@ -30,13 +30,13 @@ export class StorageObserver {
   #found: StorageState | undefined;
   #unwellSince: number | undefined;
   /**
-   * Since when the storage itself has answered with this state. A check that fails or hangs does not show that guests
-   * cannot write.
+   * The state that the storage itself last reported, and since when. Unset after a check that fails or hangs, which
+   * does not prove that guests cannot write.
    */
   #answer: { readonly state: StorageState; readonly time: string } | undefined;
   #checkedAt = -Infinity;
   #listedAt = -Infinity;
-  /** `StorageDriver.revision` before the last full listing, unless a part of that or of a later one failed. */
+  /** `StorageDriver.revision` before the last full listing. Unset if any listing has partly failed since. */
   #revision: string | undefined;
   readonly #closed = new AbortController();
   #reading: Promise<void> | undefined;
@@ -46,7 +46,7 @@ export class StorageObserver {
     this.#clock = clock;
   }
 
-  /** It worked when it was last read, so `volumes` are true. */
+  /** Whether the storage was available and listed at the last read, so that `volumes` is reliable. */
   get isWell(): boolean {
     return this.#found === "Available" && this.#isListed;
   }
@@ -57,7 +57,7 @@ export class StorageObserver {
     );
   }
 
-  /** As it is reported. */
+  /** The state to report. A failure shows only after `FAILS_AFTER_MS`. */
   get state(): StorageState {
     const hasFailed = this.#clock.elapsedMs() - (this.#unwellSince ?? Infinity) >= FAILS_AFTER_MS;
     return hasFailed ? (this.#found ?? "Suspended") : "Available";
@@ -73,7 +73,7 @@ export class StorageObserver {
     return this.#clock.elapsedMs() - this.#checkedAt >= (this.isWell ? HEALTH_EVERY_MS : WHILE_UNWELL_MS);
   }
 
-  /** @param vmid absent: any volume or recovery point */
+  /** Marks a guest's volumes for rereading or, without `vmid`, the whole storage. */
   changed(vmid?: number): void {
     if (vmid === undefined) this.#stale = "All";
     else if (this.#stale !== "All") this.#stale.add(vmid);
@@ -87,7 +87,7 @@ export class StorageObserver {
     this.#closed.abort();
   }
 
-  /** Reads all changes that were told before this call. Never throws, and does not wait for a storage that hangs. */
+  /** Rereads everything that was marked as changed. Never throws, and times out if the storage hangs. */
   async read(driver: StorageDriver, checksHealth: boolean): Promise<void> {
     const over = new AbortController();
     const began = this.#clock.elapsedMs();
@@ -134,8 +134,7 @@ export class StorageObserver {
         if (stale === "All" || stale.size > 0) await this.#list(driver, stale);
         this.#isListed = true;
       } catch (error) {
-        // A listing may fail on a busy pool. Starts wait for the next one, but only the pool's health ends running
-        // guests.
+        // A listing may fail on a busy pool. That delays starts, but only a failed health check stops running guests.
         if (driver.health === undefined || classify(error).reason === "StorageMissing") throw error;
         this.#isListed = false;
       }
@@ -156,7 +155,7 @@ export class StorageObserver {
     const states = found.length === 0 ? [] : await inspectAll(driver, found, listAgain);
     const listsRecoveryPoints = stale === "All" || this.#areRecoveryPointsStale;
     this.#areRecoveryPointsStale = false;
-    // No guest starts from a recovery point, so a damaged one says nothing about the pool.
+    // A damaged recovery point must not fail the pool, because no guest starts from one.
     const recoveryPoints = listsRecoveryPoints ? await driver.recoveryPoints?.list().catch(listAgain) : undefined;
     const owned = states.map((state, i) => ({ ...found[i], ...state })).filter(({ exists }) => exists);
     const kept = [...this.volumes].filter(([vmid]) => !isStale(vmid));
@@ -175,8 +174,8 @@ export class StorageObserver {
 }
 
 /**
- * One damaged volume is no failure of its pool, which would end all guests on it. It is reported without a lineage, so
- * no start is chosen for it.
+ * Inspects volumes, isolating damaged ones: failing the whole pool would stop all its guests. A damaged volume is
+ * reported without a run number, so that it is never chosen for a start.
  */
 async function inspectAll(
   driver: StorageDriver,

@@ -21,17 +21,17 @@ import type { Obstacle } from "./reports.ts";
 import { confirmedView } from "./view.ts";
 
 const POLL_MS = 250;
-/** A machine is paused only when its mirrors have no more than this left. */
+/** A machine is paused only when its QEMU block mirrors have at most this much left to copy. */
 const CONVERGED_BYTES = 8 * 2 ** 20;
 const PAUSE_LIMIT_MS = 10_000;
-/** Jobs pause during the last runs. So the new disks are sent again until that is quick, or this often. */
+/** The new disks are resent until a round is this quick, or this many times, because the final sync blocks jobs. */
 const [QUICK_RUN_MS, MOST_ROUNDS] = [10_000, 4];
-/** The local copy is worth this many tries of the runs. */
+/** Retries of the replication step before the attempt fails and its local copy is discarded. */
 const [TRIES, RETRY_MS] = [6, 20_000];
 const STOP_WITHIN_MS = 600_000;
 
 export class Attempt {
-  /** Fewer than were asked for, if a running guest cannot switch all. */
+  /** The moves in this attempt. Excludes volumes that a running guest cannot switch. */
   moves: readonly VolumeMove[];
   readonly #parts: MoveParts;
   readonly #journals: Journals;
@@ -41,7 +41,7 @@ export class Attempt {
   #sources: readonly Source[] = [];
   #disks: Disk[] = [];
   #mirrors: DiskMirrors | undefined;
-  /** Those of the last runs. */
+  /** The nodes that received the final sync. */
   #targets: readonly string[] = [];
 
   constructor(parts: MoveParts, journals: Journals, guest: Guest, lock: GuestLock) {
@@ -57,7 +57,7 @@ export class Attempt {
     return this.moves.some(({ targetStorageName }) => this.#parts.storages.of(targetStorageName)?.shared);
   }
 
-  /** Ends with a journal that says what to do next, or fails before there is one. */
+  /** Copies the disks and switches to them. Afterwards, even on failure, the caller must resolve any journal. */
   async run(): Promise<void> {
     const { drivers } = this.#parts;
     const isRunning = await runsHere(drivers, this.#definition);
@@ -78,7 +78,7 @@ export class Attempt {
     await this.#commit(journal);
   }
 
-  /** @returns the sizes of the machine's disks */
+  /** Limits `moves` to the volumes that can switch live. @returns the sizes of the machine's disks */
   async #chooseLive(): Promise<ReadonlyMap<string, number>> {
     const sizes = (await this.#parts.drivers.switcher(this.#definition)?.volumes(this.#definition)) ?? new Map();
     const live = this.moves.filter(({ name }) => sizes.has(name));
@@ -120,8 +120,7 @@ export class Attempt {
     this.#sources = await Promise.all(pairs.map((pair) => sourceOf(parts, view, pair)));
     await requireSpace(parts, this.#sources);
     for (const { to } of pairs) await adoptLeftover(parts, guest, to);
-    // It is from an earlier move. If that was complete on a node that then failed, it has the guest's last writes
-    // there.
+    // Keep an earlier move's target disk as a recovery point: it may hold the last writes of a node that failed.
     for (const { to } of pairs) if ((await driverOf(parts, to).inspect([to]))[0]?.exists) await retire(parts, to);
     await (isRunning ? parts.memory.keepRunning(guest) : parts.memory.keep(await parts.memory.complete(guest, false)));
     const run = guest.status?.run?.number ?? 0;
@@ -150,13 +149,13 @@ export class Attempt {
     for (const { pair, snapshots } of this.#sources) {
       if (this.hasSharedTarget) await this.#confirm();
       this.#disks.push(await copier.create(pair, snapshots, this.#copying(pair, "Copying")));
-      // A run stamps its snapshots only if all disks record the same run.
+      // Replication stamps its snapshots only if all disks record the same run number.
       const run = currentRun(this.#guest);
       const [own] = await driverOf(this.#parts, pair.from).inspect([pair.from]);
       const stamp = own?.stamp ?? (run === undefined ? undefined : stampOfRun(run, clock.wallMs()));
       await driverOf(this.#parts, pair.to).replication?.stamp(pair.to, stamp);
     }
-    // A full mirror would rewrite the blocks that the disk shares with its snapshots.
+    // Sync disks with snapshots here: a full QEMU mirror would rewrite the blocks that they share with them.
     const synced = this.#sources.filter(({ snapshots }) => mirrors === undefined || snapshots.length > 0);
     await mirrors?.hold(
       synced.map(({ pair }) => pair.from.volume),
@@ -177,15 +176,15 @@ export class Attempt {
         moveReports.progress(this.#definition.name, volume, { phase: "Copying", copiedBytes, totalBytes });
       }
       if (progress.reduce((sum, [, { leftBytes }]) => sum + leftBytes, 0) <= CONVERGED_BYTES)
-        // Little is then left to flush while the machine is paused.
+        // Flush early, so that little is left to flush while the machine is paused.
         return void (await Promise.all(this.#disks.map((disk) => copier.flush(disk))));
       await clock.sleep(POLL_MS, this.#lock.signal);
     }
   }
 
   /**
-   * Sends the new disks alone, while the jobs continue.
-   * @param isBehind the guest writes to the old disks, and no mirror follows
+   * Replicates only the new disks, while the jobs keep replicating the old ones.
+   * @param isBehind the guest writes to the old disks, and no QEMU mirror forwards those writes
    */
   async #seed(isBehind = false): Promise<void> {
     const { clock, replication, slots, moveReports } = this.#parts;
@@ -193,7 +192,7 @@ export class Attempt {
     const volumes = this.#replicated(view);
     const onProgress: ReplicationParts["onProgress"] = ({ volume, bytes: copiedBytes, totalBytes }) =>
       moveReports.progress(this.#definition.name, volume, { phase: "Replicating", copiedBytes, totalBytes });
-    // Only mirrors write to the new disks. A stamp must not call them final before the last sync.
+    // Only QEMU mirrors write to the new disks. Their snapshots must not be stamped final before the final sync.
     const quiesce = this.#mirrors ? () => this.#pauseInSync() : async () => async () => undefined;
     const own = { quiesce, onProgress, isAtRest: async () => false };
     for (let round = 0; round < MOST_ROUNDS && volumes.length > 0; round++) {
@@ -202,12 +201,12 @@ export class Attempt {
         this.#show("Replicating");
         using _slot = await slots.take("Full", signal);
         await this.#converge();
-        // A copy is dated by its run.
+        // Refresh the new disks first, because a copy's data time is that of its replication run.
         if (isBehind) await this.#sync(this.#sources, "Snapshot", "Copying").then(() => this.#show("Replicating"));
-        // What the target has on that storage is from an earlier move.
+        // Set aside any copy that an earlier move left on the target's new storage.
         const settings = { setAsideOnNodeName: targetOf(job) };
         const limit = job.spec.bandwidth !== undefined && { bytesPerSecond: bytesOf(job.spec.bandwidth) };
-        // Disks that are of different moments must not form a set.
+        // Disks that were synced at different times are sent separately, so that they get no common snapshot.
         for (const set of isBehind ? volumes.map((volume) => [volume]) : [volumes])
           await replication.sendMoved(job, view.guest, { volumes: set, settings, ...limit }, own, signal);
       }
@@ -215,7 +214,7 @@ export class Attempt {
     }
   }
 
-  /** A controller restarts the container when the status shows this phase. The lock then delays its start. */
+  /** Requests a container restart through the status, and syncs once it has stopped. The lock delays its start. */
   async #syncStopped(): Promise<void> {
     const { clock, guests } = this.#parts;
     const { name, namespace } = this.#definition;
@@ -239,16 +238,14 @@ export class Attempt {
     }
   }
 
-  /**
-   * Afterwards nothing else uses the disks, and each target has a snapshot of the old and the new ones at one moment.
-   */
+  /** The final sync: locks the guest exclusively, and sends each target one snapshot of both old and new disks. */
   async #lastRuns(): Promise<void> {
     const { node, replication, storages } = this.#parts;
     await this.#untilOnlyRuns();
     await this.#confirm();
     await this.#untilOnlyRuns(() => this.#lock.convert({ operation: "VolumeSwitch" }));
     this.#show("Switching");
-    // The run that the lock has aborted may count as failed.
+    // Skip the check for failed jobs: the run that this lock just aborted may count as failed.
     const view = await confirmedView(this.#parts, this.#guest);
     const [{ guest }, moved] = [view, this.#replicated(view)];
     const present = storages.replicatedVolumes(guest).filter(({ volume }) => nodeOfDisk(guest, volume) === node);
@@ -256,7 +253,7 @@ export class Attempt {
     this.#targets = copyingJobs(view).map(targetOf);
     for (const job of moved.length === 0 ? [] : copyingJobs(view)) {
       await this.#converge();
-      // The new disks come first, so a copy that has this snapshot of the others has it of them too.
+      // Send the new disks first, so that a target with this snapshot of the old disks also has it of the new.
       await replication.sendMoved(job, guest, { volumes: [...moved, ...present] }, own, this.#lock.signal);
     }
   }
@@ -278,7 +275,7 @@ export class Attempt {
     await this.#mirrors?.switchOver(this.#limited());
   }
 
-  /** A hold after which the new disks equal the old ones. */
+  /** Pauses the machine and waits until the new disks equal the old ones. @returns the function that resumes it */
   async #pauseInSync(): ReturnType<ReplicationParts["quiesce"]> {
     const { drivers, copier } = this.#parts;
     const release = await drivers.quiesce(this.#definition, "Pause");
@@ -292,7 +289,7 @@ export class Attempt {
     }
   }
 
-  /** `convert` waits for no holder that it cannot abort. @param then is called in the same turn as the check */
+  /** Waits for the lock holders that `convert` cannot abort. @param then runs synchronously after the last check */
   async #untilOnlyRuns(then?: () => Promise<void>): Promise<void> {
     const { clock, locks } = this.#parts;
     const { name } = this.#definition;
@@ -311,7 +308,7 @@ export class Attempt {
       } catch (error) {
         await this.#lock.convert({ operation: "VolumeMove" });
         if (attempt === TRIES || signal.aborted || classify(error).class === "user") throw error;
-        // A failed mirror ends the attempt.
+        // Throws if a QEMU mirror has failed, which ends the attempt.
         await this.#mirrors?.progress();
         moveReports.obstacle(name, classify(error));
         await clock.sleep(RETRY_MS, signal);

@@ -5,7 +5,7 @@ import type { FileSystem, GuestVolume } from "../drivers/index.ts";
 export interface DiskPair {
   readonly from: GuestVolume;
   readonly to: GuestVolume;
-  /** Of the present disk. Of a file system: its quota. */
+  /** The current disk's size or, for a file system, its quota. */
   readonly sizeBytes: number;
   readonly fileSystem?: FileSystem | undefined;
 }
@@ -27,12 +27,12 @@ export interface DiskCopier {
    */
   create(pair: DiskPair, snapshots: readonly string[], options: CopyOptions): Promise<Disk>;
   /**
-   * Gives `to` the content of `from`, durably. Blocks that `to` shares with its snapshots stay shared.
-   * @param source `AtRest`: nothing writes to it. `Snapshot`: a container writes to it, so a temporary snapshot is
-   * read. `Tracked`: a machine writes to it, and a mirror copies each block again that is written after this call began
+   * Durably copies the content of `from` to `to`. Blocks that `to` shares with its snapshots stay shared.
+   * @param source `AtRest`: `from` is not written to. `Snapshot`: a container writes to it, so a temporary snapshot is
+   * read. `Tracked`: a machine writes to it, and a QEMU mirror recopies the blocks written meanwhile.
    */
   sync(pair: DiskPair, source: SyncMode, options: CopyOptions): Promise<void>;
-  /** Makes what was written to a disk that `create` returned part of its next snapshot. */
+  /** Flushes writes to a disk from `create`, so that its next snapshot includes them. */
   flush(disk: Disk): Promise<void>;
   /** Removes what an interrupted call has left, apart from `to`. It can be repeated. */
   cleanUp(pair: Pick<DiskPair, "from" | "to">): Promise<void>;

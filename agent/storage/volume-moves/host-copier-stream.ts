@@ -42,7 +42,8 @@ export async function pipeStream(
 }
 
 /**
- * Btrfs learns the snapshot's name from these checks. A stream that ends within its head is a failure of its sender.
+ * Passes the stream through the receiver's checks, from which btrfs also learns the snapshot's name. A stream that ends
+ * within its header yields nothing; the sender reports that failure.
  */
 async function* checked(pieces: AsyncIterable<Buffer> | Buffer[], receiving: Receiving): AsyncGenerator<Buffer> {
   let head: Buffer | undefined = Buffer.alloc(0);

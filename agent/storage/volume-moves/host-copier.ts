@@ -17,7 +17,7 @@ import {
 import type { CopyOptions, DiskCopier, DiskPair } from "./disk-copier.ts";
 import { pipeStream } from "./host-copier-stream.ts";
 
-/** The user of the temporary snapshot. */
+/** The reader name under which a move opens its temporary snapshot. */
 const READER = "move";
 const SECTOR_BYTES = 512;
 const [DESTROY_TRIES, DESTROY_PAUSE_MS] = [10, 500];
@@ -55,7 +55,7 @@ export class HostCopier implements DiskCopier {
       options.signal.throwIfAborted();
       return await diskAt(this.#host, to.volume, active);
     } catch (error) {
-      // What fails here is repeated from the journal.
+      // If this cleanup fails, it is retried from the journal.
       await this.#destroy(to).catch(() => {});
       throw failure(pair, error, options.signal);
     }
@@ -68,7 +68,7 @@ export class HostCopier implements DiskCopier {
       // `Tracked` needs no snapshot: the mirror repairs each block that changes while it is read.
       const path = mode === "Snapshot" ? await this.#openSnapshot(from) : source.path;
       if (fileSystem !== undefined) {
-        // A file is there twice while it is replaced.
+        // Lift the quota, because a file takes twice its space while it is replaced.
         await driver.liftQuota?.(to);
         await copyAcross(host, path, target.path, signal, (bytes) => onProgress?.(bytes));
         return void (await driver.grow(to, pair.sizeBytes));
@@ -96,7 +96,7 @@ export class HostCopier implements DiskCopier {
     if (!(await this.#state(to)).exists) await this.#driver(to).replication?.remove(to, jobOf(to));
   }
 
-  /** `to` is a copy until it is activated. */
+  /** Sends the named snapshots to the new storage, where the volume is a copy until it is activated. */
   async #sendSnapshots(pair: DiskPair, state: VolumeState, names: readonly string[], options: CopyOptions) {
     const { from, to, fileSystem } = pair;
     const [source, target] = [this.#driver(from), this.#driver(to)];
@@ -124,7 +124,7 @@ export class HostCopier implements DiskCopier {
     }
   }
 
-  /** ZFS cleans up a killed receive in the background, and commands on the dataset can fail until then. */
+  /** Destroys a volume, with retries: commands can fail while ZFS cleans up a killed receive in the background. */
   async #destroy(ref: GuestVolume): Promise<void> {
     const driver = this.#driver(ref);
     for (let attempt = 1; ; attempt++) {
@@ -155,7 +155,7 @@ export class HostCopier implements DiskCopier {
     if (left.length > 0) await replication.discard(ref, jobOf(ref), left);
   }
 
-  /** `activate` alone would take over a copy. */
+  /** Activates one of the guest's own disks. Rejects a copy, which `activate` would take over. */
   async #open(ref: GuestVolume, { fileSystem }: DiskPair): Promise<{ path: string; state: VolumeState }> {
     const state = await this.#state(ref);
     if (state.replicaOf !== undefined)
@@ -175,12 +175,12 @@ export class HostCopier implements DiskCopier {
   }
 }
 
-/** No ReplicationJob has this id. */
+/** The job id for a move's snapshots. No ReplicationJob has it. */
 function jobOf({ vmid }: GuestVolume): string {
   return `${vmid}-0`;
 }
 
-/** It is constant, so that `cleanUp` finds the snapshot after a crash. */
+/** The temporary snapshot's name. It is constant, so that `cleanUp` finds the snapshot after a crash. */
 function temporaryName(ref: GuestVolume): string {
   return snapshotName(jobOf(ref), 0, new Set());
 }

@@ -1,7 +1,4 @@
-/**
- * What a storage move may have left on this host. It is written before each step, and removed when nothing is left to
- * do.
- */
+/** The write-ahead journal of a volume move. It is removed when the move is completed or rolled back. */
 import type { GuestVolumeStatus } from "../../../crds/index.ts";
 import { classify, type QuorateError } from "../../../lib/errors.ts";
 import type { Disk, GuestProcess } from "../../guests/drivers/index.ts";
@@ -10,8 +7,8 @@ import { count, list, PATHS, record, StateFile, text, textThat } from "../../run
 import type { DiskPair } from "./disk-copier.ts";
 
 /**
- * `Copying`: the old disks count. `Switching`: a machine may be paused, and then only QEMU knows which disks it has.
- * `Switched`: the new disks count. `Recorded`: the host's record of the guest says so.
+ * `Copying`: the old disks are valid. `Switching`: a machine may be paused, and only QEMU knows which disks it uses.
+ * `Switched`: the new disks are valid. `Recorded`: the host's record of the guest names them.
  */
 const PHASES = ["Copying", "Switching", "Switched", "Recorded"] as const;
 
@@ -21,14 +18,14 @@ export interface Journal {
   readonly guestUid: string;
   /** `Guest.status.run.number`. */
   readonly run: number;
-  /** See `DiskSwitcher.open`. Absent: the guest has no mirrors. */
+  /** Identifies the move's QEMU block mirrors; see `DiskSwitcher.open`. Absent if it uses none. */
   readonly mirrorId?: string | undefined;
   readonly pairs: readonly Pick<DiskPair, "from" | "to">[];
   /** The new disks, from `Switching` on. */
   readonly disks: readonly Disk[];
   /** What changes in `Guest.status.volumes`. */
   readonly moved: readonly GuestVolumeStatus[];
-  /** Other nodes can start the guest from an old disk. */
+  /** An old disk is on shared storage, so other nodes could start the guest from it. */
   readonly isFromShared: boolean;
 }
 
@@ -65,7 +62,7 @@ export class Journals {
         await this.read(file.slice(prefix.length, -".json".length));
   }
 
-  /** A damaged journal holds its guest, and must not end the agent. */
+  /** Loads a guest's journal. A damaged one is noted in `damaged`, which blocks that guest but not the agent. */
   async read(guest: string): Promise<void> {
     try {
       const journal = await JOURNAL.read(this.#host, this.#fileOf(guest));

@@ -1,4 +1,4 @@
-/** Why the volumes of a guest cannot move at present, as far as its objects say. Pure. */
+/** Determines from the API objects what blocks a guest's volume moves. Pure. */
 import { resolve } from "node:path";
 import {
   type Cluster,
@@ -22,7 +22,7 @@ export interface MoveView {
   readonly guest: Guest;
   readonly cluster: Cluster;
   readonly nodes: readonly ClusterNode[];
-  /** Those of the guest. */
+  /** The guest's ReplicationJobs. */
   readonly jobs: readonly ReplicationJob[];
   readonly record: HAResource["status"];
   readonly isMirrored: boolean;
@@ -32,7 +32,7 @@ export function waiting(why: string): Obstacle {
   return { reason: "Waiting", message: `the move waits: ${why}` };
 }
 
-/** A move that has begun ends for these too. */
+/** What blocks these moves, if anything. Such an obstacle also cancels a move in progress. */
 export function obstacleTo(moves: readonly VolumeMove[], view: MoveView): Obstacle | undefined {
   const { node, guest, record } = view;
   const refusal = moves.flatMap((move) => whyNotMovable(guest, move, view) ?? [])[0];
@@ -43,7 +43,7 @@ export function obstacleTo(moves: readonly VolumeMove[], view: MoveView): Obstac
     const message = `volume "${name}" cannot move to storage "${to}": it has the dataset or path of "${from}"; choose another`;
     return { reason: "NotSupported", message };
   }
-  // After a failover, it would start the guest from the incomplete disk on the spec's storage.
+  // After a failover, an older agent would start the guest from the incomplete disk on the spec's storage.
   const old = view.nodes.find(({ status }) => status?.agent !== undefined && status.agent.movesVolumes !== true);
   if (old !== undefined) return waiting(`the agent of ${old.metadata.name} is of an earlier release; upgrade it`);
   if (findCondition(view.cluster, STORE_WENT_BACK)?.status === "True")
@@ -54,7 +54,7 @@ export function obstacleTo(moves: readonly VolumeMove[], view: MoveView): Obstac
   return waiting(`the guest has not run on ${node} with volume "${elsewhere.name}"; start it`);
 }
 
-/** Such storages show the same disks, so removing a disk from one removes it from both. */
+/** Whether two storages have the same dataset or path, so that removing a disk from one removes it from both. */
 export function areOnePlace({ spec }: Pick<Cluster, "spec">, ...names: [string, string]): boolean {
   const [one, other] = names.map((name) => {
     const { dataset, path } = spec.storages?.find((storage) => storage.name === name) ?? {};
@@ -73,7 +73,7 @@ export function copyingJobs({ node, jobs }: Pick<MoveView, "node" | "jobs">): Re
   );
 }
 
-/** Snapshots wait during a move, so it begins only if its last runs are likely to be short. */
+/** What would make the move's final sync slow, if anything. A move blocks snapshots, so it does not start then. */
 export function obstacleToRuns(view: MoveView): Obstacle | undefined {
   const { node, guest, cluster } = view;
   const pending = volumesOf(guest).find(({ name }) => pendingVolumes(guest).has(name))?.name;

@@ -25,7 +25,7 @@ export interface MoveParts extends Pick<NodeAgentOptions, "node" | "namespace" |
   readonly replication: Pick<NodeReplication, "sendMoved">;
   readonly copier: DiskCopier;
   readonly moveReports: MoveReports;
-  /** A RecoveryPoint is due. */
+  /** Called when a disk has become a recovery point, so that its RecoveryPoint object is created. */
   readonly onRetired: () => void;
 }
 
@@ -48,7 +48,7 @@ export function storageInStatus({ status }: Guest, volume: string): string | und
   return status?.volumes?.find(({ name }) => name === volume)?.storageName;
 }
 
-/** An adoption renews the uid only on the storage that a volume is on, and a move may have left a disk on another. */
+/** Writes an adopted Guest's uid to a disk that a move left behind. Adoption itself covers only current storages. */
 export async function adoptLeftover(
   parts: MoveParts,
   { metadata: { uid }, status }: Guest,

@@ -1,4 +1,4 @@
-/** What the storages of this host say against a move. */
+/** Checks this host's storages before a volume move. */
 import { GUEST_SNAPSHOTS, keepsSnapshots } from "../../../crds/index.ts";
 import { QuorateError } from "../../../lib/errors.ts";
 import { isUserId, type VolumeState } from "../drivers/index.ts";
@@ -12,7 +12,7 @@ const MOST_NAMES = 10;
 export interface Source {
   readonly pair: DiskPair;
   readonly state: VolumeState;
-  /** The snapshots of its GuestSnapshots, oldest first. */
+  /** The volume's snapshots that belong to GuestSnapshots, oldest first. */
   readonly snapshots: readonly string[];
 }
 
@@ -35,7 +35,7 @@ export async function sourceOf(parts: MoveParts, { cluster, guest }: MoveView, p
   );
 }
 
-/** A pool that fills up would pause all of its guests. @throws QuorateError NoSpace, StorageMissing */
+/** Checks the targets' free space, as a full pool pauses its guests. @throws QuorateError NoSpace, StorageMissing */
 export async function requireSpace(parts: MoveParts, sources: readonly Source[]): Promise<void> {
   for (const group of Map.groupBy(sources, ({ pair }) => pair.to.storage).values()) {
     const pair = group[0]?.pair;

@@ -11,7 +11,7 @@ import {
 } from "../../../crds/index.ts";
 import type { Clock } from "../../../lib/clock.ts";
 
-/** Each report is a write of the Guest's status. */
+/** Minimum interval between progress updates, each of which writes the Guest's status. */
 const PROGRESS_MS = 5_000;
 
 export type Obstacle = Pick<Finding, "reason" | "message">;
@@ -22,7 +22,7 @@ interface Progress {
   readonly totalBytes?: number | undefined;
 }
 
-/** What the moves of this node have reached, for the status of their Guests. */
+/** The progress of this node's volume moves, for the status of their Guests. */
 export class MoveReports {
   readonly #clock: Clock;
   /** By guest and volume. */
@@ -40,7 +40,7 @@ export class MoveReports {
     this.#progress.set(guest, known.set(volume, { ...progress, at }));
   }
 
-  /** No volume of the guest is being moved. */
+  /** Clears the guest's progress after an attempt has ended. */
   ended(guest: string): void {
     this.#progress.delete(guest);
   }
@@ -50,7 +50,7 @@ export class MoveReports {
     else this.#obstacles.set(guest, obstacle);
   }
 
-  /** Both are absent until the first move. Then they stay, because the agent of another node cannot remove them. */
+  /** The Guest's `volumeMoves` and condition. Once set they stay, because another node's agent cannot remove them. */
   of(guest: Guest): Pick<GuestStatus, "volumeMoves"> & { readonly findings: Finding[] } {
     const [{ name }, moves, type] = [guest.metadata, this.#movesOf(guest), VOLUMES_MOVED];
     if (moves.length === 0) {
@@ -68,7 +68,7 @@ export class MoveReports {
     return { volumeMoves: shown, findings: [{ type, status: "False", reason, message: message.slice(0, 2000) }] };
   }
 
-  /** A revert may be too late for a switch. That move stays listed, so the targets keep their new copies. */
+  /** The moves to report. Includes a reverted move that is already switching, so that targets keep its new copies. */
   #movesOf(guest: Guest): VolumeMove[] {
     const [wanted, progress] = [volumeMoves(guest), this.#progress.get(guest.metadata.name)];
     const switching = (guest.status?.volumeMoves ?? []).filter(

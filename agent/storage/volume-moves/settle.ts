@@ -1,33 +1,30 @@
-/**
- * Ends a move by its journal: after its attempt, whatever the outcome, and after a restart of the agent. Each step can
- * be repeated.
- */
+/** Completes or rolls back a volume move from its journal, after each attempt or an agent restart. Idempotent. */
 import { GUESTS, type Guest } from "../../../crds/index.ts";
 import { classify } from "../../../lib/errors.ts";
 import type { Journal, Journals } from "./journal.ts";
 import { driverOf, type MoveParts, retire, storageInStatus } from "./parts.ts";
 
-/** Decides which disks count, and resumes the machine where that is safe. It needs no API server. */
+/** Decides whether the old or the new disks are valid, and resumes the machine if safe. Needs no API server. */
 export async function decide(parts: MoveParts, journals: Journals, found: Journal): Promise<Journal> {
   const { drivers, copier, memory } = parts;
   const { process, mirrorId } = found;
   let journal = found;
   const hasMirrors = mirrorId !== undefined && (journal.phase === "Copying" || journal.phase === "Switching");
-  // A machine that has ended did so in its pause, so its old disks lack nothing.
+  // A machine that exited during the switch was paused, so its old disks have all its writes.
   const isSwitched = hasMirrors && (await drivers.switcher(process)?.settle(process, mirrorId)) === true;
   if (journal.phase === "Switching") {
     if (isSwitched) await Promise.all(journal.disks.map((disk) => copier.flush(disk)));
     journal = await journals.set({ ...journal, phase: isSwitched ? "Switched" : "Copying" });
   }
   if (journal.phase === "Switched") await memory.moved(process.name, journal.moved);
-  // A failover from a shared disk claims to lose nothing, so the status must first name the new one.
+  // A failover to the old shared disk would silently lose writes, so resume only once the status names the new one.
   if (journal.phase === "Copying" || !journal.isFromShared) await resume(parts, journal);
   return journal.phase === "Switched" ? journals.set({ ...journal, phase: "Recorded" }) : journal;
 }
 
 /**
- * Removes the disks that do not count, and then the journal. It stays while the status lacks a move.
- * @param journal as `decide` returned it
+ * Removes the obsolete disks, then the journal. The journal stays until the Guest's status shows a completed move.
+ * @param journal as returned by `decide`
  */
 export async function finish(parts: MoveParts, journals: Journals, journal: Journal): Promise<void> {
   const { client, namespace, caches, guests, log } = parts;
@@ -42,14 +39,14 @@ export async function finish(parts: MoveParts, journals: Journals, journal: Jour
     await guests.reportNow(name);
     const guest = await client.get(GUESTS, { namespace, name });
     if (isShown(guest)) return resume(parts, journal);
-    // It has failed over to the old storage, or is gone. The disks of both storages stay.
+    // If the guest was deleted or has failed over to the old storage, the move is void. Both disks are kept.
     const isVoid = guest?.metadata.uid !== journal.guestUid || (guest.status?.run?.number ?? 0) > journal.run;
     if (!isVoid) return;
     await resume(parts, journal);
     return journals.remove(name);
   }
   await resume(parts, journal);
-  // Under the lock, so that an operation with an outdated Guest fails instead of reading the old disk.
+  // Retire under the guest lock, so that an operation with a stale Guest fails instead of reading the old disk.
   for (const { from } of journal.pairs)
     await retire(parts, from).catch((error: unknown) =>
       log.warn({ guest: name, volume: from.volume }, `the old disk is retired later: ${classify(error).message}`),
@@ -63,7 +60,7 @@ async function resume({ drivers }: MoveParts, { process, mirrorId, phase, pairs 
   if (mirrorId !== undefined) await drivers.switcher(process)?.resume(process, Object.fromEntries(storages));
 }
 
-/** Another node may have taken over the move, and replaced a new disk by a copy. The guest may even run with that. */
+/** Removes an aborted move's new disks, unless another node has finished the move and replaced them with copies. */
 async function destroyNewDisks(
   parts: MoveParts,
   { pairs, guestUid, run }: Journal,
@@ -78,7 +75,7 @@ async function destroyNewDisks(
     if (driver.shared && !isOwner) continue;
     const found = (await driver.list()).find(({ id }) => id.vmid === to.vmid && id.volume === to.volume);
     const isNamed = guest !== undefined && storageInStatus(guest, to.volume) === to.storage;
-    // An adoption renews the uid of the disk that the status or else the spec names, even of a half-copied one.
+    // An adoption may have written the new uid even to a half-copied disk, so accept both uids.
     const uids = guest?.status?.adoptedFrom?.includes(guestUid) ? [guestUid, guest.metadata.uid] : [guestUid];
     if (found?.guest === undefined || !uids.includes(found.guest) || found.replicaOf !== undefined) continue;
     if (isNamed || found.guest !== guestUid) {

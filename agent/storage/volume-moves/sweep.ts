@@ -1,4 +1,4 @@
-/** Removes what this host has of a guest's volumes on storages that they have left, or were going to move to. */
+/** Removes the local disks and copies that completed or abandoned volume moves have left on other storages. */
 import { GUESTS, type Guest, hadMoves, rankOf, volumeMoves, volumesOf } from "../../../crds/index.ts";
 import type { Stamp, VolumeState } from "../drivers/index.ts";
 import { areOnePlace } from "./obstacles.ts";
@@ -22,10 +22,10 @@ export async function sweep(parts: MoveParts, { metadata: { name, uid } }: Guest
   const read = await client.get(GUESTS, { namespace, name });
   const [vmid, cluster] = [read?.status?.vmid, caches.cluster()];
   if (read === undefined || read.metadata.uid !== uid || uid === undefined || vmid === undefined || !cluster) return;
-  // After a restore of etcd, the status may name the storage that was left.
+  // Merge the host's record, because after an etcd restore the status may name the old storage.
   const [guest, isOwner] = [await memory.complete(read, false), read.status?.nodeName === node];
   const moves = possibleMoves(guest);
-  // The move sets these aside, which is refused under an earlier uid.
+  // Update the uid of leftovers on the target storages. Otherwise the move could not set them aside.
   for (const { name: volume, targetStorageName: storage } of moves)
     if (!storages.of(storage)?.shared) await adoptLeftover(parts, guest, { vmid, volume, storage });
   for (const { name: volume, storageName } of volumesOf(guest)) {
@@ -42,10 +42,10 @@ export async function sweep(parts: MoveParts, { metadata: { name, uid } }: Guest
       const [stray] = await driver.inspect([ref]).catch(() => []);
       if (stray?.partial !== undefined && !stray.exists) await driver.replication?.remove(ref, `${vmid}-0`);
       if (stray?.exists !== true || isNewer(stray, valid)) continue;
-      // A shared disk has no lineage, so it may be newer than the adopted one.
+      // A shared disk records no run number, so it may be newer than the adopted disk. Leave its uid alone.
       if (!driver.shared) await adoptLeftover(parts, guest, ref);
       if ((await driver.list()).find(({ id }) => id.vmid === vmid && id.volume === volume)?.guest !== uid) continue;
-      // Run numbers can repeat after an adoption, and an earlier sweep may have renewed the uid.
+      // After an adoption, always keep a recovery point: run numbers can repeat, and the uid may have been updated.
       if (!guest.status?.adoptedFrom?.length && stray.replicaOf !== undefined && addsNothing(stray, valid))
         await driver.replication?.remove(ref, stray.replicaOf);
       else await retire(parts, ref);
@@ -54,15 +54,13 @@ export async function sweep(parts: MoveParts, { metadata: { name, uid } }: Guest
   }
 }
 
-/**
- * An edit that is reverted during the switch cannot stop it, so a move counts until the guest's node has withdrawn it.
- */
+/** The moves in the spec or the status. A reverted move may still complete, until the guest's node withdraws it. */
 function possibleMoves(guest: Guest): { name: string; targetStorageName: string }[] {
   const moves = [...volumeMoves(guest), ...(guest.status?.volumeMoves ?? [])];
   return moves.map(({ name, targetStorageName }) => ({ name, targetStorageName }));
 }
 
-/** A disk without a lineage, such as a shared one, is neither newer nor older than another. */
+/** Whether `stray` has newer data than `valid`. False if either records no run number, as on shared storage. */
 function isNewer(stray: VolumeState, valid: VolumeState): boolean {
   const [one, other] = [stray, valid].map(lineageOf);
   return one !== undefined && other !== undefined && rankOf(one) > rankOf(other);
@@ -73,8 +71,8 @@ function lineageOf({ replicaOf, stamp, versions }: VolumeState): Pick<Stamp, "ru
 }
 
 /**
- * The valid disk has the copy's history, and its last state or a later one of that run. Another run may have begun with
- * older data.
+ * Whether the leftover copy is redundant: `valid` has all its snapshots. The last may be missing if `valid` is at least
+ * as far in the same run of the guest. Another run may have started from older data.
  */
 export function addsNothing(stray: VolumeState, valid: VolumeState): boolean {
   const run = lineageOf(stray)?.run;

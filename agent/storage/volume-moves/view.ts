@@ -3,7 +3,7 @@ import { QuorateError } from "../../../lib/errors.ts";
 import type { MoveView } from "./obstacles.ts";
 import type { MoveParts } from "./parts.ts";
 
-/** From the caches, which do not tell whether the guest is mirrored. */
+/** Builds the view from the caches. They hold no GuestMirrors, so `isMirrored` is always false. */
 export function viewOf({ node, caches }: MoveParts, guest: Guest): MoveView {
   const [{ name }, cluster] = [guest.metadata, caches.cluster()];
   if (cluster === undefined) throw new QuorateError("ClusterNotFound", "the Cluster is not known on this node");
@@ -11,7 +11,7 @@ export function viewOf({ node, caches }: MoveParts, guest: Guest): MoveView {
   return { node, guest, cluster, nodes: caches.nodes(), jobs, record: caches.record(name), isMirrored: false };
 }
 
-/** With the Guest and its GuestMirror read with quorum. @throws QuorateError WrongNode */
+/** Builds the view with quorum reads of the Guest and its GuestMirror. @throws QuorateError WrongNode */
 export async function confirmedView(parts: MoveParts, { metadata: { name, uid } }: Guest): Promise<MoveView> {
   const { client, namespace, node, caches } = parts;
   const key = { namespace, name };

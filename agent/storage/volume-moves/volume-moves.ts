@@ -15,10 +15,10 @@ import { sweep, sweepFingerprint } from "./sweep.ts";
 import { viewOf } from "./view.ts";
 
 const MOVE = { operation: "VolumeMove" } as const;
-/** An attempt may copy for hours before it fails, and snapshots wait meanwhile. */
+/** The long backoff after a failed copy, because each attempt may block snapshots for hours. */
 const AFTER_COPY = { baseMs: 20_000, maxMs: 3_600_000 };
 const OTHERWISE = { baseMs: 2_000, maxMs: 30_000 };
-/** These end an attempt before it copies, or are no fault of it. */
+/** Failure reasons with a short backoff: they occur before any copying, or have an external cause. */
 const CHEAP = ["Waiting", "Aborted", "WrongNode", "NoSpace", "SnapshotsInTheWay", "Mirrored", "StorageMissing"];
 
 /** Schedules the storage moves of this node's guests, and the removal of what moves have left here. */
@@ -56,12 +56,10 @@ export class VolumeMoves {
     });
   }
 
-  /**
-   * Before any other operation, and without the API server: resumes the machines that an earlier agent has left paused.
-   */
+  /** Resumes machines that a previous agent left paused in a move. Call it first; it needs no API server. */
   begin(): Promise<void> {
     this.#begun ??= this.#journals.load().then(async () => {
-      // `tick` repeats what fails.
+      // `tick` retries failures.
       await Promise.allSettled(this.#journals.guests().map((name) => this.#decide(name)));
     });
     return this.#begun;
@@ -79,7 +77,7 @@ export class VolumeMoves {
     for (const name of this.#moves.keys()) if (caches.guest(name)?.status?.nodeName !== node) this.#cancel(name);
     for (const name of this.#sweeps.keys()) if (caches.guest(name) === undefined) void this.#sweeps.cancel(name);
     if (!isQuorate || !caches.continues() || !caches.readable) {
-      // Another node may get the guest, and create a disk at the same path.
+      // Cancel moves to shared storage: the guest may fail over to a node that creates a disk at the same path.
       for (const [name, attempt] of this.#attempts) if (attempt.hasSharedTarget) this.#cancel(name);
       return;
     }
@@ -93,7 +91,7 @@ export class VolumeMoves {
     }
   }
 
-  /** To be called after the signal has aborted. */
+  /** Waits for all tasks to end. Call it after aborting the signal given to `tick`. */
   async idle(): Promise<void> {
     await Promise.all([this.#moves.idle(), this.#settles.idle(), this.#sweeps.idle()]);
   }
@@ -145,8 +143,7 @@ export class VolumeMoves {
       throw hasEnded ? new QuorateError("Aborted", "the machine has stopped") : error;
     } finally {
       this.#attempts.delete(name);
-      // What fails here is left to `#settleLater`. Removing the new disks needs no lock, so a start does not wait for
-      // it.
+      // `#settleLater` retries failures here. It also removes aborted disks, without the lock, so starts need not wait.
       const journal = await this.#decide(name).catch(() => undefined);
       if (journal?.phase === "Recorded") await finish(this.#parts, this.#journals, journal).catch(() => undefined);
       moveReports.ended(name);
@@ -158,8 +155,8 @@ export class VolumeMoves {
     const journal = this.#journals.get(name);
     const isWaiting = this.#settles.get(name)?.error !== undefined && !this.#settles.isDue(name, "");
     if (journal === undefined || isWaiting || this.#moves.isRunning(name) || this.#settles.isRunning(name)) return;
-    // The mirrors of a migration have the same names. A switch holds the guest by its state. A node that the guest has
-    // left never gets the lock.
+    // Lock only to cancel QEMU mirrors, whose names a migration also uses. Later phases already block the guest through
+    // UnfinishedSwitch, and a node that the guest has left would never get the lock.
     const needsLock = journal.phase === "Copying" && journal.mirrorId !== undefined && guests.running(name) !== false;
     const lock = needsLock ? locks.tryAcquire(name, MOVE) : undefined;
     if (needsLock && lock === undefined) return;

@@ -6,7 +6,7 @@ import { Departures } from "../departures.ts";
 import { GuestOwner, type GuestOwnerOptions } from "../guest-owner.ts";
 import { type StoppedGuests, stoppedGuests } from "../stopped-guests.ts";
 
-/** A played storage activates and grows any volume, unless the test says otherwise. */
+/** Fake storages whose `activate` and `grow` succeed, unless the test overrides them. */
 class UsableStorages extends FakeStorages {
   override of(name: string): StorageDriver | undefined {
     const played = super.of(name);
@@ -15,7 +15,7 @@ class UsableStorages extends FakeStorages {
   }
 }
 
-/** The owner with storages that a test may play. */
+/** A GuestOwner with fake storages. */
 export class OwnerWithFakeDisks extends GuestOwner {
   readonly storages: FakeStorages;
   readonly locks: GuestLocks;

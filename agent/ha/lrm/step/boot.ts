@@ -1,9 +1,9 @@
 /**
- * The order in which a host starts its guests after it has booted. It is fixed once for each boot, when the host may
- * act for the first time. Guests that come later, as by a recovery, wait for nobody.
+ * The order in which a host starts its guests after booting. Guests start in groups, called turns. The order is fixed
+ * once per boot, when the LRM may first act. Guests that arrive later, as in a failover, do not wait.
  *
- * Guests are only held back here. Each is started under its command: one with `onBoot` once in its turn, also if that
- * asks for no start.
+ * This file only delays starts; commands.ts performs them. An `onBoot` guest starts once in its turn, even if its
+ * command requests no start.
  */
 import { isOnDemand } from "../../../../crds/index.ts";
 import { named } from "../../../../lib/named.ts";
@@ -12,10 +12,10 @@ import { lrmEvent } from "./events.ts";
 import type { BootGuest, BootOrder, DecidedState, Milliseconds } from "./types.ts";
 import { mayAct, type World } from "./world.ts";
 
-/** When no guest of a turn has started for so long, the next turn comes. */
+/** The next group in the boot order proceeds if no guest of the current one has started for this long. */
 const TURN_TIMEOUT: Milliseconds = 120_000;
 
-/** A guest is frozen while its host reboots, and a moment longer. A fence ends when the host is back in time. */
+/** States that lead to a start after a boot. `Freeze` and `Fence` end shortly after the host returns. */
 const ABOUT_TO_START = new Set<DecidedState | undefined>(["RequestStart", "Started", "Freeze", "Fence"]);
 
 /** Whether the guest must not be started yet. */
@@ -24,12 +24,12 @@ export function waitsForItsTurn(id: string, { state: { boot }, now }: World): bo
   return boot.turns.slice(now < boot.since ? 0 : 1).some((turn) => turn.includes(id));
 }
 
-/** Fixes the order, and goes from turn to turn. */
+/** Determines the boot order once, then advances it as guests start. */
 export function followBootOrder(world: World): readonly Change[] {
   const { state, view, now } = world;
   const { boot } = state;
   if (view.bound === undefined || boot?.turns.length === 0) return [];
-  // Time in which nothing can be started is no guest's fault.
+  // Time in which the LRM may not act does not count towards `TURN_TIMEOUT`.
   if (!mayAct(world))
     return boot === undefined || now < boot.since ? [] : [{ state: { boot: { ...boot, since: now } } }];
   if (boot === undefined) return [fixOrder(view.bound, world)];
@@ -42,7 +42,7 @@ export function startsWithHost(id: string, world: World): boolean {
   return isInTurn && boundGuest(id, world)?.onBoot === true && world.state.shutdownPlan === undefined;
 }
 
-/** Guests of one order share a turn. A guest with a delay ends its turn. */
+/** Groups guests with the same `startOrder` into a turn. A guest with a start delay is the last of its turn. */
 function fixOrder(bound: readonly BootGuest[], world: World): Change {
   const place = ({ order = Number.MAX_SAFE_INTEGER }: BootGuest) => order;
   const guests = bound.filter(({ id }) => isToStart(id, world)).sort((a, b) => place(a) - place(b) || a.vmid - b.vmid);
@@ -67,7 +67,7 @@ function resume(boot: BootOrder, world: World): readonly Change[] {
   const delays = turn.map((id) => (hasStarted(id, world) ? (boundGuest(id, world)?.delay ?? 0) : 0));
   const delayUntil = Math.max(boot.delayUntil, now + Math.max(0, ...delays));
   if (!isStuck && left.length > 0) return [{ state: { boot: { turns: [left, ...later], since: now, delayUntil } } }];
-  // Nobody else would start these, so they join the last turn, which has no end.
+  // Nothing else would start skipped `onBoot` guests, so they join the last turn, which has no timeout.
   const again = left.filter((id) => boundGuest(id, world)?.onBoot === true);
   const turns = again.length === 0 ? later : [...later.slice(0, -1), [...(later.at(-1) ?? []), ...again]];
   const events = left.map((id) => lrmEvent("boot.passed-over", id, { seconds: TURN_TIMEOUT / 1000 }));
@@ -86,7 +86,7 @@ function isToStart(id: string, world: World): boolean {
   return !world.view.disarmed && ABOUT_TO_START.has(state);
 }
 
-/** A guest has a process some time before its start is complete. */
+/** Whether the guest's start is complete. Its process exists earlier, so a start operation takes precedence. */
 function hasStarted(id: string, world: World): boolean {
   const work = named(world.view.work, id);
   return work?.action === "start" ? work.outcome === "Ok" : boundGuest(id, world)?.running === true;

@@ -1,4 +1,4 @@
-/** A decision of one part of the step, as plain data. It takes effect when the draft takes it. */
+/** A decision by one part of the step, as plain data. `Draft.take` applies it. */
 import { named } from "../../../../lib/named.ts";
 import type { LrmEffect, LrmEvent, LrmMode, LrmState, Outcome } from "./types.ts";
 import type { World } from "./world.ts";
@@ -6,9 +6,9 @@ import type { World } from "./world.ts";
 export interface Change {
   readonly effects?: readonly LrmEffect[];
   readonly events?: readonly LrmEvent[];
-  /** Fields of the state; `undefined` takes one away. */
+  /** State fields to set. `undefined` deletes a field. */
   readonly state?: StateFields;
-  /** How the command of a guest ended: it is not carried out again. */
+  /** Records a command's outcome, so that it is not executed again. */
   readonly ended?: { readonly guest: string; readonly uid: string; readonly outcome: Outcome };
   /** How often a guest has failed to start here since its last success. */
   readonly failedStarts?: { readonly guest: string; readonly count: number };

@@ -1,7 +1,6 @@
 /**
- * Carries out the commands of the CRM. Each command is carried out once for its uid. But two states are always kept
- * true: a `Started` guest runs, and a `Stopped` guest does not. Without HA, that holds only with the run strategies
- * `Always` and `Halted`.
+ * Executes the CRM's commands, once per uid. Two states are enforced continuously: a `Started` guest runs, and a
+ * `Stopped` guest does not. Without HA, this applies only to the run strategies `Always` and `Halted`.
  */
 
 import { isOnDemand } from "../../../../crds/index.ts";
@@ -13,7 +12,7 @@ import { endsGuests, hostGoesDown } from "./shutdown.ts";
 import type { DecidedState, LrmGuestView, Outcome } from "./types.ts";
 import { freeWorkers, hasArmingTimedOut, mayAct, type World } from "./world.ts";
 
-/** Begins what the commands of guests under HA ask for, as far as it is allowed now. */
+/** Starts the operations that the commands of HA guests request, if the LRM may act. */
 export function beginWork(world: World): readonly Change[] {
   const { view } = world;
   const strays = view.sameRound ? [] : view.strays.filter((id) => view.undecided?.includes(id) !== true).sort();
@@ -21,10 +20,7 @@ export function beginWork(world: World): readonly Change[] {
   return mayBegin(world) ? [...changes, ...executeCommands(true, world)] : changes;
 }
 
-/**
- * The same for the other guests. They need no watchdog, so neither an idle agent nor a disarmed cluster holds them
- * back.
- */
+/** Executes the commands of guests without HA. They need no watchdog, so this also runs while idle or disarmed. */
 export function beginWorkWithoutHa(world: World): readonly Change[] {
   return mayAct(world) ? executeCommands(false, world) : [];
 }
@@ -76,7 +72,7 @@ export function giveUpMoves(world: World): readonly Change[] {
     .map((guest) => ({ effects: [{ type: "giveUpMove", guest }] }));
 }
 
-/** By priority, then by name. */
+/** Sorts guest names by descending priority, then by name. */
 function inOrder(guests: Readonly<Record<string, LrmGuestView>>): readonly string[] {
   const priorityOf = (id: string): number => named(guests, id)?.priority ?? 0;
   return Object.keys(guests)
@@ -123,18 +119,18 @@ function executeCommand(asked: Case, world: World): Change | undefined {
   const keepsTrue = isKeptRunning && state === "Started" && ended === "Ok";
   if (carryOut === undefined || (ended !== undefined && !keepsTrue)) return undefined;
   if (owner !== world.view.node) {
-    // The binding may reach us after the status. A stop or another move can follow a live migration at once.
+    // The Guest's binding may arrive after the command, as when a stop or move directly follows a live migration.
     const prepareArrival = state === "Started" || state === "RequestStop" || running !== false;
     if (world.policy.waitsForBinding && prepareArrival) return undefined;
     const events = [lrmEvent("refused", id, { reason: "wrong-node" })];
     return { events, ...answer(id, command.uid, "WrongNode", world, `the guest belongs to node ${owner}`) };
   }
-  // Nothing is begun on a locked guest. Its lock ends, or somebody removes it.
+  // A locked guest's command waits until the lock is removed.
   const isLocked = world.policy.heedsLocks && lock !== undefined && !(state === "Started" && running === true);
   return isLocked ? undefined : carryOut(asked, world, ended);
 }
 
-/** There is one event when a guest is in Error. The entry in `ended` prevents a second one. */
+/** Emits one event for a guest in Error. Recording the command as `ended` prevents repeats. */
 function reportError({ id, guest }: Case): Change {
   const { uid } = guest.command;
   return { events: [lrmEvent("notify.error-state", id, {})], ended: { guest: id, uid, outcome: "TryAgain" } };
@@ -145,10 +141,10 @@ function keepRunning(asked: Case, world: World, ended: Outcome | undefined): Cha
   const { running, command } = guest;
   const { watchdog } = world.view;
   const isGuarded = watchdog.armed || guest.withoutHa !== undefined;
-  // Systemd would restart it for ever. It counts as crashed when it has stopped.
+  // Stop a guest in a crash loop, which systemd would restart forever. It then counts as crashed.
   if (running === true && guest.failure !== undefined && guest.lock === undefined && !isOnDemand(guest.withoutHa))
     return stop(asked);
-  // The answer means that the guest is guarded here. So it is sent only when the watchdog is armed.
+  // An Ok result declares the guest guarded, so it is sent only when the watchdog is armed.
   if (running === true) return ended === undefined && isGuarded ? answer(id, command.uid, "Ok", world) : undefined;
   if (running === "unknown" || world.state.shutdownPlan === "stop" || waitsForItsTurn(id, world)) return undefined;
   // The host is going down. Systemd starts nothing any more, and a failed start would count against the guest.
@@ -177,7 +173,7 @@ function refuseUnguarded(id: string, uid: string, world: World): Change | undefi
 function stopOnce(asked: Case, world: World): Change | undefined {
   const { id, guest } = asked;
   if (guest.running !== false) return stop(asked);
-  // Only an answer under an armed watchdog guards the guest. So it is worth waiting for a moment.
+  // Wait briefly for the watchdog: only a result reported while it is armed makes the guest guarded.
   const mayAnswer = world.view.watchdog.armed || guest.withoutHa !== undefined || hasArmingTimedOut(world);
   return mayAnswer ? answer(id, guest.command.uid, "Ok", world) : undefined;
 }

@@ -1,7 +1,4 @@
-/**
- * The next state of the LRM while a step makes it. Decisions look at it as a `World` and return changes; `take` makes
- * them true.
- */
+/** Accumulates the result of an LRM step. Decisions read it as a `World`, and `take` applies their changes. */
 import type { Change, StateFields } from "./change.ts";
 import { lrmEvent } from "./events.ts";
 import type { LrmPolicy } from "./policy.ts";

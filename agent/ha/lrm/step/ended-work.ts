@@ -25,10 +25,10 @@ export function takeEndedWork(world: World): readonly Change[] {
   return changes.length === 0 ? changes : [...changes, { state: { held: backoffs(world) } }];
 }
 
-/** A guest shows a refusal for a little longer than this. */
+/** Cap on the backoff of a refused start. Slightly shorter than the time for which a Guest shows the refusal. */
 const LONGEST_BACKOFF_MS = 15_000;
 
-/** A start that is held waits for as long again as it has been held. */
+/** Computes the backoff of starts that a mirror blocks. Each delay equals the time blocked so far, up to a cap. */
 function backoffs({ view, state, now }: World): LrmState["held"] {
   const held = Object.keys(view.guests).flatMap((guest) => {
     const [work, before] = [named(view.work, guest), named(state.held ?? {}, guest)];
@@ -51,8 +51,7 @@ function endStart(work: EndedWork, world: World): Change {
     const events = [lrmEvent("start.ok", guest, messageField(work))];
     return { events, failedStarts: { guest, count: 0 }, ...answerOf(work, world) };
   }
-  // The guest may not be started at present. This is neither an answer to the command nor a failed try. The next round
-  // asks again.
+  // A temporary refusal is neither a result nor a failed attempt. The next round retries the start.
   if (outcome === "TryAgain" && world.policy.refusalIsNoAnswer) {
     const refused = lrmEvent("start.refused", guest, { ...messageField(work), repeats: true });
     return { events: [work.isRoutine ? { ...refused, level: "info" } : refused] };
@@ -85,8 +84,7 @@ function endMove(work: EndedWork, world: World): Change {
   const { guest: id, mode = "restart", outcome } = work;
   const guest = named(world.view.guests, id);
   if (guest?.command.uid !== work.uid) {
-    // The CRM may hear of a handover before the work has ended. Otherwise nobody waits for the end of this move any
-    // more.
+    // The command was replaced: the CRM has already seen the live migration's handover, or the move was cancelled.
     const isDone = mode === "live" && outcome === "Ok";
     return {
       events: [isDone ? lrmEvent("move.ok", id, { mode, target: work.target }) : lrmEvent("move.given-up", id, {})],

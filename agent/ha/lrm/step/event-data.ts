@@ -1,8 +1,8 @@
-/** All events of the LRM, each with its data for machines. */
+/** The structured data of each kind of LRM event. */
 
 /** An event without data. */
 type Nothing = Readonly<Record<never, never>>;
-/** The message of the work, if there is one. */
+/** The data of an event for a finished operation. */
 type Ended = { readonly message?: string; readonly repeats?: true };
 type Move = { readonly mode: "live" | "restart"; readonly target: string | undefined };
 

@@ -1,4 +1,4 @@
-/** Events of the LRM: `kind` and `data` for machines, `reason` and `message` for people. */
+/** LRM events: `kind` and `data` are for programs, `reason` and `message` for users. */
 import type { EventData, EventKind } from "./event-data.ts";
 import type { LrmEvent } from "./types.ts";
 

@@ -1,3 +1,4 @@
+/** The LRM's decisions, as pure functions of plain data. lrm-step.ts lists the invariants that they keep. */
 export { judgeLease, type LeaseHistory, type LeaseSeen, type LeaseVerdict } from "./lease-history.ts";
 export { DEFAULT_LRM_PARAMETERS, initialLrmState, lrmStep, requestShutdown } from "./lrm-step.ts";
 export {

@@ -1,7 +1,7 @@
 /**
- * A host that has no quorum, but still reaches the API server. Its renewed Lease keeps it alive, and keeps its guests
- * from starting elsewhere. Once others have quorum without it, it gives its guests up in order: they end here, then the
- * watchdog is closed, then the Lease is free. So they start elsewhere at once, and nobody is reset.
+ * Handles a host that has no quorum but reaches the API server. Its Lease renewals prevent both its reset and a
+ * failover. Once the other hosts have quorum without it, it stops its guests, closes the watchdog and releases the
+ * Lease, in that order. The guests then fail over immediately, without a reset.
  */
 import { named } from "../../../../lib/named.ts";
 import type { Change } from "./change.ts";
@@ -9,10 +9,7 @@ import { lrmEvent } from "./events.ts";
 import type { Milliseconds } from "./types.ts";
 import { begunWork, guardedWorkRuns, holdsLease, mayRun, runningHere, type World } from "./world.ts";
 
-/**
- * Ending the guests includes the last differences that are sent of their volumes. Whoever still runs after this time is
- * reset with the host.
- */
+/** Time allowed to stop the guests, including their final sync. If one still runs afterwards, the host resets. */
 const ENDS_WITHIN: Milliseconds = 120_000;
 
 export function relinquishGuests(world: World): readonly Change[] {
@@ -26,7 +23,7 @@ export function relinquishGuests(world: World): readonly Change[] {
   const told =
     isolation === undefined ? [lrmEvent("isolation.given-up", undefined, { guests: mayRun(world).length })] : [];
   const begun = begunWork(world);
-  // Such a guest may have stopped just as its move was cancelled. Its last changes must still be sent.
+  // A guest may have stopped just as its relocation was cancelled. It still needs a final sync.
   const cancelled = [...new Set([...(isolation?.cancelled ?? []), ...cancelledRestarts(world)])];
   const unsent = cancelled.filter((id) => named(view.guests, id)?.node === view.node);
   const ends = [...new Set([...runningHere(view), ...unsent])].filter(
@@ -44,7 +41,7 @@ export function relinquishGuests(world: World): readonly Change[] {
   return [begins, { effects: [{ type: "expireWatchdog", why }] }];
 }
 
-/** The guests under HA whose move by restart this step cancels. */
+/** The HA guests whose relocation this step cancels. */
 function cancelledRestarts({ view, effects }: World): string[] {
   return effects
     .flatMap((effect) => (effect.type === "giveUpMove" ? effect.guest : []))
@@ -52,8 +49,8 @@ function cancelledRestarts({ view, effects }: World): string[] {
 }
 
 /**
- * Nobody starts a guest elsewhere whose host is to stay, is disarmed, or is ignored: such a guest runs on. So do all,
- * if none has a copy.
+ * Whether an isolated host should stop its guests for a failover. It does not if they would not restart elsewhere: a
+ * running guest is frozen or ignored, HA is disarmed, or no running guest has a copy.
  */
 function mayGiveUp(world: World): boolean {
   const { view, state } = world;

@@ -9,10 +9,7 @@ export interface LeaseHistory {
   readonly epoch: number;
   /** The newest beat of this boot that the API server accepted. */
   readonly beat: Milliseconds;
-  /**
-   * Why this boot lost its Lease permanently: it was taken while guests may have run here. Such a boot never has it
-   * again.
-   */
+  /** Set, with the reason, if the Lease was taken while guests may have run here. This boot never holds it again. */
   readonly lost?: string;
 }
 
@@ -20,15 +17,15 @@ export interface LeaseSeen {
   /** `earlier`: an earlier boot of this host. */
   readonly holder: "self" | "earlier" | "crm" | "other" | "none";
   readonly epoch: number;
-  /** Of this boot; absent when the Lease has none, or that of another boot. */
+  /** The Lease's heartbeat, if this boot wrote it. */
   readonly beat?: Milliseconds;
 }
 
 /**
  * - `known`: the Lease is as this boot left it, or this boot has never held it.
- * - `missing`: there is none. So nobody has taken it either.
- * - `taken`: somebody else has a later epoch, or had one.
- * - `wentBack`: it is older than what this boot wrote, so the store went back in time.
+ * - `missing`: the Lease does not exist, so it has not been taken.
+ * - `taken`: another holder has or had a later epoch.
+ * - `wentBack`: the Lease is older than this boot's last write, so etcd was restored.
  */
 export type LeaseVerdict = "known" | "missing" | "taken" | "wentBack";
 
@@ -38,7 +35,7 @@ export function judgeLease(past: LeaseHistory | undefined, seen: LeaseSeen | und
   if (seen.epoch < past.epoch) return "wentBack";
   // If this boot holds the Lease with a later epoch, it wrote that itself and the answer was lost.
   if (seen.epoch > past.epoch) return seen.holder === "self" ? "known" : "taken";
-  // No other holder can have this epoch. So the store went back, and then somebody took the Lease under an old number.
+  // Another holder can have this boot's epoch only if it took the Lease after an etcd restore.
   if (seen.holder === "crm" || seen.holder === "other") return "taken";
   return seen.beat === undefined || seen.beat < past.beat ? "wentBack" : "known";
 }

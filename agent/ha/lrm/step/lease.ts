@@ -15,17 +15,17 @@ export function holdLease(world: World): readonly Change[] {
     const resets = mayRun(world).length > 0;
     return [forgetEpoch(world), ...(resets ? expire("this boot has lost its lease while guests ran here", world) : [])];
   }
-  // The content of such a Lease does not count. Nothing is begun or ended because of it.
+  // A Lease from a restored etcd is unreliable, so no guest is started or stopped because of it.
   if (wentBack === true) return [forgetEpoch(world)];
   if (isTaken(world)) return loseLease(world);
   if (view.watchdog.expiring) return [];
-  // A missing Lease was not taken. It is made anew under a higher epoch. Until then nothing is begun.
+  // A missing Lease does not mean a fence. No operation starts until it is recreated with a higher epoch.
   const isNew = holder === "missing" || (state.epoch !== undefined && epoch > state.epoch);
   if (isNew && view.storeReadable) return [forgetEpoch(world), ...acquire(world)];
   return state.epoch === undefined ? acquire(world) : keep(world);
 }
 
-/** Somebody else holds the Lease, or has held it meanwhile. But this agent or its guests still rely on it. */
+/** Whether another holder has or had the Lease while this agent or its guests rely on it. */
 function isTaken(world: World): boolean {
   const { holder, epoch, taken } = world.view.lease;
   const { epoch: held } = world.state;
@@ -34,7 +34,7 @@ function isTaken(world: World): boolean {
   return holder === "crm" || holder === "other" || (epoch > held && taken !== false);
 }
 
-/** The Lease was taken rightfully, so this host counts as fenced. */
+/** Handles a taken Lease: the host counts as fenced, and must reset if an HA guest may still run. */
 function loseLease(world: World): readonly Change[] {
   const { holder, epoch } = world.view.lease;
   const { epoch: held } = world.state;
@@ -46,7 +46,7 @@ function loseLease(world: World): readonly Change[] {
 
 function expire(why: string, world: World): readonly Change[] {
   const { watchdog, sameRound } = world.view;
-  // Only an armed watchdog can expire. Without one, a person has to reset the host, and must be told.
+  // Only an armed watchdog can expire. Otherwise an event asks the administrator to reset the host.
   const guests = mayRun(world).length;
   const isUnguarded = !watchdog.armed && !sameRound;
   const unguarded = isUnguarded ? [lrmEvent("lease.lost-unarmed", undefined, { guests, repeats: true })] : [];
@@ -55,7 +55,7 @@ function expire(why: string, world: World): readonly Change[] {
   return [{ events: [...unguarded, lost], effects: [{ type: "expireWatchdog", why }] }];
 }
 
-/** Forgets the held epoch. The agent must acquire a new one, and read all objects anew before it begins anything. */
+/** Drops the held epoch. The agent must reacquire the Lease and relist all objects before it acts again. */
 function forgetEpoch(world: World): Change {
   return { state: { epoch: undefined }, ...lost(world) };
 }
@@ -118,8 +118,8 @@ export function countIdleRounds(world: World): readonly Change[] {
 }
 
 /**
- * @returns undefined when the agent continues. Otherwise it releases Lease and watchdog, now or soon, and begins
- * nothing.
+ * Closes the watchdog when the cluster is disarmed, or the agent has been idle for long enough.
+ * @returns undefined if the agent stays active. Any other result means that no HA operation may start.
  */
 export function releaseWhenDue(world: World): readonly Change[] | undefined {
   const { view, state, parameters, policy } = world;
@@ -129,12 +129,12 @@ export function releaseWhenDue(world: World): readonly Change[] | undefined {
     return mayClose ? release("disarm", world) : [];
   }
   if (state.shutdownPlan !== undefined || !guards(world) || state.idleRounds <= parameters.idleRounds) return undefined;
-  // Arming is tried again and again, so that the CRM learns when it works.
+  // Stay active while arming fails, so that it is retried and the CRM learns when it succeeds.
   if (view.watchdog.problem !== undefined || (policy.guardsWhatMayRun && hasGuarded(world))) return undefined;
   return [{ events: [lrmEvent("role.idle", undefined, { rounds: parameters.idleRounds })] }, ...release("idle", world)];
 }
 
-/** An ignored guest counts as not under HA: no host is reset because of it. */
+/** Whether an HA guest may run here. Ignored guests do not count, because they must not cause a reset. */
 function hasGuarded(world: World): boolean {
   return mayRun(world).some((id) => named(world.view.guests, id)?.state !== "Ignored");
 }

@@ -73,10 +73,7 @@ export function lrmStep(state: LrmState, view: LrmView, now: Milliseconds, param
   return decide(state.exited ? [] : PARTS, new Draft(state, view, now, parameters));
 }
 
-/**
- * The agent is asked to stop: makes the plan and reports it, before the next step acts on it. For a shell that must
- * answer at once.
- */
+/** Only plans and reports a shutdown, for a caller that must respond before the next step executes the plan. */
 export function requestShutdown(
   state: LrmState,
   view: LrmView,

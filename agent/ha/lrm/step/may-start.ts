@@ -9,7 +9,7 @@ import type { Milliseconds } from "./types.ts";
 export interface StartFacts {
   readonly guest: string;
   readonly node: string;
-  /** The command that asks for it. */
+  /** The uid of the command that requests the start. */
   readonly command: string;
   /** This agent's last write to its Lease, made before the other reads. */
   readonly own: {
@@ -25,28 +25,25 @@ export interface StartFacts {
    */
   readonly unheard?: readonly string[];
   readonly object: GuestFact | undefined;
-  /** The Guest as it was when this start began: its disks were chosen by that. */
+  /** The Guest at the beginning of this start, which determined the choice of disks. */
   readonly before?: GuestFact;
   readonly resource: ResourceFact | undefined;
 }
 
 export interface LeaseFact {
   readonly node: string;
-  /** "" when nobody holds it. */
+  /** Empty if the Lease is free. */
   readonly holder: string;
   readonly epoch: number;
   readonly beat?: { readonly bootId: string; readonly milliseconds: Milliseconds };
-  /**
-   * The guests that run on the node, as its agent reports. Absent: the agent does not report them. "unreadable": the
-   * report makes no sense.
-   */
+  /** The guests that the node reports as running. Absent without a report; "unreadable" if it cannot be parsed. */
   readonly guests?: ReadonlySet<string> | "unreadable";
 }
 
 export interface GuestFact {
   readonly uid: string;
   readonly nodeName: string;
-  /** Where it ran last, and since when. */
+  /** The node on which the guest last ran. */
   readonly lastOn: string;
   readonly startedAt: string;
 }
@@ -55,7 +52,7 @@ export interface ResourceFact {
   readonly state: string;
   readonly node: string;
   readonly command: string;
-  /** The guest has no HAResource, and may start with its host while it is on record as stopped. */
+  /** The guest has no HAResource, and may start at boot although its recorded state is Stopped. */
   readonly onBoot?: boolean;
 }
 
@@ -104,10 +101,7 @@ function ownLease({ node, own, leases }: StartFacts): StartVerdict | undefined {
   return undefined;
 }
 
-/**
- * The guests in a Lease count as long as its agent holds it, however old it is. Only the fencing rule can take the
- * Lease away.
- */
+/** Refuses the start if another agent's Lease lists the guest, however old the Lease is. Only fencing voids it. */
 function runsElsewhere({ guest, node, leases }: StartFacts): StartVerdict | undefined {
   for (const lease of leases) {
     if (lease.node === node || !isAgentOf(lease.node, lease.holder)) continue;
@@ -119,10 +113,7 @@ function runsElsewhere({ guest, node, leases }: StartFacts): StartVerdict | unde
   return undefined;
 }
 
-/**
- * Another node's Lease may come from a backup that was restored while this agent could not see it. Its next renewal is
- * certainly new.
- */
+/** Refuses the start until the other nodes have renewed their Leases, which could be from an unnoticed etcd restore. */
 function refuseUntilNodesReport({ node, unheard = [] }: StartFacts): StartVerdict | undefined {
   if (unheard.length === 0) return undefined;
   return no("NotHeardYet", `${unheard.join(", ")} has not renewed its Lease since ${node} began to renew its own`);

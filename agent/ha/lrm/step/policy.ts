@@ -1,6 +1,6 @@
 /**
- * Switches for all behaviour in which the field's reference system differs. Quorate always uses `QUORATE_LRM_POLICY`,
- * where all are true. The simulator passes another policy, to compare the two.
+ * Switches for the behaviour in which Quorate differs from the HA manager that the simulator compares it with. The
+ * agent always uses `QUORATE_LRM_POLICY`, where all are true.
  */
 export interface LrmPolicy {
   /**
@@ -12,15 +12,15 @@ export interface LrmPolicy {
   readonly guardsWhatMayRun: boolean;
   /** The watchdog is closed only when the CRM no longer counts any guest here as guarded. */
   readonly closesWhenCrmKnows: boolean;
-  /** A start or an answer that needs the watchdog waits a while for it to be armed. */
+  /** A start or a command result waits up to `watchdogPatience` for the watchdog to be armed. */
   readonly waitsForWatchdog: boolean;
-  /** A start that is refused at present counts neither as an answer nor as a try. */
+  /** A temporarily refused start is neither reported as a result nor counted as an attempt. */
   readonly refusalIsNoAnswer: boolean;
   /** The binding may reach the agent after the command: a start waits for it. */
   readonly waitsForBinding: boolean;
-  /** Nothing is begun on a guest that is locked. */
+  /** No operation starts on a locked guest. */
   readonly heedsLocks: boolean;
-  /** When the host itself goes down, its guests end with it, and nothing is begun. */
+  /** A host shutdown stops the host's guests and starts no others. */
   readonly guestsEndWithHost: boolean;
 }
 

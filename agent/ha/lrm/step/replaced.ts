@@ -1,15 +1,12 @@
-/** Decides whether others have quorum without this host, by what their agents say in their Leases. Pure. */
+/** Decides from the other hosts' Leases whether they have quorum without this host. Pure. */
 import type { Milliseconds } from "./types.ts";
 
-/** What the agent of another node said last. */
+/** The latest report in another node's Lease. */
 export interface PeerMembership {
   readonly node: string;
   /** Changes with every renewal. */
   readonly beat: string;
-  /**
-   * Its corosync is quorate, in a membership that has this host or not. Absent: it is not quorate, or says nothing that
-   * makes sense.
-   */
+  /** Whether that node's quorate membership includes this host. Absent without quorum or a readable report. */
   readonly membership?: "with this host" | "without this host";
 }
 
@@ -17,23 +14,23 @@ export interface Replacement {
   /** Since when this host has been without quorum. */
   readonly since: Milliseconds;
   readonly beats: ReadonlyMap<string, string>;
-  /** When each node was last heard. Only a renewal between two reads shows that its agent is there. */
+  /** When each node was last seen to renew its Lease. Only a change between two reads proves that its agent runs. */
   readonly heard: ReadonlyMap<string, Milliseconds>;
-  /** Since when some peer that was heard has quorum without this host, and none with it. */
+  /** Since when a live node has reported quorum without this host, and none has reported quorum with it. */
   readonly lackedSince?: Milliseconds;
   readonly readAt: Milliseconds;
 }
 
-/** Two renewals, and some. */
+/** How long a report stays fresh: two Lease renewals plus a margin. */
 const FRESH: Milliseconds = 5_000;
-/** When hosts find each other again, the last one may be a moment late. */
+/** How long this host's exclusion must persist. When a partition heals, the last host may join slightly late. */
 const SETTLES: Milliseconds = 400;
-/** Corosync has lost the others: it takes them about this long to go on without it. */
+/** Minimum wait after losing quorum: about the time that the other hosts need to form a membership. */
 const AFTER_A_CUT: Milliseconds = 4_000;
-/** A corosync that does not answer may only be restarting. */
+/** Minimum wait if the local corosync does not respond, because it may only be restarting. */
 const AFTER_SILENCE: Milliseconds = 10_000;
 
-/** Takes in what was just read. @param before undefined: this host had quorum until now */
+/** Merges the reports that were just read. @param before undefined if this host has only just lost quorum */
 export function observePeers(
   before: Replacement | undefined,
   words: readonly PeerMembership[],
@@ -58,7 +55,7 @@ export function observePeers(
   };
 }
 
-/** @param answers this host's corosync answers, and has no quorum */
+/** Whether the other hosts have stable quorum without this one. @param answers whether the local corosync responds */
 export function isReplaced({ since, lackedSince, readAt }: Replacement, answers: boolean): boolean {
   if (lackedSince === undefined || readAt - lackedSince < SETTLES) return false;
   return readAt - since >= (answers ? AFTER_A_CUT : AFTER_SILENCE);

@@ -1,4 +1,4 @@
-/** The ordered stop of the agent or its host. The cluster's shutdown policy decides what happens to the guests. */
+/** The orderly shutdown of the agent or its host. The cluster's shutdown policy decides what happens to the guests. */
 import { named } from "../../../../lib/named.ts";
 import type { Change } from "./change.ts";
 import { lrmEvent } from "./events.ts";
@@ -6,9 +6,7 @@ import { release } from "./lease.ts";
 import type { Milliseconds, ShutdownKind, ShutdownPlan, ShutdownPolicy } from "./types.ts";
 import { activeGuests, begunWork, holdsLease, mayRun, runningHere, type World, workRuns } from "./world.ts";
 
-/**
- * How long a host that goes down waits for the CRM: to be heard at all, to freeze the guests, to have moved them away.
- */
+/** How long a host shutdown waits for the CRM while the host lacks quorum, its Lease or the API server. */
 const WITHOUT_CRM: Milliseconds = 20_000;
 const PLAN_TIMEOUTS: Readonly<Record<ShutdownPlan, Milliseconds>> = {
   stop: 0,
@@ -16,10 +14,10 @@ const PLAN_TIMEOUTS: Readonly<Record<ShutdownPlan, Milliseconds>> = {
   drain: 540_000,
   "already-drained": 60_000,
 };
-/** After the last stop has ended, this long is allowed until the guests are seen to be gone. */
+/** Time allowed after the last stop for the guests to be observed as stopped. */
 const SETTLES: Milliseconds = 15_000;
 
-/** conditional: at a reboot the guests wait for this host, at a power-off they go to other nodes. */
+/** With the policy `conditional`, guests wait for a rebooting host, and fail over from one that powers off. */
 export function choosePlan(kind: ShutdownKind, policy: ShutdownPolicy): ShutdownPlan {
   if (kind === "agent-restart" || policy === "freeze") return "freeze";
   if (policy === "migrate") return "drain";
@@ -27,7 +25,7 @@ export function choosePlan(kind: ShutdownKind, policy: ShutdownPolicy): Shutdown
   return kind === "reboot" ? "freeze" : "stop";
 }
 
-/** Makes the plan once. From then on it is reported, so that the CRM does its part. */
+/** Chooses the shutdown plan once. The reported mode then prompts the CRM to freeze or move the guests. */
 export function planShutdown(world: World): readonly Change[] {
   const { view, state, now } = world;
   if (!view.shutdown || state.shutdownPlan !== undefined) return [];
@@ -47,7 +45,7 @@ export function planShutdown(world: World): readonly Change[] {
   ];
 }
 
-/** The host itself goes down: its guests end with it, whatever the plan. */
+/** Whether the host is shutting down, rather than only the agent restarting. */
 export function hostGoesDown({ view }: World): boolean {
   return view.shutdown !== undefined && view.shutdown.kind !== "agent-restart";
 }
@@ -78,12 +76,12 @@ export function shutDown(world: World): readonly Change[] {
   const stops = stopsGuests(plan, world);
   const stopping = stops ? stopGuests(world) : [];
   if (stopping.length > 0 || workRuns(world)) return stopping;
-  // Frozen guests of an agent that restarts run on. Where others run, Lease and watchdog stay as they are.
+  // Frozen guests keep running through an agent restart. If any other guest runs, keep the Lease and the watchdog.
   const isKept = (id: string) => !stops && plan === "freeze" && named(world.view.guests, id)?.state === "Freeze";
   return runningHere(world.view).every(isKept) ? [...release("shutdown", world), EXIT] : [EXIT];
 }
 
-/** Frozen guests of an agent that restarts run on. Those of a host that goes down do not. */
+/** Whether the plan stops the guests. Frozen guests keep running only through an agent restart. */
 function stopsGuests(plan: ShutdownPlan, { view }: World): boolean {
   return plan === "stop" || (plan === "freeze" && view.shutdown?.kind !== "agent-restart");
 }
@@ -113,7 +111,7 @@ function endHost(plan: ShutdownPlan, world: World): readonly Change[] {
   return [...heard, ...givenUp, ...stopping, ...(isStopping ? [] : exitWithHost(keepsLease, world))];
 }
 
-/** For how many guests the CRM still has to do its part. */
+/** The number of guests that the CRM has yet to freeze or move. */
 function waitedFor(plan: ShutdownPlan, world: World): number {
   const { shutdownGivenUp, epoch } = world.state;
   if (plan === "stop" || shutdownGivenUp === true) return 0;
@@ -152,7 +150,7 @@ function exitWithHost(keepsLease: boolean, world: World): readonly Change[] {
   return isHeld || neverHeld ? [{ effects: [{ type: "disarmWatchdog", cause: "shutdown" }] }, EXIT] : [EXIT];
 }
 
-/** Each guest gets this once. Those without HA are stopped here too, so that their last changes reach their copies. */
+/** Stops each guest once. A host shutdown includes guests without HA, so that they get a final sync. */
 function stopGuests(world: World): readonly Change[] {
   const { view, state } = world;
   const begun = begunWork(world);

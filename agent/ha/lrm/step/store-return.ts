@@ -1,22 +1,22 @@
-/** Decides when an agent may go on after the store went back in time. Until then it begins nothing. */
+/** The facts that decide when an agent may resume operations after an etcd restore. */
 export interface ReturnFacts {
-  /** Wall time at which it noticed, as its Lease says. */
+  /** When the agent detected the restore, as recorded in its Lease (RFC 3339). */
   readonly since: string;
-  /** The agent has seen the condition StoreWentBack=True, so the controllers know of the return. */
+  /** The agent has seen the condition StoreWentBack=True, so the controllers have detected the restore. */
   readonly sawTrue: boolean;
   /** Condition StoreWentBack of the Cluster. */
   readonly condition?: { readonly status: string; readonly lastTransitionTime: string };
   /** The other nodes that this host's corosync has as members. */
   readonly members: readonly string[];
-  /** The beat in each node's Lease: at this agent's first look, and now. */
+  /** Each node's Lease heartbeat at this agent's first read after the restore. */
   readonly beatsThen: ReadonlyMap<string, string>;
   readonly beatsNow: ReadonlyMap<string, string>;
 }
 
 /**
- * @returns what it still waits for; undefined: it may go on. Then all other members have reported what runs on them,
- * and the controllers have compared that with the records: the condition was True for this return, and is so no longer.
- * Without controllers the wait does not end.
+ * Describes what the agent still waits for after an etcd restore, or returns undefined if it may resume. Every other
+ * member must have reported its guests, and the controllers must have set and cleared StoreWentBack for this restore.
+ * Without controllers the wait never ends.
  */
 export function returnWaitsFor(facts: ReturnFacts): string | undefined {
   const { members, beatsThen, beatsNow, condition, sawTrue, since } = facts;

@@ -1,4 +1,4 @@
-/** A stray: a guest that runs here although it belongs to another node. */
+/** The HAResource status of a stray: a guest that runs here although it belongs to another node. */
 export interface StrayFact {
   readonly state?: string;
   readonly node?: string;
@@ -13,8 +13,8 @@ export interface StrayFact {
 }
 
 /**
- * The other node that certainly runs the guest, if there is one. It does when it has answered the command in force
- * under an armed watchdog. Only then is the process here a second one.
+ * The other node that verifiably runs the guest: it has reported success for the current command with an armed
+ * watchdog. Only then is the local process known to be a duplicate.
  */
 export function runsForCertainOn(
   here: string,

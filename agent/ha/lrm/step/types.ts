@@ -10,8 +10,8 @@ import type { LrmPolicy } from "./policy.ts";
 export type Milliseconds = number;
 
 /**
- * Idle: no lease, nothing runs under HA. Active: holds the lease. Lost: was active, cannot renew. Maintenance: active,
- * guests leave.
+ * Idle: no HA guest needs the watchdog. Active: holds the Lease and serves HA guests. Lost: was active, but has lost
+ * quorum or the Lease. Maintenance: active while guests move away.
  */
 export type LrmMode = "Idle" | "Active" | "Lost" | "Maintenance";
 
@@ -28,24 +28,24 @@ export interface LrmGuestView {
     readonly stopTimeoutSeconds?: number;
     readonly data?: ChosenData;
   };
-  /** Absent: it is under HA. Any other guest needs no watchdog, and no host is reset because of it. */
+  /** The run strategy of a guest without HA, which needs no watchdog and never causes a reset. Absent under HA. */
   readonly withoutHa?: WithoutHa;
-  /** Of a guest without HA: its command asks for nothing, or has been answered. */
+  /** For a guest without HA: its command requests nothing, or already has a result. */
   readonly isSettled?: true;
-  /** No other node that may take it has a copy of its data. */
+  /** No eligible failover node has a copy of the guest's data. */
   readonly hasNoCopy?: true;
   readonly maxRestarts: number;
-  /** Work for guests with a higher one begins first. Absent: 0. */
+  /** Guests with a higher priority are handled first. Defaults to 0. */
   readonly priority?: number;
-  /** Where the guest's binding says it belongs (Guest.status.nodeName). */
+  /** The node to which the guest is bound (Guest.status.nodeName). */
   readonly owner: string;
-  /** Whether it runs on this node, as the driver says now. "unknown" counts as running wherever that is safer. */
+  /** Whether the driver reports the guest as running here. "unknown" counts as running wherever that is safer. */
   readonly running: boolean | "unknown";
-  /** The failure that ended its last run. While it runs: it is in a crash loop, and has to be stopped. */
+  /** Why the guest's last run failed. If set while it runs, the guest is in a crash loop and must be stopped. */
   readonly failure?: string;
-  /** It has run for so long that earlier crashes do not count. */
+  /** The guest has run long enough to reset its crash count. */
   readonly isStable?: boolean;
-  /** The driver can move it live while it runs. */
+  /** The guest's driver supports live migration. */
   readonly canMoveLive: boolean;
   /** A lock on the guest (`backup`, `create` …) blocks start, stop and move. */
   readonly lock?: string;
@@ -55,45 +55,45 @@ export interface LrmGuestView {
 export interface BootGuest {
   readonly id: string;
   readonly vmid: number;
-  /** Absent: after all that have one. */
+  /** The guest's `startOrder`. Guests without one start last. */
   readonly order?: number;
-  /** From its start to that of the next guest. */
+  /** The delay between this guest's start and the next one's. */
   readonly delay: Milliseconds;
-  /** It runs on demand, and starts with its host. */
+  /** The guest runs on demand, and starts when its host boots. */
   readonly onBoot: boolean;
   readonly running: LrmGuestView["running"];
 }
 
 /** The guests that are still to be started in this boot of the host. */
 export interface BootOrder {
-  /** The guests of a turn start together. The first turn is the present one. */
+  /** Groups of guests that start together, beginning with the current group. */
   readonly turns: readonly (readonly string[])[];
-  /** When the present turn begins, or last made progress. */
+  /** When the current group may start, or last made progress. */
   readonly since: Milliseconds;
-  /** The next turn begins no earlier. */
+  /** The earliest time at which the next group may start. */
   readonly delayUntil: Milliseconds;
 }
 
-/** Work of one guest that the shell runs or has just ended. */
+/** An operation on a guest that is running or has just finished. */
 export interface LrmWork {
   readonly uid: string;
   readonly action: "start" | "stop" | "move";
-  /** Of a move. */
+  /** Set only for a move. */
   readonly mode?: "live" | "restart";
   readonly target?: string;
-  /** Absent: still running. */
+  /** Absent while the operation runs. */
   readonly outcome?: Outcome;
   readonly message?: string;
-  /** Of a refused start: nothing is wrong, it only has to wait. */
+  /** The start was refused for a routine reason, which needs no warning. */
   readonly isRoutine?: boolean;
-  /** Of a refused start: it waits for a peer or a person, which may take days. */
+  /** The start was refused until a peer or an administrator acts, which may take days. */
   readonly isHeld?: boolean;
 }
 
 /** The runs of a guest under one start command. */
 export interface LrmRuns {
   readonly uid: string;
-  /** Since it was last stable. */
+  /** Crashes since the guest was last stable. */
   readonly crashes: number;
   /** A run has begun whose failure is not counted yet. */
   readonly isOpen: boolean;
@@ -106,15 +106,14 @@ export type ShutdownPolicy = "conditional" | "freeze" | "failover" | "migrate";
 
 export interface LrmView {
   readonly node: string;
-  /** Corosync of this host is quorate, freshly proven. */
+  /** This host's corosync has recently reported quorum. */
   readonly quorate: boolean;
-  /** The objects could be read, so `guests` is fresh. False: `guests` may be old, and nothing new is begun. */
+  /** Whether the cached objects are current. If not, `guests` may be stale, and no operation starts. */
   readonly storeReadable: boolean;
   readonly lease: {
     /**
-     * Who holds it, as last read. `self`: this boot of this host. `crm`: the CRM took it. `none`: nobody, or an earlier
-     * boot of this host.
-     * `missing`: there is no Lease, so nobody can have taken it either.
+     * The holder as last read. `self`: this boot of this host. `crm`: the CRM. `none`: free, or held by an earlier boot
+     * of this host. `missing`: the Lease does not exist.
      */
     readonly holder: "self" | "crm" | "other" | "none" | "missing";
     /** leaseTransitions as last read. */
@@ -126,30 +125,25 @@ export interface LrmView {
     readonly taken?: boolean;
     /** This boot lost the Lease while guests may have run here. It counts as fenced until it is reset. */
     readonly lost?: boolean;
-    /** The Lease is older than this boot's own last write, so the store went back in time. Its content is ignored. */
+    /** The Lease is older than this boot's last write, so etcd was restored. Its content is ignored. */
     readonly wentBack?: boolean;
   };
   /** The keeper's report. `armed` is true only while the device is open with the wanted time-out. */
   readonly watchdog: {
     readonly armed: boolean;
     readonly expiring: boolean;
-    /**
-     * Why the last try to arm the device failed: it is missing, or another program has it. Also absent when nobody
-     * tried.
-     */
+    /** Why the last attempt to arm the watchdog failed, such as a missing or busy device. */
     readonly problem?: string;
   };
-  /**
-   * The objects have not been read with quorum since the Lease was acquired. They may be too old, so nothing is begun.
-   */
+  /** The objects have not been relisted since the Lease was acquired. They may be stale, so no operation starts. */
   readonly unlisted?: boolean;
   /** Guests whose `node` or `target` is this node. */
   readonly guests: Readonly<Record<string, LrmGuestView>>;
-  /** Absent: not known, so the order of this boot is not fixed yet. */
+  /** The guests bound to this node, for the boot order. Absent while they are unknown. */
   readonly bound?: readonly BootGuest[];
   /** HA guests that run on this host, but belong to another node and are not moving here. */
   readonly strays: readonly string[];
-  /** The strays that HA has given to no node yet. Nobody is told to stop them. Absent: none. */
+  /** The subset of `strays` whose node is not decided yet. They cause no StrayGuest event. */
   readonly undecided?: readonly string[];
   /** A live migration may resume a guest under HA here. The watchdog must stay armed. */
   readonly receives?: boolean;
@@ -161,16 +155,13 @@ export interface LrmView {
   readonly maintenance: boolean;
   /** The host has left its cluster, and runs no guest of it. Absent: false. */
   readonly hasLeft?: boolean;
-  /**
-   * This host has no quorum, others have it without this host, and the cluster wants it to give its guests up then.
-   * Absent: false.
-   */
+  /** The other hosts have quorum without this one, and the isolation policy is `GiveUp`. */
   readonly replaced?: boolean;
   /** This agent, or its host, is asked to stop. */
   readonly shutdown?: { readonly kind: ShutdownKind; readonly policy: ShutdownPolicy };
-  /** The last mode that this agent reported, as the store has it. */
+  /** The last mode that this agent reported. */
   readonly reportedMode?: ReportedMode;
-  /** Step again in the same round after effects were applied: no counter moves and no guest is tried twice. */
+  /** This step repeats within a round, after effects were applied. No counter advances, and no guest is retried. */
   readonly sameRound: boolean;
 }
 
@@ -184,37 +175,31 @@ export interface LrmState {
   readonly done: Readonly<Record<string, { readonly uid: string; readonly outcome: Outcome }>>;
   /** Failed starts on this node since the last success. */
   readonly startRetries: Readonly<Record<string, number>>;
-  /** By guest. Absent: none. */
+  /** Crash counters, by guest. */
   readonly runs?: Readonly<Record<string, LrmRuns>>;
-  /** By guest: the backoff of a start that is held. */
+  /** By guest: the backoff of a start that a mirror blocks. */
   readonly held?: Readonly<Record<string, { readonly since: Milliseconds; readonly until: Milliseconds }>>;
   readonly idleRounds: number;
   readonly lastRoundAt: Milliseconds;
   /** Since when the agent tries to arm the watchdog. Absent while it is armed. */
   readonly unarmedSince?: Milliseconds;
-  /**
-   * Absent: not fixed yet. The shell keeps it until the host is reset, so that a new agent starts no guest a second
-   * time.
-   */
+  /** The remaining boot order, once determined. Stored until a reboot, so that a restarted agent does not repeat it. */
   readonly boot?: BootOrder;
   /** Guests that were tried in this round. */
   readonly begun: readonly string[];
   readonly shutdownPlan?: ShutdownPlan;
-  /** When the plan was made, and when the CRM could last do its part in it. */
+  /** When the shutdown plan was chosen. */
   readonly shutdownSince?: Milliseconds;
   readonly shutdownHeardAt?: Milliseconds;
-  /** The host has waited for the CRM in vain. So it stops its guests itself. */
+  /** The wait for the CRM has timed out, so the host stops its guests itself. */
   readonly shutdownGivenUp?: true;
-  /** When all stops had ended while some guests still seemed to run. What was seen of them may be older. */
+  /** When all stops had finished while a possibly stale observation still showed running guests. */
   readonly shutdownStoppedAt?: Milliseconds;
-  /**
-   * Since when this host gives up its guests because others have quorum without it, and those it has ended, or tried
-   * to.
-   */
+  /** Set while this isolated host stops its guests for a failover: since when, and which it has tried to stop. */
   readonly isolation?: {
     readonly since: Milliseconds;
     readonly guests: readonly string[];
-    /** Guests whose move by restart was cancelled for it. */
+    /** Guests whose relocation was cancelled because of the isolation. */
     readonly cancelled?: readonly string[];
   };
   /** Guests that the shutdown plan has stopped, or tried to. */
@@ -223,15 +208,12 @@ export interface LrmState {
 }
 
 export type LrmEffect =
-  /**
-   * Compare-and-swap the Lease to this holder, epoch + 1, only if nobody (or this node's earlier boot) holds it. Seen
-   * in a later view.
-   */
+  /** Acquire the Lease with the next epoch, if it is free or held by an earlier boot. A later view shows the result. */
   | { readonly type: "acquireLease" }
   | { readonly type: "renewLease" }
   | { readonly type: "releaseLease"; readonly cause: "disarm" | "idle" | "shutdown" | "leave" | "isolation" }
   | { readonly type: "armWatchdog" }
-  /** Magic close. Only with no HA guest running here, or all frozen for an ordered restart, or disarmed. */
+  /** Close the watchdog cleanly. Only if no HA guest runs here, all are frozen for a restart, or HA is disarmed. */
   | { readonly type: "disarmWatchdog"; readonly cause: "disarm" | "idle" | "shutdown" }
   /** The lease was lost to another: the host must reset. */
   | { readonly type: "expireWatchdog"; readonly why: string }
@@ -243,7 +225,7 @@ export type LrmEffect =
       readonly timeoutSeconds?: number;
       readonly why: "command" | "shutdown";
     }
-  /** End the guest at once, then send what its copies lack to the nodes that are reached. */
+  /** Kill the guest, then make a final sync to its reachable copies. */
   | { readonly type: "handOver"; readonly guest: string; readonly uid: string }
   | {
       readonly type: "move";
@@ -264,11 +246,11 @@ export type LrmEffect =
       readonly armed: boolean;
       readonly message?: string;
     }
-  /** The step has taken the result of this ended work. The shell can forget it. */
+  /** Remove a finished operation whose result the step has processed. */
   | { readonly type: "forgetWork"; readonly guest: string }
   /** Write ClusterNode.status.lrm and the Lease's mode annotation. */
   | { readonly type: "setMode"; readonly mode: ReportedMode }
-  /** The agent has done everything for its stop. The shell ends the process and lets the host go down. */
+  /** The orderly shutdown is complete, so the process may exit and the host may go down. */
   | { readonly type: "exit" };
 
 export interface LrmEvent {
@@ -285,13 +267,13 @@ export interface LrmEvent {
 export interface LrmParameters {
   readonly policy: LrmPolicy;
   readonly maxWorkers: number;
-  /** Running moves at once. */
+  /** The maximum number of concurrent moves. */
   readonly maxMoves: number;
-  /** An idle step counts as a round when the last round is this long ago. 0: every step does. */
+  /** The minimum time between two counted idle rounds. With 0, every round counts. */
   readonly roundLength: Milliseconds;
   /** Rounds without work before the watchdog is closed. */
   readonly idleRounds: number;
-  /** The agent tries to arm the watchdog for this long. Then it answers without it. */
+  /** How long command results wait for the watchdog to be armed. */
   readonly watchdogPatience: Milliseconds;
 }
 

@@ -1,4 +1,4 @@
-/** What a decision may look at: what the step was given, and what it has decided so far. */
+/** The read-only context of a decision: the step's inputs, and what the step has decided so far. */
 import { named } from "../../../../lib/named.ts";
 import type { LrmPolicy } from "./policy.ts";
 import type { DecidedState, LrmEffect, LrmParameters, LrmState, LrmView, Milliseconds } from "./types.ts";
@@ -8,7 +8,7 @@ export interface World {
   readonly now: Milliseconds;
   readonly parameters: LrmParameters;
   readonly policy: LrmPolicy;
-  /** As the step found it. */
+  /** The state at the start of the step. */
   readonly before: LrmState;
   readonly state: LrmState;
   readonly effects: readonly LrmEffect[];
@@ -19,19 +19,19 @@ export function holdsLease({ view, state }: World): boolean {
   return view.lease.holder === "self" && state.epoch === view.lease.epoch;
 }
 
-/** The host is quorate, holds its Lease, and knows the present objects. Nothing is begun otherwise. */
+/** Whether operations may start: the host has quorum, holds its Lease, and has current objects. */
 export function mayAct(world: World): boolean {
   const { quorate, storeReadable, unlisted, watchdog } = world.view;
   return holdsLease(world) && quorate && storeReadable && unlisted !== true && !watchdog.expiring;
 }
 
-/** How much more work may begin now. */
+/** How many more operations may start. */
 export function freeWorkers(world: World): number {
   const running = Object.values(world.view.work).filter((work) => work.outcome === undefined);
   return Math.max(0, world.parameters.maxWorkers - running.length - begunWork(world).length);
 }
 
-/** The agent has tried to arm the watchdog for so long that starts and answers no longer wait for it. */
+/** Whether arming the watchdog has taken so long that starts and results stop waiting for it. */
 export function hasArmingTimedOut({ policy, parameters, state, now }: World): boolean {
   const { unarmedSince } = state;
   return !policy.waitsForWatchdog || (unarmedSince !== undefined && now - unarmedSince >= parameters.watchdogPatience);
@@ -51,7 +51,7 @@ function underHa({ guests }: LrmView): readonly string[] {
   return Object.keys(guests).filter((id) => named(guests, id)?.withoutHa === undefined);
 }
 
-/** HA guests that need this agent: here and not at rest, or on their way here. */
+/** The HA guests that are in an active state on this node, or moving to it. */
 export function activeGuests({ view }: World): readonly string[] {
   const { node, guests } = view;
   return underHa(view).filter((id) => {
@@ -69,7 +69,7 @@ export function mayRun({ view }: World): readonly string[] {
   return [...here, ...strays];
 }
 
-/** The guests of this node that may have a process here, sorted. @param ids of these [those under HA] */
+/** This node's guests that may have a process here, sorted. @param ids the candidates, by default the HA guests */
 export function runningHere(view: LrmView, ids: readonly string[] = underHa(view)): readonly string[] {
   const { guests, node } = view;
   return ids
@@ -80,12 +80,12 @@ export function runningHere(view: LrmView, ids: readonly string[] = underHa(view
     .sort();
 }
 
-/** Includes work that this step has just begun. */
+/** Whether any operation is running, including those that this step has started. */
 export function workRuns(world: World): boolean {
   return Object.values(world.view.work).some((work) => work.outcome === undefined) || begunWork(world).length > 0;
 }
 
-/** The same, without the work on guests that have no HA: neither the watchdog nor the Lease waits for that. */
+/** Whether an operation on an HA guest is running. Others do not delay releasing the watchdog or the Lease. */
 export function guardedWorkRuns(world: World): boolean {
   const { work, guests } = world.view;
   const running = Object.keys(work).filter((id) => named(work, id)?.outcome === undefined);

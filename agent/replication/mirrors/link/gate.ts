@@ -15,10 +15,10 @@ import {
 import { agentOf, type Peer, type Root, type Trust, trustOf } from "./trust.ts";
 
 const WITHIN_MS = 10_000;
-/** Of one peer. It allows for a link and some runs of each of its hosts. */
+/** Connection limit per peer: enough for a link and several transfers from each of its hosts. */
 const MOST_CONNECTIONS = 200;
 
-/** A connection with an agent of a peer. */
+/** An authenticated connection to a peer's agent. */
 export interface Secured {
   readonly peer: string;
   readonly node: string;
@@ -28,14 +28,14 @@ export interface Secured {
 export interface GateOptions {
   readonly clock: Clock;
   readonly log: Logger;
-  /** [`MIRROR_PORT`] */
+  /** Defaults to `MIRROR_PORT`. */
   readonly port?: number | undefined;
   readonly accept: (secured: Secured) => void;
 }
 
 /**
- * All connections with peers pass here, whoever dials. They last only as long as their trust root and their
- * certificate.
+ * Authenticates all inbound and outbound peer connections, and closes one when its trust root is removed or its
+ * certificate expires.
  */
 export class Gate {
   readonly #options: GateOptions;
@@ -45,7 +45,7 @@ export class Gate {
   readonly #open = new Map<TLSSocket, { readonly peer: string; readonly leaf: X509Certificate }>();
   #trust: Trust = { roots: [], problems: new Map() };
   #given = "";
-  /** By peer. */
+  /** The TLS context for dialling each peer. */
   #contexts = new Map<string, SecureContext>();
 
   constructor(options: GateOptions) {
@@ -72,7 +72,7 @@ export class Gate {
     return this.#trust.problems;
   }
 
-  /** Ends the connections that these peers' roots do not vouch for any more. */
+  /** Updates the TLS settings, and closes connections whose certificate is untrusted or expired. */
   trust({ ca, ...own }: TlsIdentity, peers: readonly Peer[]): void {
     const given = JSON.stringify([own.cert, peers.map(({ name, trustRoots }) => [name, trustRoots])]);
     const isNew = given !== this.#given;
@@ -80,7 +80,7 @@ export class Gate {
       this.#given = given;
       this.#trust = trustOf(peers, ca);
       const { roots } = this.#trust;
-      // Always a list: without one, Node would trust the public authorities.
+      // Always pass `ca`, even if empty: without it, Node trusts the public CAs.
       const settings = (of: readonly Root[]) => ({
         ...own,
         ...TLS_SETTINGS,
@@ -108,7 +108,7 @@ export class Gate {
     const secureContext = this.#contexts.get(peer);
     if (secureContext === undefined) throw untrusted(this.problems.get(peer) ?? "it has no spec.trustRoots");
     signal?.throwIfAborted();
-    // The certificate names a node, which `#admit` reads. Addresses differ behind NAT.
+    // Skip the host name check, which NAT would break. `#admit` reads the node's name from the certificate.
     const socket = connect({ secureContext, ...endpointOf(address), checkServerIdentity: () => undefined });
     const timer = setTimeout(() => socket.destroy(new Error(`no answer within ${WITHIN_MS} ms`)), WITHIN_MS);
     const onAbort = () => socket.destroy(new Error("the attempt was aborted"));
@@ -134,7 +134,7 @@ export class Gate {
     for (const socket of this.#open.keys()) socket.destroy();
   }
 
-  /** The roots may have changed during the handshake. */
+  /** Accepts a socket after checking its certificate against the current roots, which may change during a handshake. */
   #admit(socket: TLSSocket, expected?: string): Secured | undefined {
     const leaf = socket.authorized ? socket.getPeerX509Certificate() : undefined;
     const agent = leaf && agentOf(leaf, this.#trust.roots);

@@ -1,4 +1,4 @@
-/** Connections with the agents of other clusters: trust, dialling, and questions over a link. */
+/** Connections and requests between the agents of paired clusters. A certificate identifies at most one peer. */
 export type { Secured } from "./gate.ts";
 export type { Link } from "./link.ts";
 export { Links } from "./links.ts";

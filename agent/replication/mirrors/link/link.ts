@@ -4,24 +4,22 @@ import { number, optional, record, text } from "../../../runtime/index.ts";
 import type { Secured } from "./gate.ts";
 
 const ANSWER_WITHIN_MS = 30_000;
-/** Each may cost a request to the API server. */
+/** Limit on a peer's concurrent requests, each of which may cause a request to the API server. */
 const MOST_OPEN_QUESTIONS = 32;
 
-/**
- * Has `ask` or `answer`, each with the number of the question. What is neither is of a later release, and is ignored.
- */
+/** `ask` or `answer` holds the request's number. A message with neither is from a later release, and is ignored. */
 const envelope = record({ ask: optional(number), answer: optional(number), op: optional(text) });
 
-/** @param body not checked yet */
+/** Handles a peer's request. @param body not validated yet */
 export type Answerer = (link: Link, op: string, body: unknown) => Promise<unknown>;
 
-/** A lasting connection between two agents of peers. Both ask and answer over it, whichever has dialled. */
+/** A persistent connection to a peer's agent. Either side can send requests, regardless of which one dialled. */
 export class Link {
   readonly peer: string;
   readonly node: string;
-  /** Where this side has dialled. Undefined: the other side has. */
+  /** The address that this side dialled. Undefined for an inbound connection. */
   readonly address: string | undefined;
-  /** Says why it has ended. */
+  /** Resolves with the cause when the connection ends. */
   readonly ended: Promise<QuorateError>;
   readonly #connection: Secured["connection"];
   readonly #waiting = new Map<number, PromiseWithResolvers<unknown>>();

@@ -7,19 +7,19 @@ import { type Answerer, Link } from "./link.ts";
 import type { Peer } from "./trust.ts";
 
 /**
- * Of this protocol, and with it version 2 of the transfers. A later release adds questions, or a version that this one
- * refuses.
+ * The link protocol's version, which implies version 2 of the transfer protocol. Later releases may add request types
+ * without changing it. Any other version is refused.
  */
 const VERSION = 1;
 const OPENING_WITHIN_MS = 10_000;
 const DIAL_AGAIN_MS = 2_000;
 const LINK_POLL_MS = 100;
-/** A peer that refuses this cluster's certificate does so after our side of the handshake. */
+/** A connection closed within this time counts as a rejected certificate, which shows only after the handshake. */
 const REFUSED_WITHIN_MS = 2_000;
 
 /**
- * The first message of whoever dials. `Link`: see `Link`. `Send`: the dialler sends volumes. `Receive`: it was called
- * to receive them.
+ * The dialling side's first message. `purpose` is `Link` for requests, `Send` to send volumes, or `Receive` when it
+ * calls back to receive volumes.
  */
 const opening = record({ version: number, purpose: text, call: optional(text) });
 const calling = record({ call: text });
@@ -28,7 +28,7 @@ export interface LinksOptions extends Omit<GateOptions, "accept"> {
   readonly answer: Answerer;
   /** Serves the requests of a sender, until it ends. */
   readonly receive: (secured: Secured) => Promise<void>;
-  /** A link has come or gone. */
+  /** Called when a link to the peer opens or closes. */
   readonly onChange: (peer: string) => void;
 }
 
@@ -56,7 +56,7 @@ export class Links {
     return this.#gate.port;
   }
 
-  /** Follows the peers. Called about once a second, and at each change. @param addresses on which to listen */
+  /** Updates trust, links and listeners to match `peers`. Called about once a second. @param addresses to listen on */
   async keep(identity: TlsIdentity, peers: readonly Peer[], addresses: readonly string[]): Promise<void> {
     this.#gate.trust(identity, peers);
     const wanted = new Map(
@@ -78,13 +78,13 @@ export class Links {
     );
   }
 
-  /** Those that this side has dialled come first. */
+  /** The open links to a peer, outbound ones first. */
   of(peer: string): Link[] {
     const links = [...this.#links].filter((link) => link.peer === peer);
     return links.sort((a, b) => Number(a.address === undefined) - Number(b.address === undefined));
   }
 
-  /** Why a root or an address of the peer is of no use, or why it cannot dial. */
+  /** The peer's connection problem, if any: an unusable trust root, a failed dial, or a port that cannot be opened. */
   failureOf(peer: string): QuorateError | undefined {
     const problem = this.#gate.problems.get(peer);
     if (problem !== undefined) return new QuorateError("PeerNotTrusted", problem);
@@ -97,7 +97,7 @@ export class Links {
    */
   async open(peer: string, node: string, signal: AbortSignal | undefined): Promise<Connection> {
     const links = await this.#linksTo(peer, node, signal);
-    // Of links that were accepted, the older ones may be of an agent that is gone.
+    // Among inbound links use the newest, because older ones may belong to an agent that has exited.
     const link = links.find(({ address }) => address !== undefined) ?? links.at(-1);
     if (link === undefined) {
       const why =
@@ -129,7 +129,7 @@ export class Links {
     await this.#gate.close();
   }
 
-  /** After a pairing or an outage, the links to a peer's nodes come up one by one. So it waits for the next dial. */
+  /** The links to a peer's node. Waits for the next dial, because links return one by one after an outage. */
   async #linksTo(peer: string, node: string, signal: AbortSignal | undefined): Promise<Link[]> {
     const { clock } = this.#options;
     const deadline = clock.elapsedMs() + 2 * DIAL_AGAIN_MS;
@@ -221,7 +221,7 @@ export class Links {
       await this.#options.receive(secured);
     } catch (error) {
       const { reason, message } = classify(error);
-      // The sender is early, and tries again.
+      // TargetNotReady is routine: the sender retries.
       this.#options.log[reason === "TargetNotReady" ? "debug" : "warn"](
         { peer, peerNode: node, reason },
         `a peer's request failed: ${message}`,

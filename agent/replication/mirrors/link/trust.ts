@@ -1,10 +1,10 @@
-/** Whose agent a certificate is. Pure. */
+/** Maps a certificate to a peer and its node. Pure. */
 import { X509Certificate } from "node:crypto";
 
-/** A ClusterPeer, as far as connections go. */
+/** The connection settings of a ClusterPeer. */
 export interface Peer {
   readonly name: string;
-  /** PEM. */
+  /** The peer's CA certificates, in PEM format. */
   readonly trustRoots: readonly string[];
   /** Each is `host`, `host:port` or `[address]:port`. */
   readonly addresses: readonly string[];
@@ -25,8 +25,8 @@ const PEM = /-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g;
 const NODE = /^[a-z0-9]([-a-z0-9.]{0,61}[a-z0-9])?$/;
 
 /**
- * A root that two peers name counts for neither: each could act as the other.
- * @param own this cluster's authority, which is no peer's
+ * Collects the usable trust roots. A root shared by two peers is rejected, because each could impersonate the other.
+ * @param own this cluster's CA certificate, which is rejected as a peer's root
  */
 export function trustOf(peers: readonly Peer[], own: string): Trust {
   const problems = new Map<string, string>();
@@ -56,7 +56,7 @@ function authoritiesIn(text: string): X509Certificate[] {
   }
 }
 
-/** The peer and the node of a certificate that TLS has verified. An authority also signs for others than agents. */
+/** The peer and node of a TLS-verified certificate. Undefined unless it is an agent's: the CA also signs others. */
 export function agentOf(leaf: X509Certificate, roots: readonly Root[]): { peer: string; node: string } | undefined {
   const { CN: node, O: organization } = leaf.toLegacyObject().subject ?? {};
   if (typeof node !== "string" || !NODE.test(node)) return undefined;

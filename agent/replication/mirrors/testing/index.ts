@@ -19,14 +19,14 @@ const [node, PEER] = ["n1", "other"];
 export interface Pairing {
   readonly identity: TlsIdentity;
   readonly trustRoot: string;
-  /** To listen on, and to dial. */
+  /** The addresses to listen on. `addresses` are the ones to dial. */
   readonly own: readonly string[];
   readonly addresses: readonly string[];
 }
 
 /**
- * The link and the data path of an agent, for the guest "web" with the volume "root". It sends when told to, and always
- * counts as the standby.
+ * An agent's peer link and data path for the guest "web" with the volume "root". It sends on request, and always
+ * accepts data as the standby.
  */
 export class FixedSite {
   readonly links: Links;
@@ -36,10 +36,10 @@ export class FixedSite {
   epoch = 1;
   size = "1Gi";
   accept: PeerAcceptance = { guestNames: ["web"], storages: [{ from: "tank", to: "tank" }], copies: 1 };
-  /** Of the guest. */
+  /** The Guest's spec. */
   spec: object = {};
 
-  /** @param port 0: any */
+  /** @param port 0 picks a free port */
   constructor(host: Host, storage: StorageDriver, vmid: number, port?: number) {
     [this.#host, this.storage, this.vmid] = [host, storage, vmid];
     const log = Object.assign(processLog("test"), { level: "silent" });
@@ -107,7 +107,7 @@ export class FixedSite {
   }
 }
 
-/** The identity of an agent of a new cluster, as the controllers issue it. All such clusters have one name. */
+/** An agent's TLS identity from a new CA, as the controllers issue it. The cluster is always named "lab". */
 export async function siteIdentity(node: string): Promise<TlsIdentity> {
   const authority = await newAuthority("quorate lab", Date.now());
   const { pem, keyPem: key } = await certificateRequest(node, "lab", []);
