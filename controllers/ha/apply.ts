@@ -33,9 +33,9 @@ export interface ApplyContext extends StatusContext {
   readonly clock: Clock;
   readonly log: Logger;
   readonly namespace: string;
-  /** False from the moment another controller may lead. Asked right before each write that can't be taken back. */
+  /** False once another replica may be the leader. Checked immediately before each irreversible write. */
   readonly mayAct: () => boolean;
-  /** The gate once more, by Leases that were read just now. */
+  /** Evaluates the fence gate again, with freshly read Leases. */
   readonly confirmFence: (node: string, leases: readonly Lease[]) => FenceConfirmation;
   readonly fences: Map<string, ProvenFence>;
   readonly signal: AbortSignal;
@@ -124,7 +124,7 @@ async function take(
   context.log.warn({ node, why }, "lease taken: the node is fenced");
 }
 
-/** They may outlive a fence by time, because the host's watchdog may have been closed. */
+/** The Lease's list of guests without HA. They may survive a timed fence, because the watchdog may be closed. */
 function guestsWithoutHa({ metadata }: Lease, { resources }: ClusterObjects): string {
   const named = new Map(parseRunningGuests(metadata.annotations?.[GUESTS_ANNOTATION]));
   for (const resource of resources) named.delete(resource.metadata.name);
@@ -132,8 +132,8 @@ function guestsWithoutHa({ metadata }: Lease, { resources }: ClusterObjects): st
 }
 
 /**
- * The stream of Leases may be late, and a host that was confirmed off be back. It may have started its guests without
- * HA then.
+ * Verifies with an uncached read that the node's Lease is unchanged. The watch may lag while a host that was confirmed
+ * off has returned and started its guests.
  * @throws QuorateError ProofOutdated
  */
 async function requireSameLease(node: string, { leases }: ClusterObjects, context: ApplyContext): Promise<void> {
@@ -143,14 +143,15 @@ async function requireSameLease(node: string, { leases }: ClusterObjects, contex
   throw new QuorateError("ProofOutdated", `no guest is taken from node "${node}": its Lease has changed meanwhile`);
 }
 
-/** Right before a write that cannot be taken back. @throws QuorateError LeadershipLost */
+/** Checks leadership before an irreversible write. @throws QuorateError LeadershipLost */
 function requireMayAct({ mayAct }: ApplyContext): void {
   if (!mayAct()) throw new QuorateError("LeadershipLost", "this controller is not the leader any more");
 }
 
 /**
- * One write, so that no moment shows the guest on the target with its newest data on the source. The Guest is read
- * anew: without HA, its record has just changed it. @throws QuorateError BindingChanged
+ * Writes the binding and run number after a live migration in one update, so that the Guest is never bound to the
+ * target while its newest data appears to be on the source. Rereads the Guest, which the record of a guest without HA
+ * has just modified. @throws QuorateError BindingChanged
  */
 async function recordArrival(
   { guest: name, node, run: number }: Extract<CrmEffect, { type: "recordArrival" }>,
@@ -172,8 +173,8 @@ async function recordArrival(
 }
 
 /**
- * The lock is a field of another writer, so a patch removes it. The patch holds only for the revision that was seen: if
- * the object has changed since, a live host may have locked it.
+ * Removes a stale guest lock. Uses a patch, because another field manager owns the lock, and a resourceVersion
+ * precondition, because a live host may lock the guest again.
  */
 async function removeLock(name: string, lock: string, context: ApplyContext): Promise<void> {
   const { client, namespace, signal } = context;
@@ -185,10 +186,7 @@ async function removeLock(name: string, lock: string, context: ApplyContext): Pr
   await execute(client, patch(GUESTS, { namespace, name }, unlocked, MANAGERS.ha, "status"), { signal });
 }
 
-/**
- * The proof rests on a stream of Leases, and a stream may be late while it flows. So all Leases are read once more from
- * the store, and the proof must still hold with them.
- */
+/** Verifies a fence proof against an uncached list of all Leases, because even an active watch can lag. */
 async function confirm(
   node: string,
   { client, namespace, signal, confirmFence }: ApplyContext,

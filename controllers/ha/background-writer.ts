@@ -3,10 +3,7 @@ import type { KubeApi, Write } from "../../lib/kube/index.ts";
 import type { Logger } from "../../lib/log.ts";
 import { execute } from "../runtime/index.ts";
 
-/**
- * Carries out writes in the background, one at a time. No round waits for them. A later round plans the failed ones
- * anew.
- */
+/** Executes writes sequentially without blocking the CRM's rounds. A later round plans failed writes again. */
 export class BackgroundWriter {
   readonly #client: KubeApi;
   readonly #log: Logger;

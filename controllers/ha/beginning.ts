@@ -8,10 +8,10 @@ import { guestRecordOf, nodeStateOf } from "./records.ts";
 import { type CrmState, initialCrmState, type Milliseconds } from "./step/index.ts";
 import { storeWentBackOf } from "./store-went-back.ts";
 
-/** The part of the state that no object holds. It must be kept when a write has failed. */
+/** The CRM state that no API object stores. It must survive the rebuild after a failed write. */
 export type VolatileState = Pick<CrmState, "left" | "settledReturns" | "settledAt">;
 
-/** @param objects as the API server has them, not as a cache shows them */
+/** Rebuilds the CRM's state. `objects` must come directly from the API server, not from a cache. */
 export function stateOnRecord(objects: ClusterObjects, remembered: VolatileState, now: Milliseconds): CrmState {
   const guests = new Map(objects.guests.map((guest) => [guest.metadata.name, guest]));
   const records = Object.fromEntries(
@@ -34,7 +34,7 @@ export function stateOnRecord(objects: ClusterObjects, remembered: VolatileState
   };
 }
 
-/** HAResource -> the command that it had when a leader began, and the version of the object. */
+/** HAResource -> its command UID and resourceVersion when the leader rebuilt its state. */
 export type InitialCommands = ReadonlyMap<
   string,
   { readonly command: string | undefined; readonly version: string | undefined }
@@ -50,9 +50,9 @@ export function initialCommands(resources: readonly HAResource[]): InitialComman
 }
 
 /**
- * A write of an earlier leader may be on its way for so long that it arrives after this one has read the objects. Then
- * the record is not what this leader goes on from, and the agent obeys a command that nobody waits for.
- * @param own the prefix of the commands that this leader gives
+ * Detects a previous leader's delayed write that arrived after this leader read the objects. The agent would then
+ * execute a command that this leader does not know.
+ * @param own the prefix of this leader's command UIDs
  */
 export function isOverwritten(begun: InitialCommands, resources: readonly HAResource[], own: string): boolean {
   return resources.some(({ metadata, status }) => {

@@ -50,10 +50,7 @@ export interface ClusterCrmOptions {
   readonly clock: Clock;
   readonly log: Logger;
   readonly events: EventRecorder;
-  /**
-   * What the caches hold now; undefined when the namespace has no Cluster, or the caches do not hear from the API
-   * server.
-   */
+  /** The cached objects. Undefined if the namespace has no adopted Cluster, or the caches are stale. */
   readonly objects: () => ClusterObjects | undefined;
   /** Resolves when the caches hold lists that began after this call. */
   readonly relist: () => Promise<void>;
@@ -65,7 +62,7 @@ export interface ClusterCrmOptions {
 const ROUND_MS = 1_000;
 /** A quiet cluster still has a round this often, for decisions that depend on time alone. All of those take minutes. */
 const QUIET_ROUND_MS = 5_000;
-/** A leader listens this long before it calls an agent silent. */
+/** How long a new leader observes Leases before it reports an agent as unresponsive. */
 const SETTLE_MS = 10_000;
 const STEPS_A_ROUND = 8;
 /**
@@ -81,9 +78,8 @@ const roundSteps = histogram(
 );
 
 /**
- * The HA part of one cluster in one replica of the controllers. `observe` runs in every replica and only watches;
- * `round` runs in the one that leads: it gathers what is known, has the pure step decide, and has what was decided
- * written.
+ * The CRM of one cluster. `observe` runs in every replica and only tracks Leases. `round` runs in the leader: it builds
+ * the view, calls `crmStep` and applies the effects.
  */
 export class ClusterCrm {
   readonly #options: ClusterCrmOptions;
@@ -98,18 +94,18 @@ export class ClusterCrm {
   #state: CrmState | undefined;
   #remembered: VolatileState = {};
   #incarnation = "";
-  /** Since this CRM began to lead: the prefix of its command uids, and the results that were there before. */
+  /** The prefix of this leader's command UIDs. It changes whenever the state is rebuilt. */
   #beginning = "";
   #spentResults: ReadonlyMap<string, string> = new Map();
   #begun: InitialCommands = new Map();
-  /** Since when this leader hears agents: it leads, and the API server is there. */
+  /** Since when this replica has been the leader with an uninterrupted connection to the API server. */
   #listensSince: Milliseconds = Number.NEGATIVE_INFINITY;
   #lastRound: Milliseconds = Number.NEGATIVE_INFINITY;
   #lastRead: Milliseconds = Number.NEGATIVE_INFINITY;
   /** Rounds in a row that ended with an error. */
   #failures = 0;
   #changes = 0;
-  /** What was known in the last round that found nothing to do and nothing under way. */
+  /** The change count and membership at the last idle round, used to skip rounds while neither changes. */
   #quiet: { readonly changes: number; readonly verdict: string } | undefined;
 
   constructor(options: ClusterCrmOptions) {
@@ -127,8 +123,8 @@ export class ClusterCrm {
   }
 
   /**
-   * Whether a round could decide anything now: something is under way or has failed, an object or the membership
-   * changed, or it is time. To be asked after every look.
+   * Whether a round is due: work is pending, an object or the membership has changed, or the idle interval has passed.
+   * Call it after each `observe`.
    */
   needsRound(): boolean {
     const quiet = this.#quiet;
@@ -142,14 +138,14 @@ export class ClusterCrm {
     return this.#watch.observer.isProofClosing(this.#options.clock.elapsedMs());
   }
 
-  /** Takes in the Leases as they are now. To be called when one says something else, and at least twice a second. */
+  /** Samples the cached Leases. Call it when their content changes, and at least twice a second. */
   observe(): void {
     const { clock } = this.#options;
     const objects = this.#options.objects();
     if (objects !== undefined) this.#watch.observe(objects, clock.elapsedMs(), clock.wallMs());
   }
 
-  /** This replica no longer leads. When it leads again, it begins from the objects. */
+  /** Discards the leader's state when leadership ends. The next term rebuilds it from the API objects. */
   forget(): void {
     this.#state = undefined;
     const { left: _, ...settled } = this.#remembered;
@@ -163,8 +159,8 @@ export class ClusterCrm {
   }
 
   /**
-   * Steps until nothing changes. If a write fails, the next round decides anew from the objects.
-   * @throws QuorateError what kept an effect from being written
+   * Runs steps until no more Leases are taken or released. After a failed write, the next round rebuilds the state.
+   * @throws QuorateError if an effect could not be applied
    */
   async round(leadership: Leadership): Promise<void> {
     let steps = 0;
@@ -174,7 +170,7 @@ export class ClusterCrm {
         if (stored && isOverwritten(this.#begun, resourcesOf(stored), this.#beginning)) this.#state = undefined;
         if (this.#mustBegin(leadership.incarnation) && this.#waitsToBegin()) return;
         const read = await this.#reread(leadership);
-        // This step follows a fence. A host may have sent its last difference a moment before it.
+        // After a fence, reread the disk reports: the host may have completed a replication run just before it.
         const reports = step === 0 ? {} : await readInventories(this.#options, leadership.signal);
         this.observe();
         const known = { changes: this.#changes, verdict: this.#watch.observer.verdict };
@@ -202,13 +198,13 @@ export class ClusterCrm {
     }
   }
 
-  /** Makes one step and writes its result: first the decisions, then what is only shown. */
+  /** Runs one step, and writes its decisions before any informational status. */
   async #step(objects: ClusterObjects, leadership: Leadership): Promise<{ leasesChanged: boolean; quiet: boolean }> {
     const { clock } = this.#options;
     const { signal } = leadership;
     const now = clock.elapsedMs();
     const wallMs = clock.wallMs();
-    // Requests are taken in full rounds, and somebody waits for a new Migration.
+    // Only full rounds accept requests, so a new Migration forces one.
     const isAsked = objects.migrations.some(({ status }) => status?.observedGeneration === undefined);
     const sameRound = !isAsked && now - this.#lastRound < ROUND_MS;
     if (!sameRound) this.#lastRound = now;
@@ -219,7 +215,7 @@ export class ClusterCrm {
     const context = this.#context(objects, view, leadership, now);
     const { storeWentBack } = result.state;
     const wentBack = view.quorate && storeWentBack !== undefined && storeWentBack.since !== before.storeWentBack?.since;
-    // Before it is on record: the next leader would not do this.
+    // Withdraw power-off confirmations before recording the etcd restore: a later leader would not do it.
     const nodes = wentBack ? await this.#withdrawConfirmations(signal) : objects.nodes;
     const leasesChanged = await applyCrmEffects(result.effects, { ...objects, nodes }, context, (applied) =>
       this.#report(recordedEvents(before, result, applied), objects),
@@ -255,7 +251,7 @@ export class ClusterCrm {
     for (const event of events) emitEvent(event, objects, this.#options);
   }
 
-  /** @returns the nodes afterwards. A status that is written from older ones would bring a proof back */
+  /** Withdraws power-off confirmations. Returns the reread nodes, since stale ones would write a proof back. */
   async #withdrawConfirmations(signal: AbortSignal): Promise<ClusterObjects["nodes"]> {
     const { client, namespace } = this.#options;
     this.#fences.clear();
@@ -291,11 +287,11 @@ export class ClusterCrm {
     return { ...observerInput(objects, wallMs), confirmedOff: this.#fenceOrders.confirmed(objects.nodes), requested };
   }
 
-  /** The decisions are written. The next step goes on from them. */
+  /** Keeps a step's state for the next step, once its effects are applied. */
   #keep(before: CrmState, { state }: CrmStepResult): void {
     const { left = {}, settledReturns = [], settledAt } = state;
     this.#remembered = { left, settledReturns, ...(settledAt === undefined ? {} : { settledAt }) };
-    // The watch of the Cluster may not have shown yet that this is settled.
+    // The cached Cluster may not show yet that the etcd restore is settled.
     if (before.storeWentBack !== undefined && state.storeWentBack === undefined) this.#watch.observer.forgetReturns();
     this.#state = state;
   }
@@ -342,8 +338,8 @@ export class ClusterCrm {
   }
 
   /**
-   * Makes the writes that are no effects of the step. If one fails, the next round repeats it, and the decided state
-   * stays. @returns whether all were made
+   * Executes writes whose failure does not invalidate the CRM's state. The next round retries them.
+   * @returns whether all succeeded
    */
   async #tryAll(writes: readonly Write[], signal: AbortSignal): Promise<boolean> {
     let isWritten = true;
@@ -359,7 +355,7 @@ export class ClusterCrm {
     return isWritten;
   }
 
-  /** A leader begins with a read. After the store went back, each step begins with one until that is settled. */
+  /** Reads the objects uncached when the state must be rebuilt, and in every step while an etcd restore is handled. */
   async #reread({ incarnation, signal }: Leadership): Promise<OnRecord | undefined> {
     const { client, clock, namespace, relist } = this.#options;
     const cached = this.#options.objects();
@@ -367,7 +363,7 @@ export class ClusterCrm {
     if (cached === undefined || (!mustBegin && this.#state?.storeWentBack === undefined)) return undefined;
     this.#lastRead = clock.elapsedMs();
     const read = await readOnRecord(client, { namespace, name: cached.cluster.metadata.name }, signal);
-    // All later decisions use the caches, so they are filled anew, too.
+    // Later decisions use the caches, so an etcd restore must reload them too.
     if (mustBegin && storeWentBackOf(read.cluster, 0) !== undefined) await relist();
     return read;
   }
@@ -385,8 +381,8 @@ export class ClusterCrm {
     if (this.#state !== undefined && !this.#mustBegin(incarnation)) return this.#state;
     if (this.#incarnation !== incarnation) this.#listensSince = now;
     this.#incarnation = incarnation;
-    // Each beginning counts its commands from 1. Results outlive the Cluster, the process and the election Lease, so a
-    // number alone is not unique.
+    // Each rebuilt state numbers its commands from 1. Results outlive the Cluster, the process and the election Lease,
+    // so UIDs need a random part.
     const { randomBytes = systemRandomBytes } = this.#options;
     this.#beginning = `${incarnation}-${randomBytes(6).toString("hex")}`;
     this.#spentResults = spentResults(resourcesOf(objects));

@@ -14,8 +14,8 @@ import { applyStatus, identityOf, type Write } from "../../lib/kube/index.ts";
 import type { DisarmMode, DisarmRecord } from "./step/index.ts";
 
 /**
- * The disarm record as the status keeps it over a restart. Agents let go only on the reasons of the Armed condition
- * that say that the CRM has agreed: `DisarmAgreed` and `Disarmed`.
+ * Reads the disarm record from the Cluster's status. Agents close their watchdogs only when the condition Armed has the
+ * reason `DisarmAgreed` or `Disarmed`.
  */
 export function disarmOf(cluster: Cluster): DisarmRecord | undefined {
   if (cluster.status?.disarm !== undefined) return cluster.status.disarm;
@@ -35,14 +35,14 @@ export function disarmOf(cluster: Cluster): DisarmRecord | undefined {
   }
 }
 
-/** Nodes that would not be proven off now: only a fence device can do that, and theirs do not work. */
+/** Nodes that cannot be fenced, because they require a fence device and theirs do not work. */
 export function unrecoverableNodes(nodes: readonly ClusterNode[]): string[] {
   const waits = (node: ClusterNode) =>
     node.spec.fencing.mode === "Hardware" && findCondition(node, "FencingWorks")?.status === "False";
   return nodes.filter(waits).map(({ metadata }) => metadata.name);
 }
 
-/** What the CRM says of itself in Cluster.status. */
+/** The inputs of the CRM's fields in Cluster.status. */
 export interface CrmStatus {
   readonly leader: string;
   readonly disarm: DisarmRecord | undefined;
@@ -64,7 +64,7 @@ export function clusterStatusWrite(
   wall: string,
 ): Write | undefined {
   const before = findCondition(cluster, ARMED);
-  // Hosts that lose their quorum guard their guests all the same. Before the first one there was nobody to guard any.
+  // Armed stays True after a loss of quorum, because watchdogs stay armed. It is Unknown until the first quorum.
   const isBegun = quorate || before?.status === "True";
   const { reason, message } = disarm === undefined && !isBegun ? NOT_BEGUN : describeState(disarm, unrecoverable);
   const { status } = cluster;

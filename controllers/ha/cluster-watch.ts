@@ -17,31 +17,28 @@ import {
 } from "./step/index.ts";
 import { storeWentBackOf } from "./store-went-back.ts";
 
-/** The last word of the gate before a Lease is taken. */
+/** The fence gate's final verdict before a Lease is taken. */
 export interface FenceConfirmation extends FenceVerdict {
-  /** What it decided on. Present when it is proven. */
+  /** The evidence to store. Present only if the fence is proven. */
   readonly proof?: FenceProof;
 }
 
-/** What a replica sees of one cluster, whether it leads or not: its Leases, by the timings that are in force. */
+/** Observes one cluster's Leases under its current timings. Runs in every replica, not only the leader. */
 export class ClusterWatch {
   readonly observer = new LeaseObserver();
   readonly copyTimes = new CopyTimes();
   readonly #leaseRenewalMilliseconds: number | undefined;
-  /** The Cluster was last seen to say that the store went back. */
+  /** Whether the Cluster's condition StoreWentBack (an etcd restore) was True when last observed. */
   #showsReturn = false;
   #awaitedWatchdog: number | undefined;
-  /** What the timings were derived from last. */
+  /** The objects from which the current timings were derived. */
   #timedBy: Pick<ClusterObjects, "cluster" | "nodes"> | undefined;
 
   constructor(leaseRenewalMilliseconds: number | undefined) {
     this.#leaseRenewalMilliseconds = leaseRenewalMilliseconds;
   }
 
-  /**
-   * The longest watchdog time-out that the timings of the last look cover, in seconds. Hosts get a longer one only
-   * after that.
-   */
+  /** The longest watchdog timeout, in seconds, that the current fence timings cover. Hosts must not exceed it. */
   get awaitedWatchdog(): number | undefined {
     return this.#awaitedWatchdog;
   }
@@ -55,7 +52,7 @@ export class ClusterWatch {
     this.copyTimes.observe(objects, { elapsedMs: now, wallMs });
   }
 
-  /** Refused or unknown timings prove nothing, and neither do the earlier ones: hosts may run with longer ones. */
+  /** Updates the fence timings. Invalid or unknown timings disable fencing, since the old ones may be too short. */
   takeTimings(cluster: ClusterObjects["cluster"], nodes: ClusterObjects["nodes"]): void {
     // The cache returns the same object as long as nothing has changed.
     if (this.#timedBy?.cluster === cluster && this.#timedBy.nodes === nodes) return;
@@ -94,7 +91,8 @@ export function observerInput({ cluster, nodes, resources, leases }: ClusterObje
 }
 
 /**
- * After two changes of the spec that the status does not show yet, an override may have come and gone without a record.
+ * Nodes that may still run a quorum override. That is all nodes if the status lags the spec by two generations, because
+ * an override may have been set and removed unrecorded.
  */
 function mayRunOverride(
   { metadata, status }: ClusterObjects["cluster"],

@@ -9,12 +9,11 @@ export interface Complaint {
   readonly message: string;
 }
 
-/** A round asks twice about the same objects: before it decides, and for what it shows. */
+/** Caches the result, which each round needs for both its decisions and its status writes. */
 const found = new WeakMap<ClusterObjects, readonly Complaint[]>();
 
 /**
- * What an HAResource still lacks to be taken under HA. The order of `kubectl apply` must not matter, so this is no
- * refusal.
+ * The unmet prerequisites of each HAResource. Admission does not check them, so objects can be applied in any order.
  */
 export function complaints(objects: ClusterObjects): readonly Complaint[] {
   const known = found.get(objects) ?? complaintsAbout(objects);

@@ -15,9 +15,9 @@ type Objects = Pick<ClusterObjects, "guests" | "inventories" | "leases">;
 const TOLERATED_MS = 2_000;
 
 export class CopyTimes {
-  /** By node: its last renewal, and the least by which its clock was then ahead of `elapsedMs`. */
+  /** Node -> its last Lease renewal, and a lower bound on its clock's offset from `elapsedMs`. */
   readonly #clocks = new Map<string, { readonly renewTime: string; readonly offsetMs: number }>();
-  /** By `keyOf`: a stamp, and the latest `elapsedMs` at which it can have been made. */
+  /** `keyOf(disk)` -> its snapshot's timestamp, and the latest `elapsedMs` at which that can have been taken. */
   #stamps = new Map<string, { readonly stampMs: number; readonly at: Milliseconds }>();
   #inventories: Objects["inventories"] | undefined;
 
@@ -55,7 +55,7 @@ export class CopyTimes {
     });
   }
 
-  /** A stamp far in the future of its source's clock stays as it is, and so counts as older than any limit. */
+  /** Dates a snapshot on the local clock. Skips timestamps far in the future, whose age counts as unknown. */
   #date({ dataTime }: DiskReport, source: string, { elapsedMs, wallMs }: Now) {
     const offsetMs = Math.max(this.#clocks.get(source)?.offsetMs ?? -Infinity, wallMs - elapsedMs);
     if (dataTime === undefined || isInFuture(dataTime, elapsedMs + offsetMs)) return undefined;

@@ -26,7 +26,7 @@ export const FRESH = "Fresh";
 
 type Data = Pick<GuestView, "data" | "oldestData" | "wroteUntil" | "leftBehind" | "ranOn">;
 
-/** Where data may be. */
+/** The cluster-wide inputs for locating guests' disk data. */
 export interface DataPlaces extends Omit<DataSources, "jobs"> {
   readonly nodes: readonly string[];
   /** Until when the guest may have run on the node, in milliseconds since the epoch. */
@@ -34,9 +34,9 @@ export interface DataPlaces extends Omit<DataSources, "jobs"> {
 }
 
 /**
- * Where the data of a guest is. Empty for one that finds it on every node, such as one on a shared storage.
- * @param jobs those of the guest
- * @param mirror the GuestMirror of its name
+ * The guest's data on each node, and the age limit for recovery. Empty if it needs no local disks.
+ * @param jobs the guest's ReplicationJobs
+ * @param mirror the GuestMirror with the guest's name
  */
 export function dataOf(
   { metadata, spec, status }: HAResource,
@@ -69,8 +69,8 @@ export function dataOf(
 }
 
 /**
- * A volume that was removed, and added again after the guest had left its node. Only that node has all volumes, and a
- * start there would roll the others back. No start depends on a pending volume.
+ * Finds a volume that was removed, then added again after the guest had moved. Only the old node has all volumes, and a
+ * start there would roll the others back. Pending volumes are ignored, because no start needs them.
  */
 function volumeLeftBehind(guest: Guest, isShared: (volume: GuestVolume) => boolean): Data["leftBehind"] {
   const pending = pendingVolumes(guest);
@@ -87,10 +87,10 @@ function volumeLeftBehind(guest: Guest, isShared: (volume: GuestVolume) => boole
   return undefined;
 }
 
-/** By this and two periods of its jobs, a copy may be older than that at the peer. */
+/** A failover accepts a copy that lags the peer's by this time plus two replication intervals. */
 const BEHIND_PEER_SECONDS = 300;
 
-/** After a failover to a much older copy, the mirror would take the peer's copy back to it as well. */
+/** Limits the data age for a mirrored guest: a failover to a much older copy would roll the peer's copy back too. */
 function limitByPeer(mirror: GuestMirror | undefined, guest: Guest, jobs: readonly ReplicationJob[]): Data {
   const { phase, epoch, sent } = mirror?.status ?? {};
   if (!mirror || !sent || phase !== "Active" || sent.epoch !== epoch || !isGuestOf(mirror, guest)) return {};
@@ -98,10 +98,10 @@ function limitByPeer(mirror: GuestMirror | undefined, guest: Guest, jobs: readon
   return { oldestData: Date.parse(sent.dataTime) - (BEHIND_PEER_SECONDS + 2 * period) * 1000 };
 }
 
-/** Specs are frozen, and asked about in each round. */
+/** Caches the period of each immutable job spec, because every round needs it. */
 const periods = new WeakMap<ReplicationJob["spec"], number>();
 
-/** In seconds. 0 for a schedule that cannot be read: such a job does not run. */
+/** The longest gap between a job's scheduled runs, in seconds. 0 if the schedule is invalid. */
 function periodOf(spec: ReplicationJob["spec"]): number {
   try {
     if (!periods.has(spec)) periods.set(spec, longestPause(parseSchedule(spec.schedule)));
@@ -117,8 +117,8 @@ export function updatedNodes(jobs: readonly ReplicationJob[]): string[] {
 }
 
 /**
- * When a failed storage ended the guest's work. The wait for the report of that failure loses no writes. Undefined if
- * the guest may still write, as to another storage, or to a file that is open on one that was unmounted.
+ * When a storage failure stopped the guest's writes; later time does not count as data loss. Undefined if the guest may
+ * still write, such as to another storage or to an open file on an unmounted one.
  */
 function haltedAt(guest: Guest, inventories: DataSources["inventories"]): number | undefined {
   const { storages = [] } =
@@ -127,17 +127,17 @@ function haltedAt(guest: Guest, inventories: DataSources["inventories"]): number
   if (used.every((storage) => storage?.failureTime === undefined)) return undefined;
   const ready = findCondition(guest, "Ready");
   const since = Date.parse(ready?.lastTransitionTime ?? "");
-  // A start may be newer than the state.
+  // Ignore a halted state that predates the guest's last start.
   if (isHalted(guest.status?.state, ready?.reason) && since >= Date.parse(guest.status?.startTime ?? "")) return since;
   const suspended = used.map((storage) => Date.parse((storage?.state === "Suspended" && storage.failureTime) || ""));
   return Math.max(...suspended) || undefined;
 }
 
 /**
- * Whether another node could go on with the guest, and from data that is new enough.
- * @param isOnline whether a node could take it now
- * @param updated see `updatedNodes`. Any other copy only gets older
- * @returns undefined for a guest that finds its data on every node
+ * Computes the condition Fresh: whether another node could recover the guest from a recent enough copy.
+ * @param isOnline whether a node can accept the guest
+ * @param updated the nodes whose copies an active job updates
+ * @returns undefined for a guest without local disks
  */
 export function freshness(
   { metadata: { name, namespace }, spec }: HAResource,
@@ -207,7 +207,7 @@ export function freshness(
     : finding("False", "TooOld", `${old}: if ${node} is lost, it waits for ${node}, or for your consent`);
 }
 
-/** The nodes that have a copy may be offline, or lack something that the guest needs, such as a bridge. */
+/** A message suffix that lists nodes with a copy that are offline or lack a prerequisite, such as a bridge. */
 function unusableCopies(data: NonNullable<Data["data"]>, node: string, command: string): string {
   const nodes = Object.entries(data).flatMap(([other, found]) => (other !== node && "rank" in found ? other : []));
   if (nodes.length === 0) return "";

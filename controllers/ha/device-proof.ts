@@ -9,7 +9,7 @@ import {
 } from "../../crds/index.ts";
 import { type Lease, leaseHolder, leaseTerm } from "../../lib/kube/index.ts";
 
-/** Fence devices have said that a host has no power. */
+/** The confirmation by fence devices that a host is powered off. */
 export interface ConfirmedOff {
   /** Names of the devices. */
   readonly by: string;
@@ -19,17 +19,14 @@ export interface ConfirmedOff {
 }
 
 /**
- * Whether that still holds. A Lease that has changed since then was written after the host had been judged lost:
- * perhaps by its next boot.
- * @param isMember a fresh report has the node as a member. Then its host has power again.
+ * Whether a power-off confirmation is still valid. A changed Lease or a new membership shows that the host may have
+ * booted again.
  */
 export function isStillOff({ boot, renewTime }: ConfirmedOff, lease: Lease | undefined, isMember: boolean): boolean {
   return !isMember && lease !== undefined && leaseTerm(lease) === boot && lease.spec?.renewTime === renewTime;
 }
 
-/**
- * By what the node can be proven off now. With `afterFailure: None`, only a device counts once all of them have failed.
- */
+/** The node's effective fencing mode. With `afterFailure: None`, `Both` becomes `Hardware` once all devices failed. */
 export function fencingInForce({ spec: { fencing }, status }: ClusterNode, lease: Lease | undefined): FencingMode {
   const order = status?.fence?.order;
   const haveFailed = lease !== undefined && order?.boot === leaseTerm(lease) && order.failures > 0;
@@ -41,11 +38,11 @@ export interface HostObservation {
   /** The agent has not renewed the Lease for as long as a report counts as fresh. */
   readonly isSilent: boolean;
   readonly quorumOverride: boolean;
-  /** A person asked for it. */
+  /** A user requested the fence. */
   readonly isRequested: boolean;
 }
 
-/** A person's wish to switch the host off, while it holds: for this boot, and not for long. */
+/** The user's request to power the host off, if it is for the current boot and has not expired. */
 export function fenceRequest(
   { metadata }: ClusterNode,
   lease: Lease | undefined,
@@ -57,10 +54,8 @@ export function fenceRequest(
 }
 
 /**
- * Whether HA may switch the host off. A host whose agent renews its Lease is alive, and the loss of one network is no
- * reason to end it. Under a quorum override, two parts of the cluster could switch each other off, so only a person may
- * decide that. An agent that has given its Lease back has ended its guests, and one whose Lease was taken cannot renew
- * it.
+ * Whether fence devices may power the host off. It must have both left the membership and stopped renewing a Lease that
+ * its agent still holds. Under a quorum override, two partitions could power each other off, so a user must request it.
  */
 export function maySwitchOff({ spec }: ClusterNode, lease: Lease | undefined, host: HostObservation): boolean {
   const { mode, devices = [] } = spec.fencing;

@@ -19,19 +19,16 @@ type RecordedEffect = Exclude<
   { type: "takeLease" | "releaseLease" | "removeLock" | "recordArrival" | "fenceHardware" }
 >;
 
-/** What proved a fence. The time is added when it is on record. */
+/** The evidence of a fence. `fenceTime` is added when it is stored. */
 export type ProvenFence = Omit<FenceRecord, "fenceTime">;
 
-/** What the shell knows in addition to the effects. It is only shown in statuses. */
+/** Informational context for status writes. No decision depends on it. */
 export interface StatusContext {
   readonly observed: (guest: string, node: string) => GuestObservation;
   readonly notes: (guest: string, record: GuestRecord, now: Now) => FailoverNotes | undefined;
-  /**
-   * What proved each fence of this leadership, by node. Kept from the moment the Lease is taken until the fence is on
-   * record.
-   */
+  /** Node -> the evidence of this leader's fence, kept from taking the Lease for the write of the node's status. */
   readonly fences: ReadonlyMap<string, ProvenFence>;
-  /** What the CRM says of itself in Cluster.status, with this disarm record. */
+  /** Builds the CRM's part of Cluster.status for the given disarm record. */
   readonly word: (disarm: DisarmRecord | undefined) => CrmStatus;
 }
 
@@ -92,14 +89,14 @@ function bindingWrite(
       `Guest "${name}" is bound to ${owner ?? "no node"}, not to ${from}; its move to ${node} is decided again`,
     );
   }
-  // An agent of an earlier release reads no lifecycle. It starts the guest for this uid.
+  // Older agents ignore status.lifecycle, and start the guest when they see `migrationUid`.
   const migration = migrations.find(
     ({ spec, status }) => spec.guestName === name && spec.targetNodeName === node && !status?.completionTime,
   );
   return rebind(guest, { nodeName: node, ...(starts && migration && { migrationUid: uidOf(migration) }) }, wall);
 }
 
-/** The time is always that of the fence, even if the node's state is written again much later. */
+/** Builds the stored fence record. It keeps the time of the fence, even when written much later. */
 function fenceRecord({ fencedAt }: NodeRecord, proof: ProvenFence | undefined, now: Now): FenceRecord | undefined {
   if (fencedAt === undefined) return undefined;
   const known = proof ?? { reason: "an earlier leader had taken its lease", by: "Watchdog" };

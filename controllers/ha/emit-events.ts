@@ -5,14 +5,14 @@ import { named } from "../../lib/named.ts";
 import type { ClusterObjects } from "./objects.ts";
 import type { CrmEffect, CrmState, CrmStepResult, HaEvent } from "./step/index.ts";
 
-/** Tells people what was decided: in the log, and as an event of the object that it is about. */
+/** Logs a CRM event, and records it as a Kubernetes Event of the affected object. */
 export function emitEvent(
   event: HaEvent,
   { cluster, nodes, resources, guests }: ClusterObjects,
   { events, log }: { readonly events: EventRecorder; readonly log: Logger },
 ): void {
   log.info({ class: event.class, kind: event.kind, subject: event.subject, ...event.data }, event.message);
-  // The event before this one has the request, and the agent's next one the start.
+  // This transition adds nothing to the preceding request event and the agent's start event.
   const isImplied = event.kind === "guest.state" && event.data.from === "RequestStart" && event.data.to === "Started";
   if (event.class === "role" || isImplied) return;
   const objects = { guest: [...resources, ...guests], node: nodes, cluster: [] }[event.about];
@@ -28,8 +28,8 @@ export function emitEvent(
 }
 
 /**
- * The events of a step that was written only in part. The next step starts from the objects, so it repeats the
- * decisions that are not on record, with their events, and never the others.
+ * Selects the events of a partly applied step whose decisions were stored. The next step repeats the other decisions,
+ * and emits their events then.
  */
 export function recordedEvents(
   before: CrmState,
@@ -37,7 +37,7 @@ export function recordedEvents(
   applied: readonly CrmEffect[],
 ): HaEvent[] {
   const recorded = new Set(applied.map(recordOf));
-  // A fence is completed again as long as one of its guests is on record as waiting for it.
+  // The next step completes the fence again if any of its guests is still stored in state `Fence`.
   for (const effect of effects.slice(applied.length)) {
     const old = effect.type === "setResource" ? named(before.guests, effect.guest) : undefined;
     if (old?.state === "Fence") recorded.delete(`node ${old.node}`);

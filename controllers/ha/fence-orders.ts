@@ -25,14 +25,12 @@ import {
   nextFenceOrder,
 } from "./step/index.ts";
 
-/**
- * A new leader sees only after some seconds which agents are silent. Until then it leaves the orders of the one before.
- */
+/** How long a new leader keeps its predecessor's fence orders, while it learns which agents are unresponsive. */
 const SETTLE_MS = 10_000;
 
 /**
- * The orders of one leader to switch lost hosts off. Only the answers to its own orders prove something. An order that
- * an earlier leader gave, or that came out of a backup of the store, is given anew.
+ * One leader's orders to power lost hosts off. Only results of its own orders count as proof, so an order from a
+ * previous leader or an etcd backup is reissued.
  */
 export class FenceOrders {
   readonly #given = new Map<string, GivenOrder>();
@@ -57,8 +55,8 @@ export class FenceOrders {
   }
 
   /**
-   * Gives the orders that a step asks for, and takes the others back.
-   * @returns what is to be written, and what happened. A write that fails is repeated after the next step.
+   * Issues the fence orders that a step requests, and withdraws all others.
+   * @returns the writes and events. A failed write is returned again after the next step.
    */
   follow(
     objects: ClusterObjects,
@@ -66,7 +64,7 @@ export class FenceOrders {
     effects: readonly CrmEffect[],
     { elapsedMs: now, wallMs }: Pick<Moment, "elapsedMs" | "wallMs">,
   ): Followed {
-    // Without quorum nobody knows who is lost.
+    // Without quorum, the CRM cannot determine which nodes are lost.
     if (!view.quorate) return { writes: [], events: [] };
     this.#since ??= now;
     const isSettled = now - this.#since >= SETTLE_MS;
@@ -82,8 +80,7 @@ export class FenceOrders {
       const request = requests.get(name);
       const isAsked = lost.has(name) || request !== undefined;
       if (before === undefined && !isAsked && !isSettled) return [];
-      // A Lease that was just taken may look as before for a moment. Until that is seen, what proved the fence must
-      // hold.
+      // Keep the order that proved the fence until the cache shows that the Lease was taken.
       const kept = taken.has(name) ? before?.order : undefined;
       const order = isAsked ? this.#orderFor(node, objects, view, now, !lost.has(name)) : kept;
       if (order === undefined) this.#given.delete(name);
@@ -94,8 +91,8 @@ export class FenceOrders {
   }
 
   /**
-   * @param isThere it may be alive, and a person wants it off. The answer proves nothing: that follows when the others
-   * miss the host.
+   * The node's current fence order. For a manual fence of a host that may be alive, the result is no proof: the host
+   * must leave the membership first.
    */
   #orderFor(
     node: ClusterNode,
@@ -112,8 +109,7 @@ export class FenceOrders {
     const written = node.status?.fence?.order;
     const isWritten = written?.boot === boot && written.renewTime === renewTime;
     const before = this.#given.get(name);
-    // An earlier leader has ordered it, and nothing has to be proven. The administrator may be switching the host on
-    // again.
+    // Do not repeat a previous leader's finished order if no proof is needed: a user may be powering the host on.
     const isDone = isWritten && answerTo(written, objects.nodes)?.outcome === "Off";
     const isEnough = isThere
       ? isDone || (isWritten && written.failures > 0)
@@ -141,12 +137,12 @@ export interface Followed {
   readonly events: readonly HaEvent[];
 }
 
-/** The hosts that a person wants to be switched off. */
+/** Node -> the user's valid request to power it off. */
 export function fenceRequests({ nodes, leases }: ClusterObjects, wallMs: number): ReadonlyMap<string, FenceRequest> {
   return new Map(
     nodes.flatMap((node) => {
       const { name } = node.metadata;
-      // Hardly any node has one.
+      // Skip the Lease lookup in the common case.
       if (node.metadata.annotations?.[FENCE_ANNOTATION] === undefined) return [];
       const request = fenceRequest(node, leaseOf(name, leases), wallMs);
       return request === undefined ? [] : [[name, request] as const];
@@ -154,7 +150,7 @@ export function fenceRequests({ nodes, leases }: ClusterObjects, wallMs: number)
   );
 }
 
-/** What a person wants to know of the change from one order to the next. */
+/** The events for a change from one fence order to the next. */
 function orderEvents(
   node: string,
   before: GivenOrder | undefined,
@@ -165,7 +161,7 @@ function orderEvents(
   if (now === undefined || now === before) return [];
   const events: HaEvent[] = [];
   const answer = before && answerTo(before.order, nodes);
-  // The failure of the last level was told before the pause.
+  // The last level's failure was already reported before the retry pause.
   if (answer?.outcome === "Failed" && before?.isLast !== true)
     events.push(haEvent("fence.failed", node, { by: before?.order.nodeName ?? "", error: answer.message }));
   const { uid, nodeName: by, level } = now.order;
@@ -180,13 +176,13 @@ function orderEvents(
   return events;
 }
 
-/** What the agent that was asked has answered. Nobody else's word counts. */
+/** The result of a fence order, accepted only from the agent that received the order. */
 function answerTo({ uid, nodeName }: FenceOrder, nodes: readonly ClusterNode[]): FenceAnswer | undefined {
   const asked = nodes.find(({ metadata }) => metadata.name === nodeName);
   return asked?.status?.fenceAnswers?.find((answer) => answer.uid === uid);
 }
 
-/** The levels that can be used, ascending. @param agents whose word on the devices is fresh */
+/** The node's fence levels, ascending, except those with a device found to control another host. */
 function levelsOf(node: ClusterNode, nodes: readonly ClusterNode[], agents: readonly string[]): number[] {
   const checks = nodes
     .filter(({ metadata }) => agents.includes(metadata.name))
@@ -224,7 +220,7 @@ function agentsBeside(name: string, { nodes }: CrmView): string[] {
   return others.map(([other]) => other).sort();
 }
 
-/** An empty map would be refused, see nodeStatus. What is left out is removed. */
+/** Sets or removes the node's fence order. Omits an empty `fence`, which the API server rejects (see `nodeStatus`). */
 function orderWrite(node: ClusterNode, order: FenceOrder | undefined): Write {
   const status = order === undefined ? {} : { fence: { order } };
   return applyStatus(CLUSTER_NODES, { metadata: identityOf(node), status }, MANAGERS.haFence);

@@ -1,7 +1,7 @@
 /**
- * Migrations with `spec.force`: a guest of a dead node goes on from the copy on the target. Consent to old data is no
- * proof that the node is off. A guest under HA is recovered as ever, and the Migration only says where. Any other guest
- * needs the word of a person or of a fence device. Pure.
+ * Migrations with `spec.force`, which start a dead node's guest from the target's copy. Accepting old data does not
+ * prove that the node is off. An HA guest still waits for the fence, and the Migration only selects the target. Any
+ * other guest needs a power-off confirmation from a user or a fence device. Pure.
  */
 import { dataByNode, type Guest, type Migration, type NodeData, UNKNOWN_TIME } from "../../crds/index.ts";
 import { leaseEpoch } from "../../lib/kube/index.ts";
@@ -29,15 +29,12 @@ export interface ForceFacts {
   readonly state: CrmState;
   readonly view: CrmView;
   readonly wallMs: number;
-  /** The leader has listened long enough to call an agent silent. */
+  /** The leader has observed Leases long enough to identify unresponsive agents. */
   readonly settled: boolean;
 }
 
 export interface ForcedVerdict extends MigrationVerdict {
-  /**
-   * The guest may go on on the target, and nowhere else. One under HA still waits for its fence. For any other, this is
-   * the proof.
-   */
+  /** The guest may be recovered, only on the target. An HA guest still awaits its fence; others move immediately. */
   readonly recovers?: true;
 }
 
@@ -49,7 +46,7 @@ const ANY_AGE_SECONDS = 315_360_000;
  */
 const START_MS = 300_000;
 
-/** How far a forced Migration is, and what it allows now. Only for the first open Migration of a guest. */
+/** Evaluates a forced Migration. Call it only for the first unfinished Migration of a guest. */
 export function forcedVerdict(migration: Migration, facts: ForceFacts): ForcedVerdict {
   const { objects, state, view, settled } = facts;
   const { guestName: name, targetNodeName: target } = migration.spec;
@@ -86,7 +83,7 @@ export function forcedVerdict(migration: Migration, facts: ForceFacts): ForcedVe
   return { ...(tooOld(migration, age) ?? withConsent(migration, guest, source, facts)), ageOfDataSeconds: age };
 }
 
-/** In seconds, when the Migration was made: that is the age which the person saw. Undefined: the target lacks data. */
+/** The age in seconds of the target's copy when the Migration was created, as the user saw it. Undefined if none. */
 function ageOfCopy({ metadata, spec }: Migration, guest: Guest, facts: ForceFacts): number | undefined {
   const data = dataOn(spec.targetNodeName, guest, facts);
   if (data === undefined || !("time" in data)) return undefined;
@@ -129,7 +126,7 @@ function withConsent({ metadata, status }: Migration, guest: Guest, source: stri
     "Accepted",
     `the age of the copy is accepted, and "${name}" is taken from ${source} once that is off`,
   );
-  // Source and age can't be found once the guest has moved. So they are on record first.
+  // Store the source and the age first, because they cannot be determined after the move.
   if (status?.ageOfDataSeconds === undefined) return accepted;
   const unproven = (node: string) =>
     waits(
@@ -137,8 +134,8 @@ function withConsent({ metadata, status }: Migration, guest: Guest, source: stri
       `"${name}" may still run on ${node}. Make sure that the host is off, then: kubectl quorate confirm-off ${node} -n ${metadata.namespace}`,
     );
   if (resource !== undefined) return { ...unproven(source), recovers: true };
-  // In Recovery, its agent has refused the start. That counts only while the agent is heard: somebody may start the
-  // guest by hand.
+  // `Recovery` means that the agent refused the start. That proves the guest stopped only while the agent keeps
+  // reporting, because the guest could be started manually.
   const { member, agentAlive, guests } = named(facts.view.nodes, source) ?? {};
   const isRefused = named(state.guests, name)?.state === "Recovery" && member && agentAlive && !guests?.has(name);
   const isOff = isRefused || isConfirmedOff(source, name, facts);
@@ -160,16 +157,15 @@ function isUnheard(node: string, { view }: ForceFacts): boolean {
 }
 
 /**
- * A person or a device has said that the host is off, and it has not held its Lease since, so it has started nothing. A
- * fence by time does not count: the watchdog may have been closed. Nor does a Lease that was given back: guests that
- * are not under HA run on.
+ * Whether a user or fence device confirmed that the host is off, and it has not held its Lease since. Neither a timed
+ * fence nor a released Lease suffices, because guests without HA can survive both.
  */
 function isConfirmedOff(node: string, guest: string, { objects, view }: ForceFacts): boolean {
   const seen = named(view.nodes, node);
   const lease = leaseOf(node, objects.leases);
   if (seen === undefined || lease === undefined || seen.lease === "agent" || seen.spokeAt !== undefined) return false;
   if (seen.fence.confirmedOff === true) return true;
-  // The fence that follows such a word raises the epoch, which ends the word. Then its record counts.
+  // The fence increments the Lease's epoch, which invalidates the confirmation. Use the fence record then.
   const { by, proof } = objects.nodes.find(({ metadata }) => metadata.name === node)?.status?.fence?.lastFence ?? {};
   return confirmsOff(by) && proof?.lease.epoch === leaseEpoch(lease) - 1 && guestsIn(lease)?.has(guest) !== true;
 }

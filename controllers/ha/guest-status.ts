@@ -17,7 +17,7 @@ import { conditionPatch, conditionsOf, conditionWrite, type Finding } from "../c
 
 export const VMID_UNIQUE = "VmidUnique";
 
-/** @returns undefined when there is nothing to write: the vmid is unique, and no earlier condition says otherwise */
+/** The condition VmidUnique. Undefined if the vmid is unique and the Guest never had the condition. */
 export function guestStatus(guest: Guest, twins: VmidTwins | undefined, now: string): GuestStatus | undefined {
   const { conditions } = guest.status ?? {};
   const { name, generation } = guest.metadata;
@@ -36,7 +36,7 @@ function finding(name: string, twins: VmidTwins | undefined): Finding {
   return { type, status: "False", reason, message };
 }
 
-/** Why the guest is at no node. */
+/** Why the guest is not bound to an existing node, or undefined if it is. */
 export function bindingProblem(
   guest: Guest,
   nodes: ReadonlySet<string>,
@@ -53,11 +53,7 @@ export function bindingProblem(
   return { reason: "NodeNotFound", message };
 }
 
-/**
- * What is said of a guest in place of its agent, which may never come; undefined: its agent speaks for it, or will in a
- * moment.
- * @param isHeard whether the agent of a node is there
- */
+/** The condition Ready of a guest that no agent has reported. Undefined if another writer is about to set it. */
 export function readyWithoutAgent(
   guest: Guest,
   nodes: ReadonlySet<string>,
@@ -65,7 +61,7 @@ export function readyWithoutAgent(
 ): Finding | undefined {
   const type = "Ready";
   const nodeName = guest.status?.nodeName;
-  // The guests controller says it of a guest without a node.
+  // The guests controller sets Ready for unplaced guests.
   if (nodeName === undefined) return undefined;
   const problem = bindingProblem(guest, nodes);
   if (problem !== undefined) return { type, status: "False", ...problem };
@@ -74,7 +70,7 @@ export function readyWithoutAgent(
   return { type, status: "Unknown", reason: "AgentNotHeard", message };
 }
 
-/** Reasons that no agent gives. */
+/** The reasons of a Guest's condition Ready that only the controllers write. */
 const OURS: ReadonlySet<string> = new Set([
   ...NOT_PLACED,
   "NodeNotFound",
@@ -83,22 +79,20 @@ const OURS: ReadonlySet<string> = new Set([
   "ClusterNotReady",
 ]);
 
-/** The Ready condition of a guest is its agent's, from the agent's first word on. Until then the controllers say it. */
+/** Whether the controllers still own the Guest's condition Ready. The agent owns it from its first report. */
 export function awaitsAgent(guest: Guest): boolean {
   const ready = findCondition(guest, "Ready");
   return ready === undefined || OURS.has(ready.reason);
 }
 
-/** For a guest that awaits its agent. @returns undefined where it says so already */
+/** Writes the condition Ready of a guest that no agent has reported yet. Undefined if it is unchanged. */
 export function initialReadyWrite(guest: Guest, ready: Finding, now: string): Write | undefined {
   return conditionWrite(GUESTS, guest, ready, MANAGERS.haGuests, now);
 }
 
 /**
- * For a guest whose host is lost: what its agent said last is known no more. The condition keeps what that was, and
- * since when nobody confirms it. The agent writes both fields anew when it is back, and so does the agent of the node
- * that gets the guest.
- * @returns undefined where it says so already
+ * Sets the state and Ready of a lost host's guest to Unknown, and keeps the last reported state in the message. The
+ * next agent that reports the guest overwrites both. Returns undefined if that is already done.
  */
 export function withdrawal(guest: Guest, now: string): Write | undefined {
   const { status } = guest;
@@ -110,8 +104,8 @@ export function withdrawal(guest: Guest, now: string): Write | undefined {
 }
 
 /**
- * Binds the guest to another node. The same write withdraws the Ready of the old one, so that nobody takes it for the
- * new one's. After a live migration, which gives the run, the guest is still Running.
+ * Binds the guest to another node, and resets Ready in the same write so that the old node's report is not mistaken for
+ * the new one's. After a live migration (`run` is set), the state stays Running.
  */
 export function rebind(guest: Guest, given: AssignedStatus, now: string): Write {
   if (findCondition(guest, "Ready")?.status !== "True") return bind(guest, given, MANAGERS.ha);

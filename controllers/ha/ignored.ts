@@ -3,14 +3,14 @@ import { applyStatus, identityOf, type Write } from "../../lib/kube/index.ts";
 import { conditionsOf } from "../conditions.ts";
 import type { ClusterObjects } from "./objects.ts";
 
-/** Resources that HA shall ignore, but whose status still has another state. Their agents would act on that state. */
+/** Sets status.state of newly `Ignored` HAResources, so that agents stop enforcing the previous state. */
 export function ignoredWrites(objects: ClusterObjects, wall: string): Write[] {
   return objects.resources
     .filter(({ spec, status }) => spec.state === "Ignored" && status?.state !== "Ignored")
     .map((resource) => ignoreWrite(resource, wall));
 }
 
-/** Tells the agent to leave the guest alone, whether it runs or not. */
+/** Makes the agent leave the guest alone, whether it runs or not. */
 function ignoreWrite(resource: HAResource, wall: string): Write {
   const { nodeName, command, lastFailover } = resource.status ?? {};
   const status: HAResourceStatus = {

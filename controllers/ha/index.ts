@@ -1,3 +1,8 @@
+/**
+ * The cluster resource manager (CRM): observes Leases, builds the view for the pure decisions in step/, and applies
+ * their effects in order. Invariant: only the leader writes, it verifies each fence against freshly read Leases, and it
+ * rebuilds its state from the API objects after a failed effect.
+ */
 import {
   CLUSTER_UID,
   type Cluster,
@@ -38,20 +43,18 @@ export interface CrmOptions {
   readonly client: KubeApi;
   readonly clock: Clock;
   readonly log: Logger;
-  /** The caches that all controllers of the process share [its own]. */
+  /** The caches shared by all controllers of the process. By default, the CRM creates its own. */
   readonly caches?: ClusterCaches;
-  /** The pod, in events. */
+  /** The pod's name, reported in Events. */
   readonly instance: string;
-  /**
-   * How often agents renew their Leases. Only measurements change it, when one machine plays very many agents [2000].
-   */
+  /** The agents' Lease renewal interval. Default: 2000. Only benchmarks with many simulated agents change it. */
   readonly leaseRenewalMilliseconds?: number;
-  /** [the system's] */
+  /** The source of randomness. Default: node:crypto. */
   readonly randomBytes?: (size: number) => Buffer;
 }
 
 const POLL_MS = 250;
-/** Nothing is decided when the caches have not heard from the API server for this long. */
+/** The CRM makes no decisions once the Lease cache has had no contact with the API server for this long. */
 const STALE_MS = 5_000;
 const roundSeconds = histogram("quorate_crm_round_seconds", "Time of one HA round of a cluster, with its writes.", [
   "namespace",
@@ -126,7 +129,7 @@ export class Crm {
     await this.#events.stop();
   }
 
-  /** What keeps this part from doing its work; undefined: nothing. */
+  /** Why the CRM is unhealthy, or undefined if it is healthy. */
   health(): string | undefined {
     const age = this.#caches.leases.lastSeenAgeMs();
     return age > 60_000 ? `the API server has not answered for ${Math.round(age / 1000)} s` : undefined;
@@ -162,10 +165,7 @@ export class Crm {
     clusters.set(this.#clusters.size);
   }
 
-  /**
-   * Every node renews every two seconds. A renewal that says nothing new waits for the next look, a quarter of a second
-   * later, unless a proof waits for it.
-   */
+  /** Handles a Lease update. A plain renewal is left to the next poll, unless it could complete a fence proof. */
   #leaseChanged(key: string): void {
     const lease = this.#caches.leases.get(key);
     const said = leaseFingerprint(lease);
@@ -183,7 +183,7 @@ export class Crm {
     this.#changed(namespace);
   }
 
-  /** In the leader: begins a round at once. A round begins with a look. */
+  /** Marks the cluster as changed and, in the leader, starts a round immediately. */
   #changed(namespace: string): void {
     const entry = this.#entry(namespace);
     if (entry === undefined) return;
@@ -191,7 +191,7 @@ export class Crm {
     this.#act(namespace, entry);
   }
 
-  /** In every replica. */
+  /** Samples a cluster's Leases. Runs in every replica, not only the leader. */
   #observe(namespace: string): Entry | undefined {
     const entry = this.#entry(namespace);
     try {
@@ -202,7 +202,7 @@ export class Crm {
     return entry;
   }
 
-  /** One round at a time for a cluster. */
+  /** Schedules a round if this replica leads. A cluster's rounds never overlap. */
   #act(namespace: string, entry: Entry): void {
     if (this.#leadership === undefined) return;
     entry.due = true;
@@ -250,7 +250,7 @@ export class Crm {
     return entry;
   }
 
-  /** Nothing is decided for a Cluster that no host runs by. */
+  /** The namespace's Cluster that owns the published corosync configuration. Other Clusters are ignored. */
   #cluster(namespace: string): Cluster | undefined {
     const published = this.#caches.configMaps.get(`${namespace}/${COROSYNC_CONFIG}`);
     return theCluster(this.#caches.clusters.list(namespace), published?.data?.[CLUSTER_UID]);
@@ -260,7 +260,7 @@ export class Crm {
     const caches = this.#caches;
     if (!caches.synced || caches.leases.lastSeenAgeMs() > STALE_MS) return undefined;
     const cluster = this.#cluster(namespace);
-    // After a restore, the guests are where the hosts run them. That is known only when the Cluster is adopted.
+    // After objects are restored, the guests' locations are unknown until the Cluster has adopted its hosts.
     if (cluster === undefined || !isAdopted(cluster)) return undefined;
     return {
       cluster,

@@ -5,7 +5,7 @@ import type { ClusterObjects } from "./objects.ts";
 import { recordStatus } from "./records.ts";
 import type { GuestRecord } from "./step/index.ts";
 
-/** The record of a guest without an HAResource. */
+/** Stores the record of a guest without an HAResource in Guest.status.lifecycle. */
 export function lifecycleWrite(guest: Guest, record: GuestRecord, wall: string): Write {
   const requested = record.desiredState && { requestedState: record.desiredState };
   const lifecycle = { ...recordStatus(record, guest.status?.lifecycle, wall), ...requested };
@@ -13,8 +13,8 @@ export function lifecycleWrite(guest: Guest, record: GuestRecord, wall: string):
 }
 
 /**
- * Removes requests that are on record, and records that an HAResource has replaced: they must not count again when that
- * is deleted.
+ * Removes processed request annotations, and lifecycle records that an HAResource has superseded. Otherwise they would
+ * take effect again when the HAResource is deleted.
  */
 export function spentLifecycles({ guests, resources }: ClusterObjects): Write[] {
   const underHa = new Map(resources.map((resource) => [resource.metadata.name, resource]));

@@ -4,10 +4,10 @@ import { reportsIn } from "./live-moves.ts";
 
 type Reports = ReturnType<typeof reportsIn>;
 
-/** By namespace. Only the leading replica has them. */
+/** Namespace -> the last migration reports that the leader has counted. */
 const seen = new Map<string, Reports>();
 
-/** Counts what is new in the reports. What a new leader finds, its predecessor has counted. */
+/** Adds the progress since the last call to the metrics. A new leader's first call only sets the baseline. */
 export function countLiveMoves(namespace: string, leases: readonly Lease[]): void {
   const reports = reportsIn(leases).filter(({ node, source }) => node === source);
   const earlier = seen.get(namespace) ?? reports;

@@ -24,7 +24,7 @@ interface Report extends MoveReport {
   readonly isHeld: boolean;
 }
 
-/** Undefined: the agent is of a release without live migration. */
+/** Parses a Lease's live migration reports. Undefined if the agent is too old for live migration. */
 const reportsOf = onceForEach((lease: Lease): Report[] | undefined => {
   const node = nodeOfLease(lease.metadata.name) ?? "";
   const isHeld = isAgentOf(node, leaseHolder(lease));
@@ -32,7 +32,7 @@ const reportsOf = onceForEach((lease: Lease): Report[] | undefined => {
   return moves && [...moves].map(([guest, report]) => ({ ...report, guest, node, isHeld }));
 });
 
-/** However old the Leases are, and whoever holds them: a handover stays true. */
+/** All live migration reports, even from stale or taken Leases, because a handover is irreversible. */
 export const reportsIn = onceForEach((leases: readonly Lease[]): readonly Report[] =>
   leases.flatMap((lease) => reportsOf(lease) ?? []),
 );
@@ -40,7 +40,7 @@ export const reportsIn = onceForEach((leases: readonly Lease[]): readonly Report
 /** The live migrations of a cluster at one moment. */
 export class LiveMoves {
   readonly #objects: Objects;
-  /** By guest. */
+  /** Guest -> the reports of its unfinished live migrations. */
   readonly #reports: ReadonlyMap<string, readonly Report[]>;
 
   constructor(objects: Objects) {
@@ -49,23 +49,23 @@ export class LiveMoves {
     this.#reports = Map.groupBy(open, ({ guest }) => guest);
   }
 
-  /** The node's process of the guest does not run yet, or will never run again. */
+  /** Whether the guest's process on the node is paused: a target before it resumes, or a source after handover. */
   standsStill(guest: string, node: string): boolean {
     const report = this.#reports.get(guest)?.find((each) => each.node === node);
     if (report === undefined) return false;
     return report.source === node ? this.#isHandedOver(report) || this.#isPast(report) : report.phase !== "Resumed";
   }
 
-  /** @param runsOn the nodes on which it runs */
+  /** The guest's pending handover and receiving nodes. `runsOn` lists the nodes that report it running. */
   ofGuest({ metadata, status }: Guest, runsOn: readonly string[] = []): Pick<GuestView, "arrival" | "incomingOn"> {
     const reports = this.#reports.get(metadata.name);
     if (reports === undefined) return {};
     const waiting = reports.filter(({ phase, isHeld }) => isHeld && (phase === "Incoming" || phase === "Complete"));
     const incoming = waiting.length > 0 && { incomingOn: waiting.map(({ node }) => node) };
-    // Only the node that has a guest can give it away.
+    // Only the bound node can hand a guest over.
     const sent = reports.find(({ node, source }) => node === source && node === status?.nodeName);
     const isNew = sent !== undefined && sent.guestUid === metadata.uid && !this.#isPast(sent);
-    // A Lease from a backup may tell of a handover that is long over.
+    // A Lease restored from a backup may report an obsolete handover.
     if (!isNew || !this.#isHandedOver(sent) || runsOn.some((node) => node !== sent.target)) return { ...incoming };
     const { source, target, run } = sent;
     return { ...incoming, arrival: { source, target, run, armed: this.#at(target, sent)?.armed === true } };
@@ -82,7 +82,7 @@ export class LiveMoves {
     return lease !== undefined && reportsOf(lease) !== undefined;
   }
 
-  /** If the reporter's host is gone by a proof of time, the guest does not run there. */
+  /** Whether a timed fence of the reporting node proves that the migrating guest does not run there. */
   #isLeft(report: Report): boolean {
     const { node, source, armed } = report;
     if (node === source) return this.#isPast(report);
@@ -94,13 +94,13 @@ export class LiveMoves {
     return sent.phase === "HandedOver" || this.#at(sent.target, sent)?.phase === "Resumed";
   }
 
-  /** The Guest has its run, or a later one. */
+  /** Whether the Guest's status already has the migration's run number, or a later one. */
   #isPast({ guest, run }: Report): boolean {
     const { status } = this.#objects.guests.find(({ metadata }) => metadata.name === guest) ?? {};
     return (status?.run?.number ?? 0) >= run;
   }
 
-  /** What a node says of the same attempt. */
+  /** The given node's report of the same migration attempt. */
   #at(node: string, report: Report): Report | undefined {
     return this.#reports.get(report.guest)?.find((other) => other.node === node && isSameMove(other, report));
   }
@@ -112,7 +112,7 @@ export function insistsOnLive({ spec }: Migration): boolean {
 
 type Figures = Pick<MigrationStatus, "phase" | "progress" | "downtimeMilliseconds">;
 
-/** The figures of the source's report. Those that were shown stay when the report goes. */
+/** A Migration's phase, progress and downtime from the source's report. The last two persist after it is removed. */
 export function figuresOf(report: MoveReport | undefined, before: MigrationStatus | undefined): Figures {
   const { phase, bytes, total = 0, bytesPerSecond } = report ?? {};
   const downtimeMilliseconds = report?.downtimeMilliseconds ?? before?.downtimeMilliseconds;

@@ -31,7 +31,7 @@ export class CrmMetrics {
     for (const event of events) this.#count(event, events, cutAt);
   }
 
-  /** After `count` has had the events of the step. */
+  /** Updates the gauges and recovery times. Call it after `count` for the same step. */
   step(result: CrmStepResult, view: CrmView, now: Milliseconds): void {
     const namespace = this.#namespace;
     if (!shown.has(namespace)) for (const outcome of ["Fenced", "Cancelled"]) fences.inc({ namespace, outcome }, 0);
@@ -39,7 +39,7 @@ export class CrmMetrics {
     this.#started(result.state, now);
   }
 
-  /** Their conditions are read at a scrape. */
+  /** Stores the objects whose conditions the gauges read at scrape time. */
   show(resources: readonly HAResource[], guests: readonly Guest[] = []): void {
     shownGuests.set(this.#namespace, guests);
     shownResources.set(this.#namespace, resources);
@@ -78,7 +78,7 @@ export class CrmMetrics {
         break;
       }
       case "guest.recover.no-target":
-        // Tried again in every step, refused once.
+        // This event repeats in every step, but is counted once per recovery.
         if (!this.#stranded.has(subject)) refused.inc({ namespace, reason: "NoRecoveryNode" });
         this.#stranded.add(subject);
         break;

@@ -1,4 +1,4 @@
-/** How far a Migration is, why it waits or failed, and what a person can do. Pure. */
+/** Derives a Migration's state, reason and message, including the remedy for a failure. Pure. */
 import {
   GUEST_SHUT_DOWN,
   type HAResource,
@@ -19,14 +19,14 @@ export interface MigrationVerdict {
   readonly state: NonNullable<MigrationStatus["state"]>;
   readonly reason: string;
   readonly message: string;
-  /** Of the copy that a forced Migration would start from. */
+  /** The age of the copy from which a forced Migration would start the guest. */
   readonly ageOfDataSeconds?: number;
 }
 
 export interface MigrationFacts {
   readonly objects: ClusterObjects;
   readonly state: CrmState;
-  /** By the step that made `state`. */
+  /** The requests refused by the step that produced `state`. */
   readonly refused: readonly RefusedRequest[];
 }
 
@@ -34,18 +34,18 @@ export function uidOf({ metadata }: Migration): string {
   return metadata.uid ?? metadata.name;
 }
 
-/** Its guest moves for it, or has moved. */
+/** Whether the CRM has issued the move command for this Migration. */
 export function hasBegun(migration: Migration, { guests }: CrmState): boolean {
   const record = named(guests, migration.spec.guestName);
   return migration.status?.state === "Running" || record?.command.request === uidOf(migration);
 }
 
-/** Nothing that was asked for is missing in this cluster or in this version. */
+/** Whether the Migration's guest and target exist and permit the move. */
 export function isPossible(migration: Migration, objects: ClusterObjects): boolean {
   return objection(migration, objects) === undefined;
 }
 
-/** @param first of all open Migrations of the guest: the only one that may move it */
+/** Evaluates a Migration. `first` is the head of the guest's queue, the only Migration that may move it. */
 export function verdictOf(migration: Migration, first: Migration, facts: MigrationFacts): MigrationVerdict {
   const { objects, state } = facts;
   const record = named(state.guests, migration.spec.guestName);
@@ -60,7 +60,7 @@ export const waits = (reason: string, message: string): MigrationVerdict => ({ s
 export const runs = (reason: string, message: string): MigrationVerdict => ({ state: "Running", reason, message });
 export const failed = (reason: string, message: string): MigrationVerdict => ({ state: "Failed", reason, message });
 
-/** What is wrong with the Migration itself, whatever its guest does. */
+/** The failure of a Migration whose guest or target is missing or unsuitable, whatever the guest's state. */
 export function objection({ spec }: Migration, objects: ClusterObjects): MigrationVerdict | undefined {
   const { guests, nodes } = objects;
   const { guestName: guest, targetNodeName: target } = spec;
@@ -83,7 +83,7 @@ export function objection({ spec }: Migration, objects: ClusterObjects): Migrati
   );
 }
 
-/** The first of its guest, which has not begun to move. */
+/** Evaluates a Migration that is first in its guest's queue, but has not begun. */
 function atItsTurn(
   migration: Migration,
   record: GuestRecord | undefined,
@@ -124,7 +124,7 @@ export function inError(guest: string): MigrationVerdict {
   );
 }
 
-/** It has begun: its guest moves, starts on the target, or went another way. */
+/** Evaluates a Migration that has begun: the guest is moving, has reached the target, or failed to. */
 function underWay(migration: Migration, record: GuestRecord | undefined, objects: ClusterObjects): MigrationVerdict {
   const { guestName: guest, targetNodeName: target } = migration.spec;
   if (record === undefined)
@@ -165,7 +165,7 @@ function underWay(migration: Migration, record: GuestRecord | undefined, objects
   return failed("MoveFailed", `"${guest}" did not get to ${target}: ${now}${why}; see kubectl quorate why ${guest}`);
 }
 
-/** The guest belongs to the target. The Migration has succeeded only when the guest is there as it shall be. */
+/** Evaluates a Migration whose guest is bound to the target. It succeeds once the guest has its requested state. */
 export function atTarget(migration: Migration, record: GuestRecord): MigrationVerdict {
   const { guestName: guest, targetNodeName: target } = migration.spec;
   const arrived = (message: string): MigrationVerdict => ({ state: "Succeeded", reason: "Arrived", message });
@@ -200,8 +200,8 @@ export function atTarget(migration: Migration, record: GuestRecord): MigrationVe
 }
 
 /**
- * The same for a guest without HA. An agent of an earlier release starts it without an answer, and a failed start
- * leaves it stopped.
+ * Like `atTarget`, for a guest without HA. Older agents start it without writing a result, and a failed start leaves it
+ * stopped.
  */
 export function arrivedWithoutHa(
   migration: Migration,
@@ -211,7 +211,7 @@ export function arrivedWithoutHa(
   const { guestName: guest, targetNodeName: target } = migration.spec;
   const { state, lastNodeName, migrationUid, commandResult } =
     guests.find(({ metadata }) => metadata.name === guest)?.status ?? {};
-  // After a handover, the Guest says so before the target has resumed it.
+  // In a live migration, the Guest shows Running on the target before the target has resumed it.
   if (state === "Running" && lastNodeName === target && migration.status?.mode !== "Live")
     return { state: "Succeeded", reason: "Arrived", message: `"${guest}" runs on ${target}` };
   const hasFailed = commandResult?.nodeName === target && commandResult.outcome !== "Ok";
@@ -230,7 +230,7 @@ function orRelocate(byPolicy: boolean): string {
     : `It was left alone. ${remedy}, or with onLiveUnavailable: Relocate`;
 }
 
-/** Why the target was refused, in words. */
+/** The message for a refused Migration, with its remedy. */
 export function refusal(
   { spec: { guestName: guest, targetNodeName: target } }: Migration,
   { refusal, because }: Omit<RefusedRequest, "id">,
@@ -254,7 +254,7 @@ export function refusal(
   }
 }
 
-/** Undefined: the guest is not under HA. */
+/** The guest's HAResource, or undefined if it is not under HA. */
 export function resourceOf(guest: string, { resources }: ClusterObjects): HAResource | undefined {
   return resources.find(({ metadata }) => metadata.name === guest);
 }

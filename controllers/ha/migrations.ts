@@ -38,7 +38,7 @@ export function expired(objects: ClusterObjects, wallMs: number): Migration[] {
   });
 }
 
-/** A guest is not started for a Migration that has ended, or was deleted. */
+/** Clears Guest.status.migrationUid once that Migration has ended or is deleted, so that it triggers no start. */
 export function spentStarts({ guests, migrations }: ClusterObjects): Write[] {
   const open = new Set(migrations.filter((migration) => !isEnded(migration)).map(uidOf));
   return guests.flatMap(({ metadata, status }) => {
@@ -50,14 +50,13 @@ export function spentStarts({ guests, migrations }: ClusterObjects): Write[] {
 }
 
 /**
- * The Migrations of a cluster, for the replica that leads. All is found anew from the objects and the CRM's records,
- * except the end of a Migration: it is remembered until the caches show it. So a lagging cache, or a failed write,
- * never begins a move again.
+ * The leader's handling of Migrations. Their state is derived from the objects and the CRM's records. Only final
+ * statuses are kept in memory until the cache shows them, so that a lagging cache or failed write never repeats a move.
  */
 export class Migrations {
   readonly #ended = new Map<string, MigrationStatus>();
 
-  /** Moves that can begin now, and moves to take back because their Migration was deleted. */
+  /** Requests for the moves that can begin, and cancellations for deleted Migrations. */
   requests(objects: ClusterObjects, state: CrmState): GuestRequest[] {
     const begin = this.#queues(objects, state).flatMap(([first]) =>
       first !== undefined && mayBegin(first, objects, state) ? [requestOf(first)] : [],
@@ -65,7 +64,7 @@ export class Migrations {
     return [...cancelRequests(objects, state), ...begin];
   }
 
-  /** The view for the step. It names the node that a guest is forced to. */
+  /** Returns the view with `forcedTo` set for each guest whose forced Migration may proceed. */
   steer(facts: ForceFacts): CrmView {
     let { view } = facts;
     for (const [{ spec }, { recovers }] of this.#forced(facts)) {
@@ -82,7 +81,7 @@ export class Migrations {
     return new Map(firsts.map((migration) => [migration, forcedVerdict(migration, facts)]));
   }
 
-  /** What each open Migration says of itself, where that changed. @param refused by the step that made `state` */
+  /** The status writes of unfinished Migrations that changed. `refused` comes from the step just run. */
   writes(facts: ForceFacts, refused: readonly RefusedRequest[]): Write[] {
     const { objects, state } = facts;
     const forced = this.#forced(facts);
@@ -113,8 +112,8 @@ export class Migrations {
   }
 
   /**
-   * The open Migrations of each guest: the one that has begun, then those with force, then the others, each by age. The
-   * others would wait for a dead node for ever.
+   * Each guest's unfinished Migrations: the running one, then forced ones, then the rest, each by age. Forced ones go
+   * first because the rest would wait for a dead node forever.
    */
   #queues(objects: ClusterObjects, state: CrmState): Migration[][] {
     const open = objects.migrations.filter((migration) => !isEnded(migration) && !this.#ended.has(uidOf(migration)));
@@ -124,7 +123,7 @@ export class Migrations {
   }
 }
 
-/** `completionTime` has whole seconds, so the wait is up to one shorter. */
+/** How long a finished Migration waits for its downtime figure. Rounding of `completionTime` can take 1 s off. */
 const DOWNTIME_WITHIN_MS = 3_000;
 
 const OWNED = [
@@ -148,7 +147,7 @@ function sourceReport({ sourceNodeName }: MigrationStatus, { spec }: Migration, 
     .find(({ uid, run }) => (isMoving ? uid === record?.command.uid : run === record?.arrivedRun));
 }
 
-/** Adds how the guest moves, and the figures of a live migration. */
+/** Adds a live migration's mode and progress to the status, or the reason why the move is not live. */
 function withMode(status: MigrationStatus, migration: Migration, facts: ForceFacts): MigrationStatus {
   const record = named(facts.state.guests, migration.spec.guestName);
   const isMoving = record?.command.request === uidOf(migration);
@@ -161,9 +160,7 @@ function withMode(status: MigrationStatus, migration: Migration, facts: ForceFac
   return { ...status, mode: "Live", ...figures, ...shown };
 }
 
-/**
- * The target may report the guest before the source reports the downtime. Undefined: the end waits briefly for that.
- */
+/** Adds a live migration's downtime. Returns undefined to delay the final status briefly until that is reported. */
 function withDowntime(status: MigrationStatus, migration: Migration, facts: ForceFacts): MigrationStatus | undefined {
   if (status.state !== "Succeeded" || status.mode !== "Live" || status.downtimeMilliseconds !== undefined)
     return status;
@@ -174,10 +171,7 @@ function withDowntime(status: MigrationStatus, migration: Migration, facts: Forc
   return report !== undefined && isRecent ? undefined : status;
 }
 
-/**
- * The condition that says why a running machine is stopped for its move. It is found when the restart begins, and then
- * kept.
- */
+/** The condition Live=False, which explains why a machine is restarted for its move. Computed once, then kept. */
 function notLive({ metadata, spec, status }: Migration, isMoving: boolean, { view, wallMs }: ForceFacts): Condition[] {
   if (!isMoving || status?.mode === "Relocate") return status?.conditions?.filter(({ type }) => type === "Live") ?? [];
   const { canMoveLive, migrationPolicy, running, owner = "", result } = named(view.guests, spec.guestName) ?? {};
@@ -188,7 +182,7 @@ function notLive({ metadata, spec, status }: Migration, isMoving: boolean, { vie
   return conditionsOf([finding], status?.conditions, metadata.generation, rfc3339(wallMs));
 }
 
-/** The step had only the target to choose from, and has not taken it. */
+/** The failure of a forced Migration whose target placement has rejected. */
 function barred({ spec: { guestName, targetNodeName } }: Migration): MigrationVerdict {
   return failed(
     "TargetNotAllowed",
@@ -211,7 +205,7 @@ function requestOf(migration: Migration): GuestRequest {
   return { id: uidOf(migration), op: "move", guest, target, mode: mode === "Relocate" ? "restart" : "live" };
 }
 
-/** To delete a Migration is to cancel it. */
+/** Cancels the queued or running moves whose Migration was deleted. */
 function cancelRequests({ migrations }: ClusterObjects, { guests }: CrmState): GuestRequest[] {
   const uids = new Set(migrations.map(uidOf));
   return Object.entries(guests).flatMap(([guest, { queued, command }]) => {

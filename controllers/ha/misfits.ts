@@ -15,8 +15,8 @@ import type { ClusterObjects } from "./objects.ts";
 type Misfit = Pick<Finding, "reason" | "message">;
 
 /**
- * Tells why a guest cannot run beside the other objects of its cluster. What one object says alone is refused by its
- * schema. It is asked for every guest in every step, so what is common to all is found once.
+ * Returns a check for conflicts between a guest and other objects, which schema validation cannot detect. Shared data
+ * is computed once, because the check runs for every guest in every step.
  */
 export function misfits(objects: ClusterObjects): (guest: Guest) => Misfit | undefined {
   const claimed = new Set<string>();
@@ -33,7 +33,7 @@ export function misfits(objects: ClusterObjects): (guest: Guest) => Misfit | und
   };
 }
 
-/** What only one guest can have. */
+/** The guest's identifiers that must be unique in the cluster: its systemd unit and MAC addresses. */
 function claimsOf(guest: Guest): string[] {
   const { unit } = guest.spec.service ?? {};
   return unit === undefined ? hardwareAddresses(guest) : [unit, ...hardwareAddresses(guest)];
@@ -70,7 +70,7 @@ function unfitContainer(guest: Guest, { cluster }: ClusterObjects): Misfit | und
   return volume && { reason: "NotSupported", message };
 }
 
-/** Two guests would start, stop and answer for one unit, or take each other's packets. The older one has it. */
+/** Reports a systemd unit or MAC address that an older Guest already uses. */
 function takenByOlder(guest: Guest, guests: readonly Guest[]): Misfit | undefined {
   const { name } = guest.metadata;
   const { unit } = guest.spec.service ?? {};
@@ -96,8 +96,8 @@ function hardwareAddresses({ spec }: Guest): string[] {
 }
 
 /**
- * Of a machine, which has what it wants; for a service it is only a limit. Nothing is said while the size of a node is
- * not known: it may be the one that is large enough.
+ * Reports a virtual machine that needs more CPUs or memory than any node has. A node of unknown size is assumed to fit.
+ * Other guests are exempt, because their resources are only limits.
  */
 function tooLarge({ metadata: { name }, spec }: Guest, { nodes }: ClusterObjects): Misfit | undefined {
   if (spec.machine === undefined) return undefined;

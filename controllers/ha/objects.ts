@@ -13,7 +13,7 @@ import {
 } from "../../crds/index.ts";
 import type { Lease } from "../../lib/kube/index.ts";
 
-/** Everything of one namespace that HA decisions look at, as the watch caches hold it at one moment. Frozen objects. */
+/** An immutable snapshot of the objects in one namespace that HA decisions read. */
 export interface ClusterObjects {
   readonly cluster: Cluster;
   readonly nodes: readonly ClusterNode[];

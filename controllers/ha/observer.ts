@@ -43,7 +43,7 @@ import type { NodeObservation } from "./view.ts";
 
 export interface ObserverInput {
   readonly nodes: readonly ClusterNode[];
-  /** Guests under HA. Others that run on a host have no part in its fence. */
+  /** The HAResources. Guests without one do not affect a fence. */
   readonly resources: readonly HAResource[];
   readonly leases: readonly Lease[];
   readonly quorumOverride: boolean;
@@ -55,7 +55,7 @@ export interface ObserverInput {
   readonly votes: VotesInForce;
   /** What fence devices have confirmed to this leader, by node. */
   readonly confirmedOff?: ReadonlyMap<string, ConfirmedOff>;
-  /** Nodes that a person wants to be switched off. */
+  /** Nodes for which a user has requested a fence. */
   readonly requested?: ReadonlySet<string>;
 }
 
@@ -68,37 +68,36 @@ const SAYS_MS = 6_000;
 const ABANDONED_MS = 180_000;
 
 /**
- * Watches the Leases of one cluster on this process's own clock. Every replica watches, not only the leader. So a new
- * leader has been counting all along. A replica counts only what it saw itself.
+ * Observes one cluster's Leases on this process's monotonic clock. Every replica does so, so that a change of leader
+ * does not restart a fence proof. A replica trusts only its own observations.
  */
 export class LeaseObserver {
   readonly runTimes = new RunTimes();
   #parameters: GateParameters | undefined;
   #own: OwnTimings = new Map();
   #observations: FenceObservations = {};
-  /** The same observations, but started anew after each quorum override: time under an override proves nothing. */
+  /** The observations for fence proofs. A quorum override resets them, because time under it proves nothing. */
   #gate: FenceObservations = {};
   /** When a node was last seen as a member, by this replica. */
   readonly #lastMember = new Map<string, Milliseconds>();
-  /** Since when a node is a member with a vacated Lease, or is proven vacant. */
+  /** Node -> since when it is known to be a member that has rebooted without an agent. */
   #vacantSince = new Map<string, Milliseconds>();
   #overriddenAt: Milliseconds | undefined;
   /** Node -> when it was last seen in `mayRunOverride`. Time before that proves nothing about it. */
   readonly #overriddenUntil = new Map<string, Milliseconds>();
   #verdict = "";
   readonly #beats = new Map<string, LeaseBeat>();
-  /** Node -> when its beat was last seen to go down. */
+  /** Node -> a description of the last decrease of the uptime in its Lease, which indicates an etcd restore. */
   readonly #wentDown = new Map<string, string>();
-  /** What live agents say about a store that went back. */
+  /** The etcd restores that live agents report. */
   #reportedReturns: readonly string[] = [];
-  /** When an agent's beat was last seen to change. */
+  /** Node -> when the uptime in its Lease last changed. */
   readonly #beatAt = new Map<string, Milliseconds>();
 
   /**
-   * New timings begin the observation anew: what was judged by shorter ones is forgotten.
-   * @param parameters undefined: there are no valid timings, and nothing can be proven
-   * @param own timings of single nodes whose hosts may live on for longer. Undefined for a node that must not be
-   * fenced, because nobody knows for how long. These do not affect the observation of other nodes.
+   * Sets the fence timings. A change of `parameters` discards all observations.
+   * @param parameters undefined if there are no valid timings, which disables fencing
+   * @param own overrides for nodes that may survive longer. An undefined entry disables fencing of that node.
    */
   setTimings(parameters: GateParameters | undefined, own: OwnTimings = new Map()): void {
     this.#own = own;
@@ -108,7 +107,7 @@ export class LeaseObserver {
     this.#gate = {};
   }
 
-  /** Takes in what the caches hold now. Call it often: only what was looked at counts as seen. */
+  /** Samples the cached Leases. Call it often, because a gap between samples restarts fence proofs. */
   observe(input: ObserverInput, now: Milliseconds): void {
     const parameters = this.#parameters;
     if (input.quorumOverride) this.#overriddenAt = now;
@@ -145,19 +144,19 @@ export class LeaseObserver {
     return parameters !== undefined && isProvenVacant(observations, node, now, parameters);
   }
 
-  /** Signs that the store went back in time, one word for each. A later return has other signs. */
+  /** Evidence of etcd restores. Each restore produces different strings. */
   get returns(): readonly string[] {
     return [...this.#wentDown.values(), ...this.#reportedReturns];
   }
 
-  /** The leader has settled all signs that were seen so far. */
+  /** Discards the observed evidence of an etcd restore once the leader has settled it. */
   forgetReturns(): void {
     this.#wentDown.clear();
   }
 
   /**
-   * Within one boot the beat only grows, so a lower beat is a sign. An agent also says so when it finds its own Lease
-   * older than what it wrote.
+   * Detects an etcd restore: the uptime in a Lease decreases within one boot, or an agent reports that its Lease is
+   * older than its last write.
    */
   #detectRestore(leases: readonly Lease[], spokeAt: ReadonlyMap<string, Milliseconds>, now: Milliseconds): void {
     const told: string[] = [];
@@ -176,8 +175,7 @@ export class LeaseObserver {
       if (before !== undefined && beat !== undefined && formatBeat(beat) !== formatBeat(before))
         this.#beatAt.set(node, now);
       const since = annotations[STORE_WENT_BACK_ANNOTATION];
-      // The last report of a host that died while it waited is no sign. A later write of the controllers to that Lease
-      // does not make it one.
+      // Ignore a restore reported by a host that has since died, even if the controllers updated its Lease later.
       const says = beat === undefined || now - (this.#beatAt.get(node) ?? Number.NEGATIVE_INFINITY) <= SAYS_MS;
       if (since !== undefined && says && spokeAt.has(node))
         told.push(`the agent of ${node} reports this since ${since.slice(0, 40)}`);
@@ -185,7 +183,7 @@ export class LeaseObserver {
     this.#reportedReturns = told.sort();
   }
 
-  /** The membership of the last look as one string. It differs whenever anything in the membership has changed. */
+  /** A fingerprint of the last observed membership, for detecting changes. */
   get verdict(): string {
     return this.#verdict;
   }
@@ -218,10 +216,7 @@ export class LeaseObserver {
     return this.#lastMember.get(node);
   }
 
-  /**
-   * Asks the gate about one node, with Leases that were just read from the store, because streams may be late. Nothing
-   * of this is kept: the next look uses the streams again.
-   */
+  /** Evaluates the fence gate with uncached Leases, because watches can lag. Leaves the observations unchanged. */
   confirm(node: string, input: ObserverInput, now: Milliseconds): Judgement {
     const found = input.nodes.find(({ metadata }) => metadata.name === node);
     const parameters = this.#parameters;
@@ -257,7 +252,7 @@ export class LeaseObserver {
             quorumOverride: input.quorumOverride,
             isRequested: input.requested?.has(name) === true,
           }),
-          // A person who confirms that the host is off wants the guests back.
+          // A manual power-off confirmation overrides `afterSuccess: None`.
           guestsWait: node.spec.fencing.afterSuccess === "None" && fence.confirmedBy !== BY_HAND,
         };
         return [name, spoke === undefined ? observed : { ...observed, spokeAt: spoke }];
@@ -276,9 +271,7 @@ export class LeaseObserver {
     return seen !== undefined && now - seen.changedAt >= reportFreshness;
   }
 
-  /**
-   * A person confirmed that this boot of the host is off, and its agent has been silent since then, or for long enough.
-   */
+  /** Whether a user confirmed that this boot of the host is off, and its Lease has expired. */
   #isConfirmedOff(
     { metadata: { name, annotations } }: ClusterNode,
     leases: readonly Lease[],
@@ -325,7 +318,7 @@ export class LeaseObserver {
   }
 }
 
-/** Without a question, the gate was not asked. */
+/** A fence verdict with the gate's arguments. `question` is absent if the gate was not evaluated. */
 export interface Judgement extends FenceVerdict {
   readonly question?: GateQuestion;
 }
@@ -349,9 +342,8 @@ const UNSAFE: FenceVerdict = {
 };
 
 /**
- * Reports may show a QDevice before the Cluster's status does. Then its votes count in the total, which is the safe
- * side. They are limited to what the settings ask for. Otherwise a single agent could raise the total so high that
- * nobody reaches a majority.
+ * The minimum vote total for a fence majority. To be safe, it includes QDevice votes that agents report before the
+ * Cluster's status does. Those are capped by the settings, so that one agent cannot make a majority unreachable.
  */
 function leastTotal({ byNode, leastTotal: known, qdeviceAtMost }: VotesInForce, seen: FenceObservations): number {
   const reported = Math.max(0, ...Object.values(seen).map(({ report }) => report?.qdeviceVotes ?? 0));
@@ -367,7 +359,7 @@ interface Samples {
 /** Cached for each list of Leases. The cache makes a new list with each change. */
 const sampled = new WeakMap<readonly Lease[], { readonly of: readonly ClusterNode[]; readonly is: Samples }>();
 
-/** What the Leases say of each node that is declared. */
+/** Parses the Lease of each ClusterNode. The result is cached. */
 function samplesOf(input: ObserverInput): Samples {
   const known = sampled.get(input.leases);
   if (known?.of === input.nodes) return known.is;
@@ -386,7 +378,7 @@ function readSamples({ nodes, leases, resources }: ObserverInput): Samples {
   };
 }
 
-/** Ids as corosync knows them: those that were published for the names. */
+/** Corosync node ID -> node name, from the ClusterNodes' status. */
 function namesById(nodes: readonly ClusterNode[]): Map<number, string> {
   return new Map(
     nodes.flatMap(({ metadata: { name }, status }) =>
@@ -420,13 +412,12 @@ function sample(
   return { node, token, holder, runsGuests, beat, ...(report === undefined ? {} : { report: named(report, names) }) };
 }
 
-/** The age of an answer when an agent of an earlier version does not say it. Such an agent reports no older answers. */
+/** The age assumed for a membership report from an older agent that omits it. Such agents report nothing older. */
 const UNKNOWN_AGE_MS = 3_000;
 
 /**
- * The membership that an agent reported, as names. The names are those of its own corosync, or else the names that the
- * ids have here. An id alone does not identify a node: a ClusterNode that was made anew has another id than its host.
- * So a member without a known name may be any node.
+ * Converts a membership report to node names. Prefers the names from the reporter's corosync, because a recreated
+ * ClusterNode can have a different ID than its host. Sets `hasUnnamed` if a member cannot be identified.
  */
 function named(report: NodeMembership, names: ReadonlyMap<number, string>): MembershipReport {
   const { ageMilliseconds = UNKNOWN_AGE_MS, ringId, quorate, qdeviceVotes, contactMilliseconds, silences } = report;

@@ -1,7 +1,4 @@
-/**
- * The input of a step from the objects alone, for those who watch no Leases: the first placement, and the plugin's
- * explanations. Pure.
- */
+/** Builds a step's input without observing Leases, for initial placement and the plugin's explanations. Pure. */
 import {
   type ClusterNode,
   findCondition,
@@ -16,13 +13,13 @@ import type { ClusterObjects } from "./objects.ts";
 import type { CrmState, CrmView } from "./step/index.ts";
 import { crmView, type NodeObservation } from "./view.ts";
 
-/** The view has every guest, also those without a node or an HAResource. */
+/** Derives the CRM's state and view from the objects. Includes guests without a node or an HAResource. */
 export function onRecord(stored: ClusterObjects, wallMs: number): { state: CrmState; view: CrmView } {
   const resources = new Map(resourcesOf(stored).map((resource) => [resource.metadata.name, resource]));
   const objects = {
     ...stored,
     nodes: stored.nodes.map(withMaintenance),
-    // Without the ages of Leases, the guests that they name prove nothing.
+    // The Leases' guest lists are unusable without knowing whether they are fresh.
     leases: [],
     guests: stored.guests.map((guest) => ({ ...guest, status: { nodeName: "", ...guest.status } })),
     resources: stored.guests.map((guest) => resources.get(guest.metadata.name) ?? unplaced(guest)),
@@ -41,7 +38,7 @@ export function onRecord(stored: ClusterObjects, wallMs: number): { state: CrmSt
   return { state: stateOnRecord(objects, {}, 0), view };
 }
 
-/** The state follows the wish a moment later. */
+/** Treats a node as in maintenance as soon as that is requested, since its status follows shortly. */
 function withMaintenance(node: ClusterNode): ClusterNode {
   const isAsked = wantsMaintenance(node) && node.status?.state === "Online";
   return isAsked ? { ...node, status: { ...node.status, state: "Maintenance" } } : node;
@@ -53,7 +50,7 @@ function observationOf(node: ClusterNode): NodeObservation {
   return { member, agentAlive, fence: { proven: false, reasons: [] } };
 }
 
-/** The CRM notes at the guests of a node when it lost that node. */
+/** When the CRM lost contact with the node, according to the condition Ready of one of its guests. */
 function lostAt(node: string, guests: readonly Guest[]): number | undefined {
   const lost = guests.find(
     (guest) => guest.status?.lastNodeName === node && findCondition(guest, "Ready")?.reason === NOT_CONFIRMED,

@@ -1,7 +1,4 @@
-/**
- * Remembers the result for each object of a cache. Those are frozen, and a change makes a new one. Tests may change
- * theirs in place.
- */
+/** Memoizes `read` per frozen object, such as a cache entry. Mutable objects, as in tests, are read every time. */
 export function onceForEach<K extends object, V>(read: (object: K) => V): (object: K) => V {
   const results = new WeakMap<K, { readonly result: V }>();
   return (object) => {

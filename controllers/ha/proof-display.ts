@@ -4,10 +4,7 @@ import { applyStatus, identityOf, type Write } from "../../lib/kube/index.ts";
 import { named } from "../../lib/named.ts";
 import type { CrmState, CrmView, Milliseconds, NodeState } from "./step/index.ts";
 
-/**
- * The reasons contain milliseconds and change at every look. They are written no more often than a person can read
- * them.
- */
+/** The minimum interval between writes of a node's proof reasons, whose millisecond counts change constantly. */
 const SHOWN_EVERY_MS = 2_000;
 const REASONS_LIMIT = 16;
 const REASON_LIMIT = 512;
@@ -42,7 +39,7 @@ export function proofWrite(
   return { node: due.metadata.name, write };
 }
 
-/** No reasons for a member, or for a node that need not be fenced. */
+/** The fence progress to display. Empty for a member, or a node that need not be fenced. */
 function proofReasons(node: string, state: CrmState, view: CrmView): readonly string[] {
   const seen = named(view.nodes, node);
   const known = named(state.nodes, node)?.state;

@@ -1,4 +1,4 @@
-/** What is said of an HAResource before anything is decided of its guest. Pure. */
+/** The status of an HAResource whose guest the CRM has not adopted yet. Pure. */
 import { findCondition, HA_RESOURCES, type HAResource, isJustCreated, MANAGERS } from "../../crds/index.ts";
 import { applyStatus, identityOf, type Write } from "../../lib/kube/index.ts";
 import { named } from "../../lib/named.ts";
@@ -9,14 +9,14 @@ import type { CrmState } from "./step/index.ts";
 
 const MESSAGE_LIMIT = 1024;
 
-/** Nothing was ever decided of its guest. */
+/** Whether the CRM has yet to take the HAResource's guest under HA. */
 export function isQueued({ status }: Pick<HAResource, "status">): boolean {
   return status?.state === undefined || status.state === "Queued";
 }
 
 /**
- * Says why a guest is not under HA yet. Of those that were taken under HA the CRM's record goes on.
- * @param state what was decided just now: the objects do not show it yet
+ * Status writes that explain why guests are not under HA yet.
+ * @param state the latest step's state, which the objects do not show yet
  */
 export function queuedWrites(objects: ClusterObjects, state: CrmState, quorate: boolean, wall: string): Write[] {
   const lacking = new Map(complaints(objects).map((complaint) => [complaint.resource.metadata.name, complaint]));
@@ -41,9 +41,8 @@ function waiting(quorate: boolean): Pick<Finding, "reason" | "message"> {
 }
 
 /**
- * Of the very revision that was looked at: a leader may have taken the guest under HA since, and what it wrote is its
- * memory.
- * @returns undefined where it says so already
+ * Writes the state Queued, or returns undefined if nothing changed. The resourceVersion precondition protects a record
+ * that a leader may have written since.
  */
 export function queuedWrite(resource: HAResource, ready: Finding, wall: string): Write | undefined {
   const { status, metadata } = resource;

@@ -18,25 +18,25 @@ import { answerOf, type CrmEffect, type CrmStepResult, type CrmView, type GuestR
 
 /** What is known of a guest in addition to its record. */
 export interface GuestObservation {
-  /** Undefined: it is gone. */
+  /** The Guest, or undefined if it was deleted. */
   readonly guest: Guest | undefined;
-  /** The nodes whose agents say that it has a process there. */
+  /** The nodes whose agents report a process of the guest. */
   readonly runsOn: readonly string[];
-  /** The agent of its node is heard, so its reports still hold. */
+  /** The agent of the guest's node is responsive, so its reports are current. */
   readonly heard: boolean;
-  /** No agent reports its node as a member, and its own agent is silent. */
+  /** The guest's node is not a member, and its agent is unresponsive. */
   readonly lost?: boolean;
-  /** Its mirror keeps it stopped, since the peer is its primary. */
+  /** This site is the standby of the guest's mirror, so the guest stays stopped. */
   readonly isStandby?: boolean;
-  /** Why its agent would refuse any start. */
+  /** Why the agent would refuse to start the guest. */
   readonly hold?: Pick<Finding, "reason" | "message">;
-  /** Its condition Fresh, for this record. */
+  /** Computes the HAResource's condition Fresh. */
   readonly fresh?: (resource: HAResource, record: GuestRecord) => Finding | undefined;
 }
 
 /**
- * The sight of each guest of a round.
- * @param settled the leader has listened long enough to call an agent silent
+ * Returns a lookup of each guest's observed state for one round.
+ * @param settled the leader has observed Leases long enough to identify unresponsive agents
  */
 export function observationOf(
   objects: ClusterObjects,
@@ -90,7 +90,7 @@ export function takesGuests({ nodes }: CrmView, name: string): boolean {
   return node?.member === true && node.agentAlive && !node.maintenance && node.leaving !== true;
 }
 
-/** @param message replaces the message of the condition; empty: the condition has its own message */
+/** Computes an HAResource's condition Ready. A non-empty `message` replaces the default message. */
 export function readiness(
   { metadata, spec, status }: HAResource,
   record: GuestRecord,
@@ -131,7 +131,7 @@ export function readiness(
   return finding("True", state, `${state} on ${node}`);
 }
 
-/** That it was stopped has been answered; somebody may have started it since. */
+/** The condition Ready of a guest in state `Stopped`, which may have been started manually since. */
 function stopped(
   finding: (ready: Finding["status"], reason: string, text: string) => Finding,
   seen: GuestState | undefined,
@@ -147,10 +147,9 @@ function stopped(
 type SetResource = Extract<CrmEffect, { type: "setResource" }>;
 
 /**
- * Guests start, end and fall silent without any decision. Then the Ready condition no longer holds. The same is true
- * after an edit that leads to no decision, such as another `maxRestarts`: whoever waits for it looks at
- * `observedGeneration`. The records of such guests are written again, unchanged, so that the conditions are renewed.
- * @param findings of each type, what holds now; undefined: the condition goes
+ * Rewrites unchanged records whose conditions or `observedGeneration` are stale. That happens when a guest's observed
+ * state or its spec changes without causing a decision.
+ * @param findings the current condition of each type. Undefined removes the condition.
  */
 export function outdated(
   objects: ClusterObjects,

@@ -3,13 +3,12 @@ import { QuorateError } from "../../lib/errors.ts";
 import type { KubeApi } from "../../lib/kube/index.ts";
 import type { ClusterObjects } from "./objects.ts";
 
-/** The kinds from which the records are rebuilt, and which are compared after the store went back in time. */
+/** The objects from which the CRM rebuilds its records, and which it rereads after an etcd restore. */
 export type OnRecord = Pick<ClusterObjects, "cluster" | "nodes" | "guests" | "resources">;
 
 /**
- * Reads the objects from the API server itself. Each cache has its own stream, and each stream may be late. Together
- * they can show a state that never existed, such as the binding of a recovery without its record. And after the store
- * went back, a stream may still show the state from before.
+ * Reads the objects directly from the API server. Watches lag independently, so the caches can show a state that never
+ * existed. After an etcd restore, they may also still show the state before it.
  * @throws QuorateError ClusterGone
  */
 export async function readOnRecord(

@@ -15,9 +15,8 @@ import { type GuestObservation, readiness } from "./readiness.ts";
 import { answerOf, type GuestRecord, type Milliseconds, type NodeRecord, type NodeState } from "./step/index.ts";
 
 /**
- * The record of a guest, read from HAResource.status by a CRM that begins. Undefined when nothing was decided yet, or
- * when the guest was ignored: then it is adopted anew, unguarded. Times that other hosts wrote are not used: `since`
- * begins now.
+ * Rebuilds a guest's record from HAResource.status. Undefined for a queued or ignored guest, which is later adopted as
+ * unguarded. `since` restarts at `now`, because other hosts' timestamps are not trusted.
  */
 export function guestRecordOf(
   resource: AnyResource,
@@ -55,7 +54,7 @@ export function guestRecordOf(
   };
 }
 
-/** HAResource -> uid of its result, where that is no answer to its current command. */
+/** HAResource -> the UID of its result, if that does not belong to its current command. */
 export function spentResults(resources: readonly HAResource[]): ReadonlyMap<string, string> {
   return new Map(
     resources.flatMap(({ metadata, status }) => {
@@ -65,10 +64,7 @@ export function spentResults(resources: readonly HAResource[]): ReadonlyMap<stri
   );
 }
 
-/**
- * Everything that the answer changes is on record already. Without this check, each new leader would write every guest
- * once for nothing.
- */
+/** Whether the status already reflects a successful start. Saves a new leader from rewriting every HAResource. */
 function isTakenIn(status: HAResourceStatus): boolean {
   const { state, guarded, attempts, lastFailover, message } = status;
   return (
@@ -82,13 +78,13 @@ function isTakenIn(status: HAResourceStatus): boolean {
   );
 }
 
-/** The result, where it is an answer to the command beside it. */
+/** The status's result, if it belongs to the current command. */
 function answerIn({ nodeName: node, command, result }: HAResourceStatus): HAResourceStatus["result"] {
   if (node === undefined || command === undefined) return undefined;
   return answerOf({ node, command }, result) === undefined ? undefined : result;
 }
 
-/** The state of a node, read from ClusterNode.status by a CRM that begins. Undefined for a node that was never seen. */
+/** The node's stored state, for a new leader. Undefined for a node that was never observed. */
 export function nodeStateOf(node: ClusterNode): NodeState | undefined {
   return node.status?.state;
 }
@@ -122,7 +118,7 @@ export interface FailoverNotes {
   readonly lossless?: boolean;
 }
 
-/** What an HAResource and the lifecycle of a Guest both keep of a record. */
+/** The fields of a guest's record that both HAResource.status and Guest.status.lifecycle store. */
 export function recordStatus(record: GuestRecord, before: HAResourceStatus | undefined, wall: string): GuestLifecycle {
   const moved = before?.state !== record.state || before.nodeName !== record.node;
   return {
@@ -192,7 +188,7 @@ export function readyOf(resource: HAResource, record: GuestRecord, observed: Gue
   return readiness(resource, record, observed, describe(resource, record));
 }
 
-/** What failed, and what the user has to do. */
+/** The reason and message of the condition Error, including the remedy. */
 function givenUp(
   { metadata, status }: HAResource,
   { triedNodes, node, crashed }: GuestRecord,
@@ -209,7 +205,7 @@ function givenUp(
     result?.outcome === "Ok" || result?.message === undefined ? "" : ` (${result.message.trim().slice(-500)})`;
   const patch = (state: string) =>
     `kubectl patch haresource ${name} -n ${namespace} --type=merge -p '{"spec":{"state":"${state}"}}'`;
-  // Only an administrator of all of Kubernetes may do that: crds/admission/guest-binding.yaml.
+  // Only a Kubernetes cluster administrator may change a binding: see crds/admission/guest-binding.yaml.
   const bindTo = (place: string) =>
     `kubectl patch guest ${name} -n ${namespace} --subresource=status --type=merge -p '{"status":{"nodeName":"${place}"}}'`;
   const out = `${patch("Disabled")}; wait for status.state Stopped; ${patch("Started")}`;

@@ -1,10 +1,8 @@
-/**
- * A backup may say that a host is off which has come back since. So no such word outlives a restore of the store. Pure.
- */
+/** Invalidates power-off confirmations after an etcd restore, because the hosts may have returned since. Pure. */
 import { CLUSTER_NODES, type ClusterNode, HOST_OFF_ANNOTATION, MANAGERS } from "../../crds/index.ts";
 import { patch, type Write } from "../../lib/kube/index.ts";
 
-/** Takes back what a person has confirmed, and the proofs of earlier fences. */
+/** Removes manual power-off confirmations and stored fence proofs from all nodes. */
 export function withdrawnConfirmations(nodes: readonly ClusterNode[]): Write[] {
   return nodes.flatMap(({ metadata, status }) => {
     const word = { metadata: { annotations: { [HOST_OFF_ANNOTATION]: null } } };

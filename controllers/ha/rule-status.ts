@@ -73,7 +73,7 @@ function ruleFinding(rule: ResolvedRule, objects: ClusterObjects, dropped: reado
   };
 }
 
-/** What a group is, and which of its nodes do not exist. */
+/** An HAGroup's status: its nodes, the guests that use it, and any nodes that do not exist. */
 export function groupStatus(group: ResolvedGroup, objects: ClusterObjects, wall: string): HAGroupStatus {
   const { generation, name } = group.metadata;
   const users = objects.resources.filter(({ spec }) => spec.groupName === name).map(({ metadata }) => metadata.name);
@@ -145,7 +145,7 @@ function unknownNames(rule: ResolvedRule, objects: ClusterObjects): string[] {
   ];
 }
 
-/** @param field what has `nodes` and `nodeSelectors` */
+/** Messages about missing nodes. `field` is the path of the object with `nodes` and `nodeSelectors`. */
 function nodeProblems(nodes: readonly NodePriority[], field: string, objects: ClusterObjects): string[] {
   if (nodes.length === 0) return [`${field}.nodeSelectors match no ClusterNode in this namespace`];
   const missing = nodes.filter((node) => !isThere(node, objects)).map(({ name }) => name);

@@ -5,15 +5,15 @@ import { guestsIn } from "./running.ts";
 import type { FenceObservations, MembershipView, Milliseconds } from "./step/index.ts";
 
 interface NodeTimes {
-  /** For all its guests. */
+  /** Until when any guest may have run on the node. */
   until: Milliseconds;
-  /** Since when its agent is silent and the reports of others show that it has no quorum. */
+  /** Since when the node's agent is unresponsive, and other reports show that it has no quorum. */
   outSince?: Milliseconds | undefined;
-  /** That has lasted until its watchdog fired. Its guests do not start again without the API server. */
+  /** The node lacked quorum until its watchdog fired. Its guests cannot restart without the API server. */
   isDown?: boolean;
-  /** It was last seen under a quorum override, so it may be quorate alone. */
+  /** The node was last seen under a quorum override, so it may be quorate alone. */
   readonly hadOverride: boolean;
-  /** Later times, from the renewals of a host that lives by its Lease. */
+  /** Guest -> when the node's Lease last listed it while the host was isolated. */
   readonly guests: Map<string, Milliseconds>;
 }
 
@@ -21,9 +21,9 @@ export interface Seen {
   readonly membership: MembershipView;
   readonly observations: FenceObservations;
   readonly leases: readonly Lease[];
-  /** Of each declared node. */
+  /** Node -> its votes. */
   readonly votes: Readonly<Record<string, number>>;
-  /** With those of the QDevice. */
+  /** The total votes, including the QDevice's. */
   readonly totalVotes: number;
   readonly quorumOverride: boolean;
   readonly fenceDelay: Milliseconds;
@@ -50,7 +50,7 @@ export class RunTimes {
         times.outSince ??= now;
         times.isDown ||= now - times.outSince >= seen.fenceDelay;
       } else if (!times.isDown) {
-        // It may be in a quorate partition that does not reach the API server.
+        // The node may be in a quorate partition that cannot reach the API server.
         times.outSince = undefined;
         times.until = now;
       }

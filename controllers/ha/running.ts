@@ -1,12 +1,9 @@
-/** What agents say of the guests that have a process on their nodes. Pure. */
+/** Reads the lists of running guests that agents publish in their Leases. Pure. */
 import { CRM_HOLDER, GUESTS_ANNOTATION, nodeOfLease, parseRunningGuests, parseVacated } from "../../crds/index.ts";
 import { type Lease, leaseHolder } from "../../lib/kube/index.ts";
 import { onceForEach } from "./once-for-each.ts";
 
-/**
- * The guests that the agent named in its last renewal. Undefined: it names none, or the CRM has taken the Lease and the
- * names in it are old.
- */
+/** The guests listed in the Lease. Undefined if it has no list, or the CRM holds it and the list is stale. */
 export function guestsIn(lease: Lease | undefined): ReadonlySet<string> | undefined {
   return lease === undefined || leaseHolder(lease) === CRM_HOLDER ? undefined : namesIn(lease);
 }
@@ -17,8 +14,8 @@ const namesIn = onceForEach(({ metadata }: Lease) => {
 });
 
 /**
- * See `VACATED_ANNOTATION`. An empty list of guests would not do: a fence writes one too, and unguarded guests may run
- * on.
+ * The guests that a reboot has stopped, from `VACATED_ANNOTATION` of a Lease that no agent holds. An empty guest list
+ * would not prove that: a fence writes one too, and unguarded guests may keep running.
  */
 export function vacatedIn(lease: Lease | undefined): readonly string[] | undefined {
   const isFree = lease !== undefined && ["", CRM_HOLDER].includes(leaseHolder(lease));

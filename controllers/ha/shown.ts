@@ -49,7 +49,7 @@ export function shownWrites(
   ];
 }
 
-/** Removes what ended Migrations have left, and those that ended long ago. @param wallMs now */
+/** Clears Guests' references to finished Migrations, and deletes Migrations whose TTL has expired. */
 export function tidyingWrites(objects: ClusterObjects, wallMs: number): Write[] {
   return [...spentStarts(objects), ...expired(objects, wallMs).map((migration) => remove(MIGRATIONS, migration))];
 }

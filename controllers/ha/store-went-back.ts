@@ -1,7 +1,4 @@
-/**
- * The condition StoreWentBack of the Cluster. Leaders keep their record in it, and agents read there when they may go
- * on.
- */
+/** The Cluster's condition StoreWentBack, which records an etcd restore for later leaders and waiting agents. */
 import {
   CLUSTERS,
   type Cluster,
@@ -14,14 +11,14 @@ import {
 import { applyStatus, identityOf, type Write } from "../../lib/kube/index.ts";
 import type { Milliseconds, StoreWentBackRecord } from "./step/index.ts";
 
-/** The record that the previous leader wrote. Its clock begins again. */
+/** Reads an unsettled etcd restore from the Cluster, and restarts its timer. */
 export function storeWentBackOf(cluster: Cluster, now: Milliseconds): StoreWentBackRecord | undefined {
   return findCondition(cluster, STORE_WENT_BACK)?.status === "True"
     ? { since: now, waitsFor: "all objects are being read again" }
     : undefined;
 }
 
-/** Writes nothing if the store never went back. @param record undefined: it is settled */
+/** Updates the condition StoreWentBack. An undefined `record` marks an existing condition as settled. */
 export function storeWentBackWrite(
   cluster: Cluster,
   record: StoreWentBackRecord | undefined,

@@ -1,4 +1,4 @@
-/** What is said of objects while the CRM decides nothing in their namespace, because no Cluster there has its hosts. */
+/** Reports on objects that the CRM ignores because their namespace has no adopted Cluster. */
 import {
   CLUSTER_UID,
   type Cluster,
@@ -17,7 +17,7 @@ import { awaitsAgent, initialReadyWrite } from "./guest-status.ts";
 import { isEnded } from "./migrations.ts";
 import { isQueued, queuedWrite } from "./queued.ts";
 
-/** Conditions of what nobody decides about, and nothing else: what the status remembers of guests stays as it is. */
+/** Sets conditions on HA objects while there is no adopted Cluster. Stored guest records are preserved. */
 export function unattendedController(): Controller<never, Record<never, never>> {
   return {
     name: "unattended",
@@ -62,7 +62,7 @@ export function planUnattended(
   };
 }
 
-/** The condition Ready of an object about which nothing is decided. */
+/** The condition Ready of an object whose Cluster is missing or not adopted. */
 export function unattended(namespace: string, cluster: Cluster | undefined): Finding {
   const type = "Ready";
   if (cluster === undefined) {

@@ -51,9 +51,9 @@ export interface NodeObservation {
   readonly fence: FenceVerdict;
   /** When the newest renewal by its agent was seen, if that is fresh. */
   readonly spokeAt?: Milliseconds;
-  /** M of this node; absent: not known. */
+  /** The node's fence delay, if known. */
   readonly fenceTime?: Milliseconds;
-  /** HA may switch its host off now. */
+  /** Fence devices may power the host off. */
   readonly maySwitchOff?: boolean;
   /** See NodeView. */
   readonly guestsWait?: boolean;
@@ -76,7 +76,7 @@ export interface ViewInput {
    * answer.
    */
   readonly spentResults?: ReadonlyMap<string, string>;
-  /** Also resources that HA does not take yet, as for a group that is missing. */
+  /** Includes HAResources with unmet prerequisites, such as a missing HAGroup. */
   readonly withIncomplete?: true;
   /** See CrmView. */
   readonly storeWentBack?: readonly string[];
@@ -94,7 +94,7 @@ const MODES: ReadonlySet<string> = new Set<AgentMode>([
   "Disarmed",
 ]);
 
-/** The objects of a cluster as the pure step wants them. */
+/** Converts a cluster's objects and observations to the input of `crmStep`. */
 export function crmView(input: ViewInput): CrmView {
   const { objects } = input;
   const moves = new LiveMoves(objects);
@@ -158,20 +158,20 @@ function nodeView(name: string, input: ViewInput): NodeView {
   };
 }
 
-/** A node that is deleted together with its Cluster, or with all other nodes, stays as it is. */
+/** Whether the node is being removed from a cluster that remains. False if the Cluster or all nodes are deleted. */
 function leaves(node: ClusterNode, { cluster, nodes }: ClusterObjects): boolean {
   return isLeaving(node) && cluster.metadata.deletionTimestamp === undefined && !nobodyStays(nodes);
 }
 
-/** Reported by the node's agent. The agent keeps trying, and reports when it succeeds. */
+/** Why the node's watchdog cannot be armed, as reported by its agent, which keeps retrying. */
 function watchdogProblem(node: ClusterNode | undefined): Pick<NodeView, "watchdogProblem"> {
   const armed = node?.status?.conditions?.find(({ type }) => type === "WatchdogArmed");
   return armed?.reason === "WatchdogUnavailable" ? { watchdogProblem: armed.message } : {};
 }
 
 /**
- * The resources to decide about. Their Guest exists and is bound. They are complete, or were taken under HA before:
- * deleting a group later must not end the guard of its guests.
+ * The views of all bound guests. Unmet prerequisites exclude only queued HAResources, so that deleting an HAGroup does
+ * not end HA for its guests.
  */
 function guestViews(
   { objects, spentResults, ranUntil, wallMs, withIncomplete }: ViewInput,
@@ -212,10 +212,10 @@ function guestViews(
   return views;
 }
 
-/** This site is not the guest's active primary. A request to start waits until it is. */
+/** Forces the guest to stop while this site is not its active primary. Start requests are deferred. */
 function stoppedByMirror({ request: _, ...view }: GuestView, { status }: AnyResource): GuestView {
   if (view.withoutHa === undefined) return view.requested === "Started" ? { ...view, requested: "Stopped" } : view;
-  // One that was started with its host or by hand gets a command only when its record has followed.
+  // A guest started manually or at boot must be recorded as Started before it can get a stop command.
   const isUnnoticed = isOnDemand(view.withoutHa) && view.running && (status?.state ?? "Stopped") === "Stopped";
   return isUnnoticed ? view : { ...view, withoutHa: "Halted", requested: "Stopped" };
 }
@@ -227,7 +227,7 @@ function readiness(guest: Guest): Pick<GuestView, "isUnready" | "isUnreported"> 
     : {};
 }
 
-/** Without HA, only a person may let a guest go on from older data. */
+/** The guest's run strategy and pending request. Without HA, it never starts from an older copy automatically. */
 function lifecycleOf(resource: AnyResource, guest: Guest): Pick<GuestView, "withoutHa" | "oldestData" | "request"> {
   const strategy = withoutHa(resource);
   const request = parseRequest(guest) ?? restartForMove(guest);
@@ -247,9 +247,7 @@ function unfitNodes(guest: Guest, nodes: readonly ClusterNode[]): Pick<GuestView
 
 type Load = NonNullable<GuestView["measured"]>;
 
-/**
- * Guest -> its load. The node that owns it knows best. Until that has measured it, the word of an earlier node counts.
- */
+/** Guest -> its measured load, from its bound node or, until that has a measurement, from another node. */
 function measuredLoads({ nodes, guests }: ClusterObjects): Map<string, Load> {
   const owners = new Map(guests.map(({ metadata, status }) => [metadata.name, status?.nodeName]));
   const loads = new Map<string, Load>();
@@ -260,7 +258,7 @@ function measuredLoads({ nodes, guests }: ClusterObjects): Map<string, Load> {
   return loads;
 }
 
-/** Guest -> nodes whose agents, renewing now, say that it has a process there. */
+/** Guest -> the nodes whose live agents report it running. Omits the paused side of a live migration. */
 function runningOn({ objects, observations }: ViewInput, moves: LiveMoves): Map<string, string[]> {
   const running = new Map<string, string[]>();
   for (const { metadata } of objects.nodes) {
@@ -272,7 +270,7 @@ function runningOn({ objects, observations }: ViewInput, moves: LiveMoves): Map<
   return running;
 }
 
-/** Resources that are wanted under HA, and whose guest is not there or not bound. */
+/** The names of active HAResources whose Guest is missing or unbound. */
 function withoutGuest(objects: ClusterObjects): Set<string> {
   const bound = new Set(objects.guests.flatMap(({ metadata, status }) => (status?.nodeName ? [metadata.name] : [])));
   const wanted = objects.resources.filter(
@@ -363,10 +361,7 @@ function rules(objects: ClusterObjects): Rule[] {
   });
 }
 
-/**
- * Each node with the value of the label. Nodes without it are in one place. Without a label to look at, each is a place
- * of its own.
- */
+/** Node -> its topology domain. Nodes without the label share one. Without a `topologyKey`, each node is its own. */
 function placesOf(nodes: readonly ClusterNode[], topologyKey: string | undefined): Record<string, string> {
   return Object.fromEntries(
     nodes.map(({ metadata: { name, labels } }) => [

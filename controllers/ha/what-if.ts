@@ -20,26 +20,26 @@ export interface Hypothesis {
   readonly drain: readonly string[];
 }
 
-/** What becomes of one running guest that is affected. */
+/** The predicted outcome for one affected running guest. */
 export interface GuestOutcome {
   readonly guest: string;
   readonly from: string;
-  /** `Stays`: it runs on where it is, on a drained node. */
+  /** `Stays` means that the guest keeps running on a drained node. */
   readonly outcome: "Recovered" | "Moved" | "Down" | "Stays";
   readonly to?: string;
-  /** Of a recovery. Absent: it is not known. */
+  /** The age of the copy that a recovery would use, if known. */
   readonly ageOfDataSeconds?: number;
-  /** Why it goes nowhere. */
+  /** Why the guest cannot be moved or recovered. */
   readonly reason?: "NoQuorum" | "NotUnderHA" | "NotGuarded" | "NoNode" | "LiveOnly";
   /** With `LiveOnly`: why it cannot migrate live. */
   readonly moveBlockedBy?: string;
-  /** With `NoNode`: what speaks against each other node. */
+  /** With the reason `NoNode`: why each other node is unsuitable. */
   readonly verdicts?: Readonly<Record<string, NodeVerdict>>;
 }
 
 export interface NodeMemory {
   readonly node: string;
-  /** What its running guests are defined with, afterwards. */
+  /** The total configured memory of the guests that would run on the node. */
   readonly neededBytes: number;
   readonly memoryBytes: number;
 }
@@ -56,11 +56,11 @@ interface Moment {
   readonly view: CrmView;
 }
 
-/** A recovery, a failback and the moves of its partners take fewer. */
+/** Bounds the simulation. A recovery, a failback and the partners' moves need fewer steps. */
 const MOST_STEPS = 64;
 const STEP_MS = 10_000;
 
-/** @param present as `onRecord` makes it of the objects */
+/** Predicts the effect of losing or draining nodes. `present` is the result of `onRecord`. */
 export function whatIf(objects: ClusterObjects, present: Moment, hypothesis: Hypothesis, wallMs: number): Forecast {
   const quorate = keepsQuorum(objects, hypothesis.lose, present.view);
   const { ages, ...end } = play({
@@ -78,7 +78,7 @@ export function whatIf(objects: ClusterObjects, present: Moment, hypothesis: Hyp
     const isLost = hypothesis.lose.includes(from);
     if (to !== from) {
       const time = ages.get(guest) ?? Infinity;
-      // 0 promises that nothing is lost.
+      // An age of 0 is reserved for a lossless recovery.
       const least = time === Infinity ? 0 : 1;
       const age = time !== UNKNOWN_TIME && { ageOfDataSeconds: Math.max(least, Math.round((wallMs - time) / 1000)) };
       return [{ guest, from, to, ...(isLost ? { outcome: "Recovered", ...age } : { outcome: "Moved" }) }];
@@ -116,12 +116,12 @@ function applyHypothesis(view: CrmView, { lose, drain }: Hypothesis): CrmView {
     return drain.includes(name) || node.maintenance ? { ...node, maintenance: true, agentMode: "Maintenance" } : node;
   };
   const nodes = Object.entries(view.nodes).map(([name, node]) => [name, nodeOf(name, node)]);
-  // The balance would move guests for reasons of its own.
+  // Disable rebalancing, which would add unrelated moves.
   const { autoRebalance: _, ...policy } = view.policy;
   return { ...view, policy, nodes: Object.fromEntries(nodes) };
 }
 
-/** @returns also the time of the data that each guest was recovered from */
+/** Runs steps until the cluster is stable. `ages` has the timestamp of each recovered guest's data. */
 function play({ state, view }: Moment): Moment & { ages: Map<string, number> } {
   const ages = new Map<string, number>();
   for (let step = 1; step <= MOST_STEPS; step++) {

@@ -1,4 +1,4 @@
-/** Which guests have a record, and as which objects. */
+/** Creates and drops the CRM's guest records as Guests and HAResources are created and deleted. */
 import { isOnDemand } from "../../../crds/index.ts";
 import { named } from "../../../lib/named.ts";
 import type { AnyChange, Drop } from "./change.ts";
@@ -16,7 +16,7 @@ export function adoptNew(world: World): readonly AnyChange[] {
   });
 }
 
-/** Follows the objects of the guests that are under HA: deleted, ignored, made anew. */
+/** Updates the records of guests whose objects were deleted, recreated or set to `Ignored`. */
 export function followObjects(world: World): readonly AnyChange[] {
   const changes: AnyChange[] = [];
   for (const id of world.guests.ids) {
@@ -34,8 +34,8 @@ function followObject(id: string, record: GuestRecord, world: World): readonly A
   }
   if (!view) return guestIsAway(id, record, world) ?? [leaveHa(id, "deleted", leftBehind(record))];
   if (view.requested === "Ignored") return [leaveHa(id, "ignored")];
-  // The HAResource was deleted and made anew between two looks. It counts as another guest: its status is empty, and
-  // its agent knows no command.
+  // The HAResource was recreated between two steps. It counts as a new guest: its status is empty, and its agent has no
+  // command.
   if (record.uid !== undefined && view.uid !== undefined && record.uid !== view.uid) {
     const left = leftBehind(record);
     return [
@@ -43,7 +43,7 @@ function followObject(id: string, record: GuestRecord, world: World): readonly A
       ...adopt(id, view, left ?? world.left.get(id)),
     ];
   }
-  // The run strategy may become Manual at any time. Then the guest stays as it is.
+  // Keep `desiredState` current, so that a change of the run strategy to Manual leaves the guest as it is.
   if (record.withoutHa && !isOnDemand(view.withoutHa) && record.desiredState !== view.requested)
     return [{ guest: id, record: { desiredState: view.requested === "Started" ? "Started" : "Stopped" } }];
   const { guestUid } = view;
@@ -69,15 +69,15 @@ function drop(id: string, reason: "deleted" | "ignored", left?: LeftBehind): Dro
   return { dropped: id, left, events: [haEvent("guest.drop", id, { reason })] };
 }
 
-/** Where a guest may still run. Nobody has stopped it. */
+/** The node on which a dropped guest may still be running. Undefined if the guest was stopped. */
 function leftBehind({ state, node, guestUid }: GuestRecord): LeftBehind | undefined {
   if (state === "Stopped") return undefined;
   return { node, ...(guestUid === undefined ? {} : { guestUid }) };
 }
 
 /**
- * Takes a guest under HA on the node that it is bound to. It may still run on another node: where the CRM had it last,
- * or where it was left behind. Then it is started on neither node, until an agent says that it runs where it is bound.
+ * Takes a guest under HA on its bound node. If the guest was last recorded on another node, it may still run there. It
+ * then enters Error, unless the agent of the bound node reports it running.
  */
 function adopt(id: string, view: GuestView, left: LeftBehind | undefined): readonly AnyChange[] {
   const { owner, uid, guestUid } = view;
@@ -93,7 +93,7 @@ function adopt(id: string, view: GuestView, left: LeftBehind | undefined): reado
   return [{ adopted: id, record: { ...objects, node: last, state: "Error" }, events: [adopted, elsewhere] }];
 }
 
-/** The record says what the guest does. The rules then start or stop it only if its run strategy asks for that. */
+/** Records the guest's observed state, so that it is started or stopped only if its run strategy requires that. */
 function adoptWithoutHa(id: string, view: GuestView, objects: Pick<GuestRecord, "uid" | "guestUid">): AnyChange {
   const state = view.running ? "Started" : "Stopped";
   return {

@@ -1,4 +1,4 @@
-/** Which results of agents count, and for what. */
+/** Validates and consumes the command results that agents write. */
 import type { Change, RecordFields } from "./change.ts";
 import type { Case, Rule } from "./guest-case.ts";
 import type { CommandResult, GuestRecord } from "./types.ts";
@@ -12,23 +12,23 @@ export function answerOf(
   return result?.uid === command.uid && result.nodeName === node ? result : undefined;
 }
 
-/** The agent has said that the current command is done, and the step has taken that in. */
+/** Whether the CRM has processed a successful result of the guest's current command. */
 export function isDone({ processed, command }: Pick<GuestRecord, "processed" | "command">): boolean {
   return processed === `${command.uid}/Ok`;
 }
 
 /**
- * Whether the answer shows that the guest does not run there without an armed watchdog. Moves and stops may begin
- * without one, so their failure alone shows nothing: the answer itself must say that the watchdog was armed.
+ * Whether the result proves that the guest is guarded. Moves and stops may begin without an armed watchdog, so the
+ * result itself must state that the watchdog was armed.
  */
 export function guards({ outcome, armed }: CommandResult): boolean {
   return armed === true && (outcome === "Ok" || outcome === "Failed");
 }
 
-/** What follows from an answer. `undefined`: nothing. */
+/** Maps a command's outcome to a change of the guest, or to undefined for no change. */
 type Consequence = (outcome: CommandResult["outcome"], guest: Case, world: World) => Change | undefined;
 
-/** A rule that takes each answer into account once, with whatever follows from it. */
+/** Builds a rule that applies `consequence` to the current command's result. A final result is applied once. */
 export function onAnswer(consequence: Consequence): Rule {
   return (guest, world) => {
     const { record, view } = guest;

@@ -1,7 +1,4 @@
-/**
- * What a decision changes, as plain data. It takes effect only when the draft takes it. So a decision that throws has
- * changed nothing.
- */
+/** Decisions as plain data. Only `Draft.take` applies them, so a decision that throws changes nothing. */
 import type { ChosenData } from "../../../crds/index.ts";
 import type { EventData } from "./event-data.ts";
 import type {
@@ -16,31 +13,28 @@ import type {
 } from "./types.ts";
 import type { ClusterRecords } from "./world.ts";
 
-/** Events and effects that go with the change, in this order. */
+/** The events, effects and refusals that accompany a change. */
 interface ChangeOutput {
   readonly events?: readonly HaEvent[];
   readonly effects?: readonly CrmEffect[];
   readonly refused?: readonly RefusedRequest[];
 }
 
-/** What a rule changes at its guest. */
+/** A rule's change to one guest. */
 export interface Change extends ChangeOutput {
-  /**
-   * The state that the guest enters, or enters anew. Its agent gets a new command. Queued requests and earlier answers
-   * no longer count.
-   */
+  /** The state to enter or re-enter. This issues a new command, and discards queued requests and earlier results. */
   readonly to?: DecidedState;
-  /** Fields of its record; `undefined` takes one away. */
+  /** Fields to set in the guest's record. `undefined` removes a field. */
   readonly record?: RecordFields;
-  /** Its agent gets a new command for the state that it is in. */
+  /** Issues a new command without changing the guest's state. */
   readonly reissuesCommand?: true;
-  /** The guest is in that state already, so the new command asks for nothing. */
+  /** The change only records an observed state, so the new command has the action `None`. */
   readonly observed?: true;
   /** The time-out of a stop command. Absent: the driver's own limit. */
   readonly stopTimeoutSeconds?: number | undefined;
   /** The request that the new command carries out. */
   readonly request?: string | undefined;
-  /** The data that a start command names. Absent: the newest. */
+  /** The disk data from which a start command must start the guest. Default: the newest. */
   readonly data?: ChosenData | "Any" | undefined;
   /**
    * The node that the guest is bound to. A step may decide this several times, when that node turns out to be lost too.
@@ -49,9 +43,9 @@ export interface Change extends ChangeOutput {
   readonly bind?: string;
   /** Further data for the event of the new state. */
   readonly shown?: Omit<EventData["guest.state"], "from" | "to">;
-  /** A node outside of maintenance was looked for. This is done once in a step. */
+  /** Marks that this step has tried to move the guest off a node in maintenance. A step tries only once. */
   readonly leftMaintenance?: true;
-  /** The rules after this one are asked, too. Otherwise this change is final for the pass. */
+  /** Later rules are evaluated too. By default, the first change ends the guest's pass. */
   readonly continues?: true;
 }
 
@@ -63,7 +57,7 @@ export interface GuestChange extends Change {
   readonly guest: string;
 }
 
-/** A guest is under HA from now on. */
+/** Creates the record of a guest. */
 export interface Adoption extends ChangeOutput {
   readonly adopted: string;
   readonly record: Pick<GuestRecord, "state" | "node" | "uid" | "guestUid" | "desiredState" | "withoutHa">;
@@ -71,16 +65,16 @@ export interface Adoption extends ChangeOutput {
   readonly observed?: true;
 }
 
-/** A guest is under HA no longer. */
+/** Removes the record of a guest. */
 export interface Drop extends ChangeOutput {
   readonly dropped: string;
-  /** Where its guest may still run. */
+  /** Where the guest may still be running. */
   readonly left?: LeftBehind | undefined;
 }
 
 export interface NodeChange extends ChangeOutput {
   readonly node: string;
-  /** Absent: the node is forgotten. */
+  /** Fields to set in the node's record. `undefined` deletes the record. */
   readonly record: Partial<NodeRecord> | undefined;
 }
 
@@ -91,7 +85,7 @@ export interface ClusterChange extends ChangeOutput {
 /** Every kind of change that a part of the step can decide. */
 export type AnyChange = GuestChange | Adoption | Drop | NodeChange | ClusterChange | ChangeOutput;
 
-/** The guest stays as it is for now. The rules after this one are not asked. */
+/** Leaves the guest unchanged and skips its remaining rules. */
 export const WAIT: Change = {};
 
 /** The record after a change. Its command is still the old one. */
@@ -109,7 +103,7 @@ export function recordAfter(record: GuestRecord, change: Change, now: Millisecon
   }
   if (to !== undefined) {
     delete after.queued;
-    // The cause outlasts the next attempt of a live migration, and nothing else.
+    // `moveBlockedBy` survives only a retry of the live migration from the same node.
     const isUp = to === "Started" || to === "Migrate";
     if (!isUp || after.node !== record.node) delete after.moveBlockedBy;
     after.state = to;

@@ -1,10 +1,10 @@
 /**
- * One step of the CRM, pure: no clock, no I/O, no randomness. Each part looks at the draft of the next state and
- * returns changes, which the draft takes before the next part is asked. Guests are decided on again and again until
- * nothing changes: Fence -> Recovery -> Started can be one step.
+ * One pure step of the CRM: no clock, I/O or randomness. Each phase reads the draft of the next state and returns
+ * changes, which are applied before the next phase. Guests are evaluated until no state changes, so Fence -> Recovery
+ * -> Started can happen in one step.
  *
- * Order contract: see CrmEffect. A Lease that `takeLease` took is seen in the view of the next step (`sameRound`),
- * never assumed.
+ * Effects must be applied in order (see `CrmEffect`). The step never assumes that `takeLease` succeeded: it waits until
+ * a later view shows that.
  */
 
 import { named } from "../../../lib/named.ts";
@@ -47,7 +47,7 @@ export const DEFAULT_CRM_PARAMETERS: CrmParameters = {
   moveRetryDelay: 10_000,
 };
 
-/** What a leader begins with: records rebuilt from objects, every volatile clock starting at `now`. */
+/** The state of a new leader: records rebuilt from API objects, and all in-memory timers started at `now`. */
 export function initialCrmState(
   guests: Readonly<Record<string, GuestRecord>>,
   nodes: Readonly<Record<string, NodeRecord["state"]>>,
@@ -85,14 +85,14 @@ export function crmStep(state: CrmState, view: CrmView, now: Milliseconds, param
   return resultOf(draft, state, rules.dropped);
 }
 
-/** What a step would begin with, to ask `place` outside of one. */
+/** Builds the `World` needed to call `place` outside a step. */
 export function worldOf(state: CrmState, view: CrmView): World {
   const draft = new Draft(state, view, rulesOf(view).compiled, DEFAULT_CRM_PARAMETERS, 0);
   draft.recount();
   return { ...draft, policy: draft.policy, owner: (id) => draft.owner(id) };
 }
 
-/** Without quorum nobody reports who is away. So the time after which a silent node counts as off begins anew. */
+/** Without quorum, absent nodes go unreported, so the wait for them after an etcd restore restarts. */
 function withoutQuorum(state: CrmState, now: Milliseconds): CrmState {
   return state.storeWentBack === undefined
     ? state
@@ -178,7 +178,7 @@ function resultOf(draft: Draft, before: CrmState, droppedRules: RuleSet["dropped
  */
 const compiled = new WeakMap<CrmView["rules"], { key: string; groups: CrmView["groups"]; rules: RuleSet }>();
 
-/** The rules and groups of the view, as placement heeds them. */
+/** Compiles the view's HARules and HAGroups for placement. The result is cached. */
 export function rulesOf(view: CrmView): RuleSet {
   const groups = groupsOf(view);
   const nodes = Object.keys(view.nodes).length;

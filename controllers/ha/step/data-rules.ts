@@ -1,4 +1,4 @@
-/** Rules for a guest whose node lives, but lacks its data. */
+/** Rules for a guest whose node is up but lacks the guest's data. */
 import { named } from "../../../lib/named.ts";
 import type { Change } from "./change.ts";
 import { dataOn, hasNewest, holderOfNewest } from "./data.ts";
@@ -10,17 +10,15 @@ import { isOnline, type World } from "./world.ts";
 /** After a move, the target has reported its disks within this time. */
 const ARRIVAL_GRACE = 30_000;
 
-/**
- * The agent has refused the command for good, and has not started the guest. So no fence is needed to place it again.
- */
+/** Recovers a guest whose agent refused to start it. The refusal is final, so no fence is needed. */
 export function placeAgain({ id, record: { node }, view }: Case): Change {
   const events = [haEvent("guest.data.refused", id, { node, message: view.result?.message ?? "" })];
   return { events, to: "Recovery" };
 }
 
 /**
- * Its agent sees only its own disks, and would take them for the newest. No start is ordered yet, and the agent says
- * that the guest does not run.
+ * Recovers a stopped guest instead of starting it, if it has since run on another node's disks. The local agent sees
+ * only its own disks, and would assume that they are the newest.
  */
 export function avoidOutdatedData({ id, record: { node }, view }: Case, world: World): Change | undefined {
   const data = dataOn(id, node, world);
@@ -32,8 +30,8 @@ export function avoidOutdatedData({ id, record: { node }, view }: Case, world: W
 }
 
 /**
- * A guest on a failed storage is ended only when another node can go on with it: on a full pool it would resume when
- * there is room. Its next start here is refused, which leads to the recovery.
+ * Stops a guest whose storage has failed, but only if another node can run it: on a full pool, it would resume once
+ * space is freed. The agent then refuses the next start, which triggers the recovery.
  */
 export function leaveFailedStorage({ id, record, view }: Case, world: World): Change | undefined {
   const { node } = record;
@@ -46,8 +44,8 @@ export function leaveFailedStorage({ id, record, view }: Case, world: World): Ch
 }
 
 /**
- * A stopped guest left its node while that was away. It goes back to its newest data, from where its jobs run and it
- * can be moved.
+ * Rebinds a stopped guest to the node with its newest data, after it was recovered away from that node. Replication and
+ * moves need that node as their source.
  */
 export function returnToData({ id, record }: Case, world: World): Change | undefined {
   if (hasNewest(id, record.node, world) || world.now - record.since < ARRIVAL_GRACE) return undefined;

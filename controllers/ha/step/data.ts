@@ -1,26 +1,26 @@
-/** What the step knows of a guest's data on a node. */
+/** Queries about a guest's disk data on each node. */
 import type { ChosenData, NodeData } from "../../../crds/index.ts";
 import { named } from "../../../lib/named.ts";
 import { isOnline, type World } from "./world.ts";
 
-/** Undefined: the guest has no local disks. */
+/** The state of the guest's data on the node. Undefined if the guest has no local disks. */
 export function dataOn(id: string, node: string, world: World): NodeData | undefined {
   return named(named(world.view.guests, id)?.data ?? {}, node);
 }
 
-/** A start there loses nothing. */
+/** Whether the guest can start on the node without losing data. */
 export function hasNewest(id: string, node: string, world: World): boolean {
   return rankOn(id, node, world) === Infinity;
 }
 
-/** The higher, the newer. */
+/** Ranks the guest's data on the node. Higher is newer: Infinity is the newest data, and -1 is no usable data. */
 export function rankOn(id: string, node: string, world: World): number {
   if (named(world.view.guests, id)?.data === undefined) return Infinity;
   const data = dataOn(id, node, world);
   return data !== undefined && "rank" in data ? data.rank : -1;
 }
 
-/** How a command names the data on a node that placement has chosen. */
+/** Identifies the node's older copy for a start command. Undefined if the node has the newest data, or none. */
 export function chosenOn(id: string, node: string, world: World): ChosenData | undefined {
   const data = dataOn(id, node, world);
   return data?.is === "Older" ? data.chosen : undefined;

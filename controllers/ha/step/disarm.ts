@@ -1,6 +1,6 @@
 /**
- * Disarming the whole cluster, for work on its network: guests are frozen, or left alone, and agents close their
- * watchdogs. It waits for what is under way. Nodes that are offline do not hold it up.
+ * Disarms the cluster for network maintenance: guests are frozen or ignored, and agents close their watchdogs.
+ * Disarming waits for fences, moves and starts in progress, but not for offline nodes.
  */
 import { named } from "../../../lib/named.ts";
 import type { AnyChange, GuestChange } from "./change.ts";
@@ -10,7 +10,7 @@ import type { World } from "./world.ts";
 
 const UNDER_WAY = new Set<DecidedState>(["Fence", "Recovery", "Migrate", "Relocate", "RequestStartBalance"]);
 
-/** Before the guests are decided on. @returns undefined: HA is armed, and stays so. */
+/** Advances disarming or re-arming, before guests are evaluated. Returns undefined if HA stays armed. */
 export function followDisarm(world: World): readonly AnyChange[] | undefined {
   const { disarm } = world.cluster;
   const wanted = world.view.policy.disarm;
@@ -23,7 +23,7 @@ export function followDisarm(world: World): readonly AnyChange[] | undefined {
 
 function advance(disarm: DisarmRecord, world: World): readonly AnyChange[] {
   const isDisarming = disarm.phase === "Disarming";
-  // Once the CRM has agreed, agents begin nothing more. So waiting for further answers would never end.
+  // Once `agreed` is set, agents begin no more commands, so a wait for their results would never end.
   const waits = isDisarming && !(world.policy.disarmSuspendsAll && disarm.agreed);
   const busy = waits ? world.guests.ids.find((id) => isUnderWay(id, world)) : undefined;
   if (busy !== undefined) {
@@ -38,8 +38,8 @@ function advance(disarm: DisarmRecord, world: World): readonly AnyChange[] {
 }
 
 /**
- * Whether the guest must settle first. This includes a guest that is just starting: frozen now, it would stay down
- * until HA is armed.
+ * Whether disarming must wait for the guest. That includes a starting guest: if frozen, it would stay down until HA is
+ * armed again.
  */
 function isUnderWay(id: string, world: World): boolean {
   const record = world.guests.get(id);
@@ -50,12 +50,12 @@ function isUnderWay(id: string, world: World): boolean {
   return world.policy.disarmHeedsAgents && isStarting && world.placeable.includes(record.node);
 }
 
-/** Any agent's answer counts here. An agent that has answered keeps its watchdog armed until it gets a new command. */
+/** Whether any agent has answered the current command. That agent stays armed until it gets a new command. */
 function isAnswered(id: string, { command }: GuestRecord, world: World): boolean {
   return named(world.view.guests, id)?.result?.uid === command.uid;
 }
 
-/** Guests are left alone until HA is armed again. */
+/** Whether disarming has suspended all decisions about HA guests. */
 export function isSuspended({ cluster, policy }: World): boolean {
   return cluster.disarm !== undefined && suspends(cluster.disarm, policy.disarmSuspendsAll);
 }
@@ -64,7 +64,7 @@ function suspends({ agreed, mode }: DisarmRecord, all: boolean): boolean {
   return agreed && (mode === "Ignore" || all);
 }
 
-/** The guest is frozen or left alone, so that its agent can close the watchdog. */
+/** Freezes or suspends the guest, so that its agent can close the watchdog. */
 function releaseGuest(id: string, { mode, agreed }: DisarmRecord, world: World): readonly GuestChange[] {
   const record = world.guests.get(id);
   if (!record || record.withoutHa) return [];
@@ -110,9 +110,8 @@ function arm(disarm: DisarmRecord, world: World): readonly AnyChange[] {
 }
 
 /**
- * During a disarm, people may have moved guests by hand. Then the binding names the new node. It is believed only when
- * the agent there says that the guest runs, because a Guest object that was made anew may name any node. Other guests
- * go into Error on their old node.
+ * Accepts a manual move made while HA was disarmed. The new binding is trusted only if that node's agent reports the
+ * guest running, because a recreated Guest may name any node. Otherwise the guest enters Error on its old node.
  */
 function adoptOutsideMove(id: string, world: World): readonly GuestChange[] {
   const record = world.guests.get(id);

@@ -1,7 +1,4 @@
-/**
- * The next state of the CRM while a step makes it. Decisions look at it as a `World` and return changes; `take` is the
- * only place where a change becomes true.
- */
+/** The CRM's next state during a step. Decisions read it as a `World` and return changes, which `take` applies. */
 import { isOnDemand } from "../../../crds/index.ts";
 import { named } from "../../../lib/named.ts";
 import { answerOf, guards } from "./answers.ts";
@@ -43,7 +40,7 @@ export class Draft implements World {
   loads: Usage;
   armed: ReadonlySet<string> = new Set();
   readonly leftMaintenance = new Set<string>();
-  /** Which node each guest is given to. */
+  /** Guest -> the node that this step has bound it to. */
   readonly bound = new Map<string, string>();
   readonly effects: CrmEffect[] = [];
   readonly events: HaEvent[] = [];
@@ -79,7 +76,7 @@ export class Draft implements World {
     return this.bound.get(id) ?? named(this.view.guests, id)?.owner;
   }
 
-  /** Makes changes true, one after the other. */
+  /** Applies the changes in order. */
   take(changes: readonly AnyChange[]): void {
     for (const change of changes) {
       if (change.events) this.events.push(...change.events);
@@ -93,7 +90,7 @@ export class Draft implements World {
     }
   }
 
-  /** From here on, the view asks for what the records of guests that run on demand say. */
+  /** For guests that run on demand, overrides `requested` in the view with the record's `desiredState`. */
   applyDesiredStates(ids: readonly string[] = this.guests.ids): void {
     const changed = ids.flatMap((id) => {
       const view = named(this.view.guests, id);
@@ -104,7 +101,7 @@ export class Draft implements World {
       this.view = { ...this.view, guests: { ...this.view.guests, ...Object.fromEntries(changed) } };
   }
 
-  /** Counts anew which guest runs where. Needed when nodes came or went, or when agents got new commands. */
+  /** Recomputes `placeable`, `loads` and `armed`. Call it after node states or commands have changed. */
   recount(): void {
     this.placeable = [...this.nodes]
       .filter(([name, { state }]) => {
@@ -191,8 +188,8 @@ export class Draft implements World {
   ): GuestCommand {
     this.#commandCount += 1;
     const found = named(this.view.guests, id)?.data;
-    // Without HA, a guest may start with its host under any command. The consent to a copy holds until it has run from
-    // it.
+    // A guest without HA may start at boot under any command. So the choice of an older copy is carried over until the
+    // guest has run from it.
     const keepsChoice = withoutHa && old?.node === node && named(found ?? {}, node)?.is === "Older";
     const data = chosen ?? (keepsChoice ? old.command.data : undefined) ?? { newest: true };
     const namesData = (state === "Started" || (withoutHa && !target)) && data !== "Any" && found !== undefined;

@@ -1,4 +1,4 @@
-/** All reasons for which a rule can be out of force, each with its message and the way out. */
+/** The reasons for which an HARule is not enforced, each with its message and remedy. */
 export const DROP_REASONS = {
   "guest-in-two-node-rules": {
     reason: "GuestInTwoNodeRules",

@@ -1,4 +1,4 @@
-/** The effects of a step, from its draft, in the order that `CrmEffect` demands. */
+/** Derives a step's effects from its draft, in the order in which they must be applied. */
 import { named } from "../../../lib/named.ts";
 import type { Draft } from "./draft.ts";
 import { byPriority } from "./priority.ts";
@@ -14,19 +14,17 @@ export function effectsOf(before: CrmState, draft: Draft): readonly CrmEffect[] 
     ...bindings(draft),
     ...draft.effects.filter(({ type }) => type === "removeLock"),
     ...records(before, draft),
-    // Agents close their watchdogs when the CRM has agreed. Before that, it must be on record that their guests are
-    // unguarded.
+    // Agents close their watchdogs in response to this write, so their guests must be recorded as unguarded first.
     ...(disarm === before.disarm ? [] : [{ type: "setDisarm", disarm } as const]),
-    // Agents go on when this is settled. Before that, all corrections must be on record.
+    // Agents resume when an etcd restore is marked as settled, so all corrected records must be written first.
     ...(storeWentBack === before.storeWentBack ? [] : [{ type: "setStoreWentBack", record: storeWentBack } as const]),
     ...draft.effects.filter(({ type }) => type !== "removeLock"),
   ];
 }
 
-/** The write of a record is the order to its agent. So the guests that come first are written first. */
+/** The writes of changed guest records, highest priority first, because each write issues a command. */
 function records(before: CrmState, { guests, view }: Draft): CrmEffect[] {
-  // A guest without HA that is stopped, and of which nothing was ever asked, needs no record. Many get an HAResource in
-  // the next moment.
+  // A stopped guest without HA that never had a request needs no stored record. It often gets an HAResource soon.
   const isImplied = (id: string, { withoutHa, state, requestId }: GuestRecord): boolean =>
     withoutHa === true &&
     state === "Stopped" &&

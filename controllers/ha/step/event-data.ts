@@ -1,4 +1,4 @@
-/** All events of the CRM, each with its data for machines. */
+/** The structured payload of each kind of CRM event. */
 import type { Refusal } from "./refusals.ts";
 import type { DecidedState, MoveMode, NodeState } from "./states.ts";
 
@@ -78,7 +78,7 @@ export interface EventData {
 
 type Disarm = { readonly op: "disarm"; readonly mode: string };
 
-/** What the CRM does after a failed start, and how the API spells it. */
+/** Maps the CRM's next action after a failed start to its API value. */
 export const AFTER_FAILURE = {
   "try-next-node": "TryNextNode",
   "retry-here": "RetryHere",

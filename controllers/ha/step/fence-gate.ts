@@ -1,19 +1,19 @@
 /**
- * Decides whether the CRM may take a node's Lease, and if not, why not yet. All times are measured on the CRM's own
- * monotonic clock, from the moment when the CRM saw a change. Timestamps of others can only shorten a proof.
- * A new CRM begins with empty observations, so both times (L and M) start again.
+ * Decides whether the CRM may fence a node by taking its Lease. Times are measured on the CRM's monotonic clock, from
+ * when it observed a change. Other hosts' timestamps can only reduce the proven duration. A new leader starts without
+ * observations, so both the Lease duration (L) and the fence delay (M) restart.
  *
- * It opens when a fence device confirmed that the node is off, when its agent gave the lease back in order, or when its
- * host has rebooted without an agent. Or when all of these hold:
+ * The gate opens if a fence device confirmed that the node is off, its agent released the Lease, or its host rebooted
+ * without an agent. It also opens if all of these hold:
  *
- * - The node's lease has not changed for L.
- * - Agents with a majority of the votes report a quorate membership without the node. Either they have done so for M
- *   without interruption, counted from their first such report to the one before the newest. Or the links of their
- *   hosts have heard nothing of the node for the silence delay.
+ * - The node's Lease has not changed for L.
+ * - Agents with a majority of the votes report a quorate membership without the node. Either they have done so
+ *   continuously for M, from their first such report to their second newest, or their hosts have received nothing from
+ *   the node for the silence delay.
  * - No quorum override is active.
  *
- * A host may live by its Lease while it has no quorum, and join the others again at the last moment. So what they say
- * of the time before its last renewal has run out proves nothing.
+ * A host without quorum can stay up by renewing its Lease, and rejoin at the last moment. So a report counts only if it
+ * describes a time after that Lease expired.
  */
 import type { LeaseBeat } from "../../../crds/index.ts";
 import type { FenceVerdict, Milliseconds } from "./types.ts";
@@ -24,15 +24,11 @@ export interface LeaseSample {
   /** Changes with every write, whoever wrote it (holder, renew time, transitions). */
   readonly token: string;
   /**
-   * Who holds the Lease. The report in it counts only while the agent holds it: a write of the CRM must not make the
-   * last report of a dead node look fresh. `none`: the agent gave it back in order, or the node was fenced. Either way
-   * no guest runs there.
+   * The Lease's holder. Its report counts only while the agent holds it, so that a write by the CRM cannot make a dead
+   * node's report appear fresh. `none`: the agent released the Lease, or the node was fenced.
    */
   readonly holder: "agent" | "crm" | "none";
-  /**
-   * The agent says that guests under HA run there. It may say so in a Lease that nobody holds, while it waits to
-   * acquire that Lease again.
-   */
+  /** The agent reports running HA guests. It can do so in an unheld Lease, while it waits to reacquire it. */
   readonly runsGuests?: boolean;
   /** The membership report that the agent wrote with its last renewal. Undefined: none. */
   readonly report?: MembershipReport;
@@ -40,15 +36,12 @@ export interface LeaseSample {
 }
 
 export interface MembershipReport {
-  /** Changes with every membership. So nobody can have come and gone between two reports with the same ring. */
+  /** Corosync's membership ID. No node can have joined or left between two reports with the same ID. */
   readonly ringId?: string;
   readonly quorate: boolean;
-  /** Names of the members, as this node's corosync says. */
+  /** The members' node names, according to the reporter's corosync. */
   readonly members: readonly string[];
-  /**
-   * The ring has further members whose names nobody knows. Any node may be one of them, so this report proves no node
-   * gone.
-   */
+  /** Some members could not be mapped to a name. They could be any node, so this report proves no node absent. */
   readonly hasUnnamed?: boolean;
   /**
    * How old corosync's answer was when the report was written; 0 when absent. The report describes the moment of that
@@ -58,13 +51,13 @@ export interface MembershipReport {
   /** Votes that a QDevice gives this partition. */
   readonly qdeviceVotes?: number;
   /**
-   * The host's watchdog is petted only while members with enough votes answer pings that are at most this old. Absent:
-   * without such a rule.
+   * The host pets its watchdog only if members with enough votes answered pings within this time. Absent if the host
+   * does not enforce that.
    */
   readonly contactMilliseconds?: Milliseconds;
-  /** Node -> how long nothing was heard of it on any link, up to corosync's answer. */
+  /** Node -> how long no link had received anything from it when corosync was queried. */
   readonly silences?: Readonly<Record<string, Milliseconds>>;
-  /** Members whose keeper announces that no agent has worked in their present boot. */
+  /** Members whose keeper announces that no agent has been active since the host booted. */
   readonly vacant?: readonly string[];
 }
 
@@ -74,32 +67,28 @@ interface Observation {
   readonly released: boolean;
   /** When this token was first seen. */
   readonly changedAt: Milliseconds;
-  /** Since when this CRM has been looking at the Lease, without a gap of its own. */
+  /** When the CRM's uninterrupted observation of the Lease began. */
   readonly begunAt: Milliseconds;
-  /** The newest report describes a moment after this. Absent: no report was seen before it. */
+  /** A lower bound on the time that the newest report describes. Absent for the first report observed. */
   readonly saidAfter?: Milliseconds;
-  /** The newest beat, and the latest moment at which it can have been written. */
+  /** The reporter's boot ID and uptime in its newest renewal, and an upper bound on when that was written. */
   readonly written?: { readonly beat: LeaseBeat; readonly by: Milliseconds };
-  /** The token has changed since this CRM began to look: its agent is alive, its report is no leftover. */
+  /** The agent was observed renewing the Lease as its holder, so the report is not left over from a dead host. */
   readonly renewed: boolean;
   /** As `renewed`, but also when the agent does not hold the Lease. */
   readonly spoke: boolean;
   readonly report?: MembershipReport;
-  /**
-   * For each node that is missing in this agent's reports: since when all of them were quorate, without a gap and
-   * without the node.
-   */
+  /** Node -> the interval in which this agent's reports were continuously quorate and omitted that node. */
   readonly lacking: Readonly<Record<string, Absence>>;
 }
 
 interface Absence {
-  /** When the first such report was seen. */
+  /** When the CRM saw the first report that omitted the node. */
   readonly since: Milliseconds;
   /**
-   * Up to this moment the absence is proven. It is the time when the second newest report was seen, less the age of
-   * corosync's answer in the newest one. The newest report was written after the second newest, however long each took
-   * to arrive, and it describes the moment of its answer. Nothing is proven for the time after that. An old answer that
-   * is repeated proves nothing more.
+   * The end of the proven absence: when the second newest report was seen, minus the age of corosync's answer in the
+   * newest. The newest was written after the second newest, whatever their delivery delays. Subtracting the age keeps a
+   * repeated stale answer from extending the proof.
    */
   readonly until: Milliseconds;
 }
@@ -107,27 +96,25 @@ interface Absence {
 export type FenceObservations = Readonly<Record<string, Observation>>;
 
 export interface GateParameters {
-  /** M. */
+  /** How long a majority must report the node absent (M). */
   readonly fenceDelay: Milliseconds;
-  /** L. */
+  /** How long the node's Lease must be unchanged (L). */
   readonly leaseDuration: Milliseconds;
   /** When a reporter is silent for longer than this, its proof starts again. */
   readonly reportFreshness: Milliseconds;
-  /** Absent: silence proves nothing. */
+  /** Parameters of the proof by silence. If absent, that proof is disabled. */
   readonly silence?: {
-    /** So long a majority must have heard nothing of the node. */
+    /** How long a majority must have received nothing from the node. */
     readonly delay: Milliseconds;
-    /**
-     * D, which the delay covers. A host that may go on petting for longer without contact is not proven off by silence.
-     */
+    /** The maximum ping age (D) that `delay` assumes. Silence cannot fence a host that reports a larger one. */
     readonly contactAge: Milliseconds;
   };
 }
 
-/** In the place of a device: a person has looked. */
+/** Recorded instead of a fence device's name when a user confirmed that the host is off. */
 export const BY_HAND = "ByHand";
 
-/** In the place of a device: see `GateInput.rebooted`. */
+/** Recorded instead of a fence device's name when the host rebooted without an agent. */
 export const REBOOTED = "Rebooted";
 
 export interface GateInput {
@@ -135,22 +122,16 @@ export interface GateInput {
   readonly node: string;
   /** Votes of every node in the configuration, present or not. A node that is in no configuration has none. */
   readonly votes: Readonly<Record<string, number>>;
-  /** Published votes of the QDevice; 0 without one. What reports claim beyond them proves nothing. */
+  /** The QDevice's configured votes, or 0. Caps the QDevice votes that reports claim. */
   readonly qdeviceVotes: number;
-  /**
-   * The least total of votes (with those of the QDevice) of which a majority is needed, even if `votes` and
-   * `qdeviceVotes` add up to less.
-   */
+  /** A lower bound on the vote total, including the QDevice, from which the majority is computed. */
   readonly leastTotal?: number;
   readonly quorumOverride: boolean;
   /** `Hardware`: only a fence device can prove that the node is off. `Both`: the first proof counts. */
   readonly fencing: "Watchdog" | "Hardware" | "Both";
-  /**
-   * Fence devices (their names) or a person said that the host is off, and the node's Lease has not changed since
-   * before that.
-   */
+  /** Set if fence devices or a user confirmed that the host is off, and its Lease has not changed since. */
   readonly hardwareConfirmed?: { readonly device: string };
-  /** The node is proven vacant (`isProvenVacant`), and its agent has had time to start. */
+  /** The host provably rebooted (`isProvenVacant`), and its agent has not started within the grace period. */
   readonly rebooted?: boolean;
 }
 
@@ -182,7 +163,7 @@ function observe(
   const report = sample.holder === "agent" ? sample.report : undefined;
   const released = sample.holder === "none" && sample.runsGuests !== true;
   const read = { token, readAt: now, released, ...(report === undefined ? {} : { report }) };
-  // The CRM did not look for a while and knows nothing of that time. So the observation begins again.
+  // The CRM may have missed changes during a gap in its own reads, so the observation restarts.
   const old = seen !== undefined && now - seen.readAt <= parameters.reportFreshness ? seen : undefined;
   if (!old) return { ...read, changedAt: now, begunAt: now, renewed: false, spoke: false, lacking: {} };
   if (old.token === token) return { ...old, readAt: now, released: read.released };
@@ -215,13 +196,13 @@ function observe(
 /** Each of two clocks may be off by 0.1 %. */
 const CLOCK_RATIO = 1.002;
 
-/** A watch that falls behind spreads reports over more time than they cover. The reporter's uptime exposes that. */
+/** An upper bound on when a renewal was written. Uses the reporter's uptime, since a lagging watch stretches time. */
 function writtenBy(beat: LeaseBeat, last: Observation["written"], now: Milliseconds): Milliseconds {
   if (last?.beat.bootId !== beat.bootId) return now;
   return Math.min(now, last.by + Math.ceil((beat.milliseconds - last.beat.milliseconds) * CLOCK_RATIO));
 }
 
-/** The observations for a question about `node`, without its absence and silence before `from`. */
+/** Trims the observations so that the absence and silence of `node` count only after `from`. */
 export function countedFrom(observations: FenceObservations, node: string, from: Milliseconds): FenceObservations {
   const cut = (seen: Observation): Observation => {
     const { since = from, until = from } = seen.lacking[node] ?? {};
@@ -231,7 +212,7 @@ export function countedFrom(observations: FenceObservations, node: string, from:
   return Object.fromEntries(Object.entries(observations).map(([reporter, seen]) => [reporter, cut(seen)]));
 }
 
-/** @returns whether the lease of `input.node` may be taken now, with each reason why not yet (or what proved it). */
+/** Decides whether the Lease of `input.node` may be taken. The reasons give the proof, or what is missing. */
 export function fenceGate(input: GateInput, now: Milliseconds, parameters: GateParameters): FenceVerdict {
   if (input.hardwareConfirmed) {
     const { device } = input.hardwareConfirmed;
@@ -313,15 +294,15 @@ export function totalVotes({ votes, qdeviceVotes, leastTotal = 0 }: GateInput): 
   return Math.max(Object.values(votes).reduce((sum, each) => sum + each, 0) + qdeviceVotes, leastTotal);
 }
 
-/** Hosts with a majority of the votes have heard nothing of the node for long enough. Else the memberships decide. */
+/** Whether hosts with a majority of the votes have received nothing from the node for the silence delay. */
 export function isProvenSilent(input: GateInput, now: Milliseconds, parameters: GateParameters): boolean {
   return votesOfSilence(input, now, parameters) * 2 > totalVotes(input);
 }
 
 /**
- * Votes of the agents whose hosts have heard nothing of the node for long enough. A host without contact to a majority
- * pets for at most D + F, and any two majorities have a node in common. Votes of a QDevice do not count here: the
- * device may be for the node.
+ * Sums the votes of hosts that have received nothing from the node for the silence delay. A host that reaches no
+ * majority stops petting within `contactAge + quorumProofAge`, and any two majorities overlap. The QDevice is excluded,
+ * because it may be voting for the node.
  */
 function votesOfSilence(input: GateInput, now: Milliseconds, parameters: GateParameters): number {
   const { silence } = parameters;
@@ -332,10 +313,7 @@ function votesOfSilence(input: GateInput, now: Milliseconds, parameters: GatePar
   return sum;
 }
 
-/**
- * Reporter -> for how long its host has certainly heard nothing of the node. Reporters whose word does not count are
- * left out.
- */
+/** Reporter -> how long its host has provably received nothing from the node. Omits stale and invalid reports. */
 export function silentFor(
   { observations, node }: GateInput,
   now: Milliseconds,
@@ -348,7 +326,7 @@ export function silentFor(
   for (const [reporter, { renewed, changedAt, begunAt, saidAfter, lacking, report }] of Object.entries(observations)) {
     if (reporter === node || !renewed || now - changedAt > reportFreshness || lacking[node] === undefined) continue;
     if (saidAfter === undefined || saidAfter < lost.changedAt + leaseDuration) continue;
-    // What was before this observation began may have been under a quorum override, or other time-outs.
+    // Silence before this observation began is ignored: a quorum override or other timeouts may have applied.
     found.set(reporter, Math.min(report?.silences?.[node] ?? 0, saidAfter - begunAt));
   }
   return found;
@@ -371,15 +349,12 @@ function votesWithout(
     // The QDevice gives its votes to one partition. They count once, and only as far as these reports show them.
     device = Math.max(device, Math.min(qdeviceVotes, observations[reporter]?.report?.qdeviceVotes ?? 0));
   }
-  // People also want to see the words that do not count yet.
+  // The progress message also includes reports from before the Lease expired.
   const said = [...missingFor(input, now, { ...parameters, leaseDuration: 0 }).values()];
   return { votes: sum + device, longest: said.length === 0 ? undefined : Math.max(...said) };
 }
 
-/**
- * Reporter -> for how long the node was certainly missing in its quorate memberships. Reporters whose word does not
- * count are left out.
- */
+/** Reporter -> how long the node was provably absent from its quorate membership. Omits stale and invalid reports. */
 export function missingFor(
   { observations, node }: GateInput,
   now: Milliseconds,
@@ -397,8 +372,8 @@ export function missingFor(
 }
 
 /**
- * Finds reports of one ring with different members. Corosync does not work as it should then, and a person has to look
- * at it. This alone does not forbid a fence: each report still counts for what it says about the node.
+ * Warns of reports with the same ring ID but different members, which indicate a corosync fault. This does not block a
+ * fence: each report still counts.
  */
 function apart(observations: FenceObservations, now: Milliseconds, parameters: GateParameters): string[] {
   const reports = Object.entries(observations)
@@ -435,19 +410,19 @@ function onlyOf({ node, report }: ReportOf, other: ReportOf): string | undefined
 export interface MembershipView {
   /** A fresh report of a quorate membership exists. */
   readonly quorate: boolean;
-  /** Members by the quorate reports that are fresh. */
+  /** Nodes listed in any fresh quorate report. */
   readonly members: ReadonlySet<string>;
   /** Nodes whose agent renews its lease. */
   readonly alive: ReadonlySet<string>;
   /** Node -> when the newest renewal by its agent was seen, if that is fresh. The agent need not hold the Lease. */
   readonly spokeAt: ReadonlyMap<string, Milliseconds>;
-  /** The members by those reports that were seen to be renewed. */
+  /** The subset of `members` listed in a Lease whose renewal the CRM has observed. */
   readonly confirmed: ReadonlySet<string>;
 }
 
 /**
- * Who is there now, by the fresh reports. Used for the states of nodes. A node is a member while any fresh quorate
- * report names it, so that nothing moves while there is a doubt. A fence also needs the gate.
+ * The current membership, which determines node states. A node is a member while any fresh quorate report lists it, so
+ * conflicting reports move no guest. A fence also requires `fenceGate`.
  */
 export function currentMembership(
   observations: FenceObservations,

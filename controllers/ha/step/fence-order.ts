@@ -1,14 +1,13 @@
 /**
- * Which agent is asked to switch a lost node off, and by which level of its fence devices.
+ * Chooses the agent and the level of fence devices that power a lost node off.
  *
- * One order is in force at a time. A failed level is followed by the next one, and an agent that does not answer by
- * another agent. To switch a host off twice is harmless. So an order that may have been carried out is given again
- * without a doubt.
+ * One order is active at a time. A failed level is followed by the next, and an unresponsive agent by another. Powering
+ * a host off twice is harmless, so an order with an unknown outcome is repeated.
  */
 import type { FenceOrder, FenceOutcome } from "../../../crds/index.ts";
 import type { Milliseconds } from "./types.ts";
 
-/** After this time without an answer, another agent is asked. An agent gives up one level earlier than this. */
+/** Another agent is asked after this time without a result. An agent's own timeout for one level is shorter. */
 const ANSWER_MS = 45_000;
 /** When all levels have failed, they are tried again after this time. */
 const PAUSE_MS = 15_000;
@@ -16,20 +15,20 @@ const PAUSE_MS = 15_000;
 export interface GivenOrder {
   readonly order: FenceOrder;
   readonly since: Milliseconds;
-  /** All levels have failed with it. The next order follows after a pause. */
+  /** This order was for the last level, and failed. The next order follows after a pause. */
   readonly isLast?: true;
 }
 
-/** The boot of a host that is to end, and by whom that is possible. */
+/** A request to power a host off during one boot, with the device levels and agents that can do it. */
 export interface FenceNeed {
   readonly boot: string;
-  /** Absent: a person asked for it, and the host may be alive. */
+  /** The last renewal of the lost node's Lease. Absent for a manual fence, where the host may be alive. */
   readonly renewTime?: string;
-  /** Of its devices, ascending. */
+  /** The levels of the node's fence devices, ascending. */
   readonly levels: readonly number[];
   /** Other nodes, quorate and with a live agent. Ascending. */
   readonly agents: readonly string[];
-  /** The agent that is asked first [the first one]. */
+  /** The agent to ask first. Default: the first of `agents`. */
   readonly preferred?: string | undefined;
   /** How many times all levels have failed for this boot, as an earlier leader has written. */
   readonly failures?: number;
@@ -52,7 +51,7 @@ export function nextFenceOrder(
   const [first] = levels;
   const order = given?.order;
   const isForThisBoot = order?.boot === boot && order.renewTime === renewTime;
-  // What is known to be off stays so, whoever is there to be asked.
+  // A confirmed power-off stays valid even if no agent is available.
   if (isForThisBoot && outcome === "Off") return given;
   if (first === undefined || agents.length === 0) return undefined;
   const give = (level: number, nodeName: string, failures: number): GivenOrder => ({
@@ -68,7 +67,7 @@ export function nextFenceOrder(
     const next = levels.find((each) => each > level);
     if (next !== undefined) return give(next, agents.includes(nodeName) ? nodeName : after(nodeName), failures);
     if (given.isLast !== true) return { order: { ...order, failures: failures + 1 }, since: now, isLast: true };
-    // Who asked for it by hand has been told that it failed, and does not expect the host to go off later.
+    // A failed manual fence is not retried: the user has seen the failure, and expects no later power-off.
     if (renewTime === undefined || now - given.since < PAUSE_MS) return given;
     return give(first, after(nodeName), failures);
   }

@@ -1,6 +1,6 @@
 /**
- * What the gate decided on, as the record of a fence keeps it, and the way back: with the record, anybody can ask the
- * same gate again. In the record, times are milliseconds before the decision.
+ * Converts the inputs of `fenceGate` to a stored proof and back, so that a fence can be verified later. Stored times
+ * are milliseconds before the decision.
  */
 import type {
   FenceEvidence,
@@ -23,13 +23,13 @@ import {
 import type { Timings } from "./timings.ts";
 import type { Milliseconds } from "./types.ts";
 
-/** What the gate was asked about one node. */
+/** The arguments of `fenceGate` for one node. */
 export interface GateQuestion {
   readonly input: GateInput;
   readonly parameters: GateParameters;
 }
 
-/** What a Lease says of itself. */
+/** The fields of a Lease that a fence proof stores. */
 export type LeaseFacts = Pick<ProofLease, "holder" | "epoch" | "revision">;
 
 export function gateParameters(timings: Timings): GateParameters {
@@ -43,8 +43,8 @@ export function gateParameters(timings: Timings): GateParameters {
 }
 
 /**
- * The limits of the schema. A refused record would keep guests from being recovered, so whatever a broken or stolen
- * agent reports, the record fits.
+ * Limits of the CRD schema. A rejected record would block recovery, so the proof is truncated to fit, whatever a faulty
+ * or compromised agent reports.
  */
 const MOST_REPORTS = 32;
 const MOST_MEMBERS = 128;
@@ -74,7 +74,7 @@ export function fenceProof(
     ...(lost === undefined ? {} : { unchangedMilliseconds: whole(now - lost.changedAt) }),
     ...(contact === undefined ? {} : { contactMilliseconds: whole(contact) }),
   };
-  // The word of a person, of a device, or of the host's own agent or keeper needs no reports.
+  // A confirmed power-off, a released Lease or a proven reboot needs no membership reports.
   if (input.hardwareConfirmed !== undefined || lost?.released === true || input.rebooted)
     return { decisionTime, lease };
   const evidence = isProvenSilent(input, now, question.parameters) ? "Silence" : "Membership";
@@ -105,10 +105,7 @@ function recordedTimings(timings: Timings): ProofTimings {
   };
 }
 
-/**
- * The reports that counted. Those of one membership with the same members stand together, so that these are written
- * once.
- */
+/** The reports that contributed to the proof, grouped by membership so that each member list is stored once. */
 function memberships(
   question: GateQuestion,
   evidence: FenceEvidence,
@@ -152,14 +149,14 @@ function memberships(
   return [...found.values()];
 }
 
-/** For how long the word of one agent proves that the node is gone, and how long that must be. */
+/** How long one agent's reports prove a node absent or silent, and how long a fence requires. */
 export interface Attestation {
   readonly reporter: string;
   readonly proven: Milliseconds;
   readonly needed: Milliseconds;
 }
 
-/** What agents say for this evidence. Those whose word does not count are left out. */
+/** The proven duration of silence or absence, for each agent with a valid report. */
 export function attestations(
   { input, parameters }: GateQuestion,
   now: Milliseconds,
@@ -179,14 +176,14 @@ function facts({ holder, epoch, revision }: LeaseFacts = {}): LeaseFacts {
   };
 }
 
-/** A number for the API. A shorter time proves less. */
+/** Rounds down and clamps to the schema's range, so that a stored duration is not overstated. */
 function whole(value: number): number {
   return Math.min(Math.max(0, Math.floor(value)), LONGEST_TIME);
 }
 
 /**
- * The question of a record, to be asked at the time 0.
- * @param by what proved the fence, as FenceRecord.by says
+ * Rebuilds the arguments of `fenceGate` from a stored proof. Evaluate them with `now` = 0.
+ * @param by the value of `FenceRecord.by`
  */
 export function recordedQuestion(node: string, proof: FenceProof, by: string): GateQuestion {
   const { lease, memberships = [], totalVotes: leastTotal = 0, qdeviceVotes = 0 } = proof;
@@ -198,7 +195,7 @@ export function recordedQuestion(node: string, proof: FenceProof, by: string): G
     for (const report of reports) {
       const { nodeName } = report;
       const absence = { since: -report.missingSinceMilliseconds, until: -report.missingUntilMilliseconds };
-      // Only a membership with the reporter and without the node says that the node is gone.
+      // A membership proves absence only if it includes the reporter and omits the node.
       const isMissing = members.includes(nodeName) && !members.includes(node);
       votes[nodeName] = report.votes;
       observations[nodeName] = {
@@ -246,7 +243,7 @@ export function confirmsOff(by: string | undefined): boolean {
   return by !== "Released" && by !== "Watchdog" && by !== REBOOTED;
 }
 
-/** Without timings no time is long enough. */
+/** Parameters under which no timed proof succeeds, for records that lack timings. */
 const NO_PROOF: GateParameters = {
   fenceDelay: Number.POSITIVE_INFINITY,
   leaseDuration: Number.POSITIVE_INFINITY,
@@ -266,7 +263,7 @@ export function timingsOnRecord(recorded: ProofTimings): Timings {
     silenceDelay: of(recorded.silenceDelayMilliseconds),
     leaseDuration: of(recorded.leaseDurationMilliseconds),
     reportFreshness: of(recorded.reportFreshnessMilliseconds),
-    // These decide nothing.
+    // The fence gate does not use these two.
     leaseRenewal: of(0),
     recoveryBound: of(0),
   };

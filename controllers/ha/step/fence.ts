@@ -11,9 +11,9 @@ import type { World } from "./world.ts";
 
 export interface Fences {
   readonly changes: readonly AnyChange[];
-  /** A fence has ended, so its guests can go on: all guests are decided on once more in this step. */
+  /** A fence was completed or cancelled, so the step must evaluate all guests again. */
   readonly ended: boolean;
-  /** A node is back: guests can be sent there again. */
+  /** A fence was cancelled because its node returned. The node can receive guests again. */
   readonly cancelled: boolean;
 }
 
@@ -47,8 +47,8 @@ export function fenceNodes(world: World): Fences {
 }
 
 /**
- * A node that is known to be off, but whose Lease still names guests. While the agent holds the Lease, it forbids their
- * start on other nodes.
+ * Whether the node is confirmed off while its agent still holds the Lease. Until it is taken, that Lease keeps the
+ * guests that it lists from starting elsewhere.
  */
 function isKnownOff({ fence, lease, member }: NodeView): boolean {
   return fence.confirmedOff === true && lease === "agent" && !member;
@@ -66,8 +66,8 @@ function fenceNode(node: string, guests: readonly string[], view: NodeView, worl
 
 /** How to fence the node: take its Lease as soon as that is allowed, else use its fence devices. */
 function means(node: string, { fence, hardwareFencing, guestsWait, lease }: NodeView): CrmEffect[] {
-  // While its Lease is not taken, nothing is recovered, and its guests go on when it is back. A Lease that was given
-  // back has no guests.
+  // With `guestsWait`, the agent keeps its Lease, so that its guests resume when the node returns. A released Lease
+  // covers no guests, and can be taken.
   const isTaken = fence.proven && (guestsWait !== true || lease !== "agent");
   if (isTaken) return [{ type: "takeLease", node }];
   return hardwareFencing ? [{ type: "fenceHardware", node }] : [];
@@ -83,14 +83,14 @@ function acknowledge(node: string, guests: readonly string[], world: World): Any
 }
 
 /**
- * The node is a member again, and the CRM has not taken its Lease: the agent never lost it, and the guests run on. If a
- * fence device switches the host off all the same, the node is lost once more, and that needs a new proof.
+ * Whether the node rejoined before the CRM took its Lease, so that its guests keep running. If a fence device still
+ * powers the host off, that is a new loss and needs a new proof.
  */
 function cameBack({ member, agentAlive, lease }: NodeView, { policy }: World): boolean {
   return policy.cancelsFences && member && agentAlive && lease === "agent";
 }
 
-/** Also needed without guests in `Fence`: a leader that died may have written only the state of the node. */
+/** Cancels a fence. `guests` can be empty if the previous leader wrote only the node's state. */
 function cancelFence(node: string, guests: readonly string[], world: World): AnyChange[] {
   const cancelled = { events: [haEvent("fence.cancelled", node, {})] };
   const changes: AnyChange[] = guests.map((guest) => failOver(guest, node, world));
@@ -101,7 +101,7 @@ function cancelFence(node: string, guests: readonly string[], world: World): Any
 function failOver(guest: string, on: string, world: World): GuestChange {
   const { requested, runsOn = [] } = named(world.view.guests, guest) ?? {};
   if (requested !== "Started") return { guest, to: "RequestStop" };
-  // If another node says that the guest runs there, that must be cleared up first.
+  // If another node reports the guest running, `RequestStart` waits until that conflict is resolved.
   return { guest, to: runsOn.every((node) => node === on) ? "Started" : "RequestStart" };
 }
 

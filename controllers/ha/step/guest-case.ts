@@ -11,10 +11,10 @@ export interface Case {
   readonly view: GuestView;
 }
 
-/** One reason for a change. `undefined`: it has nothing to say, and the next rule is asked. */
+/** One rule of the guest state machine. Returns undefined if it does not apply, and the next rule is evaluated. */
 export type Rule = (guest: Case, world: World) => Change | undefined;
 
-/** Something failed that a person must look at. */
+/** Puts the guest into Error, which requires manual intervention. */
 export function fail({ id }: Case, data: EventData["guest.failed"]): Change {
   return { events: [haEvent("guest.failed", id, data)], to: "Error" };
 }

@@ -1,6 +1,6 @@
 /**
- * The state machine of one guest: what its state becomes, given its node, what its user wants and what its agent
- * answered. Each state has rules. They are asked in order, and the first that has something to say decides.
+ * The state machine of one guest. Its inputs are the node's state, the requested state and the agent's result. Each
+ * state has an ordered list of rules, and the first that returns a change without `continues` ends the evaluation.
  */
 import { named } from "../../../lib/named.ts";
 import { isDone, onAnswer } from "./answers.ts";
@@ -35,7 +35,7 @@ import { isDraining, isOnline, type World } from "./world.ts";
 
 const MOVING: readonly Rule[] = [fenceWithNode, waitForNode, waitUntilItLeft, onAnswer(moveEnded)];
 
-/** Nobody waits for the transfer of a guest that is to stop. */
+/** Aborts the live migration of a guest that should stop, instead of waiting for the transfer. */
 const stopInsteadOfMove: Rule = (guest, world) =>
   world.policy.movesLiveOnlyWhatRuns ? stopUnwanted(guest) : undefined;
 
@@ -116,7 +116,7 @@ const RULES_WITHOUT_HA: Readonly<Record<DecidedState, readonly Rule[]>> = {
 
 const NOTHING: readonly GuestChange[] = [];
 
-/** @returns what becomes of the guest now, in order. A guest that is not in the view is left as it is. */
+/** Evaluates the rules of the guest's state, and returns their changes in order. Skips a guest not in the view. */
 export function decideGuest(id: string, world: World): readonly GuestChange[] {
   const found = world.guests.get(id);
   const view = named(world.view.guests, id);
@@ -148,7 +148,7 @@ function startWhereLoadIsLow({ id, record, view }: Case, world: World): Change |
   return placeBeforeStart({ id, record, view }, world);
 }
 
-/** The guest that starts gives way to a running guest that it must be apart from. */
+/** Places a starting guest again if a keep-apart partner is running on its node. */
 function startApart(guest: Case, world: World): Change | undefined {
   const { id, record, view } = guest;
   if (!world.policy.apartBeforePreference || view.running || view.requested !== "Started") return undefined;
@@ -171,7 +171,7 @@ function isAgentMissing({ view }: World): boolean {
   return Object.values(view.nodes).some((node) => node.member && !node.agentAlive);
 }
 
-/** An adopted guest that nobody wants to run is stopped: it may run. */
+/** Starts the guest if that is still requested. Otherwise stops it, because an adopted guest may be running. */
 function start({ record, view }: Case): Change {
   return view.requested === "Started" ? { to: "Started", shown: { node: record.node } } : { to: "RequestStop" };
 }
@@ -195,7 +195,7 @@ function startEnded(outcome: Outcome, guest: Case, world: World): Change | undef
   return { events, record: { triedNodes: [], relocations: 0 }, continues: true };
 }
 
-/** After crashes, a start alone is no success. Otherwise the guest would go from node to node for ever. */
+/** Clears the crash history after a stable run. Clearing it at each start would relocate a crashing guest forever. */
 function forgetCrashes({ id, record, view }: Case): Change | undefined {
   if (!record.crashed || !view.isStable || !isDone(record)) return undefined;
   const events = [haEvent("guest.start-ok-after-failures", id, { node: record.node, tried: record.triedNodes })];
@@ -225,7 +225,7 @@ function fenceWhatShallStop(guest: Case, world: World): Change | undefined {
   const { node } = guest.record;
   const state = world.nodes.get(node)?.state;
   const { hardwareFencing, fence } = named(world.view.nodes, node) ?? {};
-  // No host is switched off for a guest that does not run. It may be down in order, and come back.
+  // Never power a host off for a stopped guest: the host may have shut down cleanly, and may return.
   const needsDevice = hardwareFencing === true && fence?.proven !== true && state !== "Fence";
   if (guest.view.requested !== "Stopped" || state === "Maintenance" || needsDevice) return undefined;
   return fenceWithNode(guest, world);
@@ -240,9 +240,9 @@ function leaveWithoutRunning(guest: Case, world: World): Change | undefined {
   return isDraining(world, guest.record.node) ? moveWhereItBelongs(guest, world) : undefined;
 }
 
-/** A guest in Error is left alone. The way out is to disable it, so that a person has looked at it. */
+/** A guest leaves Error only when a user acknowledges the error by requesting `Disabled`. */
 function leaveErrorWhenDisabled({ view }: Case): Change | undefined {
   if (view.requested !== "Disabled") return undefined;
-  // In Error its agent had no duties for it. The watchdog may have been closed while the guest runs.
+  // The agent does not guard a guest in Error, so it may have closed the watchdog while the guest runs.
   return { to: "Stopped", record: { triedNodes: [], relocations: 0, crashed: undefined, guarded: false } };
 }

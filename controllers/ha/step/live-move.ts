@@ -1,6 +1,6 @@
 /**
- * The CRM's part in a live migration. It gives the permit, and follows what the two agents report. The source decides
- * where the guest goes on.
+ * The CRM's part in a live migration: it authorizes the migration and follows both agents' reports. The source agent
+ * decides on which node the guest resumes.
  */
 import { refusalOfLive } from "../../../crds/index.ts";
 import { named } from "../../../lib/named.ts";
@@ -11,9 +11,9 @@ import type { Arrival, CrmView, GuestRecord, GuestView } from "./types.ts";
 import type { World } from "./world.ts";
 
 /**
- * A guest that was handed over belongs to the target, whatever its record says: the migration may have been cancelled
- * too late, or its source lost. The record is written before the Guest, because the agents report the handover until
- * the Guest shows it.
+ * Assigns each guest that a live migration has handed over to its target, even if the migration was cancelled too late
+ * or its source was lost. The record is written before the Guest, because agents report the handover only until the
+ * Guest shows it.
  */
 export function followArrivals(world: World): readonly GuestChange[] {
   const changes: GuestChange[] = [];
@@ -46,23 +46,20 @@ function arrived({ state, home }: GuestRecord, view: GuestView, arrival: Arrival
   };
 }
 
-/** Until the view shows the new binding, the other rules would take the old one for somebody's wish. */
+/** Whether a handover is recorded but not yet in the Guest. Rules would mistake the old binding for a manual one. */
 export function awaitsBinding({ record, view }: Case): boolean {
   return view.arrival !== undefined && view.arrival.run === record.arrivedRun;
 }
 
 /**
- * After the source's fence, a target resumes the guest, gives it up, or is fenced too. Then the disks decide, as in any
- * recovery.
+ * Whether a live migration's target still holds the guest. After the source is fenced, recovery waits until the target
+ * resumes the guest, discards it or is fenced too.
  */
 export function waitsForTarget({ record, view }: Case): boolean {
   return view.incomingOn?.some((node) => node !== record.node) === true;
 }
 
-/**
- * Why a migration that would keep the guest running is not possible, as far as the objects tell. The target's agent
- * checks the rest.
- */
+/** Why the guest cannot migrate live, judging by the API objects. The target's agent makes further checks. */
 export function whyNotLive({ record, view }: Case, target: string, world: World): string | undefined {
   if (!view.canMoveLive) return "only machines move while they run";
   if (view.migrationPolicy === "Restart") return "its migrationPolicy is Restart";
@@ -70,13 +67,13 @@ export function whyNotLive({ record, view }: Case, target: string, world: World)
   return tooOldForLive([record.node, target], world.view);
 }
 
-/** The policy protects a guest that may be running. One without a process loses nothing by a relocation. */
+/** Whether `LiveOnly` forbids relocating the guest. The policy applies only while the guest may be running. */
 export function mustNotRestart({ record, view }: Pick<Case, "record" | "view">): boolean {
   if (view.migrationPolicy !== "LiveOnly" || record.state === "Stopped") return false;
   return view.running || view.runsOn?.includes(record.node) === true;
 }
 
-/** The guest keeps running on its node. Each cause is reported once. */
+/** Records why a live migration is blocked, and leaves the guest running. Each cause is reported once. */
 export function blockMove({ id, record }: Case, target: string, why: string): Change {
   const moveBlockedBy = `it cannot migrate live to ${target}: ${why}`.slice(0, 1000);
   if (record.moveBlockedBy === moveBlockedBy) return WAIT;
@@ -88,9 +85,7 @@ export function tooOldForLive(nodes: readonly string[], view: Pick<CrmView, "nod
   return old && `the agent of ${old} is too old for live migration`;
 }
 
-/**
- * When the source's agent has answered that the guest cannot move live, unless somebody insists on a live migration.
- */
+/** Falls back to a relocation when the agent refuses a live migration, unless the request or policy forbids that. */
 export function relocateInstead({ id, record, view }: Case, world: World): Change | undefined {
   const { state, node, target, command } = record;
   const why = refusalOfLive(view.result);
@@ -102,8 +97,8 @@ export function relocateInstead({ id, record, view }: Case, world: World): Chang
 }
 
 /**
- * A node that is proven gone, and whose Lease names a guest of another node because of a live migration. The guest can
- * start nowhere until a fence ends that.
+ * Whether a provably lost node's Lease still lists another node's guest because of a live migration. That guest cannot
+ * start anywhere until this node is fenced.
  */
 export function holdsUpGuest(node: string, world: World): boolean {
   const { member, fence, lease, leftByMoves } = named(world.view.nodes, node) ?? {};

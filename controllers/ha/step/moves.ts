@@ -18,7 +18,7 @@ interface Move {
   readonly cause: "placement" | "maintenance" | "command";
 }
 
-/** @param further fields of the guest's record */
+/** Begins a live migration or a relocation. `fields` are also set in the guest's record. */
 export function move({ id, record }: Case, { target, mode, cause }: Move, fields: RecordFields = {}): Change {
   return {
     events: [haEvent("guest.move.chosen", id, { target, mode, cause })],
@@ -33,10 +33,10 @@ function modeOf(guest: Case, target: string, world: World): MoveMode {
   return whyNotLive(guest, target, world) === undefined ? "live" : "restart";
 }
 
-/** A guest that leaves a node in maintenance returns to it. It has returned when it is there and the node is online. */
+/** Sets `home` when the guest's node enters maintenance, and clears it once the guest is there after maintenance. */
 export function markHome({ id, record }: Case, world: World): Change | undefined {
   const { node, home } = record;
-  // Nobody returns to a node that leaves the cluster.
+  // A guest must not return to a node that is leaving the cluster.
   if (isDraining(world, home ?? node))
     return home === undefined ? undefined : { record: { home: undefined }, continues: true };
   const state = world.nodes.get(node)?.state;
@@ -45,7 +45,7 @@ export function markHome({ id, record }: Case, world: World): Change | undefined
   return { events: [haEvent("guest.home.cleared", id, { node })], record: { home: undefined }, continues: true };
 }
 
-/** The guest moves where a rule, maintenance or its home wants it, and away from a node that leaves the cluster. */
+/** Moves the guest if an HARule, the start or end of maintenance, or the removal of its node requires it. */
 export function moveWhereItBelongs(guest: Case, world: World): Change | undefined {
   const { id, record } = guest;
   if (named(world.view.nodes, record.node)?.agentAlive === false) return undefined; // no agent is there to move it
@@ -64,9 +64,7 @@ export function moveWhereItBelongs(guest: Case, world: World): Change | undefine
   return { ...change, events: [returns, ...(change.events ?? [])] };
 }
 
-/**
- * The guest may stay after all, or may be restarted. In the second case it moves without waiting for the next attempt.
- */
+/** Clears `moveBlockedBy` if the move is no longer needed. If `LiveOnly` was lifted, clears the backoff too. */
 export function unblockMove({ id, record, view }: Case, world: World): Change | undefined {
   if (record.moveBlockedBy === undefined) return undefined;
   if (view.migrationPolicy !== "LiveOnly")
@@ -75,10 +73,7 @@ export function unblockMove({ id, record, view }: Case, world: World): Change | 
   return target === record.node ? { record: { moveBlockedBy: undefined }, continues: true } : undefined;
 }
 
-/**
- * Its agent has answered that the move is done. Until the old node no longer says that the guest runs there, it has not
- * arrived.
- */
+/** Delays the end of a move while a node other than the target still reports the guest running. */
 export function waitUntilItLeft({ id, record, view }: Case, world: World): Change | undefined {
   const { target } = record;
   if (target === undefined) return WAIT;
@@ -134,7 +129,7 @@ export function moveEnded(outcome: Outcome, guest: Case, world: World): Change |
   }
 }
 
-/** A Migration reports its own refusal. */
+/** Records that the agent refused an automatic live migration. A requested one is reported in its Migration. */
 function blockedByAgent(guest: Case): Change {
   const { target, command } = guest.record;
   const why = refusalOfLive(guest.view.result);
@@ -143,8 +138,8 @@ function blockedByAgent(guest: Case): Change {
 }
 
 /**
- * A source without the newest data has sent nothing. Then the guest goes on from the copy that the target was chosen
- * for.
+ * Chooses the data from which the guest starts after a move. A source without the newest data sends nothing, so after
+ * an automatic move the guest uses the target's own copy.
  */
 function dataAfterMove({ id, record, view }: Case, target: string, world: World): Change["data"] {
   if (hasNewest(id, record.node, world))
@@ -168,7 +163,7 @@ export function startElsewhere(guest: Case, world: World): Change {
   const isFirst = record.triedNodes.length === 0;
   const balanceBackoff =
     world.policy.pausesAfterFailure && isFirst ? nextBalance(record, world) : record.balanceBackoff;
-  // Its agent had answered the same command with Ok before.
+  // A failure after a successful result of the same command is a crash.
   const crashed = isDone(record) ? { crashed: true as const } : {};
   const tried = { triedNodes, relocations: triedNodes.length, balanceBackoff, ...crashed };
   if (triedNodes.length > view.maxRelocations) {
@@ -195,10 +190,10 @@ function nextMove({ moveBackoff }: GuestRecord, world: World): GuestRecord["move
   return pause((moveBackoff?.failures ?? 0) + 1, world.parameters.moveRetryDelay, world);
 }
 
-/** A multiple of the pause after a failed move: five minutes with the defaults. */
+/** The first rebalancing backoff, in multiples of `moveRetryDelay`: five minutes by default. */
 const BALANCE_PAUSES = 30;
 
-/** Without this pause, the balance would stop a guest again and again to move it where it does not start. */
+/** The backoff that keeps rebalancing from repeatedly moving a guest to a node where it fails to start. */
 function nextBalance({ balanceBackoff }: GuestRecord, world: World): GuestRecord["balanceBackoff"] {
   return pause((balanceBackoff?.failures ?? 0) + 1, BALANCE_PAUSES * world.parameters.moveRetryDelay, world);
 }

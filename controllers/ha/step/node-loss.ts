@@ -1,4 +1,4 @@
-/** A guest whose node is lost, away, or about to restart. */
+/** Rules for a guest whose node is lost, offline or about to restart. */
 import { named } from "../../../lib/named.ts";
 import { answerOf, guards } from "./answers.ts";
 import { type Change, WAIT } from "./change.ts";
@@ -7,10 +7,7 @@ import type { Case, Rule } from "./guest-case.ts";
 import { waitWhileElsewhere } from "./whereabouts.ts";
 import { isLost, isOnline, type World } from "./world.ts";
 
-/**
- * The node is lost, and the guest waits for the fence. An unguarded guest stays where it is, because nothing proves
- * that it no longer runs there.
- */
+/** Puts the guest of a lost node into `Fence`. An unguarded guest waits, because no timeout proves it stopped. */
 export function fenceWithNode(guest: Case, world: World): Change | undefined {
   const { record } = guest;
   if (!isLost(world, record.node)) return undefined;
@@ -19,14 +16,14 @@ export function fenceWithNode(guest: Case, world: World): Change | undefined {
   return { to: "Fence" };
 }
 
-/** Only a fence device, a person or the return of the node can free the guest. */
+/** Keeps an unguarded guest on its lost node until the host is confirmed off or returns. */
 function waitForProof({ id, record: { node } }: Case, world: World): Change {
   const asks = named(world.view.nodes, node)?.hardwareFencing === true;
   const effects = asks ? ([{ type: "fenceHardware", node }] as const) : [];
   return { effects, ...(world.newRound ? { events: [haEvent("guest.unguarded", id, { node })] } : {}) };
 }
 
-/** Whether a fence by time-outs proves something for this guest: its node has an armed watchdog. */
+/** Whether fencing the node proves the guest stopped: an armed watchdog guards it, or it is known to have ended. */
 function isGuarded(guest: Case, world: World): boolean {
   const { record, view } = guest;
   if (!world.policy.guardedGuestsOnly || record.guarded === true || world.armed.has(record.node)) return true;
@@ -34,13 +31,13 @@ function isGuarded(guest: Case, world: World): boolean {
   return (answer !== undefined && guards(answer)) || isKnownGone(guest, world);
 }
 
-/** The guest does not run on its node, whatever the watchdog does. */
+/** Whether the guest has provably stopped without the watchdog: its host is confirmed off, or has rebooted. */
 function isKnownGone({ id, record }: Case, world: World): boolean {
   const view = named(world.view.nodes, record.node);
   return view?.fence.confirmedOff === true || view?.abandoned?.includes(id) === true;
 }
 
-/** Without an agent on its node, the guest waits. */
+/** Skips the remaining rules while the guest's node is offline. */
 export function waitForNode({ record }: Case, world: World): Change | undefined {
   return isOnline(world, record.node) ? undefined : WAIT;
 }
@@ -57,17 +54,17 @@ export function freezeForRestart({ record }: Case, world: World): Change | undef
 
 const ABSENT_MODES: ReadonlySet<string | undefined> = new Set(["Restart", "Shutdown", "Disarmed", "Lost"]);
 
-/** For a frozen guest, time proves nothing. It is fenced only when its host is known to be off, or unable to run it. */
+/** Fences a frozen guest only if its host is confirmed off or has rebooted, since its watchdog may be closed. */
 export function fenceWhenKnownOff(guest: Case, world: World): Change | undefined {
   return isKnownGone(guest, world) && world.cluster.disarm === undefined ? fenceWithNode(guest, world) : undefined;
 }
 
-/** A frozen guest goes on when its agent is back. */
+/** Unfreezes a guest once its agent is back and HA is armed. */
 export function thaw(guest: Case, world: World): Change | undefined {
   const { record, view } = guest;
   if (world.cluster.disarm !== undefined || !isOnline(world, record.node)) return undefined;
   if (ABSENT_MODES.has(named(world.view.nodes, record.node)?.agentMode)) return undefined;
-  // While it was frozen its watchdog may have been closed: its agent must answer for it again.
+  // The watchdog may have been closed during the freeze, so the agent must confirm the guest as guarded again.
   return (
     waitWhileElsewhere(guest, world) ?? {
       to: view.requested === "Started" ? "Started" : "RequestStop",

@@ -1,10 +1,10 @@
-/** The state machine of the nodes, by what the membership reports and the agents say. */
+/** The node state machine, driven by the membership reports and the agents' modes. */
 import { named } from "../../../lib/named.ts";
 import type { NodeChange } from "./change.ts";
 import type { CrmView, Milliseconds, NodeState, NodeView } from "./types.ts";
 import type { World } from "./world.ts";
 
-/** A new node begins as Unknown, and its clock begins with it. */
+/** Updates the state of every node. A new node starts as Unknown, with `lastOnline` set to the current time. */
 export function followNodes(world: World): readonly NodeChange[] {
   const changes = Object.keys(world.view.nodes)
     .sort()
@@ -42,7 +42,7 @@ function stateAfter(state: NodeState, view: NodeView, { policy }: World): NodeSt
   return state === "Maintenance" && isReported ? "Online" : state;
 }
 
-/** @param before what the last step knew. @returns since when each node that leaves the cluster does */
+/** Node -> when it was first seen leaving the cluster. `before` is the previous step's result. */
 export function leavingNodes(
   { nodes }: CrmView,
   before: Readonly<Record<string, Milliseconds>> | undefined,
@@ -54,7 +54,7 @@ export function leavingNodes(
 
 export interface Forgetting {
   readonly changes: readonly NodeChange[];
-  /** When the nodes left the cluster that are not forgotten yet. */
+  /** Node -> when it left the cluster, for removed nodes that still have a record. */
   readonly goneSince: Readonly<Record<string, number>>;
 }
 

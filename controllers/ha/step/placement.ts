@@ -1,7 +1,4 @@
-/**
- * Chooses the node of a guest. Small rules follow each other, and each one decides or leaves fewer candidates. Their
- * order is the policy.
- */
+/** Chooses a guest's node. Each criterion in turn picks a node or narrows the candidates, so their order matters. */
 import { named } from "../../../lib/named.ts";
 import { dataOn, hasNewest, rankOn } from "./data.ts";
 import type { GuestRecord } from "./types.ts";
@@ -9,16 +6,16 @@ import { countedNodes } from "./usage.ts";
 import { canGuard, type World } from "./world.ts";
 
 /**
- * Why a place is looked for.
+ * Why a guest is being placed.
  *
- * - `stay`: it runs, and moves only where a rule wants it.
+ * - `stay`: it is running, and moves only if it has to.
  * - `start`: it is about to start, and another node may be better.
  * - `recover`: its node is fenced, or lacks its data.
- * - `retry`: it did not start where it is.
+ * - `retry`: it failed to start on its node.
  */
 export type Purpose = "stay" | "start" | "recover" | "retry";
 
-/** What keeps a guest from a node. */
+/** Why a guest cannot be placed on a node. */
 export type Objection =
   | "NotOnline"
   | "WatchdogUnavailable"
@@ -33,20 +30,20 @@ export type Objection =
   | "Cordoned"
   | "MustStayApart";
 
-/** `OlderData` and `LessPreferred` are possible too, when no better node is left. */
+/** A node's suitability for a guest. `OlderData` and `LessPreferred` nodes are used if no better one is left. */
 export type NodeVerdict = Objection | "OlderData" | "LessPreferred" | "Possible";
 
 export interface Placement {
-  /** Undefined: no node may have it. */
+  /** The chosen node, or undefined if none is eligible. */
   readonly node: string | undefined;
-  /** For each node of the view. */
+  /** Computes the suitability of each node in the view. */
   readonly verdicts: () => ReadonlyMap<string, NodeVerdict>;
 }
 
-/** What placement looks at of a guest's record. A new guest has the node "". */
+/** The fields of a guest's record that placement reads. `node` is "" for a new guest. */
 type Placed = Pick<GuestRecord, "node" | "home" | "triedNodes" | "crashed">;
 
-/** The one choice of a node: for new guests, for the CRM, and for the plugin's explanations. */
+/** Chooses a node for the guest. Shared by initial placement, the CRM and the plugin's explanations. */
 export function place(id: string, record: Placed, purpose: Purpose, world: World): Placement {
   const verdictOn = (node: string, { newest, preferred }: Shortlist): NodeVerdict => {
     const objection = objectionTo(node, id, record, purpose, world);
@@ -68,7 +65,7 @@ export function place(id: string, record: Placed, purpose: Purpose, world: World
 function choose(id: string, record: Placed, purpose: Purpose, world: World): string | undefined {
   const { node: current, home, triedNodes } = record;
   const mayStay = purpose === "stay" && world.placeable.includes(current);
-  // Between the choice of a copy and the start, a move would send nothing, and would choose other data.
+  // A guest about to start from an older copy stays: a move would transfer nothing, and select a different copy.
   if (mayStay && (isFree(id, record, world) || !hasNewest(id, current, world))) return current;
   const { newest, preferred } = shortlist(id, record, purpose, world);
   const [best] = newest;
@@ -82,13 +79,13 @@ function choose(id: string, record: Placed, purpose: Purpose, world: World): str
 }
 
 interface Shortlist {
-  /** The allowed nodes with the newest data that can be had. */
+  /** The eligible nodes with the newest available data. */
   readonly newest: readonly PriorityClass[];
-  /** The most preferred of those. */
+  /** The most preferred nodes among `newest`. */
   readonly preferred: readonly string[];
 }
 
-/** Data come before preferences: a failback reaches the preferred node later, without loss. */
+/** Ranks nodes by the age of their data, then by preference: a later failback reaches the preferred node losslessly. */
 function shortlist(id: string, record: Placed, purpose: Purpose, world: World): Shortlist {
   const allowed = onlineClasses(id, record, purpose, world);
   const open = (nodes: readonly string[]): readonly string[] =>
@@ -103,12 +100,12 @@ function shortlist(id: string, record: Placed, purpose: Purpose, world: World): 
   // Keep-apart rules may leave no node of the best class. A preference is no reason to stay down when other nodes are
   // allowed.
   const classes = (world.policy.apartBeforePreference ? newest : newest.slice(0, 1)).map(({ nodes }) => open(nodes));
-  // A cordon counts more than a preference, and less than data or downtime.
+  // Avoiding a cordoned node outranks node preferences, but never costs data or availability.
   const uncordoned = classes.map((nodes) => nodes.filter((node) => !isCordonedFor(record, node, world)));
   return { newest, preferred: [...uncordoned, ...classes].find((nodes) => nodes.length > 0) ?? [] };
 }
 
-/** No rule applies to the guest, and it has no home to return to. */
+/** Whether the guest has no affinity rules, and no node to return to after maintenance. */
 function isFree(id: string, record: Placed, world: World): boolean {
   const { preference, together, apart } = world.rules;
   return record.home === undefined && !preference.has(id) && !together.has(id) && !apart.has(id);
@@ -132,10 +129,7 @@ function isCordonedFor(record: Placed, node: string, world: World): boolean {
   return node !== record.node && named(world.view.nodes, node)?.cordoned === true;
 }
 
-/**
- * All objections but those that depend on other guests. A cordoned node takes only guests that cannot stay where they
- * are.
- */
+/** Why the guest cannot use the node, ignoring other guests. A cordoned node accepts only guests that must move. */
 function objectionTo(node: string, id: string, record: Placed, purpose: Purpose, world: World): Objection | undefined {
   const objection = obstacleOn(node, id, record, purpose, world);
   if (objection !== undefined || !isCordonedFor(record, node, world)) return objection;
@@ -151,7 +145,7 @@ function obstacleOn(node: string, id: string, record: Placed, purpose: Purpose, 
   if (purpose === "stay" && node === record.node) return undefined;
   if (!canGuard(world, node)) return "WatchdogUnavailable";
   const { unfitNodes, oldestData = 0, forcedTo } = named(world.view.guests, id) ?? {};
-  // What its own node lacks may come a moment after a boot. Only a failed start takes the guest from there.
+  // The guest's own node may lack a prerequisite briefly after a boot, so only a failed start moves the guest away.
   if (node !== record.node && unfitNodes?.includes(node) === true) return "CannotStart";
   // A failback does not undo the move after a crash.
   const avoidsCrashes = record.crashed === true && (purpose === "stay" || purpose === "start");
@@ -165,14 +159,12 @@ function obstacleOn(node: string, id: string, record: Placed, purpose: Purpose, 
   return data.time >= oldestData || node === forcedTo ? undefined : "DataTooOld";
 }
 
-/**
- * The node that the guest leaves has its newest data, and sends them to wherever the guest goes. A fenced one can't.
- */
+/** Whether a move would transfer the guest's newest data from its current node. A recovery never does. */
 function isSent(id: string, { node }: Placed, purpose: Purpose, world: World): boolean {
   return purpose !== "recover" && hasNewest(id, node, world);
 }
 
-/** Leaves out nodes with a guest that it must be apart from. A moving guest counts on both of its nodes. */
+/** Excludes the nodes of the guest's keep-apart partners. A moving partner occupies its source and its target. */
 export function keepApart(id: string, candidates: readonly string[], world: World): readonly string[] {
   const set = world.policy.apartHoldsForSets ? (world.rules.together.get(id) ?? []) : [];
   const partners = [id, ...set].flatMap((member) => world.rules.apart.get(member) ?? []);
@@ -181,8 +173,8 @@ export function keepApart(id: string, candidates: readonly string[], world: Worl
 }
 
 /**
- * Keeps only the node that has most of the guests that it must be with. A moving guest counts on its target. Of equal
- * nodes, the first by name.
+ * Narrows the candidates to the node with the most keep-together partners, breaking ties by name. A moving partner
+ * counts on its target.
  */
 function keepTogether(id: string, candidates: readonly string[], world: World): readonly string[] {
   const partners = world.rules.together.get(id);
@@ -201,8 +193,8 @@ function keepTogether(id: string, candidates: readonly string[], world: World): 
 }
 
 /**
- * Leaves out nodes in places that have too many of the guests that it is spread with. Some node always stays: spreading
- * is a wish. A moving guest counts on its target.
+ * Excludes nodes in topology domains where the guest would exceed a spread rule's `maxSkew`. Spreading is best effort,
+ * so a candidate always remains. A moving guest counts on its target.
  */
 export function spreadOut(id: string, candidates: readonly string[], world: World): readonly string[] {
   let nodes = candidates;
@@ -221,8 +213,8 @@ export function spreadOut(id: string, candidates: readonly string[], world: Worl
 }
 
 /**
- * The nodes on which the guest counts: its node, then its target while it moves. None while it has no place. A guest
- * without HA is in nobody's way.
+ * The nodes that a guest occupies for affinity rules: its node, then its target while it moves. Empty for guests that
+ * are stopped, await placement or have no HA.
  */
 export function placesOf(id: string, world: World): readonly string[] {
   const record = world.guests.get(id);

@@ -1,6 +1,6 @@
 /**
- * Switches for all behaviour in which the field's reference system differs. Quorate always uses `QUORATE_POLICY`, where
- * all are true. The simulator passes another policy, to compare the two.
+ * Switches with which the simulator emulates another HA manager for comparison. Production always uses
+ * `QUORATE_POLICY`, in which all are true.
  */
 export interface CrmPolicy {
   /**
@@ -14,13 +14,11 @@ export interface CrmPolicy {
   readonly takenLeaseKeepsNodeOut: boolean;
   /** A fence is cancelled when the node is back with its own Lease before it was taken. */
   readonly cancelsFences: boolean;
-  /** When an agent is lost, its last word on maintenance stays in force. */
+  /** A node stays in maintenance when its agent stops reporting. */
   readonly lastReportStays: boolean;
-  /** When agents say that a guest runs on another node than its record says, the agents are believed. */
+  /** Agents' reports of where a guest runs take precedence over the CRM's record. */
   readonly heedsWhatRuns: boolean;
-  /**
-   * A binding that differs from the record is taken seriously: a leader that died, or a person, may have changed it.
-   */
+  /** A binding that differs from the record is not ignored: a previous leader or a user may have changed it. */
   readonly heedsBindings: boolean;
   /** Only a guest that runs is moved live. */
   readonly movesLiveOnlyWhatRuns: boolean;
@@ -30,19 +28,13 @@ export interface CrmPolicy {
   readonly apartBeforePreference: boolean;
   /** The first placement waits a moment for the agents of all members. */
   readonly startWaitsForAgents: boolean;
-  /**
-   * After a failed move there is a pause before the next one. The same holds when a guest did not start where the
-   * balance had sent it.
-   */
+  /** Moves back off after a failed move, and rebalancing backs off after a failed start. */
   readonly pausesAfterFailure: boolean;
-  /**
-   * The balance prefers live moves, waits for the loads after a move, and leaves a guest that it has moved alone for a
-   * while.
-   */
+  /** Rebalancing prefers live migration, waits for new load reports after a move, and has a cooldown per guest. */
   readonly balanceSettles: boolean;
-  /** A move that a person asked for ends the wish to go home after maintenance. */
+  /** A manual move cancels the guest's return to its original node after maintenance. */
   readonly moveClearsHome: boolean;
-  /** A guest keeps the wish to go home until it has arrived there, so a move that failed is tried again. */
+  /** A failed return to the original node after maintenance is retried. */
   readonly homeOutlastsFailedMove: boolean;
   /** The guests of a node in `Fence` wait for the fence, also when the node is a member again. */
   readonly fenceCoversMembers: boolean;
@@ -50,7 +42,7 @@ export interface CrmPolicy {
    * A guest also avoids what any guest of its keep-together set must avoid. Otherwise the set can stay split for ever.
    */
   readonly apartHoldsForSets: boolean;
-  /** A partner that is on its way to a node blocks it too, not only one that is there. */
+  /** A keep-apart partner also blocks the node that it is moving to. */
   readonly partnersOnTheWayBlock: boolean;
   /** While HA is disarmed, all guests are left alone, not only those that could be frozen. */
   readonly disarmSuspendsAll: boolean;

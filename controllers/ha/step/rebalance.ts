@@ -15,7 +15,7 @@ import { criteria, type Load, relative, WEIGHTS } from "./usage.ts";
 import type { World } from "./world.ts";
 
 interface Move {
-  /** First member of the unit. */
+  /** The guest to move, or the first guest of its keep-together set. */
   readonly guest: string;
   readonly source: string;
   readonly target: string;
@@ -29,10 +29,10 @@ const MOVING = new Set<DecidedState>(["Migrate", "Relocate", "RequestStartBalanc
 
 /** After a guest has started or arrived, the agents have measured and reported the new loads within this time. */
 const MEASURED_AFTER = 30_000;
-/** Measured loads come and go. Without this rest, a guest would follow them back and forth. */
+/** The cooldown of a rebalanced guest, so that fluctuating loads do not move it back and forth. */
 const REST_AFTER_BALANCE = 30 * 60_000;
 
-/** Computed once for each world. */
+/** Requests at most one move that reduces the load imbalance. Called once per round. */
 export function rebalance(world: World): readonly AnyChange[] {
   const { autoRebalance, scheduler } = world.view.policy;
   if (!autoRebalance || scheduler === "basic" || world.cluster.disarm !== undefined) return [];
@@ -70,14 +70,14 @@ function followsMeasuredLoads({ policy, view }: World): boolean {
   return policy.balanceSettles && view.policy.scheduler === "dynamic";
 }
 
-/** Until then the reports show the loads before the last move, and would lead to one move too many. */
+/** Whether load reports may predate the last start or move. Acting on them would cause a needless move. */
 function awaitsLoads(world: World): boolean {
   const isNew = (record: GuestRecord | undefined) =>
     record?.state === "Started" && world.now - record.since < MEASURED_AFTER;
   return followsMeasuredLoads(world) && world.guests.ids.some((id) => isNew(world.guests.get(id)));
 }
 
-/** It did not start where it was sent, its last move failed, or the balance has just moved it. */
+/** Whether the guest is exempt from rebalancing because of a recent failed start, failed move or rebalancing. */
 function rests({ balanceBackoff, moveBackoff, balancedAt = -Infinity }: GuestRecord, world: World): boolean {
   const pauses = world.policy.balanceSettles ? [balanceBackoff, moveBackoff] : [balanceBackoff];
   if (pauses.some((pause) => pause !== undefined && world.now < pause.notBefore)) return true;
@@ -105,7 +105,7 @@ function bestMove(moves: readonly Move[], method: AutoRebalance["method"]): Move
   return best === undefined ? undefined : moves[best];
 }
 
-/** In the order guest, source, target, so that the first of equal ones wins. */
+/** All candidate moves, ordered by guest and target so that ties are broken deterministically. */
 function allowedMoves(method: AutoRebalance["method"], world: World): Move[] {
   const names = [...world.loads.nodes.keys()];
   const nodes = [...world.loads.nodes.values()];
@@ -148,7 +148,7 @@ function allowedMoves(method: AutoRebalance["method"], world: World): Move[] {
   return moves;
 }
 
-/** The guests that move as one, if `id` is the first of them and all run on its node. */
+/** The keep-together set of `id`, if `id` is its first member and all members run on one node and may move. */
 function unitOf(id: string, world: World): readonly string[] | undefined {
   const unit = [id, ...(world.rules.together.get(id) ?? [])]
     .filter((member) => world.guests.get(member) !== undefined && !world.guests.get(member)?.withoutHa)
@@ -168,7 +168,7 @@ function targetsOf(unit: readonly string[], source: string, world: World): reado
     const record = world.guests.get(member);
     const best = record === undefined ? [] : (onlineClasses(member, record, "start", world)[0]?.nodes ?? []);
     const allowed = targets.filter((node) => best.includes(node));
-    // It could also stay, so its own node counts when guests are spread.
+    // Staying is an option too, so the spread rules also consider the source node.
     const spread = spreadOut(member, [source, ...keepApart(member, allowed, world)], world);
     const isLiveOnly = named(world.view.guests, member)?.migrationPolicy === "LiveOnly";
     targets = spread.filter((node) => node !== source && (!isLiveOnly || movesLive(member, node, world)));

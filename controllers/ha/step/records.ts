@@ -7,12 +7,12 @@ import type { CrmState, GuestRecord } from "./types.ts";
 
 type Guests = CrmState["guests"];
 
-/** The sorted ids of what a step returned. */
+/** Caches the sorted guest IDs between steps. */
 const sortedIds = new WeakMap<Guests, readonly string[]>();
 
 export class Records {
   readonly #before: Guests;
-  /** Undefined: dropped. */
+  /** The records changed in this step. `undefined` marks a dropped record. */
   readonly #changed = new Map<string, GuestRecord | undefined>();
   #ids: readonly string[];
   #added: string[] = [];
@@ -22,7 +22,7 @@ export class Records {
     this.#ids = sortedIds.get(before) ?? Object.keys(before).sort();
   }
 
-  /** In plain string order. */
+  /** The guest IDs, sorted lexicographically. */
   get ids(): readonly string[] {
     if (this.#added.length > 0) {
       this.#ids = [...this.#ids, ...this.#added].sort();
@@ -43,7 +43,7 @@ export class Records {
     return this.get(id) !== undefined;
   }
 
-  /** Changes a record that is there. */
+  /** Replaces an existing record. */
   set(id: string, record: GuestRecord): void {
     this.#changed.set(id, record);
   }
@@ -66,7 +66,7 @@ export class Records {
     return list.sort(([a], [b]) => (a < b ? -1 : a > b ? 1 : 0));
   }
 
-  /** What the next step is given. It is the same object when nothing changed. */
+  /** The records for the next step. Returns the original object if nothing changed. */
   after(): Guests {
     if (this.#changed.size === 0) return this.#before;
     const after: Record<string, GuestRecord> = { ...this.#before };

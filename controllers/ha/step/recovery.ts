@@ -22,10 +22,7 @@ export function leaveMaintainedNode(guest: Case, world: World): Change | undefin
   return { ...change, leftMaintenance: true };
 }
 
-/**
- * Locks of work that ended with the fenced node. Other locks (`create` …) mean that the guest is incomplete, so they
- * stay.
- */
+/** Guest locks whose operation ends with a fence. Others, such as `create`, mark an incomplete guest and are kept. */
 const STALE_LOCKS = new Set([
   "backup",
   "mounted",
@@ -42,13 +39,11 @@ const STALE_LOCKS = new Set([
 const REPORT_GRACE = 3_000;
 
 /**
- * Gives the guest to the node where it goes on. Tried again in each step until there is one. The first of these that is
- * known counts:
+ * Binds a guest in `Recovery` to its new node, retrying in each step until one is found. In order of precedence:
  *
- * 1. The node that says that the guest runs there.
- * 2. The node that it is bound to, when that is not the fenced one: a leader that has died since decided this recovery,
- *    and nothing is proven of that node.
- * 3. The best place. If it lacks the newest data and another node can send them, the guest goes by way of that node.
+ * 1. The node that reports the guest running.
+ * 2. The bound node, if it is not the fenced one: a previous leader chose it, and the guest may have started there.
+ * 3. The node that `place` chooses. If another node can send it newer data, the guest is relocated from that node.
  */
 export function recover(guest: Case, world: World): Change | undefined {
   const { id, record, view } = guest;
@@ -84,12 +79,12 @@ export function recover(guest: Case, world: World): Change | undefined {
   };
 }
 
-/** A guest that continues from older data on its own node has lost the node of its last run. */
+/** The node to record as the failover's origin: the guest's node or, if it stays there on older data, `ranOn`. */
 function lostNode({ id, record, view }: Case, target: string, world: World): string {
   return target === record.node && !hasNewest(id, target, world) ? (view.ranOn ?? target) : record.node;
 }
 
-/** The node with the newest data may not run the guest, as in maintenance. But it can send them. */
+/** Relocates the guest via a node that has its newest data but may not run it, such as a node in maintenance. */
 function byWayOfHolder({ id, record, view }: Case, best: string | undefined, world: World): Change | undefined {
   if (best !== undefined && hasNewest(id, best, world)) return undefined;
   const node = holderOfNewest(id, world);

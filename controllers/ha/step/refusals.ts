@@ -1,4 +1,4 @@
-/** All reasons for which a request of an operator can be refused, and how the API spells them. */
+/** Maps each reason for refusing a user's request to its API value. */
 export const REFUSALS = {
   "not-under-ha": "NotUnderHa",
   "target-not-online": "TargetNotOnline",

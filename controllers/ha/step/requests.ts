@@ -1,7 +1,4 @@
-/**
- * Requests of operators. Each is checked when it arrives, then queued at the guest, and carried out when the guest's
- * state allows it.
- */
+/** Users' move and stop requests. Each is validated, queued in the guest's record, and run when its state allows. */
 import { named } from "../../../lib/named.ts";
 import type { Change, GuestChange } from "./change.ts";
 import { dataOn, hasNewest, holderOfNewest } from "./data.ts";
@@ -16,7 +13,7 @@ import { canGuard, isOnline, type World } from "./world.ts";
 
 type MoveRequest = Extract<GuestRequest, { op: "move" }>;
 
-/** A request arrives. */
+/** Validates and queues a new request, or cancels a move. */
 export function takeRequest(request: GuestRequest, world: World): readonly GuestChange[] {
   const { guest, op } = request;
   if (op === "cancel") return cancelMove(request, world);
@@ -55,9 +52,9 @@ export function takeMove(request: MoveRequest, world: World): readonly GuestChan
 }
 
 /**
- * The guest stays on its node. That is safe at any moment before the CRM has taken the answer of its agent: until then
- * the guest is bound to this node, so no other node starts it. If it was stopped already, it is started here again. If
- * a live migration hands it over all the same, `followArrivals` corrects the record.
+ * Cancels a move, and restarts the guest on its node if necessary. This is safe until the CRM has processed the agent's
+ * result, because the guest is still bound to the source. If a live migration completes anyway, `followArrivals`
+ * corrects the record.
  */
 function cancelMove({ guest, id }: Extract<GuestRequest, { op: "cancel" }>, world: World): readonly GuestChange[] {
   const record = world.guests.get(guest);
@@ -98,7 +95,7 @@ function blocks(partner: string, target: string, world: World): boolean {
   return places.includes(target) || (queued?.op === "move" && queued.target === target);
 }
 
-/** Tells the requester why the request is refused. */
+/** The refusal to report to the requester. Empty unless the request is a move with an ID. */
 function refusal(request: GuestRequest, reason: Refusal, because?: string): readonly RefusedRequest[] {
   if (request.op !== "move" || request.id === undefined) return [];
   return [{ id: request.id, refusal: reason, ...(because === undefined ? {} : { because }) }];
@@ -136,7 +133,7 @@ function applyMove(guest: Case, request: MoveRequest, world: World): Change {
     const refused = refusal(request, "not-live", because);
     return { events: [rejected], refused, record: { queued: undefined }, continues: true };
   }
-  // The operator's choice replaces the wish to return home.
+  // A requested move cancels the return to the original node after maintenance.
   const home = world.policy.moveClearsHome ? { home: undefined } : {};
   const onlyWhatRuns = world.policy.movesLiveOnlyWhatRuns;
   if (record.state === "Stopped") {

@@ -14,17 +14,17 @@ export type SpreadRule = Extract<Rule, { kind: "spread" }>;
 export interface NodePreference {
   readonly nodes: Readonly<Record<string, number>>;
   readonly strict: boolean;
-  /** Undefined: the guest's own setting counts. */
+  /** The HAGroup's failback setting. If undefined, only the guest's own setting applies. */
   readonly failback?: boolean;
 }
 
 export interface CompiledRules {
   readonly preference: ReadonlyMap<string, NodePreference>;
-  /** Guest -> the others it must be with, sorted. */
+  /** Guest -> its keep-together partners, sorted. */
   readonly together: ReadonlyMap<string, readonly string[]>;
-  /** Guest -> those it must never share a node with, sorted. */
+  /** Guest -> its keep-apart partners, sorted. */
   readonly apart: ReadonlyMap<string, readonly string[]>;
-  /** Guest -> the rules by which it is spread with others. */
+  /** Guest -> its spread rules. */
   readonly spread: ReadonlyMap<string, readonly SpreadRule[]>;
 }
 

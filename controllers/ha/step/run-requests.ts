@@ -1,7 +1,4 @@
-/**
- * Requests to start, stop or restart a guest. Each is taken once, and its id goes on record with the command that
- * carries it out.
- */
+/** Requests to start, stop or restart a guest. Each runs once, because its ID is stored together with its command. */
 import { isOnDemand, type RunRequest } from "../../../crds/index.ts";
 import { named } from "../../../lib/named.ts";
 import type { Change, GuestChange } from "./change.ts";
@@ -26,10 +23,10 @@ function keepsRunning({ record, view }: Case): boolean {
   );
 }
 
-/** The guest may run on through these states, so a restart waits for their end. */
+/** States in which the guest may keep running. A restart request waits until the guest has left them. */
 const UNSETTLED = new Set<DecidedState>(["RequestStart", "RequestStartBalance", "Migrate", "Relocate", "Freeze"]);
 
-/** @returns undefined: not yet */
+/** The change that executes a start, stop or restart request, or undefined if the request must wait. */
 function carryOut(action: RunRequest["action"], { record, view }: Case, world: World): Change | undefined {
   const { state, node } = record;
   const onDemand = isOnDemand(view.withoutHa);

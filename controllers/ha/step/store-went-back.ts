@@ -1,7 +1,6 @@
 /**
- * What to do when the store went back in time (etcd was restored from a backup). Its word on where guests run may be
- * out of date. So nothing is started, moved or recovered until every node has said what runs on it, or can no longer
- * run anything. Then the records follow what really runs.
+ * Handles an etcd restore, after which the recorded guest locations may be stale. Nothing is started, moved or
+ * recovered until every node has reported its guests or is proven off. The records are then corrected to match.
  */
 import { isOnDemand } from "../../../crds/index.ts";
 import { named } from "../../../lib/named.ts";
@@ -11,18 +10,16 @@ import { haEvent } from "./events.ts";
 import type { CrmEffect, DecidedState, GuestView, Milliseconds, StoreWentBackRecord } from "./types.ts";
 import type { World } from "./world.ts";
 
-/**
- * Agents normally go on a few seconds after this is settled. An agent that still waits after this time is told again.
- */
+/** If an agent still reports an etcd restore this long after it was settled, the restore is handled again. */
 const EVENT_REPEAT_INTERVAL = 60_000;
-/** Agents report their disks anew when they hear of the return. */
+/** How long to wait for agents to report their disks again after an etcd restore. */
 const REPORT_GRACE = 10_000;
 
-/** @returns undefined: the store did not go back. Otherwise nothing else may be decided in this step. */
+/** Advances the handling of an etcd restore. Unless this returns undefined, the step must decide nothing else. */
 export function handleStoreWentBack(world: World): readonly AnyChange[] | undefined {
   const { view, now } = world;
   const { storeWentBack: known, settledAt, settledReturns } = world.cluster;
-  // An agent that still reports the return has not heard that it is settled, and waits. So it is told once more.
+  // An agent that still reports the restore has missed its settlement and is blocked, so settle it again.
   const isUnheard = now - settledAt >= EVENT_REPEAT_INTERVAL;
   const signs = (view.storeWentBack ?? []).filter((each) => isUnheard || !settledReturns.includes(each));
   if (known === undefined) {
@@ -39,10 +36,7 @@ export function handleStoreWentBack(world: World): readonly AnyChange[] | undefi
   return [{ cluster: { storeWentBack: isSame ? record : { ...record, waitsFor } }, effects }];
 }
 
-/**
- * The store may go back a second time. Then everything begins anew: a Lease that came out of a backup is not a report
- * of its agent.
- */
+/** Adds new evidence of an etcd restore. A second restore restarts the wait, since its Leases are stale again. */
 function withSigns(known: StoreWentBackRecord, seen: readonly string[], now: Milliseconds): StoreWentBackRecord {
   const { signs, since } = known;
   if (seen.every((each) => signs?.includes(each))) return known;
@@ -50,8 +44,8 @@ function withSigns(known: StoreWentBackRecord, seen: readonly string[], now: Mil
 }
 
 /**
- * An agent cannot report while the CRM holds its Lease. So it gets the Lease back now. It starts nothing before all is
- * settled.
+ * Releases the Leases that the CRM holds for members, so that their agents can report. They start no guest until the
+ * etcd restore is settled.
  */
 function leasesOfMembers({ view }: World): readonly CrmEffect[] {
   return Object.entries(view.nodes)
@@ -71,10 +65,7 @@ function firstWaitedFor(since: Milliseconds, world: World): string | undefined {
   return hasIdleDisks && world.now - since < REPORT_GRACE ? "the nodes are reporting their disks again" : undefined;
 }
 
-/**
- * What this node is waited for. Undefined: it has said what runs on it, or it has been away for so long that nothing
- * does.
- */
+/** Why the node delays settling an etcd restore. Undefined once it has reported its guests or is proven off. */
 function waitedForOf(name: string, since: Milliseconds, world: World): string | undefined {
   const node = named(world.view.nodes, name);
   if (node === undefined) return undefined;
@@ -87,7 +78,7 @@ function waitedForOf(name: string, since: Milliseconds, world: World): string | 
   }
   // A person confirmed that the host is off, after the restore. Under a quorum override there is no other proof.
   if (node.fence.confirmedOff === true) return undefined;
-  // In the backup, the Lease may look as if it was given back in order. So only the time since the restore counts.
+  // A restored Lease may wrongly appear released, so only the time since the restore counts.
   const { overriddenAt = since } = world.view;
   const away = world.now - Math.max(since, overriddenAt, world.nodes.get(name)?.lastOnline ?? since);
   const { fenceTime } = node;
@@ -121,20 +112,20 @@ function settle(world: World): readonly AnyChange[] {
   ];
 }
 
-/** A stopped guest belongs to the host with its newest disks, before that host fixes its boot order. */
+/** The node for a stopped guest after an etcd restore: one with its newest data, or else its bound node. */
 function nodeOfStopped(guest: string, { owner, ranOn = owner }: GuestView, world: World): string {
   if (hasNewest(guest, owner, world)) return owner;
   return hasNewest(guest, ranOn, world) ? ranOn : (holderOfNewest(guest, world) ?? owner);
 }
 
-/** A guest in one of these states keeps the state, on the node where it runs. */
+/** States that a guest keeps when its node is corrected after an etcd restore. */
 const STAYS = new Set<DecidedState>(["Error", "Freeze"]);
-/** These states say that the guest is moving or that its node is lost. That is no longer true. */
+/** States of a move or failover in progress, which are obsolete after an etcd restore. */
 const UNDER_WAY = new Set<DecidedState>(["Fence", "Recovery", "Migrate", "Relocate", "RequestStartBalance"]);
 
 /**
- * The record of a guest follows where it really runs. All agents get new commands: their recorded answers, the
- * armed watchdogs in them, and any choice of a copy are from the time of the backup.
+ * Corrects a guest's record to where it runs after an etcd restore. Always issues a new command, because the stored
+ * result, watchdog state and choice of a copy date from the backup.
  */
 function adoptReportedState(guest: string, world: World): GuestChange {
   const asked = { guest, record: { guarded: false }, reissuesCommand: true, data: { newest: true } } as const;
@@ -142,7 +133,7 @@ function adoptReportedState(guest: string, world: World): GuestChange {
   const view = named(world.view.guests, guest);
   const [node, ...others] = view?.runsOn ?? [];
   if (record !== undefined && view !== undefined && isOnDemand(view.withoutHa)) {
-    // A command from the backup is not carried out. The record says what the guest does.
+    // Record the observed state instead of executing a command from the backup.
     const on = others.length > 0 ? view.owner : (node ?? nodeOfStopped(guest, view, world));
     const to = view.runsOn?.includes(on) === true ? "Started" : "Stopped";
     return {
@@ -158,7 +149,7 @@ function adoptReportedState(guest: string, world: World): GuestChange {
   if (node === undefined) {
     const data = dataOn(guest, record.node, world);
     const hasRunElsewhere = data?.is === "Older" && data.isOutdated === true;
-    // The start is decided anew, with a look at the data.
+    // `RequestStart` checks for outdated data before it starts the guest.
     const wouldStart = view.requested === "Started" && !STAYS.has(record.state);
     return hasRunElsewhere && wouldStart ? { ...asked, to: "RequestStart" } : asked;
   }

@@ -1,18 +1,16 @@
 /**
- * Every delay of a failover, derived from two settings of the user: the watchdog's time-out and corosync's token. The
- * proof that a guest never runs twice is one inequality,
+ * Derives all failover delays from the watchdog timeout and corosync's token. A guest never runs twice because
  *
  *     M (1 - rho) >= (T + F + W) (1 + rho) + guard
  *
- * where M is how long a majority must report that a node is gone before its lease may be taken, and the right side is
- * how long its host may live on: T until its own corosync knows, F while the last proof of quorum is still good, W
- * until the watchdog fires.
+ * M is how long a majority must report a node absent before its Lease is taken, and rho is the clock rate error. The
+ * right side is how long the host can survive: T until its corosync loses quorum, F while its last proof of quorum is
+ * valid, and W until the watchdog fires.
  *
- * A host also needs contact: members with enough votes have answered pings that are at most D old. So silence towards a
- * majority is a proof, too, and the inequality for its delay has D in place of T. D does not grow with the cluster.
+ * A host also needs ping replies, at most D old, from members with enough votes. So silence is a proof too, and its
+ * delay has D in place of T. D does not grow with the cluster.
  *
- * Without quorum a host also lives while its Lease is renewed. So a Lease is taken only when it has not changed for L,
- * with
+ * Without quorum, a host pets for F_L after each Lease renewal. So the Lease must also be unchanged for L:
  *
  *     L (1 - rho) >= (F_L + W) (1 + rho) + guard
  */
@@ -26,27 +24,27 @@ export interface Derived {
 }
 
 export interface Timings {
-  /** T: a cut-off host's corosync has lost quorum after this. */
+  /** T: the maximum time until corosync on a disconnected host loses quorum. */
   readonly membershipChange: Derived;
   /** F: the keeper pets only with a proof of quorum that is at most this old. */
   readonly quorumProofAge: Derived;
-  /** W: after the last pet the host is reset. */
+  /** W: the maximum time from the last pet to the host's reset. */
   readonly watchdog: Derived;
   /** M: a majority must report the node gone for this long, without interruption. */
   readonly fenceDelay: Derived;
   /** D: a proof of quorum needs answers to pings that are at most this old. */
   readonly contactAge: Derived;
-  /** Hosts with a majority of the votes must have heard nothing of the node for this long. */
+  /** How long hosts with a majority of the votes must have received nothing from the node. */
   readonly silenceDelay: Derived;
-  /** F_L: a host without quorum lives while a renewal of its lease was sent at most this long ago. */
+  /** F_L: a host without quorum pets its watchdog for this long after it sent a successful Lease renewal. */
   readonly leaseAge: Derived;
   /** L: the node's lease must not have changed for this long. */
   readonly leaseDuration: Derived;
   /** How often an agent renews its lease, whose annotation is its membership report. */
   readonly leaseRenewal: Derived;
-  /** A report counts as fresh for this long; a longer gap starts M again. */
+  /** How long a membership report stays fresh. A longer gap between reports restarts the fence delay. */
   readonly reportFreshness: Derived;
-  /** From the cut to the start of the first guest elsewhere, at most. */
+  /** The maximum time from a host's disconnection to the first start command on another node. */
   readonly recoveryBound: Derived;
 }
 
@@ -64,10 +62,7 @@ export interface TimingSettings {
   readonly watchdogCountsTwice?: boolean;
   /** How much later than its time-out a watchdog in use may fire. Default: see `latenessOf`. */
   readonly watchdogGranularityMilliseconds?: number;
-  /**
-   * Token and consensus of the slowest corosync configuration that a host may still run, while not all run the one
-   * asked for.
-   */
+  /** During a rollout, the token plus consensus timeout of the slowest corosync configuration still in use. */
   readonly slowestCorosyncMilliseconds?: number;
   /** Default 2000. */
   readonly leaseRenewalMilliseconds?: number;
@@ -77,7 +72,7 @@ export type TimingsResult =
   | { readonly ok: true; readonly timings: Timings }
   | { readonly ok: false; readonly reason: string; readonly message: string };
 
-/** Of any two clocks: quartz drifts far less, a virtual machine's clock may be slewed. */
+/** The assumed maximum rate error of a clock. Quartz drifts far less, but a virtual machine's clock may be slewed. */
 export const CLOCK_RATE_ERROR = 0.001;
 /**
  * A token passes some tens of nodes in milliseconds, so a large cluster needs hardly more time. Corosync's own default
@@ -87,16 +82,16 @@ export const TOKEN_COEFFICIENT_MS = 125;
 const CONSENSUS_FACTOR = 1.2;
 const PROOF_AGE = 1000;
 /**
- * Three renewals of a host without quorum may fail. The same for all settings: a host may go on with an older one for a
- * while. The Lease runs out half a second before silence is a proof, so it does not delay that.
+ * How long a Lease renewal lets a host without quorum pet: enough for three failed renewals. It is constant, because a
+ * host may still use older settings. The Lease expires just before the proof by silence ends, so it adds no delay.
  */
 const LEASE_AGE = 4000;
 /**
- * An answer counts when it came within a second. The keeper looks at the counts twice a second, and takes the time of
- * the look before. The rest is for two lost pings in a row on all links.
+ * The maximum age of ping replies in a proof of quorum. A reply may take a second. The keeper polls the counters twice
+ * a second, and dates replies by the previous poll. The remainder tolerates two lost pings in a row on all links.
  */
 const CONTACT_AGE = 3500;
-/** From the last ping that a host heard to the look that shows the first silence. */
+/** The time from the last received ping to the first poll that detects silence. */
 const SILENCE_DELAY = 600;
 const GUARD = 500;
 /**
@@ -104,18 +99,17 @@ const GUARD = 500;
  * old.
  */
 const ANSWER_AGE = 1000;
-/** An agent writes a change of membership at once: until the CRM has seen it. */
+/** The time until the CRM sees a membership change, which agents report immediately. */
 const REPORT_DELAY = 250;
-/** A proof ends with two more reports: two renewals, and their way to the CRM, which looks at each at once. */
+/** The time for the two Lease renewals that complete a fence proof, including their delivery to the CRM. */
 const CLOSING_DELAY = 2 * CLOSING_RENEWAL_MS + 50;
 /** From the proof to the start command: take the lease, recover, the target's agent sees it. */
 const ACT_DELAY = 250;
 /**
- * A host that loses its QDevice loses its vote within 1.6 of the first time: corosync-qdevice asks for a sign of life
- * after 0.8 of it, and waits as long for the answer. After a change of the membership, corosync keeps its last word on
- * the quorum until the QDevice has voted anew, for the second time at most. Corosync's own defaults are 10 and 30 s.
- * The server forgets a lost host after 1.2 of the first time, so that the other one has its vote before the second one
- * ends.
+ * The QDevice's timeouts; corosync's defaults are 10 s and 30 s. A host that loses the QDevice loses its vote within
+ * 1.6 x `timeout`: corosync-qdevice sends a heartbeat after 0.8 x, and waits as long for the reply. After a membership
+ * change, corosync keeps its quorum state until the QDevice votes, at most for `sync_timeout`. The server drops a lost
+ * host after 1.2 x `timeout`, so the survivor has the vote before `sync_timeout` ends.
  */
 export const QDEVICE_TIMEOUT_MS = 3_000;
 export const QDEVICE_SYNC_TIMEOUT_MS = 4_000;
@@ -139,15 +133,13 @@ export function effectiveToken({ nodes, tokenMilliseconds, coefficientMillisecon
   return tokenMilliseconds + Math.max(0, nodes - 2) * coefficientMilliseconds;
 }
 
-/**
- * Token and consensus: so long after a cut, a corosync with these settings has noticed it and agreed on who is left.
- */
+/** The token plus consensus timeout: how long corosync needs to form a new membership after losing a host. */
 export function corosyncDelay(settings: TokenSettings): number {
   const token = effectiveToken(settings);
   return token + Math.ceil(token * CONSENSUS_FACTOR);
 }
 
-/** @returns the timings, or why these settings are refused. Nothing is clamped: what is shown is what was set. */
+/** Derives the failover timings. Settings out of range are refused, never clamped. */
 export function deriveTimings(settings: TimingSettings): TimingsResult {
   const { nodes } = settings;
   const watchdogTimeoutSeconds = settings.watchdogTimeoutSeconds ?? 10;
@@ -210,13 +202,13 @@ export function deriveTimings(settings: TimingSettings): TimingsResult {
       milliseconds: 3 * renewal,
       because: "three renewals; one lost write must not start the proof again",
     },
-    // A device may be needed for the majority, and its votes are no word on silence.
+    // The majority may depend on the QDevice, whose votes do not count towards a proof by silence.
     recoveryBound: recoveryBound(t, m, device === 0 ? silence : Number.POSITIVE_INFINITY, l),
   };
   return checkTimings(timings) ?? { ok: true, timings };
 }
 
-/** The proof that is complete first, and what follows it. @param s the silence delay @param l the lease duration */
+/** The worst-case recovery time, from membership change `t`, fence delay `m`, silence delay `s`, Lease duration `l`. */
 function recoveryBound(t: number, m: number, s: number, l: number): Derived {
   const known = t + ANSWER_AGE + REPORT_DELAY;
   // The age of the last report does not count towards the proof.
@@ -239,7 +231,7 @@ function recoveryBound(t: number, m: number, s: number, l: number): Derived {
   };
 }
 
-/** The inequality itself, on any timings; undefined when they are safe. */
+/** Checks that each delay outlasts the reset of a lost host. Returns undefined if the timings are safe. */
 export function checkTimings(timings: Timings): Extract<TimingsResult, { ok: false }> | undefined {
   const { membershipChange, contactAge, quorumProofAge, leaseAge, watchdog } = timings;
   const proof = quorumProofAge.milliseconds;

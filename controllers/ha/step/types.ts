@@ -1,9 +1,8 @@
 /**
- * The vocabulary of HA decisions: what `crmStep` is given and what it gives back. Everything here is plain data
- * (records, arrays, strings, numbers), so that a shell can rebuild it from objects and a test can write it down.
+ * The inputs and outputs of `crmStep`, as plain data that can be rebuilt from API objects or written in a test.
  *
- * A guest has the name of its Guest and of its HAResource, if it has one. A node has the name of its ClusterNode. All
- * times are milliseconds of one monotonic clock of the caller; nothing here ever reads a wall clock.
+ * Guests are keyed by the name of their Guest and HAResource, and nodes by that of their ClusterNode. Times are
+ * milliseconds on the caller's monotonic clock. Fields marked "Volatile" are lost when the leader changes.
  */
 import type { ChosenData, NodeData, RunRequest, WithoutHa } from "../../../crds/index.ts";
 import type { DropReason } from "./drop-reasons.ts";
@@ -20,18 +19,18 @@ export type { DecidedState, DisarmMode, MoveMode, NodeState, RequestedState } fr
 export type CommandAction = "Start" | "Stop" | "Migrate" | "Relocate" | "None";
 
 /**
- * A command to the agent of the guest's node. It is carried out once for each `uid`. Two things the agent always keeps
- * true: a `Started` guest runs, and a `Stopped` guest does not.
+ * A command to the agent of the guest's node, executed once per `uid`. The agent also keeps a `Started` guest running
+ * and a `Stopped` guest stopped.
  */
 export interface GuestCommand {
   readonly uid: string;
   readonly action: CommandAction;
   readonly target?: string;
-  /** 0: hard. Absent: the driver's own limit. */
+  /** How long to wait for a clean shutdown. 0 stops the guest immediately. Default: the driver's limit. */
   readonly stopTimeoutSeconds?: number;
-  /** The id of the request that it carries out. Absent: HA decided it itself. */
+  /** The ID of the request that this command executes. Absent for the CRM's own decisions. */
   readonly request?: string;
-  /** Of a start. Absent: the agent takes what it has. */
+  /** The disk data that a start must use. If absent, the agent uses whatever its node has. */
   readonly data?: ChosenData;
 }
 
@@ -41,21 +40,18 @@ export interface GuestCommand {
  */
 export type Outcome = "Ok" | "Failed" | "WrongNode" | "TryAgain" | "Locked" | "AlreadyRunning" | "WrongData";
 
-/** What an agent wrote about the command with this uid. `answerOf` says whether it counts. */
+/** An agent's result for the command with this uid. `answerOf` checks that it is current. */
 export interface CommandResult {
   readonly uid: string;
   readonly outcome: Outcome;
-  /** The node whose agent wrote it. Agents of earlier versions leave it out. Then the result does not count. */
+  /** The node whose agent wrote the result. Older agents omit it, and their results are ignored. */
   readonly nodeName?: string;
-  /** The host's watchdog was armed when it was written. */
+  /** Whether the host's watchdog was armed when the result was written. */
   readonly armed?: boolean;
   readonly message?: string;
 }
 
-/**
- * What an operator asks of one guest (a Migration object, a stop request). It waits at the guest, and ends with any
- * change of its state.
- */
+/** A user's request to move or stop a guest. It is queued in the guest's record, and any state change discards it. */
 export type GuestOrder =
   | {
       /** Identifies the request in `CrmStepResult.refused`. Absent: nobody waits for an answer. */
@@ -69,14 +65,14 @@ export type GuestOrder =
 
 export type GuestRequest =
   | GuestOrder
-  /** Takes back the move with this id. */
+  /** Cancels the move request with this ID. */
   | { readonly op: "cancel"; readonly guest: string; readonly id: string };
 
 /** A request that was refused, either on arrival or when its turn came. */
 export interface RefusedRequest {
   readonly id: string;
   readonly refusal: Refusal;
-  /** The guest that is in the way, or the problem of the target's watchdog. */
+  /** Detail of the refusal, such as the conflicting guest, the storage or the target's watchdog problem. */
   readonly because?: string;
 }
 
@@ -86,9 +82,9 @@ export interface RefusedRequest {
  */
 export interface GuestRecord {
   readonly state: DecidedState;
-  /** Where the guest belongs (and runs, when it does). */
+  /** The node that the guest is assigned to. */
   readonly node: string;
-  /** Migrate and Relocate: where it is going. */
+  /** The destination node of a move in progress. */
   readonly target?: string;
   /** When `state` was entered. */
   readonly since: Milliseconds;
@@ -97,34 +93,29 @@ export interface GuestRecord {
   readonly triedNodes: readonly string[];
   /** Relocations after failed starts since the last success. */
   readonly relocations: number;
-  /** It failed after it had started. So only a stable run counts as a success. */
+  /** The guest failed after a successful start, so only a stable run clears `triedNodes`. */
   readonly crashed?: true;
-  /** The node it left because of maintenance, to which it returns. */
+  /** The node that the guest left for maintenance, and returns to afterwards. */
   readonly home?: string;
-  /** Why it cannot migrate live, while it should move and must not be restarted for that. */
+  /** Why a `LiveOnly` guest that should move cannot migrate live. */
   readonly moveBlockedBy?: string;
   /**
-   * A proof by time-outs holds for this guest on its node: it does not run there without an armed watchdog. False for a
-   * guest that ran before its agent answered for it: just adopted, left in Error, or frozen while watchdogs were
-   * closed. An answer to the current command that was given under an armed watchdog counts as well, and no other answer
-   * does.
+   * The guest runs on its node only under an armed watchdog, so a timeout can prove it stopped. Not true after
+   * adoption, Error or a freeze, until the agent answers the current command with its watchdog armed.
    */
   readonly guarded?: boolean;
-  /**
-   * Of a guest without HA: whether it is to run. If it runs on demand, this replaces `GuestView.requested`, which may
-   * lag.
-   */
+  /** Whether a guest without HA should run. For on-demand guests, overrides `GuestView.requested`, which may lag. */
   readonly desiredState?: "Started" | "Stopped";
-  /** The last `GuestView.request` that was taken. */
+  /** The ID of the last start, stop or restart request that was processed. */
   readonly requestId?: string;
   /** Volatile: how many starts of a guest without HA failed in a row, and the earliest time for the next one. */
   readonly startBackoff?: { readonly failures: number; readonly notBefore: Milliseconds };
-  /** Volatile: it has no HAResource. */
+  /** Volatile: the guest has no HAResource. */
   readonly withoutHa?: true;
-  /** Volatile: the uids of its HAResource, and of the Guest that it was last seen with. */
+  /** Volatile: the UIDs of the guest's HAResource and of its last observed Guest. */
   readonly uid?: string;
   readonly guestUid?: string;
-  /** Volatile: the run that its last live migration began. */
+  /** Volatile: the guest's run number (its count of starts) after its last live migration. */
   readonly arrivedRun?: number;
   /** Volatile: an accepted request that has not been acted on. */
   readonly queued?: GuestOrder;
@@ -132,27 +123,24 @@ export interface GuestRecord {
   readonly processed?: string;
   /** Volatile: how many moves failed in a row, and the earliest time for the next one. */
   readonly moveBackoff?: { readonly failures: number; readonly notBefore: Milliseconds };
-  /** Volatile: how many moves in a row ended in a failed start. Before this time it is not moved for the balance. */
+  /** Volatile: the count of consecutive failed starts, and the earliest time to rebalance the guest again. */
   readonly balanceBackoff?: { readonly failures: number; readonly notBefore: Milliseconds };
   /** Volatile: when its Guest was first seen bound to another node. */
   readonly reboundAt?: Milliseconds;
-  /** Volatile: when the balance last chose it. */
+  /** Volatile: when rebalancing last selected the guest. */
   readonly balancedAt?: Milliseconds;
-  /**
-   * Filled when the guest is recovered, for HAResource.status.lastFailover. Without `fencedAt`, its node lives and has
-   * lost its data.
-   */
+  /** The source of HAResource.status.lastFailover. `fencedAt` is absent if the old node was up but lacked the data. */
   readonly failover?: { readonly from: string; readonly fencedAt?: Milliseconds };
 }
 
 /** The CRM's record of a node. `state` survives in ClusterNode.status.state; the clocks start again with the CRM. */
 export interface NodeRecord {
   readonly state: NodeState;
-  /** Volatile: when this CRM last saw the node online; its takeover for a node never seen. */
+  /** Volatile: when this leader last saw the node as a member, or else when it began to observe the node. */
   readonly lastOnline: Milliseconds;
-  /** When it was fenced last. */
+  /** When the node was last fenced. */
   readonly fencedAt?: Milliseconds;
-  /** Volatile: when it last came back online, if it was ever fenced. */
+  /** Volatile: when the node last came back online, if it was ever fenced. */
   readonly returnedAt?: Milliseconds;
 }
 
@@ -160,22 +148,20 @@ export interface DisarmRecord {
   readonly mode: DisarmMode;
   /** `Disarming`: deferred, or agents still active. `Disarmed`: nothing is guarded. */
   readonly phase: "Disarming" | "Disarmed";
-  /**
-   * Guests were frozen or suspended: agents may let go. Until then they hold on (a fence or a move is still running).
-   */
+  /** The CRM has frozen or suspended the guests, so agents may close their watchdogs. */
   readonly agreed: boolean;
 }
 
 /**
- * The store went back in time. Survives a restart in the condition StoreWentBack of the Cluster; the clock starts again
- * with the CRM.
+ * An etcd restore that is being handled. Stored in the Cluster's condition StoreWentBack. A new leader restarts the
+ * timer.
  */
 export interface StoreWentBackRecord {
-  /** When this CRM began to compare what runs with what is written. */
+  /** When this leader began to collect the nodes' reports after the restore. */
   readonly since: Milliseconds;
-  /** The signs of it that are known. A new one begins the comparison anew. Absent: this CRM has looked for none yet. */
+  /** The known evidence of the restore. New evidence resets `since`. Absent until this leader has checked. */
   readonly signs?: readonly string[];
-  /** What it still waits for, in one sentence. */
+  /** A sentence for users that explains what HA is still waiting for. */
   readonly waitsFor: string;
 }
 
@@ -192,20 +178,20 @@ export interface CrmState {
   readonly left?: Readonly<Record<string, LeftBehind>>;
   readonly disarm?: DisarmRecord;
   readonly storeWentBack?: StoreWentBackRecord;
-  /** Volatile: which signs of `CrmView.storeWentBack` have been settled, and when. */
+  /** Volatile: the evidence of etcd restores that were already handled, and when the last was settled. */
   readonly settledReturns?: readonly string[];
   readonly settledAt?: Milliseconds;
   /** Volatile: makes command uids unique together with the view's incarnation. */
   readonly commandCount: number;
   /** Volatile: rounds in a row in which the imbalance was above the threshold. */
   readonly imbalancedRounds: number;
-  /** Volatile: rounds in a row without anything to guard. */
+  /** Volatile: consecutive rounds without any HA guest. */
   readonly idleRounds: number;
-  /** Volatile: when the last step was that counted as a round. */
+  /** Volatile: when the last round began. */
   readonly lastRoundAt: Milliseconds;
   /** Volatile: when a node left the cluster. */
   readonly goneSince: Readonly<Record<string, Milliseconds>>;
-  /** Volatile: when a node that is still there was first seen to be leaving. Absent: none is. */
+  /** Volatile: node -> when it was first seen leaving the cluster. */
   readonly leavingSince?: Readonly<Record<string, Milliseconds>>;
 }
 
@@ -216,69 +202,54 @@ export type AgentMode = "Idle" | "Active" | "Lost" | "Maintenance" | "Restart" |
 export interface FenceVerdict {
   /** All conditions hold: the CRM may take the node's lease. */
   readonly proven: boolean;
-  /** Why not yet, one sentence each; when proven, what proved it. */
+  /** The evidence if the fence is proven, or else one sentence per unmet condition. */
   readonly reasons: readonly string[];
-  /** A fence device or a person said that the node is off: no watchdog needs to be trusted. */
+  /** A fence device or a user confirmed that the node is off, so the proof does not rely on a watchdog. */
   readonly confirmedOff?: boolean;
-  /** Who said so: the names of the devices, or `ByHand`. */
+  /** The names of the fence devices that confirmed the power-off, or `ByHand`. */
   readonly confirmedBy?: string;
   /** The proof is that the host has rebooted without an agent. */
   readonly rebooted?: boolean;
 }
 
 export interface NodeView {
-  /** The quorate agents report it as a member. False without any quorate report. */
+  /** Whether any fresh quorate report lists the node as a member. */
   readonly member: boolean;
-  /** No report that names it was seen to be renewed, so all of them may be left over from hosts that are off. */
+  /** The node is listed only in Leases not yet seen to be renewed, which may be left over from dead hosts. */
   readonly memberInDoubt?: boolean;
-  /**
-   * The agent renews its lease (or has released it in order). False for a member: only the agent is lost, and nothing
-   * moves.
-   */
+  /** The agent renews its Lease, or released it cleanly. If only the agent of a member is down, no guest moves. */
   readonly agentAlive: boolean;
   readonly agentMode: AgentMode;
   /** The operator's maintenance flag (ClusterNode.spec.maintenance). In effect once the agent's mode is Maintenance. */
   readonly maintenance: boolean;
   /** Its Kubernetes Node is cordoned: its guests stay, and it gets others only as a last resort. */
   readonly cordoned?: boolean;
-  /** It leaves the cluster: it gets no more guests, and those that are there move away. Absent: it stays. */
+  /** The node is being removed from the cluster: it receives no guests, and its own are moved away. */
   readonly leaving?: boolean;
   /** Who holds the node's lease: its agent, the CRM (taken as the fence), or nobody. */
   readonly lease: "agent" | "crm" | "none";
   readonly fence: FenceVerdict;
-  /**
-   * Guests that have a process on the node, as its agent says in its Lease. Absent: the agent does not say, or is
-   * silent.
-   */
+  /** The guests with a process on the node, according to its Lease. Absent if the agent does not report them. */
   readonly guests?: ReadonlySet<string>;
-  /** Of a silent agent that still holds its Lease: the guests in its last renewal. No other node starts them. */
+  /** The guests in the last renewal of an unresponsive agent that still holds its Lease. No other node starts them. */
   readonly lastGuests?: ReadonlySet<string>;
-  /**
-   * Its host has rebooted and has been a member for minutes, but without an agent. The listed guests have ended,
-   * guarded or not.
-   */
+  /** Set if the host rebooted minutes ago and has no agent: the guests known to have stopped, guarded or not. */
   readonly abandoned?: readonly string[];
-  /**
-   * When the last renewal by its agent was seen. The agent need not hold the Lease. Absent: none since this CRM began
-   * to look.
-   */
+  /** When this leader last saw the agent renew the Lease, whether or not as its holder. */
   readonly spokeAt?: Milliseconds;
-  /** Its fence devices may be used now: it is no member, and its agent is silent. */
+  /** The node's fence devices may be used: it is not a member, and its agent is unresponsive. */
   readonly hardwareFencing: boolean;
-  /** After a fence its guests wait, until it is back or a person decides. Absent: they are recovered. */
+  /** The node's guests are not recovered automatically. They wait for its return or a user's decision. */
   readonly guestsWait?: boolean;
-  /** Its agent writes no DiskInventory, so its snapshots record no lineage. */
+  /** The node's agent writes no DiskInventory, so its snapshots record no lineage. */
   readonly withoutInventory?: boolean;
-  /** Its agent is of a release without live migration. */
+  /** The node's agent is too old for live migration. */
   readonly withoutLiveMoves?: true;
-  /**
-   * Guests that its Lease names because of a live migration, and that do not run there once it is proven gone. Absent:
-   * none.
-   */
+  /** Guests that the node's Lease lists because of a live migration. They cannot run there once it is proven lost. */
   readonly leftByMoves?: readonly string[];
   /** Why its watchdog cannot be armed, as its agent reports. Then its agent starts no guests. */
   readonly watchdogProblem?: string;
-  /** M of this node: after it has been away for this long, nothing runs on it any more. Absent: not known. */
+  /** The node's fence delay, if known: after an absence this long, its watchdog has reset it. */
   readonly fenceTime?: Milliseconds;
   readonly capacity: { readonly cpu: number; readonly memory: number };
   /** Measured load of the node, for the dynamic scheduler. */
@@ -289,7 +260,7 @@ export interface NodeView {
 export interface Arrival {
   readonly source: string;
   readonly target: string;
-  /** The run that begins on the target. */
+  /** The guest's run number (its count of starts) on the target. */
   readonly run: number;
   /** The target's watchdog guards the guest. */
   readonly armed: boolean;
@@ -297,10 +268,10 @@ export interface Arrival {
 
 export interface GuestView {
   readonly requested: RequestedState;
-  /** Absent: it is under HA. */
+  /** The run strategy of a guest without an HAResource. Absent for HA guests. */
   readonly withoutHa?: WithoutHa;
   readonly request?: RunRequest;
-  /** Where the guest's binding says it is (Guest.status.nodeName). */
+  /** The node that the guest is bound to (Guest.status.nodeName). */
   readonly owner: string;
   /** The uids of its HAResource and its Guest. Another uid means a new object of the same name. Absent: not known. */
   readonly uid?: string;
@@ -313,45 +284,45 @@ export interface GuestView {
   readonly group?: string;
   /** The last result that any agent wrote. Absent: none yet. */
   readonly result?: CommandResult;
-  /** Nodes whose live agents say that the guest has a process there. Absent: none. */
+  /** The nodes whose live agents report a process of the guest. Absent if there are none. */
   readonly runsOn?: readonly string[];
-  /** Runs on its node, as the agent there last reported. */
+  /** Whether the guest is running, as last reported by its node's agent. */
   readonly running: boolean;
-  /** No agent has said yet whether it runs. */
+  /** No agent has reported yet whether the guest is running. */
   readonly isUnreported?: true;
-  /** It runs, but has a fault or fails its probe. */
+  /** The guest is running, but has a fault or fails its probe. */
   readonly isUnready?: true;
-  /** It has run for so long that earlier crashes do not count. Only told of a guest that has crashed. */
+  /** The guest has run long enough to clear its crash history. Set only after a crash. */
   readonly isStable?: boolean;
-  /** Nodes that lack something it needs to start, such as firmware or a bridge. Absent: none. */
+  /** Nodes that lack something the guest needs to start, such as firmware or a bridge. */
   readonly unfitNodes?: readonly string[];
-  /** Guests with a higher one are decided on first. Absent: 0. */
+  /** Guests with a higher priority are evaluated first. Default: 0. */
   readonly priority?: number;
-  /** Its driver can move it live (a virtual machine); otherwise a move chosen by the CRM is a restart move. */
+  /** Whether the guest's driver supports live migration. Otherwise the CRM relocates the guest. */
   readonly canMoveLive: boolean;
-  /** Absent: live if possible. */
+  /** How the guest may be moved. Default: live if possible, otherwise with a restart. */
   readonly migrationPolicy?: "LiveOnly" | "Restart";
-  /** A handover that its Guest does not show yet. */
+  /** A live migration's handover that the Guest's status does not show yet. */
   readonly arrival?: Arrival;
-  /** Nodes that receive it in a live migration, and have not resumed it. Absent: none. */
+  /** Nodes that are receiving the guest in a live migration, and have not resumed it. */
   readonly incomingOn?: readonly string[];
   /** Time-out of an ordinary stop. */
   readonly stopTimeoutSeconds?: number;
-  /** What it would start from on each node. Absent: it has no local disks. */
+  /** Node -> the disk data that the guest would start from there. Absent if it has no local disks. */
   readonly data?: Readonly<Record<string, NodeData>>;
-  /** It is not recovered from data of before this time. Absent: any will do. */
+  /** Automatic recovery uses no copy older than this timestamp. If absent, any age is accepted. */
   readonly oldestData?: number;
-  /** A volume that was added again, and the node that its disk stayed on. */
+  /** A volume that was removed from the guest and added again, and the node on which its disk remained. */
   readonly leftBehind?: { readonly volume: string; readonly node: string };
-  /** A failed storage ended its work at this time, in milliseconds since the epoch. */
+  /** When a storage failure stopped the guest's writes, in milliseconds since the epoch. */
   readonly wroteUntil?: number;
-  /** The node of its last run, if it has local disks and is bound to another. */
+  /** The node on which a guest with local disks last ran, if that is not its bound node. */
   readonly ranOn?: string;
-  /** A person wants it recovered on this node, and has accepted the age of the data there. */
+  /** The target of a forced recovery. The user has accepted the age of the data there. */
   readonly forcedTo?: string;
-  /** `backup`, `snapshot-delete` … Recovery removes locks that a dead node can no longer release. */
+  /** The guest's operation lock, such as `backup`. Recovery removes locks that a dead node cannot release. */
   readonly lock?: string;
-  /** Defined size, for the static scheduler. cpu 0: all of the node's. */
+  /** The guest's configured size, for the static scheduler. A `cpu` of 0 means all CPUs of the node. */
   readonly defined: { readonly cpu: number; readonly memory: number };
   readonly measured?: { readonly cpu: number; readonly memory: number };
 }
@@ -381,9 +352,9 @@ export type Rule =
       readonly id: string;
       readonly kind: "spread";
       readonly guests: readonly string[];
-      /** Every node with the place that it is in, such as its rack. */
+      /** Node -> its topology domain, such as its rack. */
       readonly places: Readonly<Record<string, string>>;
-      /** How many more of the guests may be in one place than in the emptiest. */
+      /** The maximum difference in guest count between a topology domain and the emptiest one. */
       readonly maxSkew: number;
       readonly disabled?: boolean;
     };
@@ -415,11 +386,11 @@ export interface CrmView {
    * rebalanced.
    */
   readonly sameRound: boolean;
-  /** Signs that the store went back in time. Each return has its own signs. Absent: none. */
+  /** Evidence of etcd restores. Each restore produces different strings. */
   readonly storeWentBack?: readonly string[];
   /** Members that have no ClusterNode. */
   readonly strangers?: readonly string[];
-  /** When this CRM last saw an active quorum override. Until then a node that is away may have been quorate. */
+  /** When this CRM last saw an active quorum override. Until then an absent node may have been quorate. */
   readonly overriddenAt?: Milliseconds;
   readonly nodes: Readonly<Record<string, NodeView>>;
   readonly guests: Readonly<Record<string, GuestView>>;
@@ -434,7 +405,7 @@ export interface CrmView {
   readonly liveOnly?: ReadonlySet<string>;
 }
 
-/** Effects of a step, in the order in which they must be applied. */
+/** A write or action that a step requests. Effects must be applied in the order returned. */
 export type CrmEffect =
   /** Write the record. Must be durable before any later effect of the same guest is applied. */
   | { readonly type: "setResource"; readonly guest: string; readonly record: GuestRecord }
@@ -446,10 +417,7 @@ export type CrmEffect =
    * once.
    */
   | { readonly type: "takeLease"; readonly node: string }
-  /**
-   * All guests of the fenced node are recovered or left: the returning agent may have the Lease. Only while the CRM
-   * holds it.
-   */
+  /** Release a Lease that the CRM holds, so that the node's agent can reacquire it. */
   | { readonly type: "releaseLease"; readonly node: string }
   /** Use the fence devices of the node; their confirmation comes back through the gate. */
   | { readonly type: "fenceHardware"; readonly node: string }
@@ -462,19 +430,16 @@ export type CrmEffect =
       readonly guest: string;
       readonly node: string;
       readonly from: string;
-      /** A guest without HA is to start there. */
+      /** The guest has no HA, and should start on the new node. */
       readonly starts?: true;
-      /**
-       * A guest without HA is taken from a host that is confirmed off. That holds only while its Lease is as in the
-       * view.
-       */
+      /** A forced move of a guest without HA from a host confirmed off. Valid only while that Lease is unchanged. */
       readonly forced?: true;
     }
-  /** Bind the guest to the target of its live migration, and write that this run began there. */
+  /** Bind the guest to the target of its live migration, and record its new run number. */
   | { readonly type: "recordArrival"; readonly guest: string; readonly node: string; readonly run: number }
   | { readonly type: "removeLock"; readonly guest: string; readonly lock: string }
   | { readonly type: "setDisarm"; readonly disarm: DisarmRecord | undefined }
-  /** Write the condition StoreWentBack of the Cluster. When it begins, everything is read anew before the next step. */
+  /** Write the Cluster's condition StoreWentBack. Setting it reloads all objects before the next step. */
   | { readonly type: "setStoreWentBack"; readonly record: StoreWentBackRecord | undefined };
 
 export type EventClass = "decision" | "action" | "role" | "notice";
@@ -486,7 +451,7 @@ export type HaEvent = { readonly [K in EventKind]: HaEventOf<K> }[EventKind];
 export interface HaEventOf<K extends EventKind> {
   readonly class: EventClass;
   readonly kind: K;
-  /** The guest or node it is about; absent: the cluster. */
+  /** The name of the guest or node. Absent for events about the cluster. */
   readonly subject?: string;
   readonly about: "guest" | "node" | "cluster";
   readonly level: EventLevel;
@@ -497,10 +462,7 @@ export interface HaEventOf<K extends EventKind> {
 
 export interface CrmParameters {
   readonly policy: CrmPolicy;
-  /**
-   * A node must be away this long before its guests enter Fence. 0: they do as soon as the gate is proven, never
-   * before.
-   */
+  /** The minimum absence before a node counts as lost without a fence proof, as when fence devices are to be used. */
   readonly fenceDelay: Milliseconds;
   /** A step begins a round when the last round began this long ago. 0: every step does. */
   readonly roundLength: Milliseconds;
@@ -509,8 +471,8 @@ export interface CrmParameters {
   /** A start waits up to this long for the agents of all members, so that all nodes can be chosen. */
   readonly startGrace: Milliseconds;
   /**
-   * Guests stay this long on a node that leaves. When a namespace or all nodes are deleted, they are deleted one after
-   * the other, and in the end no node leaves. Then no guest must have moved.
+   * How long guests stay on a node that is being removed. Deleting a namespace deletes its nodes one by one, and that
+   * must not move any guest.
    */
   readonly leaveDelay: Milliseconds;
   /** An absent node without guests is forgotten after this. */
@@ -527,7 +489,7 @@ export interface CrmStepResult {
   readonly refused: readonly RefusedRequest[];
   /** Each rule that is not in force, with why (HARule.status), sorted by rule. */
   readonly droppedRules: readonly DroppedRule[];
-  /** Nothing to guard for `idleRounds`: a leader that holds a watchdog may let go. */
+  /** There has been no HA guest for `idleRounds` rounds, so a leader that holds a watchdog may close it. */
   readonly idle: boolean;
 }
 

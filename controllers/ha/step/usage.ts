@@ -24,7 +24,7 @@ export interface NodeLoad {
 
 const PLACED = new Set(["Started", "RequestStop", "Fence", "Freeze", "Error"]);
 
-/** Nodes on which a guest counts: none while it is stopped or waits for a place. */
+/** The nodes to whose load a guest contributes. Empty while it is stopped or awaits placement. */
 export function countedNodes(record: GuestRecord): readonly string[] {
   if (PLACED.has(record.state)) return [record.node];
   if (record.target === undefined) return [];
@@ -55,7 +55,7 @@ export class Usage implements NodeLoads {
     }
   }
 
-  /** `sign` 1: the guest is now as `record` says; -1: it no longer is. */
+  /** Adds (`sign` 1) or subtracts (-1) the guest's load on the nodes in `record`. */
   count(guest: string, record: GuestRecord, sign: 1 | -1): void {
     if (PLACED.has(record.state)) this.#add(guest, record.node, sign);
     else for (const name of countedNodes(record)) this.#add(guest, name, sign);
@@ -108,14 +108,14 @@ export class Usage implements NodeLoads {
   }
 }
 
-/** The four costs of a situation: mean and peak of cpu and memory over all nodes, the mean as root of the squares. */
+/** The four costs by which placements are ranked: root mean square and peak of the nodes' CPU and memory loads. */
 export function criteria(loads: readonly Load[]): number[] {
   const cpu = loads.map((load) => load.cpu);
   const memory = loads.map((load) => load.memory);
   return [1 + rms(cpu), 1 + Math.max(...cpu), 1 + rms(memory), 1 + Math.max(...memory)];
 }
 
-/** Memory cannot be overcommitted as CPU can, and a peak hurts more than a mean. */
+/** The weights of `criteria`. Memory outweighs CPU, which can be overcommitted, and peaks outweigh means. */
 export const WEIGHTS: readonly number[] = [1, 2, 5, 10];
 
 export function relative(load: Load, capacity: Load): Load {

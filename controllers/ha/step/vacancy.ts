@@ -3,9 +3,9 @@ import type { FenceObservations, GateParameters } from "./fence-gate.ts";
 import type { Milliseconds } from "./types.ts";
 
 /**
- * Whether all fresh reports with the node say that its keeper announces a vacant boot. A keeper withdraws that before
- * it arms, and a guest starts only after a renewal under an armed watchdog. So the reports must be from so long after
- * the last renewal that a withdrawal has arrived, or corosync has dropped the node.
+ * Whether all fresh reports that list the node relay its keeper's announcement of a boot without an agent. A keeper
+ * withdraws that before it arms, and guests start only after a renewal under an armed watchdog. So the reports must
+ * follow the last renewal by long enough for a withdrawal to arrive, or for corosync to drop the node.
  */
 export function isProvenVacant(
   observations: FenceObservations,

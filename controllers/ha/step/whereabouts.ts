@@ -4,15 +4,12 @@ import { haEvent } from "./events.ts";
 import type { Case } from "./guest-case.ts";
 import { isOnline, type World } from "./world.ts";
 
-/** Within this time, agents correct what they say of a guest that has just started or ended. */
+/** How long agents' reports may lag behind a guest's start or stop. */
 const REPORT_CORRECTION_GRACE = 10_000;
 /** A binding that was just written may reach the view after the status. */
 const BINDING_GRACE = 10_000;
 
-/**
- * A guest is never started while another node says that it runs there. If that lasts, the guest goes into Error, and a
- * person has to decide.
- */
+/** Blocks a start while another node reports the guest running. If that persists, the guest enters Error. */
 export function waitWhileElsewhere({ id, record, view }: Case, world: World): Change | undefined {
   if (view.requested !== "Started" || view.runsOn === undefined || !world.policy.heedsWhatRuns) return undefined;
   const { node } = record;
@@ -23,15 +20,15 @@ export function waitWhileElsewhere({ id, record, view }: Case, world: World): Ch
   return { events: [haEvent("guest.runs-elsewhere", id, { node, elsewhere: elsewhere.join(", ") })], to: "Error" };
 }
 
-/** After a fence, a host names the guest of an interrupted live migration until it has settled that migration. */
+/** Whether a fenced node is offline or just back. It may still list the guest of an interrupted live migration. */
 function isReturning(node: string, world: World): boolean {
   const { fencedAt, returnedAt = -Infinity } = world.nodes.get(node) ?? {};
   return fencedAt !== undefined && (!isOnline(world, node) || world.now - returnedAt <= REPORT_CORRECTION_GRACE);
 }
 
 /**
- * The same for a guest in `Started`. If it also runs on its own node, the agents end the second process, and the record
- * stays.
+ * Applies `waitWhileElsewhere` to a `Started` guest, unless it also runs on its own node. In that case the agents stop
+ * the duplicate, and the record is unchanged.
  */
 export function waitWhileOnlyElsewhere(guest: Case, world: World): Change | undefined {
   const { id, record, view } = guest;
@@ -42,9 +39,7 @@ export function waitWhileOnlyElsewhere(guest: Case, world: World): Change | unde
   return { events: [haEvent("guest.runs-twice", id, { nodes: runsOn.join(", ") })], continues: true };
 }
 
-/**
- * Somebody bound the guest to another node by hand, or made its Guest object anew. A person has to say where it runs.
- */
+/** Puts the guest into Error if a manual edit or a recreated Guest has bound it to another node. */
 export function giveUpBoundElsewhere({ id, record, view }: Case, world: World): Change | undefined {
   const { node, since, reboundAt } = record;
   if (!world.policy.heedsBindings || view.owner === node || world.now - since <= BINDING_GRACE)

@@ -1,7 +1,6 @@
 /**
- * Rules for guests without an HAResource. No watchdog guards them, so time never lets them leave a lost node. They have
- * no failure policy and no failback. One that runs on demand is never kept running or stopped: its record follows what
- * its agent reports.
+ * Rules for guests without an HAResource. They are unguarded, so no timeout lets them leave a lost node, and they have
+ * no failure policy or failback. The record of an on-demand guest follows its observed state instead of enforcing one.
  */
 import { isOnDemand } from "../../../crds/index.ts";
 import { backoffMs } from "../../../lib/backoff.ts";
@@ -16,13 +15,10 @@ import { recover } from "./recovery.ts";
 import type { GuestRecord, Outcome } from "./types.ts";
 import type { World } from "./world.ts";
 
-/** After a stop, the reports of the agent show it within this time. */
+/** How long an agent's reports may still show a guest running after a stop. */
 const STOP_GRACE = 10_000;
 
-/**
- * A person has confirmed that its host is off, and has chosen the next one. If that may not have the guest, nothing
- * changes.
- */
+/** Executes a forced move from a host that a user confirmed off. Waits if the target is not eligible. */
 export function takeByForce(guest: Case, world: World): Change | undefined {
   if (guest.view.forcedTo === undefined) return undefined;
   const desiredState = guest.view.withoutHa === "Halted" ? "Stopped" : "Started";
@@ -31,14 +27,15 @@ export function takeByForce(guest: Case, world: World): Change | undefined {
   return { ...change, record: { ...change.record, desiredState, guarded: false, home: undefined } };
 }
 
-/** Its agent has refused the start. While that agent is not heard, somebody may have started the guest by hand. */
+/** Delays recovery after a refused start while the agent is unreachable: the guest may have been started manually. */
 export function waitWhileSilent({ record, view }: Case, world: World): Change | undefined {
   const { member, agentAlive } = named(world.view.nodes, record.node) ?? {};
   return (member && agentAlive) || view.forcedTo !== undefined ? undefined : WAIT;
 }
 
 /**
- * The binding is written before the record. So a Guest that shows this record with another binding was bound by hand.
+ * Accepts a manual change of the binding. The CRM writes bindings before records, so a current record with a different
+ * binding cannot be its own write.
  */
 export function followBinding({ record, view }: Case): Change | undefined {
   const isShown = view.lastNode === undefined ? record.state === "Stopped" : view.lastNode === record.node;
@@ -46,16 +43,14 @@ export function followBinding({ record, view }: Case): Change | undefined {
   return { to: "Stopped", record: { node: view.owner, desiredState: "Stopped", home: undefined } };
 }
 
-/**
- * It was started by hand, or with its host. The record says so, because a move starts the guest again only if it ran.
- */
+/** Records that an on-demand guest was started manually or at boot, because a move restarts only running guests. */
 export function noticeStart({ record, view }: Case, world: World): Change | undefined {
   if (!isOnDemand(view.withoutHa) || view.requested === "Started" || !isListed({ record, view })) return undefined;
   if (!view.running || world.now - record.since <= STOP_GRACE) return WAIT;
   return { to: "Started", record: { desiredState: "Started" }, observed: true, shown: { node: record.node } };
 }
 
-/** It was shut down from inside, has failed, or ended with its host. */
+/** Records that an on-demand guest has shut itself down, failed, or stopped with its host. */
 export function noticeEnd({ record, view }: Case, world: World): Change | undefined {
   const isReported = named(world.view.nodes, record.node)?.guests !== undefined;
   if (!isOnDemand(view.withoutHa) || isStarting(record) || !isReported) return undefined;
@@ -83,10 +78,7 @@ export function startEndedWithoutHa(outcome: Outcome, guest: Case, world: World)
   return outcome === "Ok" && record.startBackoff ? { record: { startBackoff: undefined }, continues: true } : undefined;
 }
 
-/**
- * Nothing is given up for good. `Always` starts again after a pause that doubles with each failure, up to 32 times the
- * first.
- */
+/** Marks a failed guest as stopped. The run strategy `Always` retries indefinitely, with exponential backoff. */
 export function restAfterFailure({ record, view }: Case, { now, parameters }: World): Change {
   const failures = (record.startBackoff?.failures ?? 0) + 1;
   const baseMs = parameters.moveRetryDelay;
@@ -105,7 +97,7 @@ export function ifMovable(rule: Rule): Rule {
   return (guest, world) => (guest.view.withoutHa === "Unset" ? undefined : rule(guest, world));
 }
 
-/** It leaves a node that takes no guests, and returns to it. */
+/** Moves the guest off a node that accepts no guests, as in maintenance, and back afterwards. */
 export function moveForMaintenance(guest: Case, world: World): Change | undefined {
   const { node, home } = guest.record;
   const hasCause = !world.placeable.includes(node) || (home !== undefined && world.placeable.includes(home));

@@ -1,4 +1,4 @@
-/** What a decision may look at: what the step was given, and what it has decided so far. */
+/** The read-only context of a decision: the step's inputs, and the changes made so far. */
 import { named } from "../../../lib/named.ts";
 import type { CrmPolicy } from "./policy.ts";
 import type { CompiledRules } from "./rules.ts";
@@ -23,7 +23,7 @@ export interface World {
   /** This step begins a round. Events that every step would repeat are written once a round. */
   readonly newRound: boolean;
   readonly guests: {
-    /** In plain string order. */
+    /** The guest IDs, sorted lexicographically. */
     readonly ids: readonly string[];
     get(id: string): GuestRecord | undefined;
   };
@@ -32,13 +32,13 @@ export interface World {
   readonly left: ReadonlyMap<string, LeftBehind>;
   /** Nodes that a guest may be sent to: online, not lost, not leaving, and with an agent that acts. Sorted. */
   readonly placeable: readonly string[];
-  /** Since when each node that leaves the cluster does. */
+  /** Node -> when it was first seen leaving the cluster. */
   readonly leavingSince: Readonly<Record<string, Milliseconds>>;
-  /** The load of these nodes, with every choice that this step has made. */
+  /** The load of the placeable nodes, including this step's placements. */
   readonly loads: NodeLoads;
-  /** Nodes whose watchdog is certainly armed: an answer for a guest that runs there says so. */
+  /** Nodes whose watchdog is known to be armed, from the command result of a guest running there. */
   readonly armed: ReadonlySet<string>;
-  /** Guests for which the way out of a maintained node was looked for in this step. */
+  /** Guests that this step has already tried to move off a node in maintenance. */
   readonly leftMaintenance: ReadonlySet<string>;
   /** The node that the guest is bound to, by the view or by what this step has decided. */
   owner(id: string): string | undefined;
@@ -53,7 +53,7 @@ export interface ClusterRecords {
   readonly imbalancedRounds: number;
 }
 
-/** It is a member, and its guests are served. */
+/** Whether the node is a member in the state Online or Maintenance. */
 export function isOnline(world: World, node: string): boolean {
   const state = world.nodes.get(node)?.state;
   return named(world.view.nodes, node)?.member === true && (state === "Online" || state === "Maintenance");
@@ -77,8 +77,8 @@ export function isLost(world: World, node: string): boolean {
 }
 
 /**
- * Whether guests move away from the node because it leaves the cluster. False: it is too early, see `leaveDelay`.
- * Undefined: it stays.
+ * Whether guests must move off a node that is being removed. False during `leaveDelay`, and undefined if the node is
+ * not being removed.
  */
 export function isDraining({ leavingSince, now, parameters }: World, node: string): boolean | undefined {
   const since = named(leavingSince, node);

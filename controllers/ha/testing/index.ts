@@ -1,6 +1,6 @@
 /**
- * For tests of this folder: the CRM of one cluster on an API server, the real one or one in memory, in virtual time,
- * with agents that behave as far as the API shows it (Leases, results). Nothing else imports it.
+ * Test harness: runs one cluster's CRM in virtual time against a real or in-memory API server. Fake agents write Leases
+ * and command results.
  */
 import assert from "node:assert/strict";
 import { setTimeout as delay } from "node:timers/promises";
@@ -46,14 +46,14 @@ import { startApi } from "../../membership/testing/index.ts";
 import type { ClusterObjects } from "../index.ts";
 import { ClusterCrm } from "../index.ts";
 
-/** The API server that a world is on. */
+/** The API server that a `CrmWorld` uses. */
 export interface WorldServer {
-  /** As an administrator. */
+  /** A client with administrator permissions. */
   readonly client: KubeApi;
-  /** As the leader. */
+  /** A client with the controllers' permissions. */
   readonly controllers: KubeApi;
   makeNamespace(name: string): Promise<void>;
-  /** As a user does. */
+  /** Applies objects like `kubectl apply`. */
   apply(objects: readonly KubeObject[]): Promise<void>;
 }
 
@@ -61,10 +61,10 @@ export interface WorldOptions {
   readonly server: WorldServer;
   /** A namespace of its own, made by `start`. */
   readonly namespace: string;
-  /** In the order of their ids, which begin with 1. */
+  /** The node names, in the order of their IDs, which start at 1. */
   readonly nodes: readonly string[];
   readonly cluster?: object;
-  /** Instead of the client's own; for what must fail or hang. */
+  /** Wraps the CRM's client to inject failures or hangs. */
   readonly wrap?: (client: KubeApi) => KubeApi;
 }
 
@@ -117,7 +117,7 @@ const TYPES: readonly ResourceType[] = [
   REPLICATION_JOBS,
 ];
 
-/** A real API server, and worlds in namespaces of it. No round of any may fail. */
+/** Runs test clusters in separate namespaces of a real API server. `stop` asserts that no round failed. */
 export class CrmWorlds {
   readonly controlPlane: ControlPlane;
   readonly #server: WorldServer;
@@ -133,7 +133,7 @@ export class CrmWorlds {
     return new CrmWorlds(controlPlane, await realServer(controlPlane));
   }
 
-  /** Its nodes are members, and it has no guests yet. */
+  /** Starts a test cluster with all nodes as members, and no guests. */
   async world(options: Omit<WorldOptions, "server">): Promise<CrmWorld> {
     const made = new CrmWorld({ ...options, server: this.#server });
     this.#worlds.push(made);
@@ -154,23 +154,23 @@ export class CrmWorlds {
 
 export class CrmWorld {
   readonly clock = new ManualClock();
-  /** Of an administrator. */
+  /** A client with administrator permissions. */
   readonly client: KubeApi;
   readonly namespace: string;
   readonly options: WorldOptions;
-  /** What each node's agent says of its corosync; a node without an entry is cut off, or its agent is dead. */
+  /** Node -> its membership report. A node without an entry does not renew its Lease. */
   readonly reports = new Map<string, Report>();
-  /** What each agent's Lease says besides. */
+  /** Node -> extra annotations for its Lease. */
   readonly annotations = new Map<string, Readonly<Record<string, string>>>();
-  /** No other controller leads yet. */
+  /** Set to false to simulate a loss of leadership. */
   mayAct = true;
-  /** Whether agents obey at once, as long as they are heard. */
+  /** Whether live agents answer each command with Ok immediately. */
   obeys = true;
-  /** These guests are what the stream of guests shows, and goes on to show until all is listed anew. */
+  /** Simulates a stale Guest cache, until the CRM relists. */
   staleGuests: ClusterObjects["guests"] | undefined;
-  /** The stream of Leases shows this one in place of its present state. */
+  /** Simulates a stale cache entry for this Lease. */
   staleLease: ClusterObjects["leases"][number] | undefined;
-  /** Of rounds, without conflicts. */
+  /** The errors of failed rounds, except those caused by stale caches. */
   readonly failures: string[] = [];
   crm: ClusterCrm;
   incarnation = 1;
@@ -219,10 +219,7 @@ export class CrmWorld {
     this.membership(nodes);
   }
 
-  /**
-   * Says of the Cluster what the membership controller says of one that its hosts are run by, and what time-out they
-   * may have.
-   */
+  /** Marks the Cluster as adopted and sets its watchdog timeouts, as the membership controller would. */
   async publish(): Promise<void> {
     const adopted = { type: ADOPTED, status: "True", reason: "InForce", message: "" };
     const conditions = [{ ...adopted, lastTransitionTime: "2026-01-01T00:00:00Z" }];
@@ -234,7 +231,7 @@ export class CrmWorld {
     );
   }
 
-  /** Another process leads: it has seen nothing. */
+  /** Replaces the CRM with a new leader that has no observations. */
   newLeader(): ClusterCrm {
     const { server, wrap = (client: KubeApi) => client } = this.options;
     this.incarnation += 1;
@@ -275,7 +272,7 @@ export class CrmWorld {
     await this.bind(name, node);
   }
 
-  /** The guest has run with a local disk, and this node has a copy of it. */
+  /** Gives the guest a local volume, and a copy of the given age on the node. */
   async copy(name: string, nodeName: string, ageMs: number): Promise<void> {
     const { client, namespace } = this;
     const job = `${name}.${nodeName}`;
@@ -292,21 +289,21 @@ export class CrmWorld {
     await client.mergePatch(REPLICATION_JOBS, { namespace, name: job }, { status: { copies } }, how);
   }
 
-  /** As the guests controller places a guest, or an administrator of all of Kubernetes corrects its place. */
+  /** Binds the guest to the node by patching its status. */
   async bind(name: string, node: string, vmid?: number): Promise<void> {
     const status = { nodeName: node, ...(vmid === undefined ? {} : { vmid }) };
     const how = { fieldManager: "test", subresource: "status" } as const;
     await this.client.mergePatch(GUESTS, { namespace: this.namespace, name }, { status }, how);
   }
 
-  /** From now on these are the members, and all others are silent. */
+  /** Sets the membership. All other nodes stop renewing their Leases. */
   membership(members: readonly string[], more: { quorate?: boolean; qdeviceVotes?: number } = {}): void {
     this.#ring += 4;
     this.reports.clear();
     for (const node of members) this.reports.set(node, { members, quorate: true, ...more });
   }
 
-  /** Virtual seconds, a round in each: agents renew, the leader looks and acts. */
+  /** Advances virtual time. Each second, agents renew their Leases and the CRM runs a round. */
   async pass(seconds: number, signal: AbortSignal = new AbortController().signal): Promise<void> {
     for (let second = 0; second < seconds; second += 1) {
       await this.clock.advance(1000);
@@ -321,14 +318,14 @@ export class CrmWorld {
           signal,
         });
       } catch (error) {
-        // As the shell around it does: the next round begins from the objects. These two say that a cache is behind.
+        // Errors from a stale cache are expected: as in production, the next round rebuilds the state.
         if (!BEHIND.has(classify(error).reason)) this.failures.push(classify(error).message);
       }
       if (this.obeys) await this.#obey();
     }
   }
 
-  /** Passes seconds until it is so. @throws after `limit` virtual seconds */
+  /** Advances virtual time until the condition holds. @throws after `limit` virtual seconds */
   async until(what: string, isSo: () => Promise<boolean>, limit = 90): Promise<void> {
     for (let second = 0; second < limit; second += 1) {
       if (await isSo()) return;
@@ -417,10 +414,7 @@ export class CrmWorld {
     else await renewLease(this.client, lease, { annotations }, options);
   }
 
-  /**
-   * Every command of a node that is heard is answered with Ok, under an armed watchdog, and its guest is as it shall
-   * be.
-   */
+  /** Answers each command for a live agent with Ok under an armed watchdog, and reports the resulting guest state. */
   async #obey(): Promise<void> {
     await this.refresh();
     for (const resource of this.#objects?.resources ?? []) {
@@ -432,7 +426,7 @@ export class CrmWorld {
     }
   }
 
-  /** What the node's agent writes of the guest. */
+  /** Reports the guest's state as the node's agent would. */
   async sees(name: string, node: string, state: "Running" | "Stopped", conditions: Condition[] = []): Promise<void> {
     const metadata = { name, namespace: this.namespace };
     await this.client.applyStatus(

@@ -29,10 +29,7 @@ import { nodesThatRun } from "../running.ts";
 export const namespace = "lab";
 const NODES = ["n1", "n2", "n3"];
 
-/**
- * Three nodes and the CRM on an API server in memory. web runs on n1, under a watchdog that is not armed, as its Lease
- * says to all who would start it.
- */
+/** Three nodes and the CRM on an in-memory API server. The guest `web` runs unguarded on n1, whose Lease lists it. */
 export class MemoryLab {
   readonly clock = new ManualClock();
   readonly api: KubeApi = new MemoryApi(this.clock).client();
@@ -41,9 +38,9 @@ export class MemoryLab {
   isolated: readonly string[] = [];
   /** Members without an agent. */
   silent: readonly string[] = [];
-  /** What agents say in their Leases besides. */
+  /** Extra annotations for all Leases. */
   says: Readonly<Record<string, string>> = {};
-  /** Happens in the store after the CRM's streams brought what they show, and before it acts by that. */
+  /** A hook that runs between the cache refresh and the round, to simulate a concurrent write. */
   meanwhile: () => Promise<void> = async () => {};
   /** `<reason> <name>` of each event. */
   readonly events: string[] = [];
@@ -64,7 +61,7 @@ export class MemoryLab {
     return this;
   }
 
-  /** Another process leads. It has seen nothing. */
+  /** Replaces the CRM with a new leader that has no observations. */
   newLeader(): void {
     this.#crm = this.#newCrm();
   }
@@ -105,7 +102,7 @@ export class MemoryLab {
     }
   }
 
-  /** The agent of the node says that it did what it was asked for, under an armed watchdog. */
+  /** Answers the guest's current command with Ok under an armed watchdog. */
   async answer(guest: string, node: string): Promise<void> {
     const { status } = (await this.api.get(HA_RESOURCES, { namespace, name: guest })) ?? {};
     const result = { uid: status?.command?.uid, outcome: "Ok", nodeName: node, armed: true };

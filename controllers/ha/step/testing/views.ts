@@ -1,8 +1,8 @@
-/** What the CRM sees, for tests of its step: each call with what differs. */
+/** Builders of CRM views for tests. Each takes overrides of its defaults. */
 import { crmStep, DEFAULT_CRM_PARAMETERS, initialCrmState } from "../crm-step.ts";
 import type { CrmStepResult, CrmView, GuestRecord, GuestView, NodeView } from "../types.ts";
 
-/** An online node with its agent, its Lease in force. */
+/** An online node whose agent holds its Lease. */
 export const node = (change: Partial<NodeView> = {}): NodeView => ({
   member: true,
   agentAlive: true,
@@ -14,7 +14,7 @@ export const node = (change: Partial<NodeView> = {}): NodeView => ({
   capacity: { cpu: 8, memory: 64e9 },
   ...change,
 });
-/** Wanted started, and running where it is bound. */
+/** A guest that is requested to run, and is running on `owner`. */
 export const guest = (owner: string, change: Partial<GuestView> = {}): GuestView => ({
   requested: "Started",
   owner,
@@ -26,7 +26,7 @@ export const guest = (owner: string, change: Partial<GuestView> = {}): GuestView
   defined: { cpu: 1, memory: 1e9 },
   ...change,
 });
-/** Three such nodes, with `web` on the first. */
+/** A cluster of three online nodes, with the guest `web` on n1. */
 export const view = (change: Partial<CrmView> = {}): CrmView => ({
   incarnation: "t",
   quorate: true,
@@ -41,7 +41,7 @@ export const view = (change: Partial<CrmView> = {}): CrmView => ({
 });
 /** The CRM has taken the Lease of this node. */
 export const lost = node({ member: false, agentAlive: false, lease: "crm" });
-/** One step, for guests that were started on these nodes, when all nodes were online. */
+/** Runs one step from a state in which all nodes are online and the guests are started. `on` maps guest to node. */
 export function step(
   on: Readonly<Record<string, string>>,
   given: CrmView,
