@@ -1,17 +1,15 @@
 import { GUESTS, type Guest, type GuestStatus } from "../crds/index.ts";
 import { patch, type Write } from "../lib/kube/index.ts";
 
-/** The values that controllers give to a guest. */
+/** The fields of Guest.status that the controllers assign. */
 export type AssignedStatus = Pick<
   GuestStatus,
   "nodeName" | "vmid" | "adoptedFrom" | "migrationUid" | "lastNodeName" | "run" | "volumes"
 >;
 
 /**
- * Binds a guest to a node, or gives it its number. All who decide that write it in this way.
- *
- * The write holds only for the revision of the Guest that was judged. Any change since then may matter: another
- * binding, a run, a status that was lost, or an object that was made anew.
+ * Binds a guest to a node or assigns its vmid. The patch requires the Guest's UID and resourceVersion to be unchanged,
+ * because a new binding, a start, a lost status or a recreation would invalidate the decision.
  */
 export function bind(guest: Guest, given: AssignedStatus, manager: string): Write {
   const { uid, resourceVersion } = guest.metadata;

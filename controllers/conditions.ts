@@ -1,11 +1,11 @@
-/** Conditions and status as one of several writers: its own part, and only when it changed. Pure. */
+/** Helpers for a status with several writers: each writes only its own fields, and only when they change. Pure. */
 import { isDeepStrictEqual } from "node:util";
 import { type Condition, conditionOf, type Finding, findCondition } from "../crds/index.ts";
 import { type KubeObject, patch, type ResourceType, type Write } from "../lib/kube/index.ts";
 
 export type { Finding };
 
-/** @param now for the conditions whose status changed, RFC 3339 */
+/** Builds conditions from findings. `now` (RFC 3339) is the transition time of those whose status changed. */
 export function conditionsOf(
   findings: readonly Finding[],
   existing: readonly Condition[] | undefined,
@@ -38,9 +38,8 @@ export function ownStatusDiffers<S extends { conditions?: Condition[] }>(
 export type Conditioned = KubeObject & { readonly status?: { readonly conditions?: readonly Condition[] } };
 
 /**
- * Sets one condition and leaves the others, on the very revision that was looked at: nothing that was said since is
- * lost.
- * @returns undefined where the object says so already
+ * Sets one condition, with a resourceVersion precondition so that concurrent changes to the others are not lost.
+ * @returns undefined if the condition is unchanged
  */
 export function conditionWrite<T extends Conditioned>(
   type: ResourceType<T>,
@@ -55,7 +54,7 @@ export function conditionWrite<T extends Conditioned>(
   return conditionPatch(type, object, finding, manager, now);
 }
 
-/** As `conditionWrite`, but in any case, and with further `fields` of the status in the same write. */
+/** Like `conditionWrite`, but always writes, and also sets the given status `fields`. */
 export function conditionPatch<T extends Conditioned>(
   type: ResourceType<T>,
   { metadata, status }: T,

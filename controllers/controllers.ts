@@ -27,26 +27,21 @@ export interface ControllersOptions {
   readonly client: KubeApi;
   readonly clock: Clock;
   readonly log: Logger;
-  /** The replica, as events and the Cluster name it: the pod. */
+  /** This replica's pod name, shown in Events and in the Cluster's status. */
   readonly identity: string;
   /** Where Quorate is installed: keys are kept there. */
   readonly releaseNamespace: string;
-  /** Of the pods that make `kubectl drain` wait for guests [none: cordons and drains are ignored]. */
+  /** The image of the pods that make `kubectl drain` wait for guests. If unset, cordons and drains are ignored. */
   readonly drainImage?: string | undefined;
-  /**
-   * How often agents renew their Leases. Only measurements change it, when one machine plays very many agents [2000].
-   */
+  /** The agents' Lease renewal interval. Default: 2000. Only benchmarks with many simulated agents change it. */
   readonly leaseRenewalMilliseconds?: number;
-  /** [the system's] */
+  /** The source of randomness. Default: node:crypto. */
   readonly randomBytes?: (size: number) => Buffer;
-  /** In [0, 1), so that not all list at one moment [the system's]. */
+  /** Returns a number in [0, 1) to jitter the caches' list requests. */
   readonly random?: () => number;
-  /** The address a host name has now; undefined when it has none [the host's resolver]. */
+  /** Resolves a host name, or returns undefined. Default: the system's resolver. */
   readonly resolve?: (name: string) => Promise<string | undefined>;
-  /**
-   * Controllers that act [all]. A simulation leaves out the certificates: making keys takes real time and true
-   * randomness.
-   */
+  /** The controllers to run. Default: all. Simulations omit certificates, whose keys need real time and randomness. */
   readonly only?: readonly ControllerName[];
 }
 
@@ -118,7 +113,7 @@ export class Controllers {
     this.#isStarted = true;
   }
 
-  /** Acts until the leadership ends. @throws what ended it early: then nothing acts any more */
+  /** Runs the controllers until leadership ends. If it throws, they have stopped too. */
   async lead(leadership: Leadership): Promise<void> {
     const { only = ALL } = this.#options;
     const { signal } = leadership;
@@ -184,25 +179,25 @@ export class Controllers {
     }
   }
 
-  /** Such a job rests, and its copy is not late. */
+  /** Whether this site is the standby for the job's guest. Such a job does not run, and is not reported as late. */
   #isOfStandby({ metadata, spec }: ReplicationJob): boolean {
     const key = `${metadata.namespace}/${spec.guestName}`;
     return isStandby(this.#caches.guestMirrors.get(key), this.#caches.guests.get(key));
   }
 
-  /** To be called when nothing leads any more. */
+  /** Stops the caches and event recorders. Call it after `lead` has returned. */
   async stop(): Promise<void> {
     await this.#crm.stop();
     await this.#caches.stop();
     await this.#events.stop();
   }
 
-  /** What keeps it from doing its work; undefined: nothing. */
+  /** Why this replica is unhealthy, or undefined if it is healthy. */
   health(): string | undefined {
     return this.#crm.health();
   }
 
-  /** Why it could not lead yet; undefined: it could. */
+  /** Why this replica is not ready to lead, or undefined if it is. */
   unready(): string | undefined {
     return this.#isStarted ? undefined : "the caches are not filled yet";
   }

@@ -12,12 +12,12 @@ export interface ElectionParts {
   readonly client: KubeApi;
   readonly clock: Clock;
   readonly log: Logger;
-  /** The replica: the pod. */
+  /** This replica's pod name. */
   readonly identity: string;
-  /** Where it is installed. */
+  /** The namespace in which Quorate is installed. */
   readonly releaseNamespace: string;
   readonly electionNamespace: string;
-  /** In [0, 1) [the system's]. */
+  /** Returns a number in [0, 1), for jitter. */
   readonly random?: () => number;
 }
 

@@ -1,10 +1,9 @@
-/** Finds fence devices that switch another host than their own. Their word would start guests twice. Pure. */
+/** Finds fence devices that control the wrong host. Trusting one could run a guest twice. Pure. */
 import type { ClusterNode, FenceDevice, FenceDeviceCheck } from "../crds/index.ts";
 
 /**
- * @param nodes all of the cluster
- * @param checks what live agents say of this node's devices
- * @returns name of the device -> what is wrong. HA uses none of them.
+ * Device name -> problem, for each of the node's fence devices that may control another host. HA does not use them.
+ * @param checks the live agents' checks of this node's devices
  */
 export function foreignDevices(
   { metadata, spec }: ClusterNode,
@@ -30,10 +29,10 @@ export function foreignDevices(
   return foreign;
 }
 
-/** By these parameters a fence agent finds what it switches. */
+/** The fence agent parameters that identify the controlled host or outlet. */
 const PLACE = ["ip", "ipaddr", "ipport", "plug", "port", "target", "systems-uri"];
 
-/** "" when the parameters do not say it. */
+/** A key for the host or outlet that a device controls. Empty if its parameters include no address. */
 function outletOf({ parameters = {} }: FenceDevice): string {
   const given = new Map(Object.entries(parameters).map(([name, value]) => [name.replaceAll("_", "-"), value]));
   const place = PLACE.flatMap((name) => given.get(name) ?? []);

@@ -74,7 +74,7 @@ export async function main(args: string[], agents: { leaseRenewalMilliseconds?: 
   await health.close();
 }
 
-/** A pod's temporary folder outlives its containers, also through a reboot of its node. */
+/** Stores the API server addresses in the pod's temporary directory, which survives container and node restarts. */
 function inPodFolder(pod: string): ServerMemory {
   const file = join(tmpdir(), `quorate-api-servers-${pod}.json`);
   return {

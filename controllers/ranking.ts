@@ -1,6 +1,4 @@
-/** Chooses by rank. Pure. */
-
-/** The one whose rank is lowest: the first numbers that differ decide, then the name. */
+/** The item with the lexicographically lowest rank. Ties are broken by name. */
 export function lowest<Item>(
   items: readonly Item[],
   rankOf: (item: Item) => readonly number[],

@@ -4,7 +4,7 @@ import { apply, type KubeApi, type KubeObject, type ResourceType, remove } from 
 import { type CacheSnapshot, type Controller, inOrder, type Plan } from "./runtime/index.ts";
 
 export const RBAC = "rbac.authorization.k8s.io";
-/** Roles are not watched. One that somebody deleted or changed is put right after this time. */
+/** Roles are not watched, so a deleted or modified one is repaired at this interval. */
 const REPAIR_MS = 60_000;
 
 interface Role extends KubeObject {
@@ -31,7 +31,7 @@ interface Facts {
 export type AccessController = Controller<never, Facts>;
 
 interface Access extends Pick<AccessController, "name" | "reads"> {
-  /** Of the Role, its RoleBinding and their field manager. The chart and an admission policy know it too. */
+  /** The name of the Role, RoleBinding and field manager. It must match the chart and the admission policy. */
   readonly roleName: string;
   grant(snapshot: CacheSnapshot): {
     readonly secrets: readonly string[];
@@ -43,8 +43,7 @@ interface Access extends Pick<AccessController, "name" | "reads"> {
 export function accessController(client: Pick<KubeApi, "get">, access: Access): AccessController {
   return {
     name: access.name,
-    // The Role's admission policy refuses it until the API server knows the kind Cluster, up to 30 s after an install,
-    // and this Cluster.
+    // Admission rejects the Role until the policy sees the Cluster, which can take 30 s after installation.
     retryWithinMs: 5_000,
     reads: access.reads,
     gather: {
@@ -79,7 +78,7 @@ function planAccess(
   };
 }
 
-/** None without names: a rule without them would grant all. */
+/** A rule that grants `get` on the named objects. Omitted for an empty list, which would grant access to all. */
 function ruleFor(resource: string, names: readonly string[]): NonNullable<Role["rules"]> {
   if (names.length === 0) return [];
   return [{ apiGroups: [""], resources: [resource], resourceNames: [...new Set(names)].toSorted(), verbs: ["get"] }];

@@ -26,7 +26,7 @@ export function scheduleState({ metadata, spec, status }: ScheduledPolicy, wallM
   return { problem: "problem" in due ? due.problem : never, isActive, dueMs, nextMs, times };
 }
 
-/** A date that has passed since the policy was created is no mistake. */
+/** A message if the schedule has had no run time since the policy's creation. A date that passed later is valid. */
 function neverFires({ creationTimestamp = "" }: ObjectMeta, spec: ScheduledPolicy["spec"]): string | undefined {
   const first = dueAfter(spec, Date.parse(creationTimestamp));
   if ("problem" in first || first.dueMs < Infinity) return undefined;

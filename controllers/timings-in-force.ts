@@ -1,14 +1,12 @@
-/**
- * The timings in force for a cluster. The HA controller acts by them, and the membership controller shows them. Pure.
- */
+/** A cluster's effective failover timings, which HA uses and the membership controller reports. Pure. */
 import type { Cluster, ClusterNode } from "../crds/index.ts";
 import { corosyncDelay, deriveTimings, type TimingsResult, TOKEN_COEFFICIENT_MS } from "./ha/step/index.ts";
 
 export interface TimingsInput {
   readonly cluster: Cluster;
-  /** The number of declared nodes: the timings must also hold for a node that is about to join. */
+  /** All declared nodes, because the timings must also hold for a node that is about to join. */
   readonly nodes: readonly ClusterNode[];
-  /** See `slowestPublished`, as what is known now; [what the status of the Cluster says]. */
+  /** Overrides the result of `slowestPublished` with a value that the Cluster's status may not show yet. */
   readonly publishedMilliseconds?: number | undefined;
   /** The timings are for a node that has not reported its watchdog, which can therefore be of any kind. */
   readonly isWatchdogUnreported?: boolean;
@@ -39,8 +37,8 @@ export function timingsInForce(input: TimingsInput): TimingsResult {
 }
 
 /**
- * The timings for fencing. The status notes the longest watchdog time-out that a host may have. Without that note (the
- * status was lost) no time is long enough: hosts may have a longer time-out than the spec asks for.
+ * The timings for fencing. Fails unless the status records the hosts' longest watchdog timeout, which may exceed the
+ * one in the spec.
  */
 export function timingsToFenceBy(input: TimingsInput): TimingsResult {
   if (input.cluster.status?.config?.longestWatchdogTimeoutSeconds !== undefined) return timingsInForce(input);
@@ -51,7 +49,7 @@ export function timingsToFenceBy(input: TimingsInput): TimingsResult {
   };
 }
 
-/** The longest watchdog time-out in seconds: by the settings, by what hosts may have got, and by what they report. */
+/** The longest configured, published or reported watchdog timeout, in seconds. */
 function longestWatchdog({ spec, status }: Cluster, nodes: readonly ClusterNode[]): number {
   const { watchdogTimeoutSeconds = 0, longestWatchdogTimeoutSeconds = 0 } = status?.config ?? {};
   return Math.max(
@@ -71,7 +69,7 @@ function mayCountTwice(node: ClusterNode): boolean {
   return identity === undefined ? reportedWatchdog(node) > 0 : identity === "iTCO_wdt";
 }
 
-/** Of configurations that earlier versions published. */
+/** The token coefficient of corosync configurations that earlier releases published. */
 const FORMER_TOKEN_COEFFICIENT_MS = 650;
 
 /**
@@ -90,19 +88,19 @@ export function reportedWatchdog({ status }: ClusterNode): number {
   return Math.max(timeoutSeconds, longestTimeoutSeconds);
 }
 
-/** Token and consensus that the corosync of a node was last seen to run with; undefined: not known. */
+/** The token plus consensus timeout that the node last reported, if any. */
 export function runningDelay({ status }: ClusterNode): number | undefined {
   const { tokenMilliseconds, consensusMilliseconds } = status?.corosync ?? {};
   if (tokenMilliseconds === undefined || consensusMilliseconds === undefined) return undefined;
   return tokenMilliseconds + consensusMilliseconds;
 }
 
-/** Token and consensus of the slowest published configuration that a node may still run, as noted in the status. */
+/** The token plus consensus timeout of the slowest published configuration that a node may still run. */
 export function slowestPublished({ status }: Cluster, nodes: readonly ClusterNode[]): number | undefined {
   const { membershipChangeMilliseconds, tokenMilliseconds } = status?.config ?? {};
   if (membershipChangeMilliseconds !== undefined || tokenMilliseconds === undefined)
     return membershipChangeMilliseconds;
-  // Noted by a version that knew the token only.
+  // Earlier releases recorded only the token timeout.
   const coefficientMilliseconds = FORMER_TOKEN_COEFFICIENT_MS;
   return corosyncDelay({ nodes: nodes.length, tokenMilliseconds, coefficientMilliseconds });
 }

@@ -4,11 +4,9 @@ import type { TimingsResult } from "./ha/step/index.ts";
 import type { TimingsInput } from "./timings-in-force.ts";
 
 /**
- * A host's report of its own corosync and watchdog counts only for its own fence. Together with everything that was
- * published, it decides how long that host may live on. It never makes the fence of another host wait longer. Otherwise
- * a single broken or stolen agent could keep all hosts from being fenced.
- * @param derive derives the timings from the given objects
- * @param name of the node; undefined: the least timings of any node
+ * The fence timings of one node, from the published settings and its own reports only. Otherwise a single faulty or
+ * compromised agent could delay the fencing of all hosts.
+ * @param name the node, or undefined for the minimum timings common to all nodes
  */
 export function timingsOfNode(
   derive: (input: TimingsInput) => TimingsResult,
@@ -23,7 +21,7 @@ export function timingsOfNode(
   });
 }
 
-/** Whether its reports could change its own timings. */
+/** Whether the node reports a watchdog or a corosync token, which can affect its timings. */
 function reportsTimings({ status }: ClusterNode): boolean {
   return status?.watchdog !== undefined || status?.corosync?.tokenMilliseconds !== undefined;
 }

@@ -33,21 +33,18 @@ export function votesInForce(cluster: Cluster, nodes: readonly ClusterNode[]): V
   };
 }
 
-/**
- * The membership controller writes `votes` only for nodes in the configuration. Before it has written any, the declared
- * votes count. A higher total is the safe side.
- */
+/** A node's published votes. Before anything is published, its declared votes count, since a higher total is safer. */
 function votesOf({ spec, status }: ClusterNode, published: boolean): number {
   if (status?.votes !== undefined) return status.votes;
   return published || status?.observedGeneration !== undefined ? 0 : spec.votes;
 }
 
-/** The noted total. An earlier version noted only that of the newest configuration. */
+/** The highest vote total that a host may still use. Earlier releases recorded only the newest configuration's. */
 export function mostVotesPublished({ config, quorum }: NonNullable<Cluster["status"]>): number {
   return config?.expectedVotes ?? quorum?.expectedVotes ?? 0;
 }
 
-/** LMS gives one less than there are voters, FFSplit one. */
+/** The QDevice's votes under the spec: 1 with FFSplit, and the number of voting nodes minus 1 with LMS. */
 function wantedOfQDevice({ spec: { qdevice } }: Cluster, voters: number): number {
   if (qdevice === undefined) return 0;
   return qdevice.algorithm === "FFSplit" ? 1 : Math.max(1, voters - 1);

@@ -1,6 +1,4 @@
-/**
- * What hosts have of a guest whose object does not say where it is: where it runs or has its disks, and its vmid. Pure.
- */
+/** Recovers a Guest's node and vmid from the processes, records and disks that hosts report. Pure. */
 import {
   chosenNodeOf,
   exportedUidOf,
@@ -14,7 +12,7 @@ import type { AssignedStatus } from "../binding.ts";
 import { type FoundOnNode, type Home, homeOf } from "./adopt-home.ts";
 import { usedDisks, volumesOnDisks, whichStorage } from "./adopt-storages.ts";
 
-/** What the Guest object takes over. */
+/** The node, vmid and disks that a Guest adopts. */
 export interface GuestAdoption extends Home {
   readonly guest: string;
   readonly vmid: number | undefined;
@@ -25,8 +23,9 @@ export interface GuestAdoption extends Home {
 }
 
 /**
+ * Matches a Guest with the records and disks found on hosts.
  * @param missing the storages that hosts cannot list
- * @returns undefined when no host knows it: it is a new guest. A string says why the guest could not be identified.
+ * @returns undefined for a new guest, or a message if the match is ambiguous or unsafe
  */
 export function adoptGuest(
   guest: Guest,
@@ -37,7 +36,7 @@ export function adoptGuest(
   const { metadata, spec, status } = guest;
   const { name, namespace = "", uid } = metadata;
   const chosen = chosenNodeOf(guest);
-  // Disks that other software made name no Guest. An imported guest gets them only with consent.
+  // Disks created by other software carry no Guest UID. An imported guest gets them only after confirmation.
   const isForeign = ({ what }: FoundOnNode<FoundDisk>) =>
     spec.source?.importedFrom !== undefined && what.uid === undefined;
   const disks = allDisks.filter((disk) => !isForeign(disk));
@@ -46,7 +45,7 @@ export function adoptGuest(
   if (runsOn.length > 1) return `Guest "${name}" runs on ${runsOn.join(" and ")}; end one of them on its host`;
   const remembered = new Set(records.flatMap(({ what }) => what.vmid ?? []));
   const ofRunning = records.find(({ what }) => what.running)?.what.vmid;
-  // Disks name this very object if only its status was lost, or the one that it was exported from.
+  // The disks carry this Guest's UID if only its status was lost, or the original's UID after an export.
   const vmidOfUid = (named?: string) => disks.find(({ what }) => named !== undefined && what.uid === named)?.what.vmid;
   const ofDisks = vmidOfUid(uid) ?? vmidOfUid(exportedUidOf(guest));
   const [onlyOne = records.find(({ node }) => node === chosen)?.what.vmid] = remembered.size === 1 ? remembered : [];
@@ -60,13 +59,12 @@ export function adoptGuest(
   const rememberedUids = new Set(
     records.filter(({ what }) => what.vmid === vmid).flatMap(({ what }) => what.uids ?? []),
   );
-  // The disks belong to the guest when a host remembers their uids. Without such a memory, they do if all of them name
-  // one object.
+  // The disks belong to the guest if a host's record lists their UIDs or, without a record, if they share one UID.
   const strangers = uids.filter((one) => one !== uid && one !== exportedUidOf(guest) && !rememberedUids.has(one));
   if (strangers.length > 0 && (rememberedUids.size > 0 || strangers.length > 1))
     return `Guest "${name}" would have vmid ${vmid}, and disks of that number on ${[...new Set(own.map(({ node }) => node))].join(", ")} are of another Guest (uid ${strangers.join(", ")}); apply it with its own spec.vmid, or delete it`;
   if (runsOn.length === 0 && own.length === 0) {
-    // It ran here, and was given back to that software.
+    // The imported guest's disks were returned to their original software, so it counts as new.
     if (allDisks.some((disk) => isForeign(disk) && disk.what.vmid === vmid)) return undefined;
     if (records.length === 0 || (spec.volumes ?? []).length === 0) return undefined;
     return `Guest "${name}" ran on ${records.map(({ node }) => node).join(" and ")} with vmid ${[...remembered].join(" and ") || "?"}, and no disks of vmid ${vmid ?? "?"} were found; a pool may not be imported there, or a storage be missing in the Cluster`;
@@ -84,7 +82,7 @@ export function adoptGuest(
   const doubt = runsOn.length === 0 && chosen !== home.node ? missingStorageOf(guest, missing) : undefined;
   if (doubt !== undefined)
     return `Guest "${name}" is stopped, and ${home.node} has disks of it, but ${doubt}, and may have newer ones; import or mount it, correct its nodeNames in the Cluster, or continue without it: kubectl quorate adopt ${name} -n ${namespace} --node ${home.node}`;
-  // Half an import: a start would take the rest without its checks.
+  // Refuse a partial import: a start would adopt the remaining disks without the import's checks.
   const isOwn = ({ what }: FoundOnNode<FoundDisk>) =>
     own.some((disk) => disk.node === home.node && disk.what.volume === what.volume);
   const isNamed = ({ what }: FoundOnNode<FoundDisk>) =>
@@ -98,7 +96,7 @@ export function adoptGuest(
   return { guest: name, ...home, vmid, uids: withOlderUids(earlier, records, uid), ...(volumes && { volumes }) };
 }
 
-/** Such a record has the storages, and its agent reports them. */
+/** Whether a host's record belongs to the guest's last run. If so, that agent reports the volumes' storages. */
 function isOfLastRun(
   record: FoundGuest,
   disks: readonly FoundOnNode<FoundDisk>[],
@@ -109,8 +107,8 @@ function isOfLastRun(
 }
 
 /**
- * Recovery points, and the disks of a host that was off, keep the uids from before earlier adoptions. Those come last,
- * because a mirror takes the first uid as its id.
+ * Appends UIDs from earlier adoptions, which recovery points and an offline host's disks may still carry. They go last,
+ * because a mirror uses the first UID as its ID.
  */
 function withOlderUids(uids: readonly string[], records: readonly FoundOnNode<FoundGuest>[], own?: string): string[] {
   const found = uids.filter((uid) => uid !== own).sort();

@@ -9,13 +9,11 @@ export interface FoundOnNode<T> {
 
 export interface Home {
   readonly node: string;
-  /** Set when other nodes have disks that could pass for the newest. The Guest records this run, so they do not. */
+  /** The run number to record in the Guest, so that other nodes' disks are not mistaken for the newest. */
   readonly run?: number;
 }
 
-/**
- * A host that is away may have counted runs that no copy records. The chosen data must outrank them when it returns.
- */
+/** Added to the run number of manually chosen data, so that it outranks unreplicated runs on an offline host. */
 const UNSEEN_RUNS = 1000;
 
 /** The local volumes of the guest on one node. */
@@ -23,17 +21,17 @@ interface Holding {
   readonly node: string;
   readonly disks: readonly FoundDisk[];
   readonly isOwn: boolean;
-  /** The copy that a mirror's peer writes. */
+  /** The volumes are a standby copy that a mirror's peer updates. */
   readonly isStandby: boolean;
   /** The guest could start from these volumes. */
   readonly isComplete: boolean;
-  /** Copies of all volumes, but of different moments. When they are chosen, the agent rolls them back. */
+  /** All volumes have a copy, but from different snapshots. If chosen, they are rolled back to a common one. */
   readonly isUneven: boolean;
-  /** Its newest volume. Undefined if none records a run. */
+  /** The node's newest disk of the guest. Undefined if none records a run number. */
   readonly newest: FoundDisk | undefined;
 }
 
-/** @param chosen the node that an administrator named. It counts only where the disks do not decide. */
+/** Picks the node with a stopped guest's newest disks. The user's `chosen` node counts only if that is ambiguous. */
 export function homeOf(
   guest: Guest,
   records: readonly FoundOnNode<FoundGuest>[],
@@ -70,7 +68,7 @@ export function homeOf(
   return { problem: uneven.length === 0 ? problem : problem + rollback };
 }
 
-/** Sorted with the newest data first. */
+/** Groups the guest's local disks by node, with the newest data first. */
 function holdingsOf(guest: Guest, disks: readonly FoundOnNode<FoundDisk>[]): Holding[] {
   const local = disks.filter(({ what }) => what.shared !== true);
   const needed = volumesOf(guest).filter(
@@ -81,7 +79,7 @@ function holdingsOf(guest: Guest, disks: readonly FoundOnNode<FoundDisk>[]): Hol
     const used = needed.map(({ name }) => disks.find(({ volume }) => volume === name));
     const ranked = used.some(Boolean) ? used.filter((disk) => disk !== undefined) : disks;
     const isOwn = ranked.some(({ replicaOf }) => replicaOf === undefined);
-    // Copies of different moments would be a state that never existed.
+    // Copies from different snapshots would combine into a state that never existed.
     const isOneMoment = isOwn || new Set(ranked.map(rankOf)).size === 1;
     const [newest] = ranked.filter(({ run }) => run !== undefined).sort((a, b) => rankOf(b) - rankOf(a));
     const isStandby = !isOwn && ranked.some(({ vmid, replicaOf }) => replicaOf === `${vmid}-mirror`);
@@ -90,17 +88,16 @@ function holdingsOf(guest: Guest, disks: readonly FoundOnNode<FoundDisk>[]): Hol
     return { node, disks, isOwn, isStandby, isComplete: hasAll && isOneMoment, isUneven, newest };
   });
   const rank = ({ newest }: Holding) => rankOf(newest ?? {});
-  // Of equal data, those that were taken over last are the base of further replication.
+  // Among equal data, prefer the higher snapshot sequence, which is the base of further replication.
   const sequence = ({ newest }: Holding) => newest?.sequence ?? 0;
   return holdings.sort((a, b) => rank(b) - rank(a) || sequence(b) - sequence(a) || (a.node < b.node ? -1 : 1));
 }
 
-/** Undefined if the disks do not prove which data are the newest. */
+/** The node whose disks are provably the newest, or undefined. */
 function newestOf(holdings: readonly Holding[], lastRun: number, bound: string | undefined): Holding | undefined {
   const owners = holdings.filter(({ isOwn }) => isOwn);
   const isOfLastRun = ({ newest }: Holding) => (newest?.run ?? 0) === lastRun;
-  // The mirror decides whether and from which data a standby starts. Its HAResource may record the node that it is
-  // bound to.
+  // For a standby, the mirror chooses the data, so prefer the bound node, which the HAResource may have recorded.
   const standbys = holdings.filter(({ isStandby }) => isStandby);
   const standby = standbys.some(isOfLastRun)
     ? (standbys.find(({ node }) => node === bound) ?? standbys.find(isOfLastRun))

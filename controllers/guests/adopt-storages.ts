@@ -1,9 +1,9 @@
-/** Which disk of a volume counts, where a storage move has left one on another storage than the Guest names. Pure. */
+/** Chooses among a volume's disks when a storage move has left it on several storages. Pure. */
 import { type FoundDisk, type Guest, hadDisks, isNewVolume, volumesOf } from "../../crds/index.ts";
 import type { FoundOnNode } from "./adopt-home.ts";
 
 export interface UsedDisk extends FoundOnNode<FoundDisk> {
-  /** Another storage of the node with a disk that could be the right one too. */
+  /** Another storage on the node that has an equally plausible disk of this volume. */
   readonly rival?: string;
 }
 
@@ -17,7 +17,7 @@ export function usedDisks(guest: Guest, disks: readonly FoundOnNode<FoundDisk>[]
   });
 }
 
-/** The disk that the last run wrote to outranks a move's unfinished one. Disks on a shared storage record no run. */
+/** Keeps the disks that the last run may have written, not a move's partial target. Shared disks record no run. */
 function plausible(disks: readonly FoundOnNode<FoundDisk>[]): FoundOnNode<FoundDisk>[] {
   const lastRun = Math.max(...disks.map(({ what }) => what.run ?? 0));
   const isWritten = ({ run, sequence, replicaOf }: FoundDisk) =>
@@ -28,8 +28,8 @@ function plausible(disks: readonly FoundOnNode<FoundDisk>[]): FoundOnNode<FoundD
 }
 
 /**
- * `status.volumes` for a Guest without any, if one of these disks is not on the storage of its spec, or if the guest
- * has run with them. Its jobs would wait for its next start otherwise.
+ * Reconstructs a missing `status.volumes` from the disks, if one has moved storage or the guest has run on them.
+ * Otherwise its replication jobs would wait for its next start.
  */
 export function volumesOnDisks(guest: Guest, disks: readonly UsedDisk[]) {
   if ((guest.status?.volumes ?? []).length > 0) return undefined;
@@ -40,12 +40,12 @@ export function volumesOnDisks(guest: Guest, disks: readonly UsedDisk[]) {
   const areOwn = disks.every(({ what }) => what.replicaOf === undefined) && disks.some(({ what }) => what.run);
   if (!hasMoved && !(areOwn && had.every(({ name }) => storageOf(name)))) return undefined;
   const storages = new Map(had.map(({ name, storageName }) => [name, storageName]));
-  // Also of volumes that the spec lacks, and may get again.
+  // Include volumes that were removed from the spec, because they may be added again.
   for (const { what } of disks) storages.set(what.volume, what.storageName);
   return [...storages].map(([name, storageName]) => ({ name, storageName }));
 }
 
-/** Undefined if no disk has a rival, or the Guest tells which one counts: by its status, or as an export. */
+/** A message about a volume with disks on two storages. Undefined if none has, or the status or an export decides. */
 export function whichStorage(guest: Guest, disks: readonly UsedDisk[], isExported: boolean): string | undefined {
   const disk = disks.find(({ what, rival }) => rival && volumesOf(guest).some(({ name }) => name === what.volume));
   if (disk === undefined || isExported || (guest.status?.volumes ?? []).length > 0) return undefined;

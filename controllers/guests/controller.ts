@@ -34,17 +34,14 @@ import { decidePlaces, type Verdict, withGiven } from "./places.ts";
 import { noteUsed, reservedBefore, usedBefore } from "./used-vmids.ts";
 
 export interface GuestsFacts {
-  /**
-   * Read from the API server before anything is given: caches may be older than a failover, or than the number of
-   * another guest.
-   */
+  /** Uncached objects, read before assigning a node or vmid: a cache may miss a failover or another guest's vmid. */
   readonly present: Pick<CacheSnapshot, "guests" | "resources" | "leases">;
 }
 
-/** While a guest has no node, everything that it may wait for is looked at this often. */
+/** The reconcile interval while any guest is unplaced. */
 const REQUEUE_MS = 2_000;
 
-/** Gives each guest its number and its first node. Later the CRM moves it. */
+/** Assigns each guest its vmid and its initial node. Later moves are the CRM's job. */
 export function guestsController(client: Pick<KubeApi, "list">): Controller<never, GuestsFacts> {
   return {
     name: "guests",
@@ -80,7 +77,7 @@ export function planGuests(
   { present }: Partial<GuestsFacts>,
 ): Plan<never, GuestsFacts> {
   const cluster = theCluster(snapshot.clusters, snapshot.config?.data?.[CLUSTER_UID]);
-  // A restored Cluster takes its guests from the hosts, with a person's consent.
+  // A restored Cluster's guests are bound during its adoption, after the user confirms.
   if (cluster === undefined || !isAdopted(cluster)) return { work: NOTHING };
   const alive = [...snapshot.agents()].flatMap(([node, { liveness }]) => (liveness.state === "Alive" ? [node] : []));
   const now = { ...snapshot, ...present, cluster, wallMs, alive: new Set(alive) };
@@ -106,8 +103,7 @@ interface PlanContext extends CacheSnapshot {
 }
 
 /**
- * Binds guests and numbers them. A vmid is noted as used before a guest gets it, and stays reserved for that guest if
- * its own write is refused.
+ * Assigns nodes and vmids. A vmid is recorded as used first, and stays reserved if the Guest's write fails.
  * @throws QuorateError UsedVmidsUnreadable
  */
 function give(now: PlanContext, verdicts: ReadonlyMap<string, Verdict>, wall: string): Work {
@@ -117,7 +113,7 @@ function give(now: PlanContext, verdicts: ReadonlyMap<string, Verdict>, wall: st
   );
   const after = guests.map((guest) => withGiven(guest, placed.get(guest.metadata.name) ?? {}));
   const before = reservedBefore(now);
-  // Other software names its disks in the same way.
+  // Skip the vmids of disks created by other software, which uses the same naming scheme.
   const ofOthers = now.inventories.flatMap(({ status }) =>
     (status?.disks ?? []).flatMap(({ vmid, uid, role }) => (uid === undefined && role === "Own" ? vmid : [])),
   );
@@ -130,7 +126,7 @@ function give(now: PlanContext, verdicts: ReadonlyMap<string, Verdict>, wall: st
   const held = new Set([...after.map(({ status }) => status?.vmid), ...vmids.values()]);
   const reserved = new Map(
     after.flatMap(({ metadata: { name, uid }, status }) => {
-      // A guest may have to wait for its node again.
+      // Keep the reservation of a guest that is still waiting for a node.
       const waits = status?.vmid === undefined && !held.has(before.get(uid));
       const vmid = vmids.get(name) ?? (waits ? before.get(uid) : undefined);
       return vmid === undefined ? [] : [[uid, vmid] as const];
@@ -141,10 +137,10 @@ function give(now: PlanContext, verdicts: ReadonlyMap<string, Verdict>, wall: st
     const place = placed.get(name);
     if (place === undefined && !lacksNumber(guest)) return [];
     const vmid = place?.vmid ?? guest.status?.vmid ?? vmids.get(name);
-    // Of two that ask for one number, the older one gets it. The next look says that to the other.
+    // If two Guests request one vmid, the older gets it. The next reconcile reports the conflict on the other.
     if (vmid === undefined)
       return guest.spec.vmid === undefined ? reportUnplaced(guest, noVmidLeft(cluster), wall) : [];
-    // Else its agent could make empty disks for it, before it is known that it has some.
+    // Mark existing disks before binding, or the agent could create empty ones.
     const hasDisks = place?.vmid !== undefined && (guest.spec.volumes ?? []).length > 0;
     if (hasDisks && !isMarked(guest)) return [markProvisioned(guest)];
     return [inOrder(bind(guest, { ...place, vmid }, MANAGERS.guests), ...placementEvent(guest, place))];
@@ -152,7 +148,7 @@ function give(now: PlanContext, verdicts: ReadonlyMap<string, Verdict>, wall: st
   return inOrder(...noteUsed(used, reserved, now, MANAGERS.guests), apart(...given));
 }
 
-/** It has a node, as a guest that was bound by hand, and no number yet. */
+/** Whether the guest has a node but no vmid, as after a manual binding. */
 function lacksNumber({ metadata, status }: Guest): boolean {
   return status?.nodeName !== undefined && status.vmid === undefined && metadata.deletionTimestamp === undefined;
 }
@@ -174,7 +170,7 @@ function placementEvent(regarding: Guest, place: AssignedStatus | undefined): Wo
   ];
 }
 
-/** Why the guest has no node. Its agent says the condition later. */
+/** Reports in the condition Ready why the guest has no node. */
 function reportUnplaced(guest: Guest, verdict: Verdict | undefined, wall: string): Work[] {
   if (verdict === undefined || "given" in verdict) return [];
   const isRoutine = verdict.reason === "HostsAsked" && findCondition(guest, "Ready") === undefined;
@@ -184,7 +180,7 @@ function reportUnplaced(guest: Guest, verdict: Verdict | undefined, wall: string
   return write === undefined ? [] : [write];
 }
 
-/** The choice of a node holds once. After another loss of the status it could select old disks. */
+/** Removes the node from the adopt annotation. After another loss of the status, it could select outdated disks. */
 function clearChoice({ metadata }: Guest): Work {
   const { uid, resourceVersion } = metadata;
   const consent = { metadata: { uid, resourceVersion, annotations: { [ADOPT_ANNOTATION]: uid } } };
@@ -195,7 +191,7 @@ function isMarked({ metadata }: Guest): boolean {
   return metadata.annotations?.[PROVISIONED_ANNOTATION] !== undefined;
 }
 
-/** The guest has disks. The mark stays when its status is lost. */
+/** Annotates the Guest as having disks. The annotation survives a loss of the status. */
 function markProvisioned({ metadata }: Guest): Work {
   const { uid, resourceVersion } = metadata;
   const marked = { metadata: { uid, resourceVersion, annotations: { [PROVISIONED_ANNOTATION]: "true" } } };

@@ -1,15 +1,14 @@
-/** Numbers for guests that have none. Pure. The caller must pass all guests of the cluster. */
+/** Allocates vmids. Pure. The caller must pass all guests of the cluster. */
 import { byAge, type Guest, USED_VMIDS_ANNOTATION } from "../../crds/index.ts";
 import { QuorateError } from "../../lib/errors.ts";
 
 /**
- * A vmid for each guest that has a node and no vmid: the one that it asks for, if no other guest has it, or the lowest
- * that no guest of the cluster ever had. Volumes and copies are named after it, and stay when their guest is deleted.
- * Guests for which none is left are not in the answer.
- * @param range lower belongs to it, upper does not
- * @param used all vmids that were ever in use, as the last answer returned them: `100-104,200`
- * @param reserved by the uid of a Guest: a vmid that was noted as used for it. It gets that one, unless another guest
- * has it or asks for it.
+ * Allocates a vmid for each bound guest without one: the requested vmid if it is free, or by default the lowest never
+ * used. Vmids are not reused, because volumes are named after them and outlive their guest. Guests that get none are
+ * omitted.
+ * @param range includes `lower`, excludes `upper`
+ * @param used all vmids ever used, as previously returned: `100-104,200`
+ * @param reserved Guest UID -> its reserved vmid, which it gets unless another guest has or requests it
  * @throws QuorateError UsedVmidsUnreadable
  */
 export function allocateVmids(
@@ -38,7 +37,7 @@ export function allocateVmids(
   return { vmids, used: ever.map(({ first, last }) => (first === last ? `${first}` : `${first}-${last}`)).join(",") };
 }
 
-/** Whole numbers, both ends among them. */
+/** An inclusive range of integers. */
 interface Interval {
   readonly first: number;
   readonly last: number;
@@ -60,7 +59,7 @@ function parseIntervals(text: string): Interval[] {
   });
 }
 
-/** The same numbers, ascending, with as few intervals as they take. */
+/** Sorts the intervals, and merges those that overlap or touch. */
 function joined(intervals: readonly Interval[]): Interval[] {
   const result: Interval[] = [];
   for (const next of intervals.toSorted((a, b) => a.first - b.first)) {

@@ -1,6 +1,6 @@
 /**
- * A machine that other software has run gets a node only when a person says that it is off there, and its newest disks
- * are on that node. Pure.
+ * An imported machine is placed only on the node with its newest disks, after a user confirms that its previous
+ * hypervisor has stopped it. Pure.
  */
 import { type ClusterNode, decidedOf, type FoundDisk, type Guest, type GuestVolume } from "../../crds/index.ts";
 
@@ -9,7 +9,7 @@ export interface ImportObstacle {
   readonly message: string;
 }
 
-/** For a guest that no host knows, after all that answer were asked. Undefined: it may be placed. */
+/** Why an imported guest cannot be placed yet, or undefined. Call it after all live hosts have reported. */
 export function importObstacle(guest: Guest, nodes: readonly ClusterNode[]): ImportObstacle | undefined {
   const { source, volumes = [] } = guest.spec;
   if (source?.importedFrom === undefined) return undefined;
@@ -23,7 +23,7 @@ export function importObstacle(guest: Guest, nodes: readonly ClusterNode[]): Imp
   return { reason: "NotAdopted", message };
 }
 
-/** A host that does not answer cannot be compared, so the person must know. */
+/** Describes the disks that an import would adopt, and warns of hosts that could not be checked for newer ones. */
 function describeImport(guest: Guest, volumes: readonly GuestVolume[], nodes: readonly ClusterNode[]): string {
   const { metadata, spec } = guest;
   const disks = nodes.find((node) => node.metadata.name === spec.initialNodeName)?.status?.sought?.disks ?? [];
@@ -63,7 +63,7 @@ function problemOf(guest: Guest, volume: GuestVolume, nodes: readonly ClusterNod
   const own = found.find(({ node }) => node === home);
   if (own === undefined)
     return `${home} has no ${name} in storage "${volume.storageName}"; import the pool or rename the dataset there, correct spec.initialNodeName, or give the volume an image`;
-  // A replica has nothing but snapshots that its source has too.
+  // A replica has no writes or snapshots beyond its source's, so a disk with either may be the original.
   const newer = found.find(
     ({ node, modified, snapshotTime = "" }) =>
       node !== home && (modified === true || snapshotTime > (own.snapshotTime ?? "")),

@@ -16,8 +16,8 @@ import { type Lease, patch, type Write } from "../../lib/kube/index.ts";
 import { apart, type Controller } from "../runtime/index.ts";
 
 /**
- * Gives restored Guests the last run and the mirror that hosts remember. The ordinary rules of failovers and mirrors
- * then apply. No agent starts such a guest before.
+ * Repairs restored Guests from the hosts' ledgers, which record each guest's last run and mirror. Agents do not start
+ * such a guest until then. The usual failover and mirror rules apply afterwards.
  */
 export function ledgersController(): Controller<never, Record<never, never>> {
   return {
@@ -45,7 +45,7 @@ function comparedFields(guest: Guest): string {
   return JSON.stringify([metadata.uid, status?.adoptedFrom, status?.run?.number, mirror]);
 }
 
-/** Each write is a compare-and-swap, so a late cache or an old Lease cannot take a Guest back. */
+/** Writes a missing run or mirror to the Guest, as a compare-and-swap so that stale input cannot roll it back. */
 function repair(guest: Guest, entries: readonly LedgerEntry[]): Write | undefined {
   const { uid, resourceVersion } = guest.metadata;
   const run = missingRun(guest, entries);

@@ -11,7 +11,7 @@ import { named } from "../../lib/named.ts";
 import { type ClusterObjects, type NodeVerdict, onRecord, place, type World, worldOf } from "../ha/index.ts";
 import { lowest } from "../ranking.ts";
 
-/** What the choice depends on, of one namespace. */
+/** The inputs of initial placement in one namespace. */
 export type PlacementContext = ClusterObjects & { readonly wallMs: number };
 
 /** Why a guest has no node yet, and what to do. */
@@ -20,7 +20,7 @@ export interface Obstacle {
   readonly message: string;
 }
 
-/** A wish for a node goes before these. */
+/** The placement verdicts under which `spec.initialNodeName` is honoured. */
 const OVERRIDABLE_VERDICTS: ReadonlySet<NodeVerdict | undefined> = new Set([
   "Possible",
   "LessPreferred",
@@ -33,19 +33,19 @@ export class Places {
   readonly #around: PlacementContext;
   readonly #world: World;
   readonly #nodeOf = new Map<string, string>();
-  /** By node: what its guests are defined with. */
+  /** Node -> the total configured CPUs and memory of its guests. */
   readonly #defined = new Map<string, { cpu: number; bytes: number }>();
 
   constructor(context: PlacementContext) {
     this.#around = context;
     const { state, view } = onRecord(context, context.wallMs);
-    // A guest is made without a watchdog.
+    // Creating a guest needs no watchdog.
     const nodes = Object.entries(view.nodes).map(([name, { watchdogProblem: _, ...node }]) => [name, node] as const);
     this.#world = worldOf(state, { ...view, nodes: Object.fromEntries(nodes) });
     for (const guest of context.guests) this.add(guest, guest.status?.nodeName);
   }
 
-  /** The guest counts on this node for those that are placed after it. */
+  /** Counts the guest on the node for subsequent placements. */
   add({ metadata, spec }: Guest, node: string | undefined): void {
     if (node === undefined) return;
     this.#nodeOf.set(metadata.name, node);
@@ -53,7 +53,7 @@ export class Places {
     this.#defined.set(node, { cpu: cpu + spec.resources.cpu, bytes: bytes + bytesOf(spec.resources.memory) });
   }
 
-  /** The wish of its user counts, or nothing: a wish that cannot be met is an obstacle, never another node. */
+  /** Chooses the guest's first node. An unusable `spec.initialNodeName` is an obstacle, without a fallback. */
   choose(guest: Guest): string | Obstacle {
     const { node, verdicts } = place(guest.metadata.name, { node: "", triedNodes: [] }, "recover", this.#for(guest));
     const { initialNodeName: requested } = guest.spec;
@@ -71,7 +71,7 @@ export class Places {
     return { reason: "InitialNodeNotPossible", message };
   }
 
-  /** Nothing of a new guest is measured yet, so every scheduler compares defined sizes. */
+  /** The `World` for placing a new guest. It has no measured load, so every scheduler compares configured sizes. */
   #for(guest: Guest): World {
     const world = this.#world;
     const { loads, guests } = world;
@@ -93,10 +93,7 @@ export class Places {
     };
   }
 
-  /**
-   * The larger part of the node's CPUs or memory that its guests are defined with, together with this one. A node of
-   * unknown size is full.
-   */
+  /** The node's allocated share of CPU or memory, whichever is higher, including this guest. Infinite if unknown. */
   #loadWith({ spec: { resources } }: Guest, node: string): number {
     const capacity = named(this.#world.view.nodes, node)?.capacity;
     if (!capacity?.cpu || !capacity.memory) return Number.POSITIVE_INFINITY;
@@ -104,7 +101,7 @@ export class Places {
     return Math.max((cpu + resources.cpu) / capacity.cpu, (bytes + bytesOf(resources.memory)) / capacity.memory);
   }
 
-  /** The end of a sentence that begins with the node's name. */
+  /** Explains why the node is unsuitable, as a phrase that follows its name. */
   #describeVerdict(verdict: NodeVerdict | undefined, guest: Guest, node: ClusterNode): string {
     const view = named(this.#world.view.guests, guest.metadata.name);
     const data = named(view?.data ?? {}, node.metadata.name);

@@ -1,4 +1,4 @@
-/** What becomes of the guests that have no node: one is given to them, or is not, with the reason. Pure. */
+/** Decides a node for each unplaced guest, or the reason why it gets none. Pure. */
 import { awaitsTemplate, byAge, type Guest, isGuestOf, STORE_WENT_BACK } from "../../crds/index.ts";
 import type { AssignedStatus, NotPlaced } from "../binding.ts";
 import { importObstacle } from "./imported.ts";
@@ -7,10 +7,10 @@ import { type Witnesses, whereaboutsOf } from "./whereabouts.ts";
 
 export type Verdict =
   | { readonly given: AssignedStatus }
-  /** As the condition Ready of the guest says it. */
+  /** The reason and message for the Guest's condition Ready. */
   | { readonly reason: NotPlaced; readonly message: string };
 
-/** By guest. The older ones choose first, and each one counts for those after it. */
+/** Guest -> its placement. Older guests are placed first, and count towards the load for later ones. */
 export function decidePlaces(context: PlacementContext & Witnesses): ReadonlyMap<string, Verdict> {
   const verdicts = new Map<string, Verdict>();
   let { guests } = context;
@@ -35,7 +35,7 @@ export function withGiven(guest: Guest, given: AssignedStatus): Guest {
   return { ...guest, status: { ...guest.status, ...given } };
 }
 
-/** A manifest that was copied from another guest's export leads to that guest's disks. */
+/** Refuses to adopt another Guest's disks, which a manifest copied from that guest's export would match. */
 function takenBy(guest: Guest, { vmid, adoptedFrom }: AssignedStatus, guests: readonly Guest[]): Verdict | undefined {
   const holder = adoptedFrom && guests.find((other) => other !== guest && other.status?.vmid === vmid);
   if (holder === undefined) return undefined;

@@ -6,7 +6,7 @@ type Fields = Readonly<Record<string, unknown>>;
 
 const REFERENCES = ["password", "userData", "networkData"];
 
-/** Those of a spec that a template has. */
+/** Selects the spec fields that a GuestTemplate can set. */
 export function templateFields(spec: object): Fields {
   return Object.fromEntries(Object.entries(spec).filter(([name]) => TEMPLATE_FIELDS.some((field) => field === name)));
 }
@@ -27,7 +27,7 @@ export function overridden(base: Fields, overrides: object = {}): Fields {
   return { ...base, ...Object.fromEntries(merged) };
 }
 
-/** The JSON merge patch from one to the other. */
+/** The JSON merge patch that turns `before` into `after`. */
 export function difference(before: Fields, after: Fields): Fields {
   const changes = Object.keys({ ...before, ...after }).flatMap((name) => {
     const [old, value = null] = [before[name], after[name]];
@@ -38,8 +38,8 @@ export function difference(before: Fields, after: Fields): Fields {
 }
 
 /**
- * The spec in a host's `templateRecord`, if that is of this template. Agents may read what a Guest names for
- * cloud-init, so a host's word is not enough for that: only references that the template still has are kept.
+ * The spec in a host's record of the named template. Keeps only cloud-init references that the current template also
+ * has: agents may read referenced Secrets, so a host must not be able to add one.
  */
 export function rememberedSpec(record: string | undefined, name: string, present: object = {}): Fields | undefined {
   try {

@@ -1,4 +1,4 @@
-/** Completes the Guests that name a template, so that nobody else needs to know templates. */
+/** Copies each GuestTemplate into the Guests that use it, so that no other component reads templates. */
 import {
   awaitsTemplate,
   CLUSTER_UID,
@@ -27,7 +27,7 @@ import {
 import { difference, overridden, rememberedSpec, templateFields } from "./template-spec.ts";
 import { whereaboutsOf } from "./whereabouts.ts";
 
-/** While a guest waits, for agents that fall silent. */
+/** The reconcile interval while a guest awaits its template, to detect agents that become unresponsive. */
 const REQUEUE_MS = 2_000;
 const MESSAGE_LENGTH = 1024;
 
@@ -59,7 +59,7 @@ export function templatesController(): Controller<never, Record<never, never>> {
   };
 }
 
-/** A guest that hosts know gets what it took when it was made. Only a new one takes the template as it is. */
+/** Fills in a Guest's spec. An existing guest gets the template as its host recorded it, a new one the current one. */
 function complete(guest: Guest, cluster: Cluster | undefined, snapshot: CacheSnapshot, wall: string): Work {
   if (cluster === undefined) return NOTHING;
   const say = (reason: NotPlaced, message: string) => {
@@ -93,7 +93,7 @@ function complete(guest: Guest, cluster: Cluster | undefined, snapshot: CacheSna
   );
 }
 
-/** Overrides hold for as long as they stand. */
+/** Enforces `spec.template.overrides` on the Guest's spec for as long as they are set. */
 function override(guest: Guest): Work {
   const present = templateFields(guest.spec);
   const change = difference(present, overridden(present, guest.spec.template?.overrides));

@@ -1,6 +1,6 @@
 /**
- * The note of all vmids that were ever in use. Volumes and copies are named after a vmid, and stay when their guest is
- * deleted. One note is in the Cluster, and one in the ConfigMap that outlives it. Pure.
+ * Records all vmids ever used, because volumes are named after them and outlive their guest. The list is an annotation
+ * on both the Cluster and the ConfigMap that outlives it. Pure.
  */
 import { CLUSTERS, type Cluster, RESERVED_VMIDS_ANNOTATION, USED_VMIDS_ANNOTATION } from "../../crds/index.ts";
 import {
@@ -22,19 +22,18 @@ export function usedBefore({ cluster, config }: Notes): string {
   return [noteIn(cluster), config === undefined ? "" : noteIn(config)].filter((note) => note !== "").join(",");
 }
 
-/** Annotations have a limited size. A guest beyond this many may get a higher vmid than the lowest. */
+/** Limits the size of the reservation annotation. Guests beyond the limit may skip a vmid after a failed write. */
 const MOST_RESERVED = 200;
 
-/** By the uid of a Guest. An entry that cannot be read is left out: its vmid is then never used. */
+/** Guest UID -> its reserved vmid. A malformed entry is ignored, so its vmid is never assigned. */
 export function reservedBefore({ cluster }: Notes): Map<string | undefined, number> {
   const entries = reservedIn(cluster).matchAll(/(?:^|,)([^=,]+)=([0-9]{1,10})(?=,|$)/g);
   return new Map([...entries].map(([, uid, vmid]) => [uid, Number(vmid)]));
 }
 
 /**
- * The writes of the notes that say something else. Each one names the revision that it was decided on. Any later write
- * may be refused, so the first one also says whom the new vmids are for. Otherwise the next try would find them used,
- * and skip them.
+ * Updates the used vmids, with resourceVersion preconditions. The first write also reserves the new vmids for their
+ * Guests, so that a retry after a later failure does not skip them as used.
  */
 export function noteUsed(
   used: string,
@@ -50,8 +49,7 @@ export function noteUsed(
   const entries = [...reserved].slice(0, MOST_RESERVED).map(([uid, vmid]) => `${uid}=${vmid}`);
   const owners = entries.sort().join();
   const isNoted = noteIn(cluster) === used && reservedIn(cluster) === owners;
-  // A Cluster changes often, so its write is the one that may be refused. It comes first: a number that was noted
-  // anywhere is not given again.
+  // Write the Cluster first: it is the most likely to conflict, and a vmid recorded anywhere is not allocated again.
   return [
     ...(isNoted ? [] : [note(CLUSTERS, cluster, { [RESERVED_VMIDS_ANNOTATION]: owners })]),
     ...(config === undefined || noteIn(config) === used ? [] : [note(CONFIG_MAPS, config)]),

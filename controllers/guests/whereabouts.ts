@@ -1,6 +1,6 @@
 /**
- * Whether a guest without a node is new, or was somewhere before. Only a new guest may be placed. One that has lost its
- * status, or whose object was made anew, may still run on its host, and its disks are there. Pure.
+ * Determines whether an unbound guest is new. Only a new guest may be placed: one that lost its status or was recreated
+ * may still have a process and disks on its host. Pure.
  */
 import {
   type ClusterNode,
@@ -21,7 +21,7 @@ import type { AssignedStatus } from "../binding.ts";
 import { adoptGuest, bindingOf, type GuestAdoption } from "./adopt-guest.ts";
 import type { FoundOnNode } from "./adopt-home.ts";
 
-/** All who may know where a guest was. */
+/** The objects that may record a guest's previous node. */
 export interface Witnesses {
   readonly nodes: readonly ClusterNode[];
   /** Nodes whose agents renew their Leases. */
@@ -33,11 +33,11 @@ export interface Witnesses {
 
 export type Whereabouts =
   | { readonly is: "New" }
-  /** It belongs to this node. With the vmid of its disks, if it has any. */
+  /** The guest already has a node and, if it has disks, a vmid. */
   | { readonly is: "Known"; readonly given: AssignedStatus }
   | Unknown;
 
-/** It gets no node now. The message says why, and what to do. */
+/** The guest cannot be bound yet. The message gives the cause and the remedy. */
 export interface Unknown {
   readonly is: "HostsAsked" | "PlaceUnclear" | "NotAdopted";
   readonly message: string;
@@ -56,7 +56,7 @@ export function whereaboutsOf(guest: Guest, witnesses: Witnesses): Whereabouts {
   const known = hosts.flatMap(({ metadata, status }) => on(metadata.name, status?.sought?.guests));
   const disks = hosts.flatMap(({ metadata, status }) => on(metadata.name, status?.sought?.disks));
   const places = placesOf(guest, witnesses);
-  // The decision of a person stays on the object. It does not count any more when this very guest has had disks.
+  // The annotation from `adopt --as-new` persists, so ignore it once this Guest has had disks.
   const hadDisks = annotations?.[PROVISIONED_ANNOTATION] !== undefined || disks.some(({ what }) => what.uid === uid);
   const mayBeNew = places.size === 0 && !hadDisks;
   if (mayBeNew && decidedOf(guest) === "StartAsNew") return { is: "New" };
@@ -79,7 +79,7 @@ function on<T>(node: string, found: readonly T[] = []): FoundOnNode<T>[] {
   return found.map((what) => ({ node, what }));
 }
 
-/** Node -> who says that the guest is there. */
+/** Node -> a description of the evidence that the guest is there. */
 function placesOf({ metadata: { name }, status }: Guest, { nodes, leases, resources }: Witnesses): Map<string, string> {
   const places = new Map<string, string>();
   const last = status?.lastNodeName;
@@ -105,7 +105,7 @@ function hasCopies({ metadata: { name } }: Guest, { jobs }: Witnesses): boolean 
   return jobs.some(({ spec, status }) => spec.guestName === name && (status?.copies ?? []).length > 0);
 }
 
-/** Nothing says that Quorate made the disks that were found. */
+/** Whether other software may have created the disks: no host records the guest, and a disk has no Guest UID. */
 function isOfOthers(
   { guest, vmid }: GuestAdoption,
   known: readonly FoundOnNode<FoundGuest>[],
@@ -117,7 +117,7 @@ function isOfOthers(
   );
 }
 
-/** A host has its disks, or a process of it. */
+/** Decides the binding of a guest whose disks or process a host has reported. */
 function onHost(
   guest: Guest,
   found: GuestAdoption,
@@ -138,7 +138,7 @@ function onHost(
       `${node} has disks of it, and ${others} does not answer and may have newer ones; bring ${others} back, or continue without it: ${confirm}`,
     );
   }
-  // Disks that are another Guest object's change their owner only when a person says so.
+  // Adopting an earlier Guest's disks requires the user's confirmation.
   if (uids.length > 0 && decidedOf(guest) !== "Adopt") {
     const message = `${node} has disks of vmid ${vmid} that were made for an earlier Guest. To use them: ${adoptCommand(guest)}`;
     return { is: "NotAdopted", message };
@@ -150,7 +150,7 @@ function onHost(
   return { is: "Known", given: bindingOf(found) };
 }
 
-/** No host that answers has anything of it. */
+/** Decides the binding of a guest that no responding host has reported. */
 function notOnHosts(
   { spec, status }: Guest,
   places: ReadonlyMap<string, string>,
@@ -159,7 +159,7 @@ function notOnHosts(
 ): Whereabouts {
   const [place, ...others] = places;
   if (others.length > 0) return unclear([...places.values()].join(", but "));
-  // With its number it finds its disks again, and without volumes it has none.
+  // Only a guest with volumes but no vmid could lose track of its disks.
   const needsNumber = (spec.volumes ?? []).length > 0 && status?.vmid === undefined;
   if (needsNumber && (hadDisks || (place !== undefined && silent.includes(place[0])))) {
     const where = place === undefined ? "it had disks" : place[1];

@@ -1,4 +1,4 @@
-/** What a GuestMirror tells people. Pure. */
+/** The conditions of a GuestMirror. Pure. */
 import {
   type Finding,
   findCondition,
@@ -17,7 +17,7 @@ import { isUntouched } from "./take-over.ts";
 
 type Explanation = readonly [reason: string, message: string];
 
-/** @param record with its next status @param was as it is stored */
+/** Computes Ready, Fresh and Diverged. `record` has the next status, and `was` the stored one. */
 export function findingsOf(site: Site, record: GuestMirror, was: GuestMirror): Finding[] {
   const late = (lateMs(record) ?? Infinity) <= site.wallMs;
   const { dataTime, role } = record.status ?? {};
@@ -37,7 +37,7 @@ export function findingsOf(site: Site, record: GuestMirror, was: GuestMirror): F
   ];
 }
 
-/** From when on the copy is older than its schedule promises. Undefined: nothing is promised. */
+/** When the standby's copy becomes overdue, in epoch milliseconds. Undefined without an active schedule. */
 export function lateMs({ metadata, status = {} }: GuestMirror): number | undefined {
   const { settings: spec, dataTime: lastSyncTime, sent } = status;
   const job = { metadata, spec, status: { lastSyncTime, durationSeconds: (sent?.milliseconds ?? 0) / 1000 } };
@@ -138,7 +138,7 @@ function transferProblem(site: Site, record: GuestMirror): Explanation | undefin
   return due !== undefined && "problem" in due ? ["InvalidSchedule", due.problem] : undefined;
 }
 
-/** It lasts until a copy of the new primary has replaced the old disks. */
+/** The condition Diverged: True from a forced demotion until the new primary's copy has replaced the old disks. */
 function divergence({ status = {} }: GuestMirror, was: GuestMirror): Finding[] {
   const before = findCondition(was, "Diverged");
   const begins = status.phase === "Demoting" && was.status?.role === "Primary" && status.peer?.role === "Primary";

@@ -23,7 +23,7 @@ import { FINALIZER } from "./summaries.ts";
 import { definitionOrWhy, newGuest } from "./take-over.ts";
 
 interface Memory {
-  /** The Leases of some seconds ago, and those that will replace them. */
+  /** The hosts' boot IDs and uptimes from a few seconds ago. `next` is the sample that will replace them. */
   readonly before: readonly LeaseBeat[];
   readonly next: { readonly beats: readonly LeaseBeat[]; readonly atMs: number };
   readonly roots: { readonly pems: readonly string[]; readonly atMs: number } | undefined;
@@ -36,7 +36,7 @@ interface Facts {
 }
 
 const BUSY_MS = 1_000;
-/** An agent renews twice in this time. */
+/** The interval between Lease samples. It covers two renewals. */
 const RENEWED_MS = 5_000;
 const IDLE_MS = 10_000;
 
@@ -97,7 +97,7 @@ function planMirrors(
   if (peers.length + mirrors.length + guestMirrors.length + open.length === 0) return { work: NOTHING };
   const cluster = clusterOf(snapshot);
   if (cluster === undefined) {
-    // The guests keep their annotations.
+    // Without a Cluster, only remove finalizers. Guests keep the mirror annotation, which blocks their start.
     const deleted = guestMirrors.filter(
       ({ metadata }) => metadata.deletionTimestamp && metadata.finalizers?.includes(FINALIZER),
     );
@@ -121,7 +121,7 @@ function planMirrors(
   const roots = facts.roots === undefined ? memory?.roots : { pems: facts.roots, atMs: now.elapsedMs };
   const kept = now.elapsedMs - next.atMs >= RENEWED_MS ? { before: next.beats, next: present } : { before, next };
   const site = siteOf(snapshot, cluster, now, before);
-  // A new leader has yet to see who is up.
+  // A new leader defers deletions until it has observed which hosts are up.
   const isEarly =
     site.overlap.renewed.length === 0 && kept.before === before && (memory === undefined || before === next.beats);
   const isDeleted = ({ metadata }: (typeof guestMirrors)[number]) => metadata.deletionTimestamp !== undefined;
@@ -172,10 +172,7 @@ export function siteOf(
   };
 }
 
-/**
- * Asks the API server about the Guests of new Promotions, and stores nothing. Its refusal must come before the peer
- * stops them.
- */
+/** Validates the Guests of new Promotions with a server-side dry run, before the peer stops them. */
 async function refusedDefinitions(
   client: Pick<KubeApi, "create">,
   snapshot: CacheSnapshot,

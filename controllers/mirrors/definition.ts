@@ -1,4 +1,4 @@
-/** The definition of a guest: what a primary tells its peer, and what a standby accepts of it. Pure. */
+/** Builds the guest definition that a primary sends, and validates it at the standby. Pure. */
 import { createHash } from "node:crypto";
 import { isDeepStrictEqual } from "node:util";
 import {
@@ -22,7 +22,7 @@ import {
 } from "../../crds/index.ts";
 import { QuorateError } from "../../lib/errors.ts";
 
-/** What means the same at another site. A field that is not named here does not travel, whatever a peer sends. */
+/** The allowlist of fields that are mirrored. Other fields are neither sent nor accepted. */
 const PORTABLE = {
   spec: ["runStrategy", "onBoot", "startOrder", "startDelaySeconds", "readinessProbe", "resources", "service"],
   volume: ["name", "storageName", "size", "bootOrder", "bus", "mountPath", "replicate", "ifMissing"],
@@ -31,7 +31,7 @@ const PORTABLE = {
     ...["operatingSystem", "cpuModel", "machineType", "uuid", "freezeTimeoutSeconds", "agent", "xml", "hotPlug"],
     "freeze",
   ],
-  // Only somebody who may read a Secret may name it. What these gave is on the disks.
+  // Secret references are excluded: setting one requires read access, and their content is already on the disks.
   cloudInit: ["user", "sshKeys", "nameservers"],
   container: [
     ...["privileged", "idMap", "nesting", "keyctl", "swap", "hostname", "nameservers", "searchDomains", "sshKeys"],
@@ -71,7 +71,7 @@ export function volumesToSend(guest: Guest): MirroredVolume[] {
   return backedUpVolumes(guest).map(({ name, storageName, size }) => ({ name, storageName, size }));
 }
 
-/** @param allJobs of the cluster */
+/** Serializes the guest's definition for the peer. `allJobs` may include other guests' jobs. */
 export function describe(
   guest: Guest,
   resource: HAResource | undefined,
@@ -86,7 +86,7 @@ export function describe(
   const jobs = allJobs
     .filter((job) => job.spec.guestName === name && isActiveJob(job))
     .sort((a, b) => a.metadata.name.localeCompare(b.metadata.name));
-  // The peer would create empty disks for these.
+  // Omit volumes without a disk to send, or the peer would create empty ones.
   const volumes =
     spec.volumes &&
     placedVolumes(guest).filter(
@@ -94,7 +94,7 @@ export function describe(
     );
   const definition = {
     labels: metadata.labels,
-    // A hardware address that is not in the spec depends on the namespace and the vmid.
+    // Pin generated MAC addresses, which depend on the namespace and vmid and would differ at the peer.
     spec: withNetworks(portable({ ...spec, ...(volumes && { volumes }) }), (network) => ({
       macAddress: network.macAddress ?? macAddressFor(`${namespace}.${name}`, status.vmid ?? 0, network.name, sha256),
     })),
@@ -126,9 +126,9 @@ export function acceptedVolumes(text: string, peer: ClusterPeer): MirroredVolume
 }
 
 /**
- * A definition from the peer, with the names of this site and nothing that the ClusterPeer does not allow. The API
- * server has yet to check its spec.
- * @param local the guest's spec at this site, if it ran here before. What that has needs no privilege
+ * Parses a peer's definition, maps its storages and bridges, and enforces the ClusterPeer's privileges. The API server
+ * has not validated the result.
+ * @param local the guest's existing spec at this site. Values that it already has need no privilege.
  * @throws QuorateError NotAccepted
  */
 export function accepted(text: string, peer: ClusterPeer, local: GuestSpec | undefined): MirroredDefinition {
@@ -147,7 +147,7 @@ export function accepted(text: string, peer: ClusterPeer, local: GuestSpec | und
     return {
       spec,
       volumes: acceptedVolumes(text, peer),
-      // Quorate's own labels say what an object is.
+      // A peer must not set Quorate's own labels, which control how objects are treated.
       labels: Object.fromEntries(Object.entries(labels).filter(([key]) => !key.startsWith("quorate.dev/"))),
       ...(hardware && { hardware }),
       ...(instanceId && { instanceId }),
@@ -158,7 +158,7 @@ export function accepted(text: string, peer: ClusterPeer, local: GuestSpec | und
   });
 }
 
-/** The local spec with what the peer has changed. What does not travel stays. */
+/** Applies the peer's mirrored fields to the local spec, and keeps the site-specific ones. */
 export function merged(local: GuestSpec, theirs: GuestSpec): GuestSpec {
   const { machine, container, volumes = [] } = theirs;
   // An older peer does not return `hotPlug` or `freeze`.
@@ -168,7 +168,7 @@ export function merged(local: GuestSpec, theirs: GuestSpec): GuestSpec {
   const cloudInit = machine?.cloudInit && { ...references, ...machine.cloudInit };
   const mergedVolume = (volume: (typeof volumes)[number]) => {
     const own = local.volumes?.find(({ name }) => name === volume.name);
-    // The peer may not have learned that it was grown here, and a volume cannot shrink.
+    // Volumes cannot shrink, and the peer may have missed a resize at this site.
     const isLarger = own !== undefined && bytesOf(own.size) > bytesOf(volume.size);
     return { ...omitted(own ?? {}, PORTABLE.volume), ...volume, ...(isLarger && { size: own.size }) };
   };
@@ -181,7 +181,7 @@ export function merged(local: GuestSpec, theirs: GuestSpec): GuestSpec {
   };
 }
 
-/** Whatever a peer sends that is no definition ends in a TypeError or a SyntaxError. */
+/** Parses and reads a peer's definition, and converts errors from malformed input to NotAccepted. */
 function reading<T>(text: string, read: (definition: MirroredDefinition) => T): T {
   try {
     return read(JSON.parse(text) as MirroredDefinition);

@@ -1,4 +1,4 @@
-/** What a FailoverTest at a standby tests. Pure. */
+/** Finds the guest definition and copies for a drill at a standby. Pure. */
 import { API_VERSION, type Finding, type Guest } from "../../crds/index.ts";
 import type { CacheSnapshot } from "../runtime/index.ts";
 import { clusterOf, siteOf } from "./controller.ts";
@@ -6,9 +6,9 @@ import { guestOf } from "./site.ts";
 import { definitionOrWhy } from "./take-over.ts";
 
 export interface StandbyCopy {
-  /** As a Promotion would make it. It is not stored. */
+  /** The Guest that a Promotion would create. It is not stored. */
   readonly guest: Guest;
-  /** Those with a complete copy, the newest first. */
+  /** The nodes with a complete copy, newest first. */
   readonly nodeNames: readonly string[];
 }
 

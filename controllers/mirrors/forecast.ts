@@ -24,13 +24,13 @@ export interface SiteObjects
 
 export interface PromotionForecast {
   readonly name: string;
-  /** `Promoted`: it stays stopped, as it is at the peer. */
+  /** `Promoted` means that the guest stays stopped, as it is at the peer. */
   readonly outcome: "Started" | "Promoted" | "Blocked";
   readonly nodeName?: string;
-  /** Of the copy. A planned promotion sends the rest first. */
+  /** The timestamp of the copy. A planned promotion transfers the later changes first. */
   readonly dataTime?: string;
   readonly obstacle?: Obstacle;
-  /** What it would lack at this site. */
+  /** Warnings, such as jobs or an HAGroup that the guest would lack at this site. */
   readonly warnings: readonly string[];
   /** The Guest that would be created. Only the API server can check it. */
   readonly newGuest?: Written<Guest>;
@@ -55,7 +55,7 @@ export function forecastPromotion(
     isLost: (node) => !alive.includes(node),
     guests: new Map(objects.guests.map((guest) => [guest.metadata.name, guest])),
     resources: new Map(objects.resources.map((resource) => [resource.metadata.name, resource])),
-    // These only decide about roles.
+    // Only role changes read these fields, so a forecast leaves them empty.
     mirrors: [],
     boots: [],
     liveBoots: [],

@@ -10,7 +10,7 @@ interface Shown {
   readonly caches: Pick<ClusterCaches, "peers" | "guestMirrors">;
 }
 
-/** Those of this process while it leads. */
+/** The data sources of the mirror metrics, registered while this process leads. */
 const shown = new LiveSet<Shown>();
 
 /** Shows mirrors as metrics, until the returned function is called. */

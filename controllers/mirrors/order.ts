@@ -27,7 +27,7 @@ export function turnsOf(site: Site, { metadata, spec, status = {} }: Promotion):
     return runs ? { name, isBehind: atPeer === "Active" && caughtUp !== metadata.uid } : [];
   });
   return (guest) => {
-    // The peer itself stops no guest before that has caught up.
+    // Only other guests are checked: the peer never stops a guest before its own copy has caught up.
     const behind = running.find(({ name, isBehind }) => isBehind && name !== guest);
     const later = running.findLast(({ name }) => orderOf(name) > orderOf(guest));
     return {
@@ -52,7 +52,7 @@ function holdsUp({ guests, wallMs }: Site, { name, phase, startTime }: PromotedG
   return wallMs < Date.parse(startTime ?? "") + (guests.get(name)?.spec.startDelaySeconds ?? 0) * 1000;
 }
 
-/** Guests without an order come last. */
+/** Returns a lookup of each guest's `startOrder`. Guests without one sort last. */
 function startOrders(site: Site, guests: readonly { readonly name: string }[]): (guest: string) => number {
   const records = recordsOf(site);
   const orders = new Map(

@@ -56,7 +56,7 @@ export function planSite(
   const taken = new Set<string>();
   const ofPromotions = promotions
     .filter(isOpen)
-    // One that has begun keeps its guests.
+    // Running Promotions claim their guests before new ones.
     .sort((a, b) => Number(b.status !== undefined) - Number(a.status !== undefined) || byAge(a, b))
     .map((promotion) => {
       const { uid = "", annotations = {} } = promotion.metadata;
@@ -70,7 +70,7 @@ export function planSite(
       for (const { entry, promotionRequest = {}, writes = [], jobs = [] } of steps) {
         if (entry.phase === "Failed" || entry.phase === "Completed") continue;
         taken.add(entry.name);
-        // Nothing that comes after a refused write is done.
+        // A rejected write fails the guest's promotion, and skips its remaining writes.
         const giveUp = (error: QuorateError) =>
           inOrder(
             showPromotion(
@@ -116,16 +116,16 @@ export function planSite(
   );
 }
 
-/** @param first what its Promotion writes before the record changes */
+/** Reconciles one GuestMirror. `first` has its Promotion's writes, which precede the status update. */
 function planRecord(site: Site, record: GuestMirror, given: Given, first: readonly Work[]): Work {
   const { metadata, status: { peer, peerAlive: _, sent, transfer, nodes, ...was } = {} } = record;
   if (metadata.deletionTimestamp !== undefined) return finalize(site, record);
   const guest = guestOf(site, record);
-  // A guest that is about to be mirrored for the first time is not held while its node looks at its disks.
+  // Do not block the start of a newly mirrored guest while its node inspects its disks.
   const isHeld = was.phase !== undefined || guest?.status?.adoptedFrom !== undefined;
   if (guest !== undefined && isHeld && guest.metadata.annotations?.[MIRROR_ANNOTATION] !== record.spec.id)
     return annotate(GUESTS, guest, { [MIRROR_ANNOTATION]: record.spec.id });
-  // A release would let the guest start if this record were lost.
+  // Invalidate earlier releases from the mirror, which would let the guest start if this GuestMirror were lost.
   const spent = guest && spendReleases(guest);
   if (guest !== undefined && was.phase !== undefined && spent !== undefined) return annotate(GUESTS, guest, spent);
   if (metadata.finalizers?.includes(FINALIZER) !== true)
@@ -157,16 +157,15 @@ function planRecord(site: Site, record: GuestMirror, given: Given, first: readon
   const write = show(GUEST_MIRRORS, record, was, { ...next, conditions }, true);
   const stop = was.phase === "Demoting" && guest !== undefined ? forcedStop(site, guest) : [];
   if (before.length === 0) return inOrder(...write, roleEvent(record, whole), ...stop);
-  // A cache that lags must not prepare a guest that runs already. So a write that changes nothing checks the revision
-  // first.
+  // A no-op patch verifies the resourceVersion first, so that a stale cache cannot prepare a running guest again.
   const { uid, resourceVersion } = metadata;
   const check = patch(GUEST_MIRRORS, metadata, { metadata: { uid, resourceVersion } }, MANAGERS.mirrors, "status");
   return inOrder(check, ...before, ...write, roleEvent(record, whole));
 }
 
 /**
- * Only the guest of an undisputed primary becomes an ordinary one. Any other keeps its annotation, and does not start.
- * No data are removed.
+ * Finalizes a deleted GuestMirror without removing data. Only at a confirmed primary does the Guest lose its mirror
+ * annotation. Elsewhere, the annotation keeps it from starting.
  */
 function finalize(site: Site, record: GuestMirror): Work {
   const { metadata, status } = record;
@@ -232,7 +231,7 @@ function showPromotion(site: Site, promotion: Promotion, guests: PromotedGuest[]
   return inOrder(...show(PROMOTIONS, promotion, was, status, true), told);
 }
 
-/** @param isDecision it holds only for the revision that it was made on */
+/** Patches a status if it changed. `isDecision` adds a resourceVersion precondition. */
 function show(
   type: ResourceType,
   { metadata }: KubeObject,

@@ -1,7 +1,4 @@
-/**
- * Whether a guest would start at this site. A Promotion asks before the peer stops anything, and so does a dry run.
- * Pure.
- */
+/** Checks whether a guest could start at this site, for dry runs and before a Promotion stops it at the peer. Pure. */
 import {
   type Guest,
   type GuestMirror,
@@ -17,10 +14,10 @@ import { isConnected, isDisarmed, type Obstacle, peerOf, type Site } from "./sit
 import { holders } from "./standby.ts";
 import { definitionOrWhy, haSpecHere, newGuest } from "./take-over.ts";
 
-/** As for a forced Migration. */
+/** The highest `acceptDataAgeSeconds`, which also accepts a copy of unknown age. */
 const ANY_AGE_SECONDS = 315_360_000;
 
-/** What refuses the promotion. It waits for a host or a link that is down, so these are no obstacles. */
+/** Why the promotion must be refused. An offline host or link is no obstacle, because a Promotion waits for it. */
 export function preflight(site: Site, record: GuestMirror, isPlanned: boolean): Obstacle | undefined {
   const { role, phase, dataTime, peer } = record.status ?? {};
   if (phase === "Active") return undefined;
@@ -38,7 +35,7 @@ export function preflight(site: Site, record: GuestMirror, isPlanned: boolean): 
       message: "HA is disarmed at this site, so it would not start; run kubectl quorate arm",
     };
   const node = nodeWithCopy(site, record, definition, isPlanned);
-  // Other guests only decide among possible nodes, and a view of them all for each guest would be slow.
+  // Omit other guests for speed: they only affect the choice among eligible nodes.
   const start = node && startFrom({ ...site, guests: new Map() }, record, definition, node);
   return typeof start === "object" ? start : undefined;
 }
@@ -65,7 +62,7 @@ export function startFrom(
   try {
     return placed(site, asPromoted(record, definition, node), haSpecHere(site, record.metadata.name, definition), node);
   } catch (error) {
-    // The API server has not seen this spec yet.
+    // The peer's spec is not validated yet, so a missing field can cause a TypeError.
     if (!(error instanceof TypeError)) throw error;
     return {
       reason: "NotAccepted",
@@ -101,13 +98,13 @@ function placed(site: Site, guest: Guest, ha: HAResource["spec"] | undefined, no
 function asPromoted(record: GuestMirror, definition: MirroredDefinition, node: string): Guest {
   const { metadata, spec } = newGuest(record, definition);
   const { volumes, hardware } = definition;
-  // No disk here is of a later run.
+  // The highest run number makes the promoted copy outrank every other disk at this site.
   const run = { number: Number.MAX_SAFE_INTEGER };
   const status = { nodeName: node, lastNodeName: node, vmid: record.status?.vmid, volumes, hardware, run };
   return { metadata: { ...metadata, uid: volumeUidOf(record) }, spec, status } as unknown as Guest;
 }
 
-/** @param askedMs when the person accepted that age */
+/** Refuses a copy that was older than the accepted age at `askedMs`, when the user requested the promotion. */
 export function tooOld(
   dataTime: string,
   acceptedSeconds: number,

@@ -1,4 +1,4 @@
-/** One guest of a Promotion: what its step is given, and what it returns. Pure. */
+/** The input and result of advancing one guest of a Promotion. Pure. */
 import type { GuestMirror, PromotedGuest, Promotion } from "../../crds/index.ts";
 import type { Write } from "../../lib/kube/index.ts";
 import type { Work } from "../runtime/index.ts";
@@ -6,8 +6,8 @@ import type { PromotionRequest } from "./record.ts";
 import type { Site } from "./site.ts";
 
 /**
- * A Promotion that was applied before its guests arrived must not lie in wait. Nor does one guest hold up the others
- * for longer.
+ * How long a Promotion may wait to begin, so that it cannot fire unexpectedly later. Also the longest that one guest
+ * may delay the others.
  */
 export const PATIENCE_MS = 600_000;
 
@@ -20,9 +20,9 @@ export interface Turn {
 export interface Progress {
   readonly entry: PromotedGuest;
   readonly promotionRequest?: PromotionRequest;
-  /** To be written before the record. */
+  /** Writes that must precede the GuestMirror's status update. */
   readonly writes?: readonly Write[];
-  /** After `writes`. A refusal of these does not fail the promotion. */
+  /** Creates ReplicationJobs after `writes`. A rejected job does not fail the promotion. */
   readonly jobs?: readonly Work[];
 }
 

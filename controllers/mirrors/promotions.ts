@@ -85,7 +85,7 @@ function refusal(
   return obstacle && failed(entry, obstacle.reason, obstacle.message);
 }
 
-/** The guests of a Promotion that has begun. */
+/** Advances each guest of a running Promotion by one step. */
 export function advance(site: Site, promotion: Promotion): Progress[] {
   const { guests: entries = [], startTime = "" } = promotion.status ?? {};
   const records = new Map(site.guestMirrors.map((record) => [record.metadata.name, record]));
@@ -127,7 +127,7 @@ function wait(asked: Case): Progress {
   return promotion.spec.type === "Unplanned" ? promoteUnplanned(asked) : request(asked);
 }
 
-/** Asks the peer for the guest. A failure withdraws the request, and the peer starts the guest again. */
+/** Requests a planned handover from the peer. A failure withdraws the request, and the peer restarts the guest. */
 function request({ site, promotion, record, entry, turn }: Case): Progress {
   const { phase, peer } = record.status ?? {};
   const found = phase === "Active" ? undefined : definitionOrWhy(site, record, true);

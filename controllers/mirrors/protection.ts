@@ -55,7 +55,7 @@ export function jobTargets(
   return [...new Set([...copies, ...begun, ...others])].slice(0, Math.max(copies.length, jobs.length));
 }
 
-/** They can be repeated. A job gets the settings of one at the peer, or else the mirror's schedule. */
+/** Creates a promoted guest's missing jobs, with the settings of the peer's jobs or else the mirror's schedule. */
 export function jobWrites(
   site: Site,
   record: GuestMirror,
@@ -79,7 +79,7 @@ export function jobWrites(
       const spec = { ...settings, guestName, targetNodeName } as ReplicationJob["spec"];
       return create(REPLICATION_JOBS, { metadata, spec }, MANAGERS.mirrors);
     };
-    // Only the API server can judge what the peer has sent.
+    // If the API server rejects the peer's job settings, fall back to the mirror's schedule.
     return ifRefused(job(definition.jobs?.[i] ?? definition.jobs?.[0] ?? ofMirror), () =>
       ifRefused(job(ofMirror), ({ message }) =>
         recordEvent(`"${guestName}" is promoted without a job to ${targetNodeName}: ${message}`, {

@@ -1,4 +1,4 @@
-/** The status of one GuestMirror, as the controllers want it. Pure. */
+/** Computes the controllers' part of a GuestMirror's status. Pure. */
 import {
   type Guest,
   type GuestMirror,
@@ -20,38 +20,38 @@ import { accept, holders } from "./standby.ts";
 import { type Facts, isTie, type RoleState, roleOf, step } from "./step.ts";
 import { copiedDefinition, isUntouched } from "./take-over.ts";
 
-/** What the open Promotion of a guest asks of its record. */
+/** A running Promotion's input to the GuestMirror of one guest. */
 export interface PromotionRequest {
-  /** Uid of a planned one that waits for the peer. */
+  /** The UID of a planned Promotion that is waiting for the peer. */
   readonly request?: string;
-  /** The peer is to send what it has, but not to stop the guest yet. */
+  /** The peer should replicate the latest changes, but not stop the guest yet. */
   readonly isCatchingUp?: boolean;
-  /** Uid of an unplanned one that waits for an answer of the peer, or has gone on without. */
+  /** The UID of an unplanned Promotion, whether or not the peer has responded. */
   readonly unplanned?: string;
-  /** It is confirmed and checked. */
+  /** The unplanned Promotion is confirmed by the user, and has passed its checks. */
   readonly isSeized?: true;
-  /** The peer has answered it, so it is not off. */
+  /** The peer has responded during the unplanned Promotion, so it is not off. */
   readonly isPeerUp?: boolean;
-  /** It accepts data from this time on, in milliseconds since the epoch. */
+  /** The oldest copy that the Promotion accepts, in milliseconds since the epoch. */
   readonly oldestData?: number;
-  /** Those of the definition that it will use. */
+  /** The volumes of the definition that the Promotion will use. */
   readonly volumes?: readonly MirroredVolume[];
   readonly isPrepared?: true;
 }
 
 export interface Given {
   readonly promotionRequest: PromotionRequest;
-  /** Read with quorum after the record. */
+  /** The node Leases, from a consistent read made after the GuestMirror was read. */
   readonly leases: readonly Lease[] | undefined;
-  /** For a standby that has none. */
+  /** A newly allocated vmid, for a standby that has none. */
   readonly vmid: number | undefined;
   readonly load: Map<string, number>;
 }
 
-/** `settings.runNow` of the run before a handover. */
+/** The prefix of `settings.runNow` for the catch-up run before a handover. */
 const BEFORE_HANDOVER = "promotion-";
 
-/** Whether the next step depends on the guest's being at rest. */
+/** Whether the next role change waits for the guest to be stopped on all nodes. */
 export function awaitsRest({ status }: GuestMirror): boolean {
   const { phase = "", peer } = status ?? {};
   return (
@@ -59,7 +59,9 @@ export function awaitsRest({ status }: GuestMirror): boolean {
   );
 }
 
-/** An answer to this was given after the last restore, boot of a host and promotion. */
+/**
+ * A token for the peer to echo. It changes with each etcd restore, host boot and promotion, to expose stale replies.
+ */
 export function contactRequest(site: Site, epoch: number, promotionRequest: PromotionRequest): string {
   return storeMark(site.cluster) + sha256(JSON.stringify([site.boots, epoch, promotionRequest.unplanned])).slice(0, 12);
 }
@@ -68,7 +70,7 @@ export function isFresh(site: Site, { status }: GuestMirror, promotionRequest: P
   return !isRestored(site) && status?.peer?.answers === contactRequest(site, status?.epoch ?? 0, promotionRequest);
 }
 
-/** Without its conditions, and without what agents write. */
+/** The GuestMirror's next status, without conditions and the fields that agents own. */
 export function nextStatus(site: Site, record: GuestMirror, given: Given): GuestMirrorStatus {
   const { status: was = {} } = record;
   const guest = guestOf(site, record);
@@ -101,7 +103,7 @@ export function nextStatus(site: Site, record: GuestMirror, given: Given): Guest
   return Object.fromEntries(Object.entries(status).filter(([, value]) => value !== undefined));
 }
 
-/** After a restore, nobody knows whether the guest has run since. */
+/** The timestamp of a promoted copy that has not run yet. Cleared by an etcd restore, after which it may have run. */
 function promotedDataTime(
   site: Site,
   record: GuestMirror,
@@ -114,7 +116,7 @@ function promotedDataTime(
   return isSame ? was.promotedDataTime : undefined;
 }
 
-/** No statement of a peer may use up the epochs. */
+/** Higher epochs from a peer are ignored, so that it cannot exhaust the counter. */
 const HIGHEST_PEER_EPOCH = 1_000_000;
 
 function factsOf(
@@ -128,14 +130,14 @@ function factsOf(
   const peer = (status.peer?.epoch ?? 0) > HIGHEST_PEER_EPOCH ? undefined : status.peer;
   const held = heldOf(record);
   const hasAnswered = isFresh(site, record, promotionRequest);
-  // The first run puts an epoch on the disks. Those of a later Guest, restored or empty, have none either.
+  // Disks have no epoch before the first mirror run, but neither do those of a recreated Guest, so check the UID.
   const isOriginal = guest !== undefined && uidsOf(guest).includes(record.spec.id);
   const isUnknownAtPeer = peer?.role === undefined && (isOriginal || (hasAnswered && !peer?.running));
   const isFirst = mirrorOf(site, record, guest) !== undefined && held?.epoch === 0 && isUnknownAtPeer;
   const { nodeName, lastNodeName = nodeName } = guest?.status ?? {};
-  // Only the annotation makes the start gate read the record.
+  // Agents check the GuestMirror before a start only if the Guest has this annotation.
   const isGated = guest === undefined || MIRROR_ANNOTATION in (guest.metadata.annotations ?? {});
-  // The process of a Guest that was deleted runs on under the same name.
+  // A deleted Guest's process can keep running under its name, so ignore it only if the mirror never had a Guest here.
   const isOfAnother = guest === undefined && site.guests.has(metadata.name) && status.guestUid === undefined;
   const [endedId, endedEpoch] = guest?.metadata.annotations?.[MIRROR_ENDED_ANNOTATION]?.split("/") ?? [];
   const mayStop = isCaughtUp(record) && peer?.catchUp !== true && whyNotStoppable(site, guest) === undefined;
@@ -156,7 +158,7 @@ function factsOf(
     hasGuest: guest !== undefined,
     runs: guest?.status?.state === "Running",
     isUnreported: isAdopted && guest.status?.state === undefined,
-    // A Guest that has run here may be of an earlier stay, and lack what the peer has changed since.
+    // A Guest that has run here may date from an earlier time as the primary, and lack the peer's later changes.
     adoptedOn: isAdopted && guest.status?.startTime === undefined && nodeName === lastNodeName ? nodeName : undefined,
     endedEpoch: (endedId === record.spec.id && Number(endedEpoch)) || 0,
     // Only the node that has the guest and its newest data sends.
@@ -176,14 +178,14 @@ function factsOf(
   };
 }
 
-/** The peer would wait for the volumes of the definition, which does not change during a handover. */
+/** Whether the guest's volumes differ from its definition, which a handover freezes. The peer would wait forever. */
 function hasOtherVolumes(guest: Guest | undefined, definition: string | undefined): boolean {
   if (guest === undefined || definition === undefined) return false;
   const names = (volumes: readonly MirroredVolume[]) => volumes.map(({ name }) => name).join();
   return names((JSON.parse(definition) as MirroredDefinition).volumes) !== names(volumesToSend(guest));
 }
 
-/** The peer asks for the guest, and has got a run since. */
+/** Whether a mirror run has succeeded since the peer requested the handover. */
 function isCaughtUp({ status: { sent, epoch, peer, transfer } = {} }: GuestMirror): boolean {
   const hasRun =
     sent !== undefined &&
@@ -207,14 +209,17 @@ function runBefore(request: string): string {
   return `${BEFORE_HANDOVER}${request}`.slice(0, 58);
 }
 
-/** The run that a request causes. An abandoned handover is repeated once; further attempts follow scheduled runs. */
+/** The `runNow` value for a handover request. An abandoned handover is retried once, then after scheduled runs. */
 function runFor(request: string, { phase: before, settings }: GuestMirrorStatus, { phase }: RoleState): string {
   const again = `${runBefore(request)}-again`;
   const isAbandoned = phase === "Active" && (before === "Stopping" || before === "Sending");
   return isAbandoned || settings?.runNow === again ? again : runBefore(request);
 }
 
-/** A host that was up together with a witness becomes one. So hosts may reboot in turns while the peer is away. */
+/**
+ * The host boots that vouch for this site being the only primary (witnesses). A boot that overlaps a witness becomes
+ * one, so hosts can reboot in turn while the peer is unreachable.
+ */
 function clearanceOf(site: Site, { status }: GuestMirror, standing: RoleState): GuestMirrorStatus["clearance"] {
   if (standing.isConfirmed) return { witnesses: [...site.boots] };
   const { clearance, contactRequest: asked, epoch, peer } = status ?? {};
@@ -226,7 +231,7 @@ function clearanceOf(site: Site, { status }: GuestMirror, standing: RoleState): 
   return { witnesses: site.boots.filter((boot) => before.includes(boot) || clearance.witnesses.includes(boot)) };
 }
 
-/** A site that never had a Mirror for the guest follows that of its peer. */
+/** Whether a local Mirror has stopped selecting the guest. A site that never had one uses the peer's settings. */
 export function isUnselected(site: Site, record: GuestMirror, guest: Guest | undefined): boolean {
   return record.status?.selected === true && guest !== undefined && mirrorOf(site, record, guest) === undefined;
 }
@@ -265,8 +270,7 @@ function placeOf(site: Site, record: GuestMirror, guest: Guest | undefined, stan
   if (phase === "Following" || phase === "Released") {
     const verdict = accept(site, record);
     const times = nodes.flatMap((node) => node.dataTime ?? []).sort();
-    // A guest that is given back has not run here. A later snapshot, as for a move, has no newer data for the peer to
-    // wait for.
+    // A guest returned without having run here keeps its `dataTime`: later snapshots contain nothing new for the peer.
     const isGivenBack = phase === "Released" && handover === undefined;
     const needed = "volumes" in verdict ? verdict.volumes : nodeNames && [];
     return {
@@ -284,9 +288,9 @@ function placeOf(site: Site, record: GuestMirror, guest: Guest | undefined, stan
       .sort((a, b) => Date.parse(b.dataTime ?? "") - Date.parse(a.dataTime ?? ""));
     if (other !== undefined) return { vmid, volumes, dataTime: other.dataTime, nodeNames: [other.name] };
   }
-  // The final sync may have arrived since the last reconcile. A give-back names this time.
+  // The final sync may have arrived since the last reconcile. Returning the guest to the peer relies on this time.
   if (standing.isFromCopy) return { vmid, nodeNames, volumes, dataTime: heldOf(record)?.dataTime ?? dataTime };
-  // The Guest of an earlier stay gets its new volumes only with this step.
+  // During a role change, an existing Guest may have outdated volumes, so keep the GuestMirror's values.
   if (
     guest?.status?.nodeName === undefined ||
     phase === "Promoting" ||
@@ -299,7 +303,7 @@ function placeOf(site: Site, record: GuestMirror, guest: Guest | undefined, stan
   return { vmid, nodeNames: [lastNodeName], volumes: volumesToSend(guest), dataTime: sentTime };
 }
 
-/** It stands still from the stop on: it must say how the guest was before. */
+/** The definition to publish. It is frozen once a handover begins, to preserve the guest's state before the stop. */
 function definitionOf(
   site: Site,
   { status }: GuestMirror,
@@ -307,11 +311,11 @@ function definitionOf(
   { phase, epoch }: RoleState,
 ): string | undefined {
   const { definition, peer, phase: before } = status ?? {};
-  // Once the peer has run the guest, this one is outdated, and must not replace the peer's after a failed handover.
+  // Once the peer has run the guest, the local definition is outdated, and must not return after a failed handover.
   if (phase === "Following" && peer?.phase === "Active" && peer.epoch === epoch && peer.definition !== undefined)
     return undefined;
   if (phase === "Promoting") return peer?.definition === undefined ? definition : undefined;
-  // The request to start it again is written together with this status.
+  // The start request is written together with this status, so the Guest would still be described as stopped.
   const isStarting = before !== undefined && before !== "Active";
   if (phase !== "Active" || guest === undefined || isStarting) return definition;
   return describe(guest, site.resources.get(guest.metadata.name), site.jobs);

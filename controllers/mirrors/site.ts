@@ -1,4 +1,4 @@
-/** What the decisions about mirrors know of this site. Pure. */
+/** The view of the local site that mirror decisions read. Pure. */
 import {
   BEAT_ANNOTATION,
   type Cluster,
@@ -35,16 +35,16 @@ export interface Site
     | "replicationPolicies"
   > {
   readonly cluster: Cluster;
-  /** The oldest first. */
+  /** The Mirrors, oldest first. */
   readonly mirrors: readonly Mirror[];
   readonly guests: ReadonlyMap<string, Guest>;
   readonly resources: ReadonlyMap<string, CacheSnapshot["resources"][number]>;
   readonly wallMs: number;
-  /** The boot of each host, by its Lease. */
+  /** The boot ID in each node's Lease. */
   readonly boots: readonly string[];
-  /** Boots of hosts whose agents answer. A new leader counts all for some seconds, so it is only for people. */
+  /** The boot IDs of live agents. Not a safety proof, because a new leader briefly counts all agents as live. */
   readonly liveBoots: readonly string[];
-  /** Each of `renewed` was up after all of `before` had begun. */
+  /** Boot IDs. Each boot in `renewed` was still running after all boots in `before` had started. */
   readonly overlap: { readonly before: readonly string[]; readonly renewed: readonly string[] };
   readonly alive: readonly string[];
   /** Nodes that are fenced, gone, or silent for a minute. */
@@ -65,7 +65,7 @@ export function beatsIn(leases: readonly Lease[]): LeaseBeat[] {
 
 /**
  * Whether no node has a process of the guest, or is about to start one.
- * @param leases read with quorum after starts were forbidden
+ * @param leases from a consistent read made after starts were blocked
  */
 export function isStoppedEverywhere(guest: string, leases: readonly Lease[]): boolean {
   return leases.every(({ metadata }) => {
@@ -74,7 +74,7 @@ export function isStoppedEverywhere(guest: string, leases: readonly Lease[]): bo
   });
 }
 
-/** While the objects are compared with the hosts, they prove nothing. */
+/** Whether an etcd restore is still being reconciled, so that the objects cannot be trusted. */
 export function isRestored({ cluster }: Site): boolean {
   return findCondition(cluster, STORE_WENT_BACK)?.status === "True";
 }
@@ -88,7 +88,7 @@ export function peerOf({ peers }: Site, { spec }: GuestMirror | Mirror): Cluster
   return peers.find(({ metadata }) => metadata.name === spec.peerName);
 }
 
-/** The entry of a node whose agent is gone says nothing. */
+/** Whether a live agent reports a connection to the peer. */
 export function isConnected({ alive }: Site, peer: ClusterPeer | undefined): boolean {
   return peer?.status?.nodes?.some(({ name, connected }) => connected && alive.includes(name)) === true;
 }
@@ -98,14 +98,14 @@ export function selects({ metadata, spec }: Mirror, guest: Guest): boolean {
   return spec.guestNames?.includes(guest.metadata.name) ?? isSelected(spec.guestSelector ?? {}, guest);
 }
 
-/** The Mirror at this site that has the guest of this record. */
+/** The oldest local Mirror that selects the guest for this GuestMirror's peer. */
 export function mirrorOf(site: Site, record: GuestMirror, guest: Guest | undefined): Mirror | undefined {
   return (
     guest && site.mirrors.find((mirror) => mirror.spec.peerName === record.spec.peerName && selects(mirror, guest))
   );
 }
 
-/** The volumes on the node that sends or receives. */
+/** The reported state of the guest's volumes on the node that sends or receives the mirror. */
 export function heldOf({ status }: GuestMirror): MirrorVolumes | undefined {
   return status?.nodes?.find(({ name }) => name === status.nodeNames?.[0]);
 }

@@ -1,4 +1,4 @@
-/** What a standby accepts of a guest, and on which nodes it keeps it. Pure. */
+/** Decides whether a standby accepts a guest's volumes, and which nodes store them. Pure. */
 import { acceptsGuest, byAge, bytesOf, type GuestMirror, isLeaving, type MirroredVolume } from "../../crds/index.ts";
 import { classify } from "../../lib/errors.ts";
 import { acceptedVolumes } from "./definition.ts";
@@ -17,7 +17,7 @@ export function accept(site: Site, record: GuestMirror): Acceptance {
   let { volumes = [] } = status;
   try {
     if (status.peer?.definition !== undefined) volumes = acceptedVolumes(status.peer.definition, peer);
-    // What can be promoted stays until its successor is complete.
+    // Keep the volumes of the last fully copied definition until the new one is complete.
     const copied = status.copiedDefinition === undefined ? [] : acceptedVolumes(status.copiedDefinition, peer);
     volumes = [...volumes, ...copied.filter(({ name }) => !volumes.some((volume) => volume.name === name))];
   } catch (error) {
@@ -32,7 +32,7 @@ export function accept(site: Site, record: GuestMirror): Acceptance {
     };
   const { room } = peer.spec.accept ?? {};
   if (room === undefined) return { volumes };
-  // The older guests keep their room, so that a new one pushes none out.
+  // Only older guests count against the quota, so that a new guest cannot displace them.
   const older = site.guestMirrors.filter(
     (other) => other.spec.peerName === spec.peerName && other.status?.role === "Standby" && byAge(other, record) < 0,
   );
@@ -47,11 +47,11 @@ export function accept(site: Site, record: GuestMirror): Acceptance {
 }
 
 /**
- * The nodes for the copies, the receiving one first. A node keeps its place until it is lost, but one with a complete
- * copy replaces one without, and one that returns with newer data, or has the last snapshot of a handover, replaces the
+ * Chooses the nodes for a standby's copies, the receiver first. The choice is stable until a node is lost, but a
+ * complete copy replaces an incomplete one. A node that returns with newer data, or has the final sync, becomes the
  * receiver.
- * @param isUrgent a promotion does not wait a minute for a silent node, and takes the newest copy
- * @param load how many guests each node holds. The chosen ones are counted
+ * @param isUrgent for an unplanned promotion: skips unresponsive nodes at once, and prefers the newest copy
+ * @param load node -> its number of guests. Incremented for newly chosen nodes.
  */
 export function holders(
   site: Site,
@@ -78,7 +78,7 @@ export function holders(
   const place = (node: string) => (had.includes(node) ? had.indexOf(node) : had.length);
   const hasNewest = (node: string) => dataMs(node) > 0 && fitting.every((other) => dataMs(other) <= dataMs(node));
   const isCopy = (node: string) => entryOf(node)?.role === "Standby";
-  // Only a node that returns counts. After a failover at the peer, the receiver is rolled back before the others.
+  // Compare only with returning nodes: after a failover at the peer, the receiver is rolled back before the others.
   const isBehind = (node: string) =>
     isCopy(node) && fitting.some((other) => !had.includes(other) && isCopy(other) && dataMs(other) > dataMs(node));
   // A peer that has released the guest sends nothing more.

@@ -2,20 +2,20 @@
 import type { MirrorPhase, MirrorRole, MirrorRun, MirrorVolumes, PeerStatement } from "../../crds/index.ts";
 
 export interface RoleState {
-  /** Absent while it is not known what this site is. */
+  /** Undefined until this site's role is known. */
   readonly phase: MirrorPhase | undefined;
   readonly epoch: number;
-  /** After a handover was given up, it stays, so that the same one is not begun again. */
+  /** The ID of the current handover. Kept after it is abandoned, so that the same one does not begin again. */
   readonly handover: string | undefined;
   /** This site is known to be the only primary. */
   readonly isConfirmed?: true;
-  /** It has just become the primary, with the copy that it holds. */
+  /** This step makes the site the primary, using its standby copy. */
   readonly isFromCopy?: true;
 }
 
 export interface Facts {
   readonly peer: PeerStatement | undefined;
-  /** The peer said that after the last restart, restore and promotion here. */
+  /** The peer's statement is newer than this site's last host boot, etcd restore and promotion. */
   readonly isFresh: boolean;
   /** No node has a process of the guest, or will start one. */
   readonly isAtRest: boolean;
@@ -23,32 +23,29 @@ export interface Facts {
   readonly runs: boolean;
   /** The Guest was just adopted, and its agent has not reported whether it runs. */
   readonly isUnreported?: boolean;
-  /** The node on which the Guest was adopted, while the record is new. A Promotion would have nothing to prepare. */
+  /** The node on which the Guest was adopted, if the GuestMirror is new. Such a guest needs no Promotion. */
   readonly adoptedOn?: string | undefined;
-  /** This site was the undisputed primary of this epoch when an earlier record was deleted. 0: there was none. */
+  /** The epoch in which this site was the confirmed primary when an earlier GuestMirror was deleted, or 0. */
   readonly endedEpoch: number;
-  /** What the volumes of all nodes record. */
+  /** The role and epoch recorded on each node's volumes. */
   readonly volumes: readonly MirrorVolumes[];
-  /** Those on the node that sends or receives. */
+  /** The state of the volumes on the node that sends or receives the mirror. */
   readonly held: MirrorVolumes | undefined;
   readonly sent: MirrorRun | undefined;
   readonly hasFailed: boolean;
   /** The guest has not run here since this site took over its copy. */
   readonly hasNotRun: boolean;
-  /**
-   * The peer asks for the guest, and has got a run since. So the link works, and little is left to send. Its turn to
-   * stop has come.
-   */
+  /** The ID of a handover that may begin: the peer requested it, a run has since succeeded, and the guest may stop. */
   readonly handover: string | undefined;
-  /** A Mirror here has a guest that was never mirrored. */
+  /** A local Mirror selects the guest, which was never mirrored before. */
   readonly isFirst: boolean;
-  /** A person says that the peer does not run the guest. */
+  /** A user has confirmed that the peer does not run the guest. */
   readonly isWithoutPeer: boolean;
-  /** An unplanned Promotion, confirmed and checked. */
+  /** An unplanned Promotion is confirmed by the user, and has passed its checks. */
   readonly isSeized: boolean;
-  /** The peer has answered that Promotion. */
+  /** The peer has responded during the unplanned Promotion. */
   readonly isPeerUp: boolean;
-  /** A Promotion has put the Guest in place, and its turn has come. */
+  /** A Promotion has prepared the Guest, and the start order allows it to start. */
   readonly isPrepared: boolean;
 }
 
@@ -58,14 +55,14 @@ export function roleOf(phase: MirrorPhase | undefined): MirrorRole | undefined {
   return phase && (PRIMARY.has(phase) ? "Primary" : "Standby");
 }
 
-/** Only a restore or two unplanned promotions lead here. Nobody knows whose data count, so a person decides. */
+/** Whether both sites are primary in one epoch, after a restore or two unplanned promotions. A user must resolve it. */
 export function isTie({ phase, epoch }: Pick<RoleState, "phase" | "epoch">, peer: PeerStatement | undefined): boolean {
   return roleOf(phase) === "Primary" && peer?.role === "Primary" && peer.epoch === epoch;
 }
 
 type Change = Partial<RoleState> | undefined;
 
-/** One change at a time: each is stored before the next is decided. */
+/** Makes at most one role transition, so that each is stored before the next is decided. */
 export function step(now: RoleState, facts: Facts): RoleState {
   const change =
     catchUp(now, facts) ??
@@ -76,23 +73,23 @@ export function step(now: RoleState, facts: Facts): RoleState {
   return change === undefined && isConfirmed(now, facts) ? { ...next, isConfirmed: true } : next;
 }
 
-/** The record is from a backup, or was lost. The volumes know better. */
+/** Takes the role and epoch from the volumes if theirs is higher, as after a restored or lost GuestMirror. */
 function catchUp({ epoch }: RoleState, { volumes, runs, isUnreported, adoptedOn, endedEpoch }: Facts): Change {
   const [newest] = volumes.toSorted(
     (a, b) => (b.epoch ?? 0) - (a.epoch ?? 0) || Number(b.role === "Primary") - Number(a.role === "Primary"),
   );
   if (newest?.epoch === undefined || newest.epoch <= epoch) return undefined;
-  // Promoting would stop a guest that runs.
+  // Wait for the agent's report, because the phase Promoting would stop a running guest.
   if (newest.role === "Primary" && isUnreported) return {};
   const isInPlace = runs || endedEpoch === newest.epoch || adoptedOn === newest.name;
   const phase = newest.role !== "Primary" ? "Demoting" : isInPlace ? "Active" : "Promoting";
   return { phase, epoch: newest.epoch, handover: undefined };
 }
 
-/** The peer has the higher epoch. */
+/** Adjusts this site's role when the peer reports a higher epoch. */
 function yieldToPeer({ phase, epoch }: RoleState, { peer, isFresh, hasGuest, endedEpoch, runs, held }: Facts): Change {
   if (peer?.role === undefined || peer.epoch <= epoch) return undefined;
-  // A new record has epoch 0, which says nothing. A guest that runs has a node that will tell the epoch of its disks.
+  // A new GuestMirror's epoch 0 is meaningless. Use the ended mirror's epoch, or await the running guest's disk report.
   if (phase === undefined && endedEpoch >= peer.epoch) return { phase: "Active", epoch: endedEpoch };
   if (phase === undefined && runs && held === undefined) return undefined;
   const isStandby = roleOf(phase) === "Standby" || (phase === undefined && !hasGuest);
@@ -103,7 +100,7 @@ function yieldToPeer({ phase, epoch }: RoleState, { peer, isFresh, hasGuest, end
       handover: undefined,
     };
   if (isStandby || !isFresh) return undefined;
-  // A standby follows an epoch only if this site had it. So it is this record that is old.
+  // A standby only follows an epoch in which this site was the primary, so the local GuestMirror is outdated.
   if (peer.phase === "Following") return { phase: phase === "Promoting" ? phase : "Active", epoch: peer.epoch };
   return { phase: "Demoting", epoch: peer.epoch - 1, handover: undefined };
 }
@@ -114,7 +111,7 @@ function promoteUnplanned(now: RoleState, facts: Facts): Change {
   if (!isSeized || phase === "Demoting" || phase === "Releasing") return undefined;
   const confirmed = isOnConfirmation(facts) && { isConfirmed: true as const };
   if (isTie(now, peer)) return { epoch: epoch + 1, ...confirmed };
-  // A higher epoch would hide a promotion at the peer.
+  // A primary keeps its epoch: raising it would hide a promotion at the peer.
   if (roleOf(phase) === "Primary") return undefined;
   return {
     phase: "Promoting",
@@ -125,7 +122,7 @@ function promoteUnplanned(now: RoleState, facts: Facts): Change {
   };
 }
 
-/** A peer that answers is not off, whatever a person has confirmed. It is waited for until it has given way. */
+/** Whether the user's confirmation that the peer is off applies. A peer that responds must step down first. */
 function isOnConfirmation({ isSeized, isPeerUp }: Facts): boolean {
   return isSeized && !isPeerUp;
 }
@@ -134,8 +131,7 @@ function isConfirmed(now: RoleState, facts: Facts): boolean {
   const { peer, isFresh, isWithoutPeer, sent, volumes } = facts;
   if (roleOf(now.phase) !== "Primary" || isTie(now, peer)) return false;
   if (isWithoutPeer || isOnConfirmation(facts)) return true;
-  // A peer that does not know the guest, and never got it, cannot run it. Only the disks remember a run of a lost
-  // record.
+  // A peer that never received the guest cannot run it. If the GuestMirror was lost, only the disks record past runs.
   const wasSent = now.epoch > 1 || sent !== undefined || volumes.some(({ epoch = 0 }) => epoch > 0);
   const hasNothing = peer?.role === undefined && peer?.running !== true && !wasSent;
   return isFresh && (hasNothing || peer?.phase === "Released" || peer?.phase === "Following");
@@ -146,7 +142,7 @@ const RULES: Readonly<Record<MirrorPhase | "Unknown", (now: RoleState, facts: Fa
     isFirst || isWithoutPeer ? { phase: "Active", epoch: 1, isConfirmed: true } : undefined,
   Promoting: (now, facts) => {
     if (facts.isPrepared) return { phase: "Active" };
-    // No Promotion wanted the guest here, and the peer wants it back. It has not run, so nothing is sent.
+    // The peer requests the guest back before it was started here, so release it without a final sync.
     return isAsked(now, facts) && facts.isAtRest && facts.hasNotRun
       ? { phase: "Releasing", epoch: now.epoch + 1, handover: undefined }
       : undefined;
@@ -159,7 +155,7 @@ const RULES: Readonly<Record<MirrorPhase | "Unknown", (now: RoleState, facts: Fa
   Stopping: (now, facts) => giveUp(now, facts) ?? (facts.isAtRest ? { phase: "Sending" } : undefined),
   Sending: (now, facts) => {
     const isSent = facts.sent?.handover === now.handover && facts.sent?.epoch === now.epoch;
-    // The point of no return.
+    // Releasing increments the epoch, after which the handover cannot be abandoned.
     return giveUp(now, facts) ?? (isSent && facts.isFresh ? { phase: "Releasing", epoch: now.epoch + 1 } : undefined);
   },
   Demoting: (_, { isAtRest }) => (isAtRest ? { phase: "Following" } : undefined),
@@ -185,11 +181,11 @@ function giveUp(_: RoleState, { peer, hasFailed }: Facts): Change {
   return hasFailed || peer?.request === undefined ? { phase: "Active" } : undefined;
 }
 
-/** The peer has given the guest up. Without a Promotion here, it stays stopped. */
+/** Becomes the primary once the peer has released the guest and all data has arrived. Only a Promotion starts it. */
 function take({ epoch }: RoleState, { peer, held, isFresh }: Facts): Change {
   if (!isFresh || peer?.phase !== "Released" || peer.epoch <= epoch || held?.snapshotName === undefined)
     return undefined;
-  // A peer that gives back what it never ran has sent nothing, and the copy here may be an old one.
+  // A peer that never ran the guest sends no final sync, so compare timestamps to rule out an outdated local copy.
   const hasAll =
     peer.snapshotName === undefined
       ? Date.parse(held.sourceDataTime ?? held.dataTime ?? "") >= Date.parse(peer.dataTime ?? "")

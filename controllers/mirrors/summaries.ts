@@ -87,12 +87,12 @@ function problemOf(mirror: Mirror, guest: Guest, record: GuestMirror | undefined
 
 function newRecord({ spec: { peerName } }: Mirror, { metadata, status }: Guest): Write {
   const { namespace = "", name, uid = "", annotations } = metadata;
-  // One that was applied again may be known to the peer by the uid on its disks.
+  // The peer may know a recreated Guest by the earlier UID on its disks.
   const spec = { peerName, id: annotations?.[MIRROR_ANNOTATION] ?? status?.adoptedFrom?.[0] ?? uid };
   return create(GUEST_MIRRORS, { metadata: { namespace, name, finalizers: [FINALIZER] }, spec }, MANAGERS.mirrors);
 }
 
-/** @param roots of this cluster */
+/** Computes a ClusterPeer's status. `roots` are this cluster's CA certificates. */
 export function peerStatus(site: Site, peer: ClusterPeer, roots: readonly string[]): ClusterPeerStatus {
   const links = peer.status?.nodes ?? [];
   const lastContactTime = [peer.status?.lastContactTime, ...links.map((link) => link.lastContactTime)]

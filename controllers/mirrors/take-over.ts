@@ -23,9 +23,8 @@ import { accepted, merged, volumesToSend } from "./definition.ts";
 import { guestOf, heldOf, type Obstacle, peerOf, type Site } from "./site.ts";
 
 /**
- * How the guest is to be at this site.
- * @param isPlanned the peer will send all that its last definition names. Otherwise the definition must fit the copy
- * that is here
+ * The definition with which the guest would be promoted at this site.
+ * @param isPlanned the peer will still send all volumes. Otherwise the definition must match the existing copy.
  * @throws QuorateError NameTaken, NotAccepted, DataMissing
  */
 function definitionHere(site: Site, record: GuestMirror, isPlanned: boolean): MirroredDefinition {
@@ -55,7 +54,7 @@ export function definitionOrWhy(site: Site, record: GuestMirror, isPlanned = fal
   }
 }
 
-/** @param text from the peer. Without one, the peer never started the guest, and it is as it was here */
+/** Merges the peer's definition with the local Guest. Without `text`, the peer never ran it, and it is unchanged. */
 function definitionFrom(site: Site, record: GuestMirror, text: string | undefined): MirroredDefinition {
   const [guest, peer] = [guestOf(site, record), peerOf(site, record)];
   if (text === undefined && guest !== undefined)
@@ -69,7 +68,7 @@ function definitionFrom(site: Site, record: GuestMirror, text: string | undefine
   return guest === undefined ? definition : { ...definition, spec: merged(guest.spec, definition.spec) };
 }
 
-/** A start would make the missing volumes empty. @throws QuorateError DataMissing */
+/** Requires a node with all volumes, since a start would create missing ones empty. @throws QuorateError DataMissing */
 function requireCopied(record: GuestMirror, definition: MirroredDefinition): MirroredDefinition {
   const names = definition.volumes.map(({ name }) => name);
   const lacking = (record.status?.nodes ?? []).map(({ volumeNames = [] }) =>
@@ -83,7 +82,7 @@ function requireCopied(record: GuestMirror, definition: MirroredDefinition): Mir
   );
 }
 
-/** `status.copiedDefinition`. */
+/** The peer's latest definition for which this site has a complete copy. */
 export function copiedDefinition(site: Site, record: GuestMirror): string | undefined {
   const { peer, copiedDefinition: before } = record.status ?? {};
   if (peer?.definition === undefined || peer.definition === before) return before;
@@ -95,12 +94,12 @@ export function copiedDefinition(site: Site, record: GuestMirror): string | unde
   }
 }
 
-/** @param own `status.definition` */
+/** Whether this site's own `status.definition` describes the guest as started. */
 export function wasStarted(own: string | undefined): boolean {
   return own !== undefined && (JSON.parse(own) as MirroredDefinition).isStarted;
 }
 
-/** It is held by its annotation until the record is Active. */
+/** The Guest that a Promotion creates. Its mirror annotation blocks starts until the GuestMirror is Active. */
 export function newGuest({ metadata, spec, status }: GuestMirror, definition: MirroredDefinition): Written<Guest> {
   const { labels = {}, instanceId } = definition;
   const annotations = {
@@ -114,7 +113,7 @@ export function newGuest({ metadata, spec, status }: GuestMirror, definition: Mi
   };
 }
 
-/** They can be repeated, as long as the guest is held. @param id of the Promotion */
+/** The writes that prepare a Guest for the Promotion with UID `id`. Idempotent while its start is blocked. */
 export function preparation(
   site: Site,
   record: GuestMirror,
@@ -140,7 +139,7 @@ export function preparation(
   ];
 }
 
-/** HA stops no guest that is Ignored or in Error, but a demoted one must stop. */
+/** Disables a demoted guest's HAResource if it is Ignored or in Error, because HA would not stop it otherwise. */
 export function forcedStop(site: Site, { metadata }: Guest): Write[] {
   const resource = site.resources.get(metadata.name);
   if (resource === undefined || !isUntouched(resource) || resource.spec.state === "Disabled") return [];
@@ -152,16 +151,14 @@ export function isUntouched({ spec, status }: HAResource): boolean {
   return spec.state === "Ignored" || status?.state === "Error";
 }
 
-/**
- * A guest that runs on demand has forgotten that it ran. The CRM takes the request when the guest is no longer held.
- */
+/** Requests the start of an on-demand guest, which nothing else restarts. The CRM defers it until the mirror allows. */
 export function startRequest(site: Site, { metadata, spec }: Guest, id: string): Write[] {
   if (site.resources.has(metadata.name) || !isOnDemand(spec.runStrategy ?? "Unset")) return [];
   const asked = { uid: metadata.uid, annotations: { [REQUEST_ANNOTATION]: `Start/${id}` } };
   return [patch(GUESTS, metadata, { metadata: asked }, MANAGERS.mirrors)];
 }
 
-/** The guest counts as having run last on the node that has the disks. */
+/** The status patch that gives the Guest the mirror's disks, as if it had last run on their node. */
 function withDisks(
   site: Site,
   record: GuestMirror,
@@ -187,7 +184,7 @@ function withDisks(
   const isBound = status.nodeName !== undefined && site.resources.has(metadata.name);
   return {
     ...(!isBound && { nodeName: node }),
-    // A volume's own lastNodeName would be this writer's, and no agent could remove it when the guest moves.
+    // Do not set lastNodeName per volume: this field manager would own it, and agents could not remove it on a move.
     vmid,
     lastNodeName: node,
     volumes: [...here, ...others],

@@ -1,4 +1,4 @@
-/** A guest of an unplanned Promotion, until this site has become its primary. Pure. */
+/** Advances one guest of an unplanned Promotion until this site is its primary. Pure. */
 import type { PromotedGuest } from "../../crds/index.ts";
 import { tooOld } from "./preflight.ts";
 import { type Case, failed, now, PATIENCE_MS, type Progress } from "./progress.ts";
@@ -6,7 +6,7 @@ import { contactRequest, isFresh, type PromotionRequest } from "./record.ts";
 import { heldOf, isConnected, peerOf } from "./site.ts";
 import { definitionOrWhy } from "./take-over.ts";
 
-/** How long it waits for a statement of a peer that is up. Another of that site's hosts may give one. */
+/** How long to wait for a reachable peer to report its role. Another of its hosts may still do so. */
 const ANSWER_MS = 20_000;
 
 export function promoteUnplanned(asked: Case): Progress {
@@ -33,7 +33,7 @@ export function promoteUnplanned(asked: Case): Progress {
       : "its mirror has ended there, so stop it first";
     return { entry: failed(entry, "PeerIsUp", `the peer answers, and runs the guest; ${remedy}`) };
   }
-  // It is on record before the epoch is raised, which makes the answer an old one.
+  // Record that the peer responded before raising the epoch, which makes that response stale.
   if (hasAnswered && peer?.role !== undefined && !isPeerUp)
     return {
       entry: now(entry, "Waiting", PEER_ANSWERS, "the peer answers, so the guest starts only when it has given way"),
@@ -43,7 +43,7 @@ export function promoteUnplanned(asked: Case): Progress {
   if (doubt !== undefined) return { entry: doubt, promotionRequest };
   if (role === "Primary") return { entry, promotionRequest: { ...promotionRequest, isSeized: true } };
   const { name = "", dataTime } = heldOf(record) ?? {};
-  // Once the record has heard the wish, it names the node with the newest copy that is online.
+  // Wait until the GuestMirror has processed this Promotion, and selected the online node with the newest copy.
   const isOutdone = record.status?.nodes?.some((node) => (node.dataTime ?? "") > (dataTime ?? ""));
   if (isOutdone && record.status?.contactRequest !== contactRequest(site, epoch, promotionRequest))
     return { entry, promotionRequest };
@@ -54,16 +54,14 @@ export function promoteUnplanned(asked: Case): Progress {
       entry: isPeerUp ? entry : now(entry, "Waiting", "NoCopy", "no node with a copy of it is online"),
       promotionRequest,
     };
-  // The age that the person saw.
+  // Measure the age at the Promotion's creation, as the user saw it.
   const askedMs = Date.parse(metadata.creationTimestamp ?? "");
   const old = tooOld(dataTime, spec.acceptDataAgeSeconds ?? 0, askedMs, site.wallMs);
   if (old !== undefined) return { entry: failed(entry, old.reason, old.message) };
   return { entry, promotionRequest: { ...promotionRequest, isSeized: true, volumes: definition.volumes } };
 }
 
-/**
- * Without a statement, the peer counts as off only if it has not answered at all, and no connection with it is left.
- */
+/** Delays or fails the promotion while the peer responds or is connected. Undefined if the peer counts as off. */
 function unconfirmed(
   { site, record, entry }: Case,
   promotionRequest: PromotionRequest,
@@ -81,5 +79,5 @@ function unconfirmed(
     : undefined;
 }
 
-/** Reason of a guest of an unplanned Promotion. It stays while that waits. */
+/** The reason that records, for as long as a guest waits, that the peer responded to an unplanned Promotion. */
 const PEER_ANSWERS = "PeerAnswers";

@@ -1,4 +1,4 @@
-/** Numbers for standby copies, from this cluster's own. Pure. */
+/** Allocates vmids for standby copies from this cluster's range. Pure. */
 import { type Guest, type GuestMirror, MANAGERS } from "../../crds/index.ts";
 import type { Write } from "../../lib/kube/index.ts";
 import { allocateVmids, noteUsed, reservedBefore, usedBefore } from "../guests/index.ts";
@@ -6,7 +6,7 @@ import type { CacheSnapshot } from "../runtime/index.ts";
 import { guestOf, type Site } from "./site.ts";
 import { accept } from "./standby.ts";
 
-/** A guest that is refused uses up no number. */
+/** Whether a standby copy needs a vmid. A guest that the site refuses gets none. */
 export function lacksVmid(site: Site, record: GuestMirror): boolean {
   const { role, vmid } = record.status ?? {};
   return (
@@ -15,7 +15,7 @@ export function lacksVmid(site: Site, record: GuestMirror): boolean {
 }
 
 /**
- * @returns the numbers by guest, and the writes that must come before any is used.
+ * Allocates vmids for standby copies. The returned writes must succeed before a vmid is used.
  * @throws QuorateError UsedVmidsUnreadable
  */
 export function giveVmids(
@@ -30,7 +30,7 @@ export function giveVmids(
     ...site.guestMirrors.map(({ status }) => status?.vmid),
   ]);
   const disks = site.inventories.flatMap(({ status }) => status?.disks ?? []);
-  // A record that was made anew goes on with its copies.
+  // A recreated GuestMirror reuses the vmid of its existing copies.
   const kept = ({ spec }: GuestMirror) => disks.find(({ uid, vmid }) => uid === spec.id && !held.has(vmid))?.vmid;
   const asking = lacking.map(
     (record) => ({ metadata: record.metadata, spec: { vmid: kept(record) }, status: { nodeName: "" } }) as Guest,

@@ -43,11 +43,11 @@ export interface ReplicationFacts {
   readonly removalContexts: ReadonlyMap<string, RemovalContext>;
 }
 
-/** Says when each replication job runs next. The agent of the guest's node does the runs. */
+/** Schedules replication jobs. The agent on the guest's node executes the runs. */
 export function replicationController(client: Pick<KubeApi, "get">): Controller<never, ReplicationFacts> {
   return {
     name: "replication",
-    // Agents write the status of nodes, guests and jobs often. Only what plans depend on counts.
+    // Agents update these objects often, so only the fields that affect scheduling trigger a reconcile.
     reads: {
       configMaps: true,
       clusters: (cluster) => fingerprintOf(cluster, cluster?.spec.storages),
@@ -123,7 +123,6 @@ function clusterOf({ clusters, config }: CacheSnapshot): Cluster | undefined {
   return theCluster(clusters, config?.data?.[CLUSTER_UID]);
 }
 
-/** Brings one job to what it should be. */
 function reconcileJob(
   job: ReplicationJob,
   view: JobsView,
@@ -145,7 +144,7 @@ function reconcileJob(
   return { work: inOrder(status, released, recordEvent(note, event, { namespace, job: name })) };
 }
 
-/** The twin gets the same id, and continues from the copies. A removal that has been permitted is completed first. */
+/** Keeps a deleted job's copies if a duplicate job will take them over, unless their removal was already allowed. */
 function keptForTwin(job: ReplicationJob, { jobs }: JobsView): string | undefined {
   const twin = twinOf(job, jobs)?.metadata;
   if (twin === undefined || twin.deletionTimestamp !== undefined || copiesUnwanted(job)) return undefined;
@@ -156,10 +155,7 @@ function guestOf({ spec }: ReplicationJob, { guests }: Pick<JobsView, "guests">)
   return guests.find(({ metadata }) => metadata.name === spec.guestName);
 }
 
-/**
- * According to the caches, only the job was deleted, and long enough ago. So the API server can be asked to confirm
- * that.
- */
+/** Whether the caches show a job deleted without its Cluster or Guest, long enough ago to confirm that uncached. */
 function mayBeAlone(job: ReplicationJob, view: Pick<JobsView, "cluster" | "guests" | "wallMs">): boolean {
   const { deletionTimestamp, finalizers } = job.metadata;
   if (deletionTimestamp === undefined || !finalizers?.includes(FINALIZER) || copiesUnwanted(job)) return false;
@@ -167,7 +163,7 @@ function mayBeAlone(job: ReplicationJob, view: Pick<JobsView, "cluster" | "guest
   return !isEarly && view.cluster !== undefined && guestOf(job, view) !== undefined;
 }
 
-/** Kubernetes marks a namespace before it deletes anything in it. Caches may lag. */
+/** Reads the namespace, Cluster and Guests uncached. Kubernetes marks a namespace deleted before its contents. */
 async function readRemovalContext(
   client: Pick<KubeApi, "get">,
   snapshot: CacheSnapshot,
@@ -194,16 +190,15 @@ function claim(job: ReplicationJob): Work {
   return change(job, { finalizers: [...(job.metadata.finalizers ?? []), FINALIZER] });
 }
 
-/** Only if the job is still the one that was looked at. */
+/** Sets the job's finalizers, with a resourceVersion precondition. */
 function change({ metadata }: ReplicationJob, changed: { finalizers: readonly string[] }): Work {
   const { resourceVersion } = metadata;
   return patch(REPLICATION_JOBS, metadata, { metadata: { resourceVersion, ...changed } }, MANAGERS.replication);
 }
 
 /**
- * The state is shared with the agent, which may have begun a run since. So it is only set on the revision that was
- * looked at, before all other writes. A new job first gets its finalizer, which makes a new revision, and the rest in
- * the next plan.
+ * Updates a job's status. `state` is written first and with a resourceVersion precondition, because the agent may have
+ * started a run. A new job only gets its finalizer, and its status in the next reconcile.
  */
 function statusWork(job: ReplicationJob, view: JobsView, isUnwanted = false): Work {
   if (awaitsSibling(job, view)) return NOTHING;
@@ -218,6 +213,6 @@ function statusWork(job: ReplicationJob, view: JobsView, isUnwanted = false): Wo
   if (state === undefined) return shown;
   const { uid, resourceVersion } = metadata;
   const change = { metadata: { uid, resourceVersion }, status: { state } };
-  // Not by apply: the field would be removed when a later apply leaves it out, and the agent continues to use it.
+  // Patch instead of apply: a later apply without `state` would remove it while the agent still uses it.
   return inOrder(patch(REPLICATION_JOBS, metadata, change, MANAGERS.replication, "status"), shown);
 }

@@ -1,4 +1,4 @@
-/** The condition InSync of a synchronous job. It asks the function by which HA chooses data. Pure. */
+/** The condition InSync of a synchronous job. It uses `dataByNode`, so it agrees with HA's choice of data. Pure. */
 import {
   type Cluster,
   type ClusterNode,

@@ -1,4 +1,7 @@
-/** Ids of guests and jobs, and the schedule of replication. The only way in. */
+/**
+ * Gives each ReplicationJob its ID, direction and next run time; agents transfer the data. Invariant: copies are
+ * removed only when their job alone is deleted, never along with its namespace, Cluster or Guest.
+ */
 export { replicationController } from "./controller.ts";
 export { adoptedCopies, readSchedule, storageProblem, targetOf } from "./jobs.ts";
 export { lateFrom } from "./lateness.ts";

@@ -43,7 +43,7 @@ export interface JobsView {
 export interface JobDecision {
   /** The part of the status that the controller owns. */
   readonly status: ReplicationJobStatus;
-  /** To be set on the revision that was looked at. Otherwise the state is the agent's. */
+  /** A new `status.state`, to write with a resourceVersion precondition. If absent, the agent's value stays. */
   readonly state?: ReplicationState;
 }
 
@@ -64,7 +64,7 @@ const UNWANTED: Finding = {
   message: "the job was deleted, and its namespace, Cluster and Guest were not: its copies are removed",
 };
 
-/** @param unwanted only this job was deleted, so its copies may be removed. Once this is said, it stays. */
+/** Computes a job's status. `unwanted` irrevocably allows removing its copies, because only the job was deleted. */
 export function decideJob(job: ReplicationJob, view: JobsView, unwanted = copiesUnwanted(job)): JobDecision {
   const original = originalOf(job, view.jobs);
   if (original !== undefined) return decideDuplicate(job, original, view.wallMs);
@@ -95,7 +95,7 @@ export function decideJob(job: ReplicationJob, view: JobsView, unwanted = copies
   };
 }
 
-/** The twin that runs in place of this job: the one that has the id already, or else the older. */
+/** The job that this one duplicates, if any. The job that already has an ID wins, or else the older one. */
 function originalOf(job: ReplicationJob, jobs: readonly ReplicationJob[]): ReplicationJob | undefined {
   const twin = twinOf(job, jobs);
   if (twin === undefined) return undefined;
@@ -103,7 +103,7 @@ function originalOf(job: ReplicationJob, jobs: readonly ReplicationJob[]): Repli
   return (lacksId(twin) - lacksId(job) || byAge(twin, job)) < 0 ? twin : undefined;
 }
 
-/** Without an id and a source, no agent runs the job or removes its copies. */
+/** The status of a duplicate job. It has no ID or source, so no agent runs it or removes its copies. */
 function decideDuplicate(
   { metadata, spec, status }: ReplicationJob,
   original: ReplicationJob,
@@ -123,8 +123,8 @@ function decideDuplicate(
 }
 
 /**
- * `<vmid>-<node id of spec.targetNodeName>`. Snapshots and copies are named after it. It follows from what hosts and
- * disks say, so it is the same after all objects were lost. While its node is away, the job keeps the one it has.
+ * The job's ID, `<vmid>-<node ID of spec.targetNodeName>`, which names snapshots and copies. Hosts and disks record
+ * both parts, so it survives the loss of all objects. While the node ID is unknown, the job keeps its stored ID.
  */
 function jobIdOf({ spec, status }: ReplicationJob, guest: Guest | undefined, { nodes }: JobsView): string | undefined {
   const vmid = guest?.status?.vmid;
@@ -134,9 +134,9 @@ function jobIdOf({ spec, status }: ReplicationJob, guest: Guest | undefined, { n
 }
 
 /**
- * Where the job copies to. When the guest has moved to the job's target, the job turns round: it copies to where the
- * guest came from, or to whichever node of this guest's jobs no other job copies to. Undefined: there is no such node.
- * @param holders see `adoptedCopies`
+ * The job's effective target. If the guest has moved to the configured target, the job reverses: it copies to a former
+ * source or target that no other job covers. Undefined if there is none.
+ * @param holders further candidates, from `adoptedCopies`
  */
 export function targetOf(
   job: ReplicationJob,
@@ -169,8 +169,8 @@ export function adoptedCopies(guest: Guest | undefined, inventories: readonly Di
 }
 
 /**
- * A job that has turned round may be the only record of the node that it copies to. When the guest moves on, another
- * job takes that node over, and this one's status must stay until then.
+ * Whether a reversed job must keep its status after the guest moved again. That status may be the only record of the
+ * node with the copy, until another job of the guest takes that node over.
  */
 export function awaitsSibling(job: ReplicationJob, { guests, jobs }: JobsView): boolean {
   if (isDuplicateJob(job)) return false;
@@ -246,12 +246,12 @@ interface ValidJob {
 }
 
 /**
- * A job whose last try is in the future is planned anew so often. That try counts as this long ago, so that the agent
- * sees each time that is due.
+ * The reconcile interval for a job whose last attempt is dated in the future. That attempt is treated as this long ago,
+ * so that no scheduled run is missed.
  */
 export const AHEAD_REQUEUE_MS = 20_000;
 
-/** The planner's answer for a valid job. */
+/** The next run time and the condition Ready of a valid job. */
 function scheduled(
   { metadata, spec, status }: ReplicationJob,
   { vmid, source, target, schedule }: ValidJob,
@@ -323,7 +323,7 @@ function scheduled(
   };
 }
 
-/** The target needs the storages of the volumes, by the same names. */
+/** Why the guest cannot be replicated to the target: a storage is missing, or no volume is replicable. */
 export function storageProblem(
   guest: Guest,
   target: string,
@@ -372,7 +372,7 @@ export function readSchedule(
   }
 }
 
-/** A node whose agent works; whether it is a member matters to guests, not to copies. */
+/** Whether the node's agent is ready. Scheduling does not depend on corosync membership. */
 function isOnline(view: JobsView, name: string): boolean {
   return agentReady(view, name)?.status === "True";
 }
@@ -384,7 +384,7 @@ function agentReady({ nodes }: JobsView, name: string): Condition | undefined {
   );
 }
 
-/** The state belongs to the agent that runs the job, except that only the controller sees a job suspended or new. */
+/** The state to set when a job is created, suspended or resumed. The agent makes all other transitions. */
 function stateOf({ metadata, spec, status }: ReplicationJob): ReplicationState | undefined {
   const now = status?.state;
   if (metadata.deletionTimestamp !== undefined || now === "Running") return undefined;

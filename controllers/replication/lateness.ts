@@ -1,4 +1,4 @@
-/** Since when the copy of a job is older than its schedule promises. Pure. */
+/** Computes when a job's copy becomes overdue. Pure. */
 import { isActiveJob, type ReplicationJob, SHOWN_EVERY_SECONDS } from "../../crds/index.ts";
 import { nextRun, parseSchedule } from "../../lib/schedule/index.ts";
 
@@ -7,9 +7,8 @@ const RUN_SECONDS = 3_600;
 const RUN_FACTOR = 3;
 
 /**
- * The moment from which a newer copy should be on the target, in seconds since the epoch: when the next run after the
- * present copy has had its time, and at the latest when the one after that begins. Undefined: the job promises nothing,
- * because it is suspended, a duplicate, being deleted, or its schedule cannot be used.
+ * When the job's copy becomes overdue, in seconds since the epoch: when the next run should have finished, or at the
+ * latest when the following one is due. Undefined if the job is inactive or its schedule is unusable.
  */
 export function lateFrom(job: ReplicationJob): number | undefined {
   const { metadata, spec, status } = job;
@@ -25,7 +24,7 @@ export function lateFrom(job: ReplicationJob): number | undefined {
     const had = next + Math.max(RUN_SECONDS, RUN_FACTOR * (status?.durationSeconds ?? 0));
     return Math.min(had, nextRun(schedule, next, spec.timeZone) ?? had);
   } catch {
-    // The condition Ready says what is wrong with the schedule.
+    // The condition Ready reports the invalid schedule.
     return undefined;
   }
 }

@@ -18,7 +18,7 @@ export function showCopies(jobs: ShownJobs): () => void {
   };
 }
 
-/** Cached for each object. The object never changes; after a change there is another one. */
+/** Caches `lateFrom` per immutable job object. */
 const late = new WeakMap<ReplicationJob, { readonly from: number | undefined }>();
 
 function lateSeconds(job: ReplicationJob, nowSeconds: number): number | undefined {
@@ -27,7 +27,7 @@ function lateSeconds(job: ReplicationJob, nowSeconds: number): number | undefine
   return known.from === undefined ? undefined : Math.max(0, nowSeconds - known.from);
 }
 
-/** Sets the value of each job at a scrape. Undefined: the job has none. */
+/** Builds a collector that sets a gauge for each job, and skips jobs for which `read` returns undefined. */
 function ofJobs(read: (job: ReplicationJob, nowSeconds: number) => number | undefined) {
   return (metric: ReturnType<typeof gauge<"namespace" | "replicationjob">>) => {
     metric.reset();

@@ -9,12 +9,12 @@ import { nextRun } from "../../lib/schedule/index.ts";
 
 export interface Job {
   id: string;
-  /** Undefined: no such guest. */
+  /** The guest's vmid and node. Undefined if the Guest does not exist. */
   guest: { id: number; node: string } | undefined;
   target: string;
   schedule: Schedule;
   timeZone: string;
-  /** In place of the schedule. */
+  /** A fixed interval between runs, which overrides `schedule`. */
   intervalSeconds?: number | undefined;
   isSynchronous?: boolean;
   suspended: boolean;
@@ -26,7 +26,7 @@ export interface Job {
   failCount: number;
   /** Why the last run failed. */
   failure?: string | undefined;
-  /** Since when the agent of the target is there. */
+  /** When the target's agent last became ready. */
   targetSince?: number;
 }
 
@@ -34,12 +34,12 @@ export type SkipReason = "GuestNotFound" | "TargetIsSource" | "Suspended" | "Tar
 
 export type Plan = { runAt: number } | { skip: SkipReason };
 
-/** A removal runs before everything that waits for a time. */
+/** A due time in the distant past, so that a removal runs before all scheduled jobs. */
 const AT_ONCE = 1;
 
 /**
- * When the job runs next. Missed runs are one: the schedule counts from the last try. After a failure the schedule is
- * suspended; the job is tried again after 5, 10, 15 and then every 30 minutes, as long as the target is online.
+ * When the job runs next. The schedule counts from the last attempt, so missed runs collapse into one. After a failure,
+ * `retryAt` replaces the schedule, provided that the target is online.
  */
 export function planJob(job: Job, online: (node: string) => boolean): Plan {
   if (job.guest === undefined) return { skip: "GuestNotFound" };
@@ -55,7 +55,7 @@ export function planJob(job: Job, online: (node: string) => boolean): Plan {
   return runAt === undefined ? { skip: "NeverFires" } : { runAt };
 }
 
-/** The target did not know yet what the source knows, or was busy for a moment. */
+/** Failure reasons that usually clear within seconds, because the target's cache lagged or it was busy. */
 const TRANSIENT = new Set([
   "TargetNotReady",
   "GuestNotFound",
@@ -68,18 +68,18 @@ const TRANSIENT = new Set([
   "Locked",
   "Aborted",
 ]);
-/** Nothing tells when a link or a pool is back, or an agent that was away for seconds. */
+/** Failure reasons that need polling, because no event signals the return of a link, a pool or a restarted agent. */
 const ABSENT = new Set(["NetworkUnreachable", "ConnectionLost", "StorageMissing"]);
-/** A synchronous job joins only after a good run, and its guest may be paused until then. */
+/** The longest retry delay of a synchronous job. It needs a successful run to sync, and its guest may be paused. */
 const SYNCHRONOUS_SECONDS = 15;
 const QUICK_TRIES = 6;
 const QUICK_SECONDS = 5;
-/** An agent that is back may need so long until it receives. */
+/** How long a returned agent may need before it accepts transfers. */
 const SETTLES_SECONDS = 30;
 
 /**
- * The long pauses are for what somebody has to repair. A target that is back is tried at once, and what passes by
- * itself within seconds.
+ * When to retry a failed job: at once if the target has just returned, within seconds after a transient failure, and
+ * after 5 to 30 minutes if the failure needs a repair.
  */
 function retryAt({ lastAttemptTime, failCount, failure = "", targetSince = -Infinity, isSynchronous }: Job): number {
   if (lastAttemptTime < targetSince) return Math.min(targetSince, lastAttemptTime + retryDelaySeconds(failCount));
@@ -88,7 +88,7 @@ function retryAt({ lastAttemptTime, failCount, failure = "", targetSince = -Infi
   if (!isPassing && !ABSENT.has(failure) && !isSynchronous) return lastAttemptTime + longest;
   const doubled = backoffMs(failCount, { baseMs: QUICK_SECONDS * 1000, maxMs: Infinity }) / 1000;
   const grown = isPassing && failCount <= QUICK_TRIES ? QUICK_SECONDS * failCount : doubled;
-  // Failures from before the target's return say nothing about it now. So no pause is longer than it has been back.
+  // Cap the delay at the time since the target returned, because earlier failures are irrelevant.
   const backFor = lastAttemptTime - targetSince;
   const sinceReturn = backFor < SETTLES_SECONDS ? QUICK_SECONDS : backFor;
   return lastAttemptTime + Math.min(grown, sinceReturn, longest);

@@ -1,4 +1,4 @@
-/** When a deleted job may go. Pure. */
+/** Decides when a deleted job's finalizer is removed. Pure. */
 import type { Cluster, ClusterNode, Guest, ReplicationJob } from "../../crds/index.ts";
 import type { Namespace } from "../../lib/kube/index.ts";
 
@@ -19,7 +19,7 @@ export const COPIES_UNWANTED = "CopiesUnwanted";
 /** How long to wait before asking whether only the job was deleted: other objects may be deleted a moment later. */
 export const ALONE_AFTER_MS = 5_000;
 
-/** If the agent has not begun to remove the copies after this long, the job goes without it. */
+/** If the agent has not begun to remove the copies after this time, the job is deleted and the copies stay. */
 export const REMOVAL_PATIENCE_MS = 30_000;
 
 export type Release =
@@ -27,11 +27,11 @@ export type Release =
   /** `left`: copies stay on the target, and why. */
   | { readonly release: true; readonly left?: string };
 
-/** What a job may be deleted with. */
+/** The objects that may have been deleted together with a job. */
 export interface RemovalContext {
   readonly cluster: Cluster | undefined;
   readonly guest: Guest | undefined;
-  /** Undefined: not asked. */
+  /** Absent if the namespace was not read. */
   readonly namespace?: Namespace;
 }
 
@@ -50,14 +50,14 @@ export function keptBecause(
   return undefined;
 }
 
-/** The controllers have said that the copies may go. */
+/** Whether the controllers have allowed the removal of the job's copies. */
 export function copiesUnwanted({ status }: ReplicationJob): boolean {
   return status?.conditions?.some((one) => one.type === COPIES_UNWANTED && one.status === "True") ?? false;
 }
 
 /**
- * @param kept why the copies stay.
- * @param wallMs used for the age of the deletion. It only affects unwanted copies, never a guest.
+ * Decides whether a deleted job's finalizer can be removed.
+ * @param kept why the copies must be kept, if they must
  */
 export function decideRelease(
   job: ReplicationJob,

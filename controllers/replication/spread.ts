@@ -1,16 +1,16 @@
 /**
- * Jobs of one schedule would all begin in the same second, on all hosts at once. So each begins somewhat later than its
- * schedule says, always by the same delay: the distance between two runs stays as long as the schedule has it. Pure.
+ * Staggers jobs that share a schedule. Each job's delay is derived from its name, so its runs keep the scheduled
+ * spacing. Pure.
  */
 import { createHash } from "node:crypto";
 import type { Schedule } from "../../lib/schedule/index.ts";
 import { nextRun } from "../../lib/schedule/index.ts";
 
-/** No job waits for longer, however rarely it runs. */
+/** The maximum delay of a run after its scheduled time. */
 export const LONGEST_DELAY_SECONDS = 300;
 
 export interface SpreadJob {
-  /** Decides which part of the room the job waits for. */
+  /** The job's name, whose hash determines its delay. */
   readonly name: string;
   readonly schedule: Schedule;
   readonly timeZone: string;
@@ -27,7 +27,7 @@ export function delayOf({ name, schedule, timeZone }: SpreadJob, runAt: number):
   return Math.floor(shareOf(name) * window);
 }
 
-/** From 0 to below 1, evenly over all names. */
+/** Hashes a name to a uniformly distributed number in [0, 1). */
 function shareOf(name: string): number {
   return createHash("sha256").update(name).digest().readUInt32BE() / 2 ** 32;
 }
