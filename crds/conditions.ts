@@ -1,6 +1,6 @@
 import type { Condition } from "./types.ts";
 
-/** A condition as it is found, without what the object around it adds. */
+/** A condition without `lastTransitionTime` and `observedGeneration`. */
 export interface Finding {
   readonly type: string;
   readonly status: "True" | "False" | "Unknown";
@@ -13,9 +13,8 @@ export interface Finding {
 const MESSAGE_LIMIT = 4096;
 
 /**
- * The finding as a condition of an object: its time is that of the last change of its status.
- * @param existing conditions of the object as it is
- * @param now RFC 3339, for a condition whose status changed
+ * Converts a finding to a condition, and keeps `lastTransitionTime` if the status is unchanged.
+ * @param now the RFC 3339 time to use otherwise
  */
 export function conditionOf(
   finding: Finding,
@@ -35,7 +34,6 @@ export function conditionOf(
   };
 }
 
-/** The condition of this type; undefined where nothing is said of it. */
 export function findCondition(
   object: { readonly status?: { readonly conditions?: readonly Condition[] } } | undefined,
   type: string,

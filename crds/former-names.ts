@@ -6,13 +6,13 @@
 export interface FormerName {
   /** Where the field was. `[]` after a list stands for each of its entries; a path has at most one. */
   readonly path: string;
-  /** The field beside it that takes its value. Absent: the field has no successor, and is dropped. */
+  /** The sibling field that replaces it. If absent, the field is dropped. */
   readonly now?: string;
-  /** It was a boolean: the values that `false` and `true` become. */
+  /** For a former boolean: the values that `false` and `true` become. */
   readonly values?: readonly [string, string];
-  /** It was a number: the suffix that makes it a quantity. */
+  /** For a former number: the suffix that makes it a quantity. */
   readonly unit?: string;
-  /** Of a dropped field: its type, and what replaces it. */
+  /** For a dropped field: its type, and why it was dropped. */
   readonly dropped?: { readonly type: "integer" | "string" | "object"; readonly because: string };
 }
 
@@ -106,7 +106,7 @@ export const FORMER_SHORT_NAMES: Readonly<Record<string, string>> = {
  */
 export const UPGRADE_MANAGER = "quorate-upgrade";
 
-/** The names on the way to the field, with `[]` as a step of its own, and the field's former name. */
+/** Splits a path into the parent's segments, with `[]` as its own segment, and the former field name. */
 export function placeOf({ path }: FormerName): { parent: string[]; was: string } {
   const steps = path.replace("[]", ".[]").split(".");
   return { parent: steps.slice(0, -1), was: steps.at(-1) ?? "" };

@@ -1,6 +1,6 @@
 /**
- * The API of Quorate: the types of its objects (generated from the YAML files of this folder), how they are addressed,
- * and a check of manifests without an API server. The only way into this folder.
+ * Quorate's API: the types generated from the CRDs, shared names, and the pure rules that controllers, agents and the
+ * plugin must agree on. Invariant: released names and stored formats keep working.
  */
 import type { ResourceType } from "./resource.ts";
 import type {

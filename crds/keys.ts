@@ -1,12 +1,9 @@
 /**
- * The place of the clusters' keys: two Secrets in the namespace in which Quorate is installed, with an entry for each
- * cluster. So people who may read Secrets in a cluster's namespace cannot read them (docs/internals/design-notes.md).
+ * Names of the Secrets with the clusters' keys. They are in Quorate's own namespace, so that access to Secrets in a
+ * cluster's namespace does not expose them (docs/internals/design-notes.md).
  */
 
-/**
- * The Secret with the corosync key of every cluster, under the cluster's namespace, and `qdeviceEntries`. Agents may
- * read it.
- */
+/** The Secret with each cluster's corosync key, keyed by namespace, and its `qdeviceEntries`. Agents can read it. */
 export const COROSYNC_KEYS = "quorate-corosync-keys";
 
 /**
@@ -21,12 +18,12 @@ export const AUTHORITIES = "quorate-authorities";
  */
 export const QNETD = "quorate-qnetd";
 
-/** Tools want a password for PKCS #12 files. It keeps nothing secret, the Secrets with the files do. */
+/** The fixed password that tools require for PKCS #12 files. Only the enclosing Secret protects them. */
 export const IDENTITY_PASSWORD = "quorate";
 
 /**
- * Entries of COROSYNC_KEYS with which the hosts of a cluster sign in at a corosync-qnetd. Names of namespaces have no
- * dot.
+ * The entries of COROSYNC_KEYS with a cluster's credentials for corosync-qnetd. Namespace names have no dots, so these
+ * cannot collide with other entries.
  */
 export function qdeviceEntries(
   namespace: string,
@@ -39,26 +36,24 @@ export function qdeviceEntries(
 export const KEYS_NAMESPACE = "keysNamespace";
 
 /**
- * In the same data: the key that hosts are to have, as JSON of `WantedKey`. Without it, they take the one under the
- * cluster's namespace.
+ * The entry of the ConfigMap `quorate-corosync` with a `WantedKey` as JSON. If it is absent, hosts use the key stored
+ * under the cluster's namespace.
  */
 export const WANTED_KEY = "key";
 
-/** Fingerprints are SHA-256 in hex. */
+/** The corosync key that hosts should have. Fingerprints are SHA-256 in hex. */
 export interface WantedKey {
-  /** Of the key that every host is to have in /etc/corosync/authkey. */
+  /** The fingerprint of the key for /etc/corosync/authkey. */
   readonly fingerprint: string;
-  /** Grows with each change of the fingerprint. Agents report the one that they have followed. */
+  /** Incremented when the fingerprint changes. Agents report the revision that they have applied. */
   readonly revision: number;
-  /** A host with this one replaces it at once, while its corosync runs on. Only there while the key is rotated. */
+  /** During a rotation: the fingerprint of the old key, which hosts replace without restarting corosync. */
   readonly replaces?: string;
-  /**
-   * The configuration with which members loaded the key. With an older one, corosync may still run with another key.
-   */
+  /** The configuration version with which members loaded the key. On an older one, corosync may use another key. */
   readonly configVersion?: number;
 }
 
-/** In the Secret with the corosync keys: the key that a cluster changes to. Names of namespaces have no dot. */
+/** The entry of COROSYNC_KEYS with the new key during a rotation. It cannot collide with a namespace name. */
 export function nextKeyOf(namespace: string): string {
   return `${namespace}.next`;
 }

@@ -1,6 +1,4 @@
-/**
- * The CustomResourceDefinitions as they are on disk, the only source of the API.
- */
+/** Loads the CustomResourceDefinitions, which are the single source of the API. */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { load } from "js-yaml";
@@ -74,7 +72,7 @@ export interface CrdManifest {
   };
 }
 
-/** File names without `.yaml`, in the order in which a reader meets the kinds. */
+/** The CRD file names without `.yaml`, in the order of the API reference. */
 const files = [
   "cluster",
   "clusternode",
@@ -104,9 +102,7 @@ const files = [
   "promotion",
 ] as const;
 
-/**
- * All definitions, read and parsed anew with each call. Needs the files of this folder, which the bundle does not hold.
- */
+/** Reads and parses all CRDs on each call. Works only in a checkout, because the bundle lacks the YAML files. */
 export function crdManifests(): CrdManifest[] {
   return files.map((file) => load(readFileSync(join(import.meta.dirname, `${file}.yaml`), "utf8")) as CrdManifest);
 }

@@ -1,6 +1,6 @@
 /** Names that several parts of Quorate use. Each is defined only here. */
 
-/** Annotation of a ReplicationJob, with a time: the target is to show its copy as RecoveryPoints of that time. */
+/** Annotation of a ReplicationJob, with a timestamp: asks the target to expose its copy as RecoveryPoints. */
 export const INSPECT_ANNOTATION = "quorate.dev/inspect";
 
 /** Annotation of a Guest: it was given disks once, so empty ones are never made for it again. */
@@ -18,13 +18,10 @@ export const USED_VMIDS_ANNOTATION = "quorate.dev/used-vmids";
  */
 export const RETIRE_AUTHORITY_ANNOTATION = "quorate.dev/retire-authority";
 
-/**
- * Annotation of a Cluster: the vmids that were noted as used last, with the Guests that they are for:
- * `uid=100,uid=101`.
- */
+/** Annotation of a Cluster: the most recently allocated vmids, by Guest UID: `uid=100,uid=101`. */
 export const RESERVED_VMIDS_ANNOTATION = "quorate.dev/reserved-vmids";
 
-/** The ConfigMap, one in each namespace, in which the membership controller publishes what hosts run corosync with. */
+/** The ConfigMap in each cluster's namespace in which the membership controller publishes corosync's configuration. */
 export const COROSYNC_CONFIG = "quorate-corosync";
 
 /**
@@ -48,10 +45,7 @@ export const FENCE_DEVICES_SECRET = "quorate-fence-devices";
 /** Label of the ReplicationJobs and HAResources that a policy has made: the name of the policy. */
 export const POLICY_LABEL = "quorate.dev/policy";
 
-/**
- * Annotation of the same: the settings that the policy last wrote, as JSON. What differs from them was set by somebody
- * else.
- */
+/** Annotation of an object that a policy created: the settings last applied, as JSON, to detect manual changes. */
 export const POLICY_SETTINGS_ANNOTATION = "quorate.dev/policy-settings";
 
 /** Annotation of a ReplicationJob of a policy: since when no policy selects its guest, RFC 3339. */
@@ -66,13 +60,13 @@ export const ARMED = "Armed";
 export const DISARM_AGREED = "DisarmAgreed";
 export const DISARMED = "Disarmed";
 
-/** Condition of a Cluster: the API server's store went back in time, because a backup was restored. */
+/** Condition of a Cluster: etcd was restored from a backup, and guest locations are being reconciled. */
 export const STORE_WENT_BACK = "StoreWentBack";
 
 /** Condition of a Cluster: its spec has changed a storage on which guests have volumes. Absent when it has not. */
 export const STORAGE_IN_USE = "StorageInUse";
 
-/** Reason of the condition Ready of a Guest: its host is lost, and nobody has confirmed since what was seen of it. */
+/** Reason of a Guest's condition Ready: its host is lost, so its last reported state may be outdated. */
 export const NOT_CONFIRMED = "NotConfirmed";
 
 /** Reason of the condition Ready of a Guest: it was Ready on another node, and its new one has not reported yet. */

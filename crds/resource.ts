@@ -1,5 +1,2 @@
-/**
- * What every object of Kubernetes has, as lib/kube/ defines it: one definition for the objects of the API and for all
- * others.
- */
+/** The generic Kubernetes object types, shared with the API client. */
 export type { Applied, KubeObject, ObjectMeta, ResourceType, Written } from "../lib/kube/index.ts";

@@ -51,24 +51,15 @@ export const MANAGERS = {
   drain: "quorate-drain",
   mirrors: "quorate-mirrors",
   ha: "quorate-ha",
-  /** The condition StoreWentBack alone: it is written seldom. */
+  /** Owns only the rarely written condition StoreWentBack. */
   haStore: "quorate-ha-store",
-  /**
-   * The condition VmidUnique of Guests. Also what is known of them while no agent speaks: the rest of their status is
-   * the agents'.
-   */
+  /** Writes a Guest's condition VmidUnique, and its state and Ready while no agent reports them. */
   haGuests: "quorate-ha-guests",
-  /** The record of a guest without an HAResource. */
+  /** Owns the CRM's record of a guest without an HAResource. */
   haLifecycle: "quorate-ha-lifecycle",
-  /**
-   * The reasons why a fence is not proven. They are written beside the rounds, and must not restore an old state of the
-   * node.
-   */
+  /** Owns a fence's progress messages. They are written in the background, and must not revert the node's state. */
   haProof: "quorate-ha-proof",
-  /**
-   * What fence devices are asked for. It is written when devices answer, and must not restore an old state of the node
-   * either.
-   */
+  /** Owns the orders for fence devices, whose updates must not revert the node's state. */
   haFence: "quorate-ha-fence",
   assignment: "quorate-agent-assignment",
 } as const;
@@ -79,7 +70,7 @@ const AGENT = "quorate-agent";
 export interface Writer {
   readonly kind: string;
   readonly manager: string;
-  /** For people. */
+  /** The writer's name in the API reference. */
   readonly who: string;
   /**
    * Fields that the writer owns, with everything below them. Server-side apply removes what a write leaves out.
@@ -87,14 +78,11 @@ export interface Writer {
    * writer owns.
    */
   readonly owns: readonly string[];
-  /**
-   * Fields that several writers set, one after the other. Each write is bound to the object or revision that it was
-   * decided on.
-   */
+  /** Fields shared with other writers. Each write has a UID or resourceVersion precondition. */
   readonly sets?: readonly string[];
-  /** It makes such objects, with the fields that it owns. */
+  /** The writer may create objects of this kind. */
   readonly creates?: true;
-  /** It deletes such objects. */
+  /** The writer may delete objects of this kind. */
   readonly deletes?: true;
 }
 
@@ -106,7 +94,7 @@ const MEMBERSHIP = { manager: MANAGERS.membership, who: "membership controller" 
 const GUESTS = { manager: MANAGERS.guests, who: "guests controller" };
 const REPLICATION = { manager: MANAGERS.replication, who: "replication controller" };
 const POLICIES = { manager: MANAGERS.policies, who: "policy controller" };
-/** How an object shows which policy made it. */
+/** The metadata that links an object to the policy that created it. */
 const POLICY_MARKS = [
   `metadata.labels[${POLICY_LABEL}]`,
   annotation(POLICY_SETTINGS_ANNOTATION),
@@ -117,7 +105,7 @@ const DRILLS = { manager: MANAGERS.drills, who: "drills controller, of its clone
 const BACKUPS = { manager: MANAGERS.backups, who: "backups controller" };
 const MIRRORS = { manager: MANAGERS.mirrors, who: "mirrors controller" };
 const WORKING_AGENT = { manager: AGENT, who: "the agent of status.nodeName" };
-/** Of a Backup or Restore. The controller and the agent write it in turns. */
+/** The phase fields of a Backup or Restore, which the controller and the agent write in turn. */
 const PHASE = [...status("observedGeneration", "phase", "completionTime", "progress"), ...conditions("Ready")];
 const CRM = { manager: MANAGERS.ha, who: "CRM" };
 const OWN_AGENT = { manager: AGENT, who: "the agent of that host" };
@@ -434,7 +422,7 @@ export function undeclaredFields(kind: string, manager: string, written: object,
   return fieldsOf(written).filter((field) => {
     const declared = may.filter((one) => isWithin(field, one));
     if (declared.length === 0) return true;
-    // Everything that no other writer owns.
+    // A bare `status` excludes the fields that other writers own.
     return (
       declared.every((one) => one === "status") && others.some((other) => other !== "status" && isWithin(field, other))
     );
@@ -444,11 +432,11 @@ export function undeclaredFields(kind: string, manager: string, written: object,
 interface Declared {
   /** Fields that the manager may write. */
   readonly may: readonly string[];
-  /** Fields of all others. */
+  /** Fields that other managers own. */
   readonly others: readonly string[];
 }
 
-/** It is asked for with every write. */
+/** Caches `declaredFor`, which every write calls. */
 const declared = new Map<string, Declared>();
 
 function declaredFor(kind: string, manager: string, isApplied: boolean): Declared {
@@ -466,7 +454,7 @@ function isManager({ manager }: Writer, name: string): boolean {
   return manager === name || (manager === AGENT && name.startsWith(`${AGENT}-`) && name !== MANAGERS.assignment);
 }
 
-/** The field itself, or one below it. */
+/** Whether `field` equals `declared` or is nested in it. */
 export function isWithin(field: string, declared: string): boolean {
   return field === declared || field.startsWith(`${declared}.`) || field.startsWith(`${declared}[`);
 }
@@ -478,7 +466,7 @@ function fieldsOf({ metadata = {}, ...rest }: { readonly metadata?: object }): s
   return leavesOf({ ...rest, metadata: marked }, "").filter((field) => !/^(apiVersion|kind)$/.test(field));
 }
 
-/** Conditions by their types, annotations and labels by their names, other lists as a whole. */
+/** The leaf paths of a value. Conditions are keyed by type, annotations and labels by name; other lists are leaves. */
 function leavesOf(value: unknown, path: string): string[] {
   if (Array.isArray(value) && path.endsWith(".conditions"))
     return (value as { type: string }[]).map(({ type }) => `${path}[${type}]`);

@@ -1,4 +1,4 @@
-/** The definitions as the chart serves them: those of this folder, and the former names as deprecated fields. */
+/** Builds the chart's CRDs by adding the former field names as deprecated fields. */
 import { FORMER_NAMES, FORMER_SHORT_NAMES, type FormerName, keepsName, placeOf, remedyOf } from "../former-names.ts";
 import { type CrdManifest, type Schema, schemaOf, type ValidationRule } from "../manifests.ts";
 
@@ -53,7 +53,7 @@ function addField(root: Schema, former: FormerName, kind: string): void {
   allowConversion(root, former);
 }
 
-/** A rule around the field that compares with the stored object would refuse its conversion. */
+/** Exempts unconverted objects from enclosing transition rules (`oldSelf`), which would reject their conversion. */
 function allowConversion(root: Schema, former: FormerName): void {
   const { parent, was } = placeOf(former);
   for (let depth = parent.length; depth > parent.indexOf("[]") && depth > 0; depth--) {
@@ -78,7 +78,7 @@ function formerShape({ values, unit, dropped }: FormerName, successor: Schema): 
   return unit === undefined ? shapeOf(successor) : { type: "integer" };
 }
 
-/** Without rules and defaults, which apply to the successor. */
+/** Copies a schema without its rules and defaults, which apply only to the renamed field. */
 function shapeOf(schema: Schema): Schema {
   const {
     title,

@@ -13,7 +13,7 @@ const NEW = "dyn(object)";
 const OLD = "dyn(oldObject)";
 const REQUESTER = "dyn(request).?options.?fieldManager.orValue('')";
 
-/** MutatingAdmissionPolicies, which not every API server has. */
+/** Renders the MutatingAdmissionPolicies that translate former names. Not every API server supports them. */
 export function renderTranslation(manifests: readonly CrdManifest[]): string {
   return render(manifests, (manifest, all) => {
     const formers = all.filter(isInSpec);
@@ -32,7 +32,7 @@ export function renderTranslation(manifests: readonly CrdManifest[]): string {
   });
 }
 
-/** ValidatingAdmissionPolicies. */
+/** Renders the ValidatingAdmissionPolicies that warn of former names and protect unconverted objects. */
 export function renderChecks(manifests: readonly CrdManifest[]): string {
   return render(manifests, (manifest, formers) => [...warning(manifest, formers), ...guard(manifest, formers)]);
 }
@@ -53,8 +53,8 @@ function warning({ spec: { names } }: CrdManifest, formers: readonly FormerName[
 }
 
 /**
- * Controllers and agents would take an unconverted guest for one that never ran. With their writes refused, they start
- * nothing.
+ * A policy that rejects updates of unconverted objects. Otherwise controllers and agents would treat an unconverted
+ * guest as new, and start it.
  */
 function guard({ spec: { names } }: CrdManifest, formers: readonly FormerName[]): object[] {
   const isHalfDone = `${managersOf(OLD)}.exists(m, m.?manager.orValue('') == '${UPGRADE_MANAGER}')`;
@@ -75,7 +75,7 @@ function isInSpec({ path }: FormerName): boolean {
   return path.startsWith("spec.");
 }
 
-/** The steps to the field's list, if it is in one, and the steps to the field from there or from the object. */
+/** Splits a field's path into the path of its enclosing list, if any, and the remainder. */
 function split(former: FormerName): { list?: string[]; field: string[] } {
   const { parent, was } = placeOf(former);
   const at = parent.indexOf("[]");
@@ -106,7 +106,7 @@ function isIn(object: string, former: FormerName): string {
     : `${select(object, field)}.hasValue()`;
 }
 
-/** Gives the value to the successor, in place of the successor's default. */
+/** A CEL patch that moves a former field's value to its successor, replacing the default. */
 function move(former: FormerName): string {
   const { list, field } = split(former);
   const base = list === undefined ? "'" : `'${pointer(list)}/' + string(i) + '`;
@@ -141,8 +141,8 @@ function owns(former: FormerName): string {
 }
 
 /**
- * Whoever applies the field on the server also owns its successor. So the successor goes when the field leaves the
- * manifest.
+ * CEL patches that make a former field's server-side applier own its successor too, so that removing the field from the
+ * manifest removes the successor.
  */
 function ownership(former: FormerName): string[] {
   if (former.now === undefined || keepsName(former)) return [];
@@ -166,14 +166,14 @@ function lastApplied(object: string): string {
   return `${select(object, ["metadata", "annotations", "kubectl.kubernetes.io/last-applied-configuration"])}.orValue('')`;
 }
 
-/** Client-side apply replaces a list as a whole, and a required field cannot go. */
+/** Whether removal by client-side apply must be translated. Lists are replaced whole, and required fields stay. */
 function isRemovable(manifest: CrdManifest, former: FormerName): boolean {
   if (former.now === undefined || keepsName(former) || split(former).list !== undefined) return false;
   const parent = parentOf(schemaOf(manifest), former);
   return parent !== undefined && !(parent.required ?? []).includes(former.now);
 }
 
-/** Client-side apply asks to remove the former field, which was never stored. Only its annotation shows that. */
+/** A CEL test for a former field that client-side apply has removed. Only the last-applied annotation shows that. */
 function leftManifest(former: FormerName): string {
   const { was } = placeOf(former);
   return `(${[
@@ -191,14 +191,14 @@ function removal(former: FormerName): string {
 }
 
 /**
- * A warning comes after the translation. By then only managedFields and the annotation of client-side apply show what
- * was written.
+ * A CEL test for whether the request used a former name. Validation runs after the translation, so only managedFields
+ * and the last-applied annotation still show it.
  */
 function wasWritten(former: FormerName): string {
   const { was } = placeOf(former);
   const isClientSide = `${REQUESTER} == 'kubectl-client-side-apply'`;
   if (keepsName(former)) return `${isClientSide} && ${lastApplied(NEW)}.matches('"${was}":(true|false)')`;
-  // Only server-side apply gives up a field that it no longer writes.
+  // Only server-side apply releases ownership of a field that it no longer writes.
   const isFresh = `m.operation == 'Apply' || (${isClientSide} && ${lastApplied(NEW)}.contains('"${was}":'))`;
   return `${managersOf(NEW)}.exists(m, ${owns(former)} && (oldObject == null || (m.manager == ${REQUESTER} && (${isFresh}))))`;
 }

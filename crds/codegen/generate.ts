@@ -19,7 +19,7 @@ export async function generatedFiles(): Promise<Map<string, string>> {
 }
 
 if (import.meta.main) {
-  // All else is made of these too.
+  // Write the template schemas first, because the other files are generated from them.
   for (const [path, text] of templateSchemaFiles()) writeFileSync(join(root, path), text);
   for (const [path, text] of await generatedFiles()) {
     const target = join(root, path);

@@ -1,9 +1,9 @@
 const END = "<!-- End -->\n";
 
 /**
- * The page with a table in it as it is now.
- * @param source the file that the table is made of; a comment in the page says so, and marks the place
- * @throws TypeError when the page has no place for it
+ * Replaces a generated table in a Markdown page.
+ * @param source the table's source, as named in the page's marker comment
+ * @throws TypeError if a marker is missing
  */
 export function withTable(page: string, source: string, table: string): string {
   const mark = `<!-- Made of ${source}: make generate -->\n`;

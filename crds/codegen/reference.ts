@@ -1,7 +1,4 @@
-/**
- * Turns the schemas into the reference of the users' guide: one page a kind, with every field, its rules and the
- * columns.
- */
+/** Renders the API reference: one page per kind, with its fields, validation rules and printer columns. */
 import { FORMER_NAMES, FORMER_SHORT_NAMES, remedyOf } from "../former-names.ts";
 import { type CrdManifest, type Schema, schemaOf } from "../manifests.ts";
 

@@ -1,7 +1,4 @@
-/**
- * The fields of a GuestTemplate, and of a Guest's overrides, are made of those of a Guest. Each stands in a marked
- * block of its YAML file.
- */
+/** Generates the schemas of GuestTemplate and of a Guest's overrides from GuestSpec, into marked YAML blocks. */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { dump, load } from "js-yaml";
@@ -10,7 +7,7 @@ import { TEMPLATE_FIELDS } from "../rules/templates.ts";
 
 const BLOCK = /^( *)# Made of GuestSpec by template-schemas.ts: make generate\n(?:.*\n)*? *# End\n/m;
 const OF_NONE = ["machine.driver", "machine.xml", "machine.nodeNames", "volumes[].source"];
-/** No two guests may share these. */
+/** Fields that must be unique to a guest, so a template cannot set them. */
 const OF_ONE_GUEST = [
   "machine.uuid",
   "machine.stateGeneration",
@@ -22,7 +19,7 @@ const OF_ONE_GUEST = [
   "container.networks[].ipv6Address",
 ];
 
-/** Both files with their blocks, by path from the root of the project. */
+/** Repository path -> regenerated content, for guest.yaml and guesttemplate.yaml. */
 export function templateSchemaFiles(): Map<string, string> {
   const read = (file: string) => readFileSync(join(import.meta.dirname, "..", file), "utf8");
   const fields = schemaOf(load(read("guest.yaml")) as CrdManifest).properties?.spec?.properties ?? {};
@@ -38,7 +35,9 @@ export function templateSchemaFiles(): Map<string, string> {
   return new Map([withBlock("guest.yaml", true), withBlock("guesttemplate.yaml", false)]);
 }
 
-/** Without defaults, which would override. Rules about several fields are checked when the Guest gets them. */
+/**
+ * Copies a field's schema without defaults, which would act as overrides, or cross-field rules, which the Guest has.
+ */
 function copyOf(schema: Schema, path: string, isOverride: boolean): Schema {
   const { title, default: _default, "x-kubernetes-validations": rules, required, properties, items, ...rest } = schema;
   const leftOut = isOverride ? OF_NONE : [...OF_NONE, ...OF_ONE_GUEST];

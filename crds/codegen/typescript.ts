@@ -70,7 +70,7 @@ function namedDefinition(schema: Schema): object {
     : { ...described(schema), type: "string", enum: schema.enum };
 }
 
-/** The values of an enum under the name of its type, so that nobody spells them a second time. */
+/** Renders a constant with an enum's values, named like its type. */
 function values(title: string, all: readonly unknown[]): string {
   const line = `export const ${title} = [${all.map((each) => JSON.stringify(each)).join(", ")}] as const;`;
   return line.length <= 120
@@ -114,7 +114,7 @@ function objectDefinition(schema: Schema): ObjectDefinition {
   };
 }
 
-/** A schema where it is used: by its name when it has one. */
+/** The schema for a property's type: a reference if it has a title, or else inline. */
 function use(schema: Schema): object {
   if (schema.title !== undefined) return { ...described(schema), tsType: schema.title };
   if (schema.items?.title !== undefined) return { ...described(schema), tsType: `${schema.items.title}[]` };
@@ -136,7 +136,7 @@ function described(schema: Schema): { description?: string } {
 
 const commentWidth = 116;
 
-/** A description as lines of a comment. */
+/** Wraps a description to the width of a comment. */
 function comment(description: string): string {
   const lines: string[] = [];
   let line = "";

@@ -2,8 +2,8 @@
 import type { ReplicationJob } from "../types.ts";
 
 /**
- * A job is named <guest>.<node> or <guest>-<node>, so two can exist for one guest and target. The controllers have
- * found that the other one does the work. This one must not count as a copy, or be chosen for a run.
+ * Whether the controllers marked the job as a duplicate, which neither runs nor counts as a copy. Duplicates are
+ * possible because a job can be named <guest>.<node> or <guest>-<node>.
  */
 export function isDuplicateJob({ status }: ReplicationJob): boolean {
   return status?.conditions?.some(({ type, reason }) => type === "Ready" && reason === "DuplicateJob") ?? false;

@@ -1,21 +1,21 @@
-/** How objects that were applied again, or restored from a backup, are given what hosts have of them. */
+/** Annotations and checks with which recreated or restored objects adopt existing hosts and guests. */
 import type { Cluster, ClusterNode, Guest } from "../types.ts";
 
 /**
- * Annotation of a Cluster, Guest or ClusterNode. With the object's own uid, a person consents to what its condition
- * proposes: `Adopted` of a Cluster, `Ready` of a Guest. A ClusterNode has it only to begin anew.
+ * Annotation of a Cluster, Guest or ClusterNode. Set to the object's UID, it confirms the adoption that the Cluster's
+ * condition Adopted or the Guest's Ready proposes. A ClusterNode uses it only with `startAsNew`.
  */
 export const ADOPT_ANNOTATION = "quorate.dev/adopt";
 
-/** The condition that says whether a Cluster object has its hosts. */
+/** Condition of a Cluster: whether this object has taken control of its hosts. */
 export const ADOPTED = "Adopted";
 
 /** The limit of `Guest.status.adoptedFrom`. */
 export const MAX_UIDS = 16;
 
 /**
- * Whether anything may be begun for this Cluster object. One of which nothing is said yet, and which had no
- * configuration before, may turn out to be one that was restored: its guests may run where no object says.
+ * Whether controllers and agents may act on this Cluster. One with neither the condition nor a published configuration
+ * may have been restored, and its guests may be running on unknown nodes.
  */
 export function isAdopted({ status }: Cluster): boolean {
   const said = status?.conditions?.find(({ type }) => type === ADOPTED);
@@ -23,9 +23,8 @@ export function isAdopted({ status }: Cluster): boolean {
 }
 
 /**
- * What a person decided about an earlier guest of this name, of which hosts have disks, or about the cluster that a
- * host was configured for by others.
- * Undefined: nothing, or it was for another object.
+ * The user's decision in the adopt annotation: whether to take over existing disks or host configuration. Undefined if
+ * the annotation is missing or names another UID.
  */
 export function decidedOf({
   metadata: { uid, annotations },
@@ -41,7 +40,7 @@ export function adoptOn(uid: string, node: string): string {
   return `${uid}@${node}`;
 }
 
-/** The node of `adoptOn`, if the annotation is for this object. */
+/** The node that the user chose in the adopt annotation, if that names this object's UID. */
 export function chosenNodeOf({ metadata: { uid, annotations } }: Pick<Guest, "metadata">): string | undefined {
   const [named, node] = annotations?.[ADOPT_ANNOTATION]?.split("@") ?? [];
   return named === uid ? node : undefined;
@@ -56,10 +55,7 @@ export function exportedUidOf({ metadata }: Pick<Guest, "metadata">): string | u
   return metadata.annotations?.[EXPORTED_UID_ANNOTATION];
 }
 
-/**
- * The value of the annotation for a Guest that shall not have the disks of an earlier one, or a host that leaves the
- * cluster of others.
- */
+/** The adopt annotation's value that makes a Guest ignore earlier disks, or a host leave an unmanaged cluster. */
 export function startAsNew(uid: string): string {
   return `new/${uid}`;
 }

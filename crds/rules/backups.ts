@@ -9,9 +9,9 @@ import { newVolumes, volumesOf } from "./guest-disks.ts";
  * watch only these, and keep only their snapshots.
  */
 export const BACKUP_IN_USE_LABEL = "quorate.dev/in-use";
-/** On a Guest: the uid of the Restore that made it. On a Restore: it has begun, whatever its status says. */
+/** On a Guest: the UID of the Restore that created it. On a Restore: marks it as begun, even if its status is lost. */
 export const RESTORE_ANNOTATION = "quorate.dev/restore";
-/** On a BackupStore: a new value has the repository listed again. */
+/** On a BackupStore: a new value triggers a fresh listing of the repository. */
 export const REFRESH_ANNOTATION = "quorate.dev/refresh";
 /** On a BackupStore: the time at which a verification was requested. */
 export const VERIFY_ANNOTATION = "quorate.dev/verify";
@@ -22,18 +22,16 @@ export const REPOSITORY_ID_ANNOTATION = "quorate.dev/repository-id";
 /** On a BackupStore that was applied from an export: why its retention was paused, StoreDamaged or PruneFailed. */
 export const VERIFICATION_ANNOTATION = "quorate.dev/verification";
 
-/** The uid by which backups know a Cluster or Guest. It survives a recovery from an export. */
+/** The UID that identifies a Cluster or Guest in backups. It survives a recovery from an export. */
 export function stableUid({ metadata }: Pick<Guest, "metadata">): string {
-  // The backups of empty disks must not expire those of the lost ones.
+  // A guest restarted with empty disks gets a new identity, so that its backups do not expire the old ones.
   if (decidedOf({ metadata }) === "StartAsNew") return metadata.uid ?? "";
   const original = metadata.annotations?.[ORIGINAL_UID_ANNOTATION] ?? "";
-  // It becomes a tag of restic, and a field of a status.
+  // Validate the annotation, because it becomes a restic tag and a status field.
   return /^[-0-9A-Za-z]{1,64}$/.test(original) ? original : (metadata.uid ?? "");
 }
 
-/**
- * False for a backup of an earlier guest with this name, or of another cluster's. One that is under way has no uid yet.
- */
+/** Whether the backup is of this guest, not of an earlier one or another cluster's. Without a UID, the name decides. */
 export function isBackupOf({ spec, status }: Backup, guest: Guest): boolean {
   if (spec.guestName !== guest.metadata.name || status?.origin !== undefined) return false;
   return status?.guestUid === undefined || status.guestUid === stableUid(guest);
@@ -70,16 +68,13 @@ export function hasEnded({ status }: Backup | Restore): boolean {
   return status?.phase === "Completed" || status?.phase === "Failed";
 }
 
-/** Without those that have no disk yet, or may begin empty. */
+/** The volumes that a backup includes: all except those without a disk yet, or with `ifMissing: CreateEmpty`. */
 export function backedUpVolumes(guest: Guest): GuestVolume[] {
   const fresh = newVolumes(guest);
   return volumesOf(guest).filter(({ name, ifMissing }) => !fresh.has(name) && ifMissing !== "CreateEmpty");
 }
 
-/**
- * The only annotation that a backup keeps of every object. Others may be requests, or say what holds for the present
- * disks.
- */
+/** Selects the notes annotation, which backups keep. Others may be requests, or apply only to the current disks. */
 export function notesOf({ annotations }: Guest["metadata"]): Record<string, string> {
   return Object.fromEntries(Object.entries(annotations ?? {}).filter(([key]) => key === "quorate.dev/notes"));
 }

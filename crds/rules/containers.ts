@@ -7,8 +7,8 @@ export function networksOf({ machine, container }: GuestSpec): readonly Omit<Gue
 }
 
 /**
- * Without its image, and all that two guests must not share. `config` and a writable host folder could lead it to the
- * original's data.
+ * A container's spec for a clone, without its image, host name and addresses. Drops `config` and makes host folders
+ * read-only, because either could let the clone modify the original's data.
  */
 export function cloneOfContainer({
   image: _image,
@@ -28,7 +28,7 @@ export function cloneOfContainer({
   return { ...rest, ...(own && { networks: own }), ...(folders && { hostFolders: folders }) };
 }
 
-/** What the container wants of its host and the Cluster does not allow, with the remedy. */
+/** Why the Cluster forbids the container's privileges or host folders, with the remedy. Undefined if allowed. */
 export function whyNotAllowed(
   name: string,
   { privileged, hostFolders = [] }: GuestContainer,

@@ -40,7 +40,7 @@ const unchanged = ({ spec }: { spec: object }) => ({ spec });
  * what others refer to comes first, and the Cluster last, so that nobody can adopt it before all its guests are there.
  */
 const RULES: { readonly [Kind in keyof Kinds]: Rule<Kinds[Kind]> | "Recreated" | "OneShot" } = {
-  // A detach confirms that a host is off, and wipes one that is not.
+  // Omit nodes with `detach`: it asserts that the host is off, and would wipe one that is running.
   ClusterNode: ({ spec }) => (spec.detach === undefined ? { spec } : undefined),
   GuestImage: unchanged,
   GuestTemplate: unchanged,
@@ -55,7 +55,7 @@ const RULES: { readonly [Kind in keyof Kinds]: Rule<Kinds[Kind]> | "Recreated" |
     const provisioned = metadata.annotations?.[PROVISIONED_ANNOTATION] ?? "true";
     const { source, ...withoutSource } = spec;
     return {
-      // Adoption tells the disks of an imported guest from the replicas that the other software has left.
+      // Keep `importedFrom`, which adoption needs to distinguish the guest's disks from the old hypervisor's replicas.
       spec: source?.importedFrom === undefined ? withoutSource : spec,
       annotations: {
         ...identity,
@@ -65,7 +65,7 @@ const RULES: { readonly [Kind in keyof Kinds]: Rule<Kinds[Kind]> | "Recreated" |
     };
   },
   HAGroup: unchanged,
-  // Those of policies too, which take them over again: they hold whether a guest is stopped, and where its copies are.
+  // Includes objects that policies created and will readopt: they record stopped guests and the copies' nodes.
   HAResource: unchanged,
   ReplicationJob: ({ metadata, spec: { runNow: _, setAsideOnNodeName: _consent, ...spec } }) =>
     metadata.annotations?.[UNSELECTED_ANNOTATION] === undefined ? { spec } : undefined,
@@ -92,7 +92,7 @@ const RULES: { readonly [Kind in keyof Kinds]: Rule<Kinds[Kind]> | "Recreated" |
   ConsoleSession: "OneShot",
 };
 
-/** Quorate's other annotations are requests and confirmations, which must not take effect again. */
+/** The annotations of Quorate that are exported. Others are requests or confirmations, which must not be replayed. */
 const LASTING_ANNOTATIONS: ReadonlySet<string> = new Set([
   "quorate.dev/notes",
   "quorate.dev/corosync-sched-rr",
@@ -158,7 +158,7 @@ export function referencesOf(objects: readonly ExportedObject[]): Reference[] {
   const add = (kind: Reference["kind"], name: string) => found.set(`${kind}/${name}`, { kind, name });
   const search = (value: unknown): void => {
     for (const [key, each] of typeof value === "object" && value !== null ? Object.entries(value) : []) {
-      // It records the template as it was, and is not in effect.
+      // `takenSpec` is a historical copy of the template, so its references are not in use.
       if (key === "takenSpec") continue;
       if (key === "secretName" && typeof each === "string") add("Secret", each);
       else if (key === "configMapName" && typeof each === "string") add("ConfigMap", each);

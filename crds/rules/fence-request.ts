@@ -1,10 +1,10 @@
-/** A person's wish that a host is switched off by its fence devices, as an annotation of its ClusterNode. */
+/** Annotation of a ClusterNode: a user's request to power the host off with its fence devices. */
 export const FENCE_ANNOTATION = "quorate.dev/fence";
 
 export interface FenceRequest {
-  /** Holder and epoch of the node's Lease, so that no later boot of the host is meant. */
+  /** The holder and epoch of the node's Lease, which limit the request to the current boot. */
   readonly boot: string;
-  /** RFC 3339. Nobody expects it to happen later. */
+  /** When the request expires, in RFC 3339. */
   readonly until: string;
   readonly reason: string;
 }
@@ -13,7 +13,7 @@ export function formatFenceRequest({ boot, until, reason }: FenceRequest): strin
   return JSON.stringify({ boot, until, reason });
 }
 
-/** @returns undefined without one, or when it makes no sense */
+/** Returns undefined if the annotation is missing or malformed. */
 export function parseFenceRequest(annotation: string | undefined): FenceRequest | undefined {
   if (annotation === undefined || annotation.length > 4096) return undefined;
   try {

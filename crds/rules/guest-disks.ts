@@ -21,10 +21,9 @@ export function isStateVolume(name: string): boolean {
 }
 
 /**
- * All volumes of the guest: those of its spec, then its `stateVolumes`. These are made on the storage of the first. A
- * volume that waits for its source is left out, so it never gets an empty disk, and blocks no start or failover. So is
- * one that `isDetachedElsewhere`. Each has the storage that its disk is on, which during a move is not that of the
- * spec.
+ * The guest's effective volumes: those in its spec, then its `stateVolumes`, which default to the first volume's
+ * storage. Omits volumes that await their source or are detached on another node, so that they get no empty disk and
+ * block no start. `storageName` is the disk's actual storage, which differs from the spec during a move.
  */
 export function volumesOf(guest: Guest): readonly GuestVolume[] {
   const { spec, status } = guest;
@@ -57,28 +56,28 @@ export function uidsOf({ metadata, status }: Guest): (string | undefined)[] {
   return [metadata.uid, ...(status?.adoptedFrom ?? []), undefined];
 }
 
-/** Whether the guest has had disks before. Its status says so, or, if that was lost, its annotation. */
+/** Whether the guest has ever had disks, according to its status or, if that was lost, its annotation. */
 export function hadDisks({ metadata, status }: Guest): boolean {
   return metadata.annotations?.[PROVISIONED_ANNOTATION] !== undefined || (status?.volumes ?? []).length > 0;
 }
 
-/** Whether its disks are still those of other software (`spec.source.importedFrom`). */
+/** Whether an imported guest (`spec.source.importedFrom`) has yet to adopt its disks. */
 export function awaitsImport(guest: Guest): boolean {
   return guest.spec.source?.importedFrom !== undefined && !hadDisks(guest);
 }
 
 /**
- * The names of the volumes that never had a disk. The next start makes empty ones for them. For any other volume, a
- * missing disk is a loss.
+ * The names of the volumes that never had a disk, for which the next start creates an empty one. Any other missing disk
+ * is data loss.
  *
- * An agent writes all volumes into the status before the guest runs with them. If that was lost, nobody knows which
- * volumes are new, so none is. A person who knows it can write the names of the others into the annotation.
+ * Agents record all volumes in the status before a start. If the status was lost, no volume counts as new, unless a
+ * user lists the existing ones in `PROVISIONED_ANNOTATION`.
  */
 export function newVolumes(guest: Guest): ReadonlySet<string> {
   return new Set(volumesOf(guest).flatMap(({ name }) => (isNewVolume(guest, name) ? name : [])));
 }
 
-/** See `newVolumes`. */
+/** Whether the volume never had a disk. See `newVolumes`. */
 export function isNewVolume(guest: Guest, volume: string): boolean {
   if (!hadDisks(guest)) return true;
   const known = guest.status?.volumes ?? [];
@@ -105,7 +104,7 @@ export function unfilledVolumes(guest: Guest): GuestVolume[] {
   return (guest.spec.volumes ?? []).filter((volume) => awaitsSource(guest, volume));
 }
 
-/** For another guest, which gets these volumes from its `spec.source`. */
+/** Removes each volume's `source`, for a new guest that gets all its data from `spec.source`. */
 export function withoutSources(volumes: readonly GuestVolume[]): GuestVolume[] {
   return volumes.map(({ source: _, ...volume }) => volume);
 }
@@ -115,16 +114,13 @@ export function unusedVolumes({ status }: Guest): ReadonlySet<string> {
   return new Set(status?.volumes?.flatMap(({ name, unused }) => (unused === true ? name : [])));
 }
 
-/**
- * The names of the volumes that a running machine gets only when its copies have them. Until then, no failover depends
- * on them.
- */
+/** The volumes that are attached to a running machine only once replicated. Until then, failovers ignore them. */
 export function pendingVolumes(guest: Guest): ReadonlySet<string> {
   const names = guest.status?.volumes?.map(({ name }) => name) ?? [];
   return new Set([...unusedVolumes(guest), ...names.filter((name) => detachedOn(guest, name) !== undefined)]);
 }
 
-/** The node with the disk of a volume that a running machine has lost, and has not got again. */
+/** The node with the disk of a volume that was hot-unplugged and has not been attached again. */
 export function detachedOn({ spec, status }: Guest, volume: string): string | undefined {
   if (spec.machine?.hotPlug !== "Enabled") return undefined;
   return status?.volumes?.find(({ name, detached }) => name === volume && detached === true)?.lastNodeName;
@@ -135,7 +131,7 @@ export function isDetachedElsewhere(guest: Guest, volume: string): boolean {
   return node !== undefined && node !== guest.status?.nodeName;
 }
 
-/** Without the name of any volume, the annotation says only that the guest had disks. */
+/** The volume names in `PROVISIONED_ANNOTATION`. Undefined if it names none of the guest's volumes. */
 function volumesInAnnotation({ metadata, spec }: Guest): string[] | undefined {
   const names = metadata.annotations?.[PROVISIONED_ANNOTATION]?.split(",").map((name) => name.trim()) ?? [];
   return spec.volumes?.some(({ name }) => names.includes(name)) === true ? names : undefined;

@@ -1,6 +1,6 @@
 import type { Guest } from "../types.ts";
 
-/** The lock that an administrator has set, which HA obeys. One that an agent shows for an operation decides nothing. */
+/** The guest's manually set lock, which HA obeys. Locks that agents report for their operations are informational. */
 export function manualLock(guest: Pick<Guest, "status"> | undefined): string | undefined {
   const { lock, lockHolder } = guest?.status ?? {};
   return lock === lockHolder?.lock ? undefined : lock;

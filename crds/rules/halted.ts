@@ -1,10 +1,7 @@
 /** Whether a guest can write. Pure. */
 import type { GuestStatus } from "../types.ts";
 
-/**
- * It has no process, or is paused because a write has failed. Its agent moves the transition time of Ready when this
- * begins.
- */
+/** Whether the guest is stopped, or paused by a write error. Its agent updates Ready's transition time at the onset. */
 export function isHalted(state: GuestStatus["state"], readyReason: string | undefined): boolean {
   return state === "Stopped" || readyReason === "NoSpace" || readyReason === "IOError";
 }

@@ -6,10 +6,7 @@ export function isLeaving({ metadata, spec }: Pick<ClusterNode, "metadata" | "sp
   return metadata.deletionTimestamp !== undefined || spec.detach !== undefined;
 }
 
-/**
- * All ClusterNodes are being deleted. That would take the cluster apart host by host, its guests first. So none of them
- * leaves.
- */
+/** Whether all of several ClusterNodes are being deleted. None is removed then: that would dismantle the cluster. */
 export function nobodyStays(nodes: readonly ClusterNode[]): boolean {
   return nodes.length > 1 && nodes.every(({ metadata }) => metadata.deletionTimestamp !== undefined);
 }

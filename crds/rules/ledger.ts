@@ -1,4 +1,4 @@
-/** The part of a host's ledger that its Lease carries. Agents and controllers compare Guests with it here. Pure. */
+/** A ledger is a host's local record of guests' runs and mirrors. Comparing Guests with it reveals a restore. Pure. */
 import type { Guest, GuestVolumeStatus } from "../types.ts";
 import { uidsOf } from "./guest-disks.ts";
 import { RELEASE_ANNOTATIONS } from "./mirror-releases.ts";
@@ -12,24 +12,24 @@ export const LEDGER_ANNOTATION = "quorate.dev/ledger";
 
 type MovedVolume = Required<Pick<GuestVolumeStatus, "name" | "storageName" | "moveCount" | "movedInRun">>;
 
-/** What a host remembers of one Guest object. */
+/** A host's local record of one Guest, which survives an etcd restore. */
 export interface LedgerEntry {
   readonly uid: string;
-  /** Its highest run, the node with the disks of that run, and the disks that had moved to another storage. */
+  /** The guest's highest run number, the node with that run's disks, and the volumes that had changed storage. */
   readonly run?: { readonly number: number; readonly nodeName: string; readonly moved?: readonly MovedVolume[] };
-  /** It was mirrored under this id, and the host has seen no valid release since. */
+  /** The ID of the guest's mirror, until the host sees a valid annotation that releases the guest from it. */
   readonly mirrorId?: string;
-  /** The releases that it has had since it was last mirrored. */
+  /** The release annotations (see `RELEASE_ANNOTATIONS`) that the guest has had since it was last mirrored. */
   readonly releases?: readonly string[];
-  /** The releases after which it was mirrored again. */
+  /** Release annotations that are void, because the guest was mirrored again afterwards. */
   readonly spent?: readonly string[];
 }
 
 const LONGEST_RELEASE = 200;
-/** The highest that a disk can record. */
+/** The highest run number that a disk can record. */
 const MAX_RUN = 2 ** 21 - 1;
 
-/** How an entry names a release. */
+/** Encodes a mirror release annotation for a ledger entry. */
 export function releaseName(key: string, value: string): string {
   return `${key}=${value}`.slice(0, LONGEST_RELEASE);
 }
@@ -58,7 +58,9 @@ export function isBehindLedger(guest: Guest, entries: readonly LedgerEntry[]): b
   return missingRun(guest, entries) !== undefined || missingMirror(guest, entries) !== undefined;
 }
 
-/** Invalid entries are left out: no controller could write them to a Guest, so they would hold it for ever. */
+/**
+ * Parses the ledger annotation. Drops invalid entries, which could never be repaired and would block starts forever.
+ */
 export function parseLedger(annotation = "[]"): LedgerEntry[] {
   try {
     return (JSON.parse(annotation) as unknown[]).filter(isEntry);

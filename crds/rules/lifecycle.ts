@@ -10,14 +10,14 @@ import { volumeMoves } from "./volume-moves.ts";
 export const REQUEST_ANNOTATION = "quorate.dev/request";
 
 export interface RunRequest {
-  /** The whole value. */
+  /** The annotation's full value, which identifies the request. */
   readonly id: string;
   readonly action: "Start" | "Stop" | "Restart";
-  /** It waits while the guest does not run, or is to stop. */
+  /** The request is deferred while the guest is not running or is about to stop. */
   readonly onlyIfRunning?: true;
 }
 
-/** @returns undefined if the guest has no request, or one that makes no sense */
+/** Parses the Guest's request annotation. Returns undefined if it is missing or malformed. */
 export function parseRequest({ metadata }: Guest): RunRequest | undefined {
   const id = metadata.annotations?.[REQUEST_ANNOTATION] ?? "";
   const action = /^(Start|Stop|Restart)\/[\w.:-]{1,64}$/.exec(id)?.[1] as RunRequest["action"] | undefined;
@@ -39,20 +39,20 @@ export function restartForMove(guest: Guest): RunRequest | undefined {
     : undefined;
 }
 
-/** How a guest without an HAResource runs. No watchdog guards it, so time never lets it start on another node. */
+/** The run strategy of a guest without an HAResource. Such a guest is unguarded, and never fails over by timeout. */
 export type WithoutHa = RunStrategy | "Unset";
 
-/** Nothing keeps such a guest running or stopped. Each command is carried out once. */
+/** Whether the guest is only started and stopped on request, with neither state enforced. */
 export function isOnDemand(strategy: WithoutHa | undefined): boolean {
   return strategy === "Manual" || strategy === "Unset";
 }
 
 export interface AnyResource extends HAResource {
-  /** Of an implicit resource: the Guest that it is made of, and that takes its writes. */
+  /** Set for an implicit HAResource: the Guest from which it is derived, and which stores its status. */
   readonly guest?: Guest;
 }
 
-/** Undefined for a real HAResource. */
+/** The run strategy of an implicit HAResource. Undefined for a real one. */
 export function withoutHa({ guest }: AnyResource): WithoutHa | undefined {
   return guest && (guest.spec.runStrategy ?? "Unset");
 }

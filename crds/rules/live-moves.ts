@@ -3,12 +3,9 @@
 /** `MoveReports` as JSON. An agent that does not write it takes no part in live migrations. */
 export const MOVES_ANNOTATION = "quorate.dev/moves";
 
-/** `HandedOver` is the point of no return. `Ended` only carries the figures of a migration that is over. */
+/** The source's phases. `HandedOver` is irreversible, and `Ended` only carries the final statistics. */
 const OF_SOURCE = ["Preparing", "Disks", "Memory", "Switchover", "HandedOver", "Ended"] as const;
-/**
- * `Incoming`: it receives. `Complete`: it has everything, and waits for the source's verdict. In both, the process does
- * not run.
- */
+/** The target's phases. The guest is paused in `Incoming`, and in `Complete` while it awaits the source's decision. */
 const OF_TARGET = ["Incoming", "Complete", "Resumed"] as const;
 
 export type SourcePhase = (typeof OF_SOURCE)[number];
@@ -22,18 +19,18 @@ export interface MoveFigures {
 
 export interface MoveReport extends MoveFigures {
   readonly phase: SourcePhase | (typeof OF_TARGET)[number];
-  /** Of the command. */
+  /** The UID of the migration command. */
   readonly uid: string;
-  /** The run that begins on the target. With `uid`, it identifies the attempt. */
+  /** The guest's run number on the target. Together with `uid`, it identifies the attempt. */
   readonly run: number;
   readonly source: string;
   readonly target: string;
   readonly guestUid: string;
-  /** Of a target: its watchdog is armed, and stays so while the guest has a process there. */
+  /** In a target's report: its watchdog is armed, and stays armed while the guest has a process there. */
   readonly armed?: boolean;
 }
 
-/** By guest. */
+/** Guest -> the node's report of its live migration. */
 export type MoveReports = ReadonlyMap<string, MoveReport>;
 
 export function isSameMove(
@@ -67,7 +64,7 @@ function isReport(report: MoveReport): boolean {
   );
 }
 
-/** The message of a command's result. Results have no field for the reason, and agents of all releases write it so. */
+/** Formats a command result's message. Results have no reason field, so all releases use this prefix. */
 export function resultMessage({ reason, message }: { readonly reason: string; readonly message: string }): string {
   return `${reason}: ${message}`.slice(0, 1000);
 }

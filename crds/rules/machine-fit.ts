@@ -1,13 +1,10 @@
 /** Whether a node has what a machine or container needs. */
 import type { ClusterNode, Guest, GuestMachine, GuestNetwork, NodeMachines } from "../types.ts";
 
-/** The lists of `status.machines` have no more names, so a full one may be incomplete. */
+/** The maximum length of the lists in `status.machines`. A list of this length may be truncated. */
 const MOST_NAMES = 256;
 
-/**
- * Why the node cannot start the guest, by its own report, as the end of a sentence that begins with the node.
- * Undefined: nothing is known against it.
- */
+/** What the node lacks to start the guest, as a phrase that follows the node's name. Undefined if nothing is known. */
 export function whyNotStartable(
   guest: Guest,
   { metadata, status }: Pick<ClusterNode, "metadata" | "status">,
@@ -73,7 +70,7 @@ function newerField({ spec: { volumes = [] }, status }: Guest, machine: GuestMac
     "machine.networks[].model": networks.some(({ model = "VirtIO" }) => model !== "VirtIO"),
     "machine.networks[].vlan": networks.some(({ vlan }) => vlan !== undefined),
     "volumes[].bus": volumes.some(({ bus = "VirtIO" }) => bus !== "VirtIO"),
-    // Only a machine without a UUID has its devices where such an agent puts them.
+    // An older agent's device layout matches only machines without a recorded UUID.
     "status.hardware": status?.hardware?.uuid !== undefined,
   };
   return Object.entries(uses).find(([, isUsed]) => isUsed)?.[0];
@@ -87,7 +84,7 @@ export function lackingHardware(
   { machineTypes = [], cpuModels = [] }: NodeMachines,
   { machineType, cpuModel }: Pick<GuestMachine, "machineType" | "cpuModel">,
 ): string | undefined {
-  // Without a version, the next start chooses one.
+  // Plain "q35" always fits, because the next start picks an available version.
   if (machineType !== undefined && machineType !== "q35" && !machineTypes.includes(machineType))
     return `has no machine type ${machineType}; set machine.machineType to one of its status.machines.machineTypes, or install another QEMU`;
   if (cpuModel !== undefined && cpuModel !== "host" && !cpuModels.includes(cpuModel))

@@ -14,12 +14,12 @@ export function isCordoned(node: ClusterNode | undefined): boolean {
   return findCondition(node, CORDONED)?.status === "True";
 }
 
-/** A person or a drain asks for maintenance. Each has its own field, so neither ends that of the other. */
+/** Whether a user or a drain requests maintenance. They use separate fields, so neither cancels the other. */
 export function wantsMaintenance(node: ClusterNode | undefined): boolean {
   return node?.spec.availability === "Maintenance" || findCondition(node, DRAINED) !== undefined;
 }
 
-/** When the reboot of the boot with this id was requested. Undefined: it was not. */
+/** When a reboot was requested during the given boot, or undefined. */
 export function rebootRequestedAt(node: ClusterNode, bootId = node.status?.agent?.bootId): number | undefined {
   const [boot, time = ""] = node.metadata.annotations?.[REBOOT_ANNOTATION]?.split("/") ?? [];
   return boot !== undefined && boot === bootId && !Number.isNaN(Date.parse(time)) ? Date.parse(time) : undefined;
@@ -29,7 +29,7 @@ export function votesOf({ spec, status }: ClusterNode): number {
   return status?.votes ?? spec.votes;
 }
 
-/** By then the host has gone down, or its agent has refused. */
+/** How long a reboot request counts as pending. By then, the host has gone down or its agent has refused. */
 const REBOOT_PENDING_MS = 600_000;
 
 /**
@@ -61,7 +61,7 @@ export function whyQuorumNeeds(
   );
 }
 
-/** Each Node of the control plane is taken to have one etcd member. */
+/** The size of an etcd majority, assuming one member per control plane Node. */
 export function etcdMajority(members: number): number {
   return Math.floor(members / 2) + 1;
 }

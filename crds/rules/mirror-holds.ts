@@ -1,4 +1,4 @@
-/** What a mirror forbids its guest. The CRM, the agent's start gate and the mirrors controller all ask here. Pure. */
+/** When a mirror stops its guest or blocks its start. Shared by the CRM, the agent and the mirrors controller. Pure. */
 import { findCondition } from "../conditions.ts";
 import { STORE_WENT_BACK } from "../names.ts";
 import type { Cluster, Guest, GuestMirror } from "../types.ts";
@@ -10,7 +10,7 @@ export function mustStop(mirror: GuestMirror | undefined, guest: Guest): boolean
   return mirror !== undefined && phase !== undefined && phase !== "Active" && isGuestOf(mirror, guest);
 }
 
-/** The guests without those whose disks are a peer's to write. No schedule counts for these. */
+/** Excludes guests for which this site is the standby. No schedule applies to them. */
 export function withoutStandbys(guests: readonly Guest[], mirrors: readonly GuestMirror[] = []): readonly Guest[] {
   const byName = new Map(mirrors.map((mirror) => [mirror.metadata.name, mirror]));
   return byName.size === 0 ? guests : guests.filter((guest) => !isStandby(byName.get(guest.metadata.name), guest));
@@ -20,16 +20,13 @@ export function isStandby(mirror: GuestMirror | undefined, guest: Guest | undefi
   return mirror?.status?.role === "Standby" && guest !== undefined && isGuestOf(mirror, guest);
 }
 
-/**
- * How `status.contactRequest` begins. It changes when a restore of the store is noticed, and again when that is
- * settled.
- */
+/** The prefix of `status.contactRequest`. It changes when an etcd restore is detected, and again when it is settled. */
 export function storeMark(cluster: Cluster | undefined): string {
   const { status = "None", lastTransitionTime = "" } = findCondition(cluster, STORE_WENT_BACK) ?? {};
   return `${status[0]}${(Date.parse(lastTransitionTime) / 1000 || 0).toString(36)}-`;
 }
 
-/** @param boots ids of the boots of hosts that are known to be up */
+/** Whether this site's confirmation as the only primary is still valid. `boots` are the boot IDs of running hosts. */
 export function isCleared({ status }: GuestMirror, cluster: Cluster | undefined, boots: readonly string[]): boolean {
   const { clearance, contactRequest, settings } = status ?? {};
   if (clearance === undefined || contactRequest?.startsWith(storeMark(cluster)) !== true) return false;
@@ -41,7 +38,7 @@ export interface Hold {
   readonly message: string;
 }
 
-/** Why a guest with the annotation of a mirror does not start. Undefined: it may. */
+/** Why a guest with the mirror annotation must not start, or undefined if it may. */
 export function startHold(
   guest: Guest,
   mirror: GuestMirror | undefined,
@@ -58,9 +55,9 @@ export function startHold(
 }
 
 /**
- * Holds a guest that was mirrored, by its annotation or its disks, and has no GuestMirror. The end of its mirror and a
- * person's confirmation release it.
- * @param epoch the highest `mirrorEpoch` of its disks; 0 without one
+ * Blocks the start of a guest whose annotation or disks show a mirror, but that has no GuestMirror. A cleanly ended
+ * mirror or a user's confirmation lifts the block.
+ * @param epoch the highest `mirrorEpoch` on the guest's disks, or 0
  */
 export function missingRecordHold(guest: Guest, mirror: GuestMirror | undefined, epoch: number): Hold | undefined {
   const { annotations = {} } = guest.metadata;
@@ -70,7 +67,7 @@ export function missingRecordHold(guest: Guest, mirror: GuestMirror | undefined,
   return isReleased && !(MIRROR_ANNOTATION in annotations) ? undefined : mirrorMissing(guest);
 }
 
-/** Confirms that a guest does not run at the peer. The value is unique, because agents ignore one that is spent. */
+/** The command to confirm that the peer does not run a guest. Its value is unique, since agents ignore reused ones. */
 export function withoutPeerCommand({ metadata: { name, namespace } }: Guest): string {
   return `kubectl annotate guest ${name} -n ${namespace} --overwrite ${MIRROR_ANNOTATION}- ${WITHOUT_PEER_ANNOTATION}=$(date +%s)`;
 }

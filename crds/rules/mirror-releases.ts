@@ -1,8 +1,8 @@
-/** A release is an annotation that lets a formerly mirrored Guest start. The next mirror spends it. Pure. */
+/** A release is an annotation that lets a formerly mirrored Guest start. Mirroring it again voids ("spends") it. */
 import type { Guest } from "../types.ts";
 import { MIRROR_ENDED_ANNOTATION, WITHOUT_PEER_ANNOTATION } from "./mirrors.ts";
 
-/** `spentKey` has a JSON list of the spent values, for the hosts that were off while a value was set. */
+/** Annotations that let a formerly mirrored Guest start. `spentKey` lists voided values, for hosts that were off. */
 export const RELEASE_ANNOTATIONS = [
   { key: MIRROR_ENDED_ANNOTATION, spentKey: "quorate.dev/spent-mirror-ended" },
   { key: WITHOUT_PEER_ANNOTATION, spentKey: "quorate.dev/spent-without-peer" },
@@ -19,7 +19,7 @@ export function spentValues({ metadata }: Guest, spentKey: string): string[] {
   }
 }
 
-/** The patch of annotations that spends the Guest's releases. Undefined if it has none. */
+/** The annotation patch that voids the Guest's releases from an earlier mirror. Undefined if it has none. */
 export function spendReleases(guest: Guest): Record<string, string | null> | undefined {
   const changes: Record<string, string | null> = {};
   for (const { key, spentKey } of RELEASE_ANNOTATIONS) {

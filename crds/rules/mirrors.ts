@@ -13,7 +13,7 @@ import type {
 } from "../types.ts";
 import { uidsOf } from "./guest-disks.ts";
 
-/** Where agents listen for those of a peer. */
+/** The TCP port on which agents accept connections from a peer's agents. */
 export const MIRROR_PORT = 8474;
 
 /**
@@ -22,8 +22,8 @@ export const MIRROR_PORT = 8474;
  */
 export const MIRROR_ANNOTATION = "quorate.dev/mirror";
 /**
- * Annotation of a Guest whose mirror has ended while this site was its primary: `<spec.id>/<epoch>/<time>`. The disks
- * forget the epoch with the mirror's snapshots. The time only tells one end from another, and may be absent.
+ * Annotation of a Guest whose mirror ended while this site was its primary: `<spec.id>/<epoch>/<time>`. It preserves
+ * the epoch, which the disks lose with the mirror's snapshots. The optional time only makes the value unique.
  */
 export const MIRROR_ENDED_ANNOTATION = "quorate.dev/mirror-ended";
 /**
@@ -38,59 +38,55 @@ export const PROMOTION_ANNOTATION = "quorate.dev/promotion";
  */
 export const WITHOUT_PEER_ANNOTATION = "quorate.dev/without-peer";
 
-/**
- * Annotation of a promoted Guest: the instance id that cloud-init knew it by at its first site. With another, it would
- * replace its host keys.
- */
+/** Annotation of a promoted Guest: its original cloud-init instance ID. A new ID would regenerate its host keys. */
 export const INSTANCE_ID_ANNOTATION = "quorate.dev/instance-id";
 
-/** Not metadata.uid, which a restore changes. */
+/** The guest's cloud-init instance ID. It does not use metadata.uid, which a restore changes. */
 export function instanceIdOf({ metadata: { namespace, name, annotations }, status }: Guest): string {
   return annotations?.[INSTANCE_ID_ANNOTATION] ?? `${namespace}.${name}.${status?.vmid}`;
 }
 
-/** The hardware address of a network that names none. @param guest `<namespace>.<name>` */
+/** Derives the default MAC address of a guest's network. @param guest `<namespace>.<name>` */
 export function macAddressFor(guest: string, vmid: number, network: string, sha256: (text: string) => string): string {
   const digest = sha256(`${guest}/${vmid}/${network}`);
   return `52:54:00:${digest.slice(0, 2)}:${digest.slice(2, 4)}:${digest.slice(4, 6)}`;
 }
 
-/** What one site tells the other about a guest. The hearing agent writes it to `status.peer`. */
+/** One site's report to its peer about a guest. The receiving agent stores it in `status.peer`. */
 export type Statement = Omit<PeerStatement, "answers" | "heardTime">;
 
 export type MirroredJob = Partial<
   Pick<ReplicationJob["spec"], "schedule" | "timeZone" | "intervalSeconds" | "bandwidth" | "retention">
 >;
 
-/** `status.definition` of a GuestMirror. One from a peer can hold anything, until a Promotion has checked it. */
+/** The parsed `status.definition` of a GuestMirror. A peer's definition is untrusted until validated. */
 export interface MirroredDefinition {
   readonly labels?: Readonly<Record<string, string>>;
   readonly spec: GuestSpec;
   /** The volumes that are sent, with their storages at the primary. */
   readonly volumes: readonly MirroredVolume[];
   readonly hardware?: GuestHardware;
-  /** For cloud-init. */
+  /** The guest's cloud-init instance ID. */
   readonly instanceId?: string;
   readonly ha?: HAResourceSpec;
-  /** One for each ReplicationJob that runs. */
+  /** The settings of the guest's active ReplicationJobs. */
   readonly jobs?: readonly MirroredJob[];
-  /** Whether a Promotion starts it. */
+  /** Whether a Promotion starts the guest. */
   readonly isStarted: boolean;
 }
 
 /**
- * @param guest the Guest of that name here, if any
- * @returns undefined while the volumes know of a later epoch: the record is from a backup, and the controllers have yet
- * to correct it
+ * Builds this site's report to the peer. Returns undefined while the volumes record a higher epoch, because the
+ * GuestMirror was restored and is not corrected yet.
  */
 export function statementOf(mirror: GuestMirror, guest: Guest | undefined): Statement | undefined {
   const { role, phase, epoch = 0, request, sent, mirrorName, settings, definition, nodes = [] } = mirror.status ?? {};
   const { refusal, handover, catchUp, caughtUp, obstacle, nodeNames: [nodeName] = [] } = mirror.status ?? {};
-  // Both sites must name one copy by the same time, whatever their clocks show.
+  // Both sites identify a copy by the source's timestamp, regardless of clock skew.
   const dataTime = mirror.status?.sourceDataTime ?? mirror.status?.dataTime;
   if (nodes.some((node) => (node.epoch ?? 0) > epoch)) return undefined;
   const running = guest !== undefined && isGuestOf(mirror, guest) && guest.status?.state === "Running";
-  // A standby names only the last run of its handover: the peer waits for that snapshot.
+  // A standby reports only the final sync of its handover, which is the snapshot that the peer waits for.
   const isOfThisRole =
     role === "Primary" ? sent?.epoch === epoch : handover !== undefined && sent?.handover === handover;
   return {
@@ -112,7 +108,7 @@ export function statementOf(mirror: GuestMirror, guest: Guest | undefined): Stat
   };
 }
 
-/** A Guest may have the name of a peer's guest, and nothing else in common with it. */
+/** Whether the Guest belongs to the GuestMirror, instead of only sharing its name. */
 export function isGuestOf({ metadata, spec, status }: GuestMirror, guest: Guest): boolean {
   if (guest.metadata.name !== metadata.name) return false;
   if (guest.metadata.annotations?.[MIRROR_ANNOTATION] === spec.id) return true;
@@ -129,7 +125,7 @@ export function acceptsGuest({ spec }: ClusterPeer, guest: string): boolean {
   return names.some((name) => (name.endsWith("*") ? guest.startsWith(name.slice(0, -1)) : name === guest));
 }
 
-/** Whether the volumes may be written by what the peer sends. While it is demoted, the guest may have a process. */
+/** Whether the peer's transfers may overwrite the volumes. Not in `Demoting`, when the guest may still be running. */
 export function receives({ status }: GuestMirror): boolean {
   return status?.role === "Standby" && status.phase !== "Demoting" && status.volumes !== undefined;
 }

@@ -1,7 +1,4 @@
-/**
- * Where the newest data of a guest are. Placement, conditions, the plugin, removals and the agent's check before a
- * start all ask here. Pure.
- */
+/** Locates a guest's newest data, for placement, conditions, the plugin, removals and the agent's start check. Pure. */
 
 import type { ChosenData, Cluster, DiskInventory, DiskReport, Guest, GuestVolume, ReplicationJob } from "../types.ts";
 import { awaitsImport, isNewestOn, newVolumes, pendingVolumes, uidsOf, volumesOf } from "./guest-disks.ts";
@@ -11,7 +8,7 @@ import { isInFuture } from "./wrong-clock.ts";
 export interface DataSources {
   readonly cluster: Pick<Cluster, "spec">;
   readonly inventories: readonly Pick<DiskInventory, "metadata" | "status">[];
-  /** Those of the guest. Their status stands in for the report of a node whose agent writes no inventory. */
+  /** The guest's ReplicationJobs. Their status substitutes for a node that has no DiskInventory. */
   readonly jobs: readonly ReplicationJob[];
   readonly wallMs: number;
 }
@@ -20,13 +17,15 @@ export interface DataSources {
 export interface UsableData {
   /** `Newest`: nothing that the guest wrote is missing. */
   readonly is: "Newest" | "Older";
-  /** The higher, the newer, by lineage. Comparable only within one answer. */
+  /** Higher is newer. Ranks are comparable only within one result of `dataByNode`. */
   readonly rank: number;
-  /** They have all that was written until then, in milliseconds since the epoch. `Infinity` for the newest. */
+  /** The data includes all writes up to this time, in milliseconds since the epoch. `Infinity` for the newest. */
   readonly time: number;
-  /** How a start command names them. */
+  /** Identifies this data in a start command. */
   readonly chosen: ChosenData;
-  /** The Guest says that it last ran with them, but another node reports a later run. Its status is from a backup. */
+  /**
+   * The Guest's status names this node's disks as the last used, but is from a backup: another node has a later run.
+   */
   readonly isOutdated?: true;
 }
 
@@ -37,7 +36,7 @@ export interface UsableData {
 interface NoData {
   readonly is: "NoCopy" | "NoStorage" | "StorageFailed";
   readonly volume: GuestVolume;
-  /** The storage is only full. What has room already, or does not write, goes on working there. */
+  /** The storage is full but intact, so a guest that allocates no new space keeps working. */
   readonly isFull?: true;
 }
 
@@ -47,7 +46,7 @@ export type NodeData = UsableData | NoData;
 export const UNKNOWN_TIME = 1;
 
 export const NEWEST: UsableData = { is: "Newest", rank: Infinity, time: Infinity, chosen: { newest: true } };
-/** More than the snapshots of any run. */
+/** The rank distance between consecutive run numbers. It exceeds the number of snapshots in any run. */
 const RUN_RANKS = 2 ** 32;
 
 /** The number of the guest's present or last run. Undefined if an agent that does not count runs started it. */
@@ -61,11 +60,11 @@ export function dataByNode(guest: Guest, nodes: readonly string[], sources: Data
     disksOf(guest, status?.disks ?? []).map(({ run = 0 }) => run),
   );
   const highest = Math.max(0, ...runs);
-  // The disks are the truth, also where they know of runs that the status lacks.
+  // If the disks record a later run than the status does, the disks are authoritative.
   const unknownRun = highest > (guest.status?.run?.number ?? 0) ? highest : undefined;
   const facts = { volumes: volumesOf(guest), fresh: newVolumes(guest), pending: pendingVolumes(guest), unknownRun };
   const found = new Map(nodes.map((node) => [node, dataOn(node, guest, sources, facts)]));
-  // One copy without a lineage leaves only the clocks to compare.
+  // If any copy lacks a run number, rank all copies by timestamp instead.
   if ([...found.values()].some((data) => data.is === "Older" && data.chosen.run === undefined))
     for (const [node, data] of found) if (data.is === "Older") found.set(node, { ...data, rank: data.time });
   return found;
@@ -79,7 +78,7 @@ export function isChosenData(data: NodeData | undefined, chosen: ChosenData): bo
   return Date.parse(data.chosen.dataTime ?? "") >= Date.parse(chosen.dataTime ?? "");
 }
 
-/** The same for every node, so they are computed once. */
+/** The node-independent inputs of `dataOn`, computed once per guest. */
 interface GuestFacts {
   readonly volumes: readonly GuestVolume[];
   readonly fresh: ReadonlySet<string>;
@@ -93,7 +92,7 @@ function dataOn(node: string, guest: Guest, sources: DataSources, facts: GuestFa
   const held = report?.disks === undefined ? copiesOfJobs(node, guest, sources.jobs) : disksOf(guest, report.disks);
   const older: DiskReport[] = [];
   let isOutdated = false;
-  // What other nodes have under the names of its disks are old replicas, so it stays until it has adopted its own.
+  // An imported guest stays on its node until it has adopted its disks: same-named disks elsewhere are old replicas.
   const isBarred = awaitsImport(guest) && node !== (guest.status?.nodeName ?? node);
   for (const volume of volumes) {
     const { name, storageName } = volume;
@@ -107,7 +106,7 @@ function dataOn(node: string, guest: Guest, sources: DataSources, facts: GuestFa
     const isLast = isNewestOn(node, guest, name) && disk?.role !== "Missing";
     if (isLast && !isSuperseded(disk, unknownRun)) continue;
     isOutdated ||= isLast;
-    // Volumes of different moments would be a state that never existed.
+    // Volumes from different snapshots would combine into a state that never existed.
     if (disk === undefined || !isUsable(disk) || !isSameMoment(disk, older[0] ?? disk)) return { is: "NoCopy", volume };
     older.push(disk);
   }
@@ -121,7 +120,7 @@ function isSuperseded(disk: DiskReport | undefined, unknownRun: number | undefin
   return disk.run < unknownRun || disk.role === "Copy";
 }
 
-/** Neither the record nor the target's confirmation is enough alone. */
+/** Whether the disks are a synchronous copy. Both the Guest's sync record and the target's report must confirm it. */
 function areInSync(disks: readonly DiskReport[], guest: Guest): boolean {
   const record = syncInForce(guest);
   return record?.state === "InSync" && disks.every(({ syncId }) => syncId !== undefined && syncId === record.id);
@@ -142,27 +141,27 @@ function usable(
   return { is: "Older", rank: rankOf(chosen), time, chosen };
 }
 
-/** Orders data by their lineage: the higher, the newer. */
+/** Ranks data by run number, then by snapshot sequence. Higher is newer. */
 export function rankOf({ run = 0, sequence = 0, final }: ChosenData): number {
   return run * RUN_RANKS + (final === true ? RUN_RANKS - 1 : sequence);
 }
 
-/** Nobody knows how old a disk of the node's own is that records no run. */
+/** Whether a guest can start from the disk. A node's own disk needs a run number, or its age is unknown. */
 function isUsable({ role, run }: DiskReport): boolean {
   return role === "Copy" || (role === "Own" && run !== undefined);
 }
 
 function isSameMoment(a: DiskReport, b: DiskReport): boolean {
   if (a.final === true || b.final === true) return a.final === b.final && a.run === b.run;
-  // Promoted clones have one stamp, whichever snapshots their copies had.
+  // Promoted clones share a run and sequence, even if they derive from different snapshots.
   if (a.role === "Own" && b.role === "Own" && a.sequence !== undefined && rankOf(a) === rankOf(b)) return true;
   return a.run === b.run && a.snapshotName === b.snapshotName;
 }
 
-/** Reports are frozen and asked about for each guest, so they are grouped once. */
+/** Caches each immutable disk list by vmid, because it is queried for every guest. */
 const byVmid = new WeakMap<readonly DiskReport[], ReadonlyMap<number, DiskReport[]>>();
 
-/** A vmid may be used again, so the uid must match too. */
+/** The guest's disks, without recovery points. Matches the UID too, because a vmid can be reused. */
 export function disksOf(guest: Guest, disks: readonly DiskReport[]): DiskReport[] {
   const grouped = byVmid.get(disks) ?? Map.groupBy(disks, ({ vmid }) => vmid);
   byVmid.set(disks, grouped);
@@ -172,7 +171,7 @@ export function disksOf(guest: Guest, disks: readonly DiskReport[]): DiskReport[
   );
 }
 
-/** A job's lastSyncTime would not do: it is about the node that the job copies to at present. */
+/** Derives a node's copies from the jobs' `status.copies`. `lastSyncTime` would cover only their current targets. */
 function copiesOfJobs(node: string, guest: Guest, jobs: readonly ReplicationJob[]): DiskReport[] {
   const newestFirst = jobs
     .flatMap(({ status }) => status?.copies ?? [])

@@ -32,28 +32,22 @@ export const MODE_ANNOTATION = "quorate.dev/mode";
  */
 export const GUESTS_ANNOTATION = "quorate.dev/guests";
 
-/**
- * `<boot id>:<milliseconds since that boot>` of the renewal. It only grows within one boot. So if the value in the
- * Lease becomes smaller, the store went back in time.
- */
+/** `<boot ID>:<uptime in milliseconds>` at the renewal. A decrease within one boot reveals an etcd restore. */
 export const BEAT_ANNOTATION = "quorate.dev/beat";
 
 /**
- * `<beat> <guest> <guest> …`: all guests of this host have ended for a shutdown, and the named ones cannot start there.
- * A later write of any agent has another beat, and so withdraws that unless it repeats it.
+ * `<beat> <guest> <guest> …`: the host stopped all guests for a shutdown, and the listed ones cannot start there. Valid
+ * only while <beat> equals `BEAT_ANNOTATION`, so any later renewal that does not repeat it withdraws it.
  */
 export const VACATED_ANNOTATION = "quorate.dev/vacated";
 
-/** The guests that cannot start on a vacated host. Undefined: it is not vacated. */
+/** The guests that cannot start on a host that stopped all guests for a shutdown. Undefined for any other host. */
 export function parseVacated(annotations: Readonly<Record<string, string>> = {}): string[] | undefined {
   const [beat, ...guests] = annotations[VACATED_ANNOTATION]?.split(" ") ?? [];
   return beat !== undefined && beat === annotations[BEAT_ANNOTATION] ? guests : undefined;
 }
 
-/**
- * When this agent noticed that the store went back (RFC 3339). Since then it begins nothing. Absent: it has noticed
- * nothing.
- */
+/** When the agent detected an etcd restore, in RFC 3339. While this is set, the agent begins no operation. */
 export const STORE_WENT_BACK_ANNOTATION = "quorate.dev/store-went-back";
 
 /** Name of the guest -> RFC 3339 time at which its process was started ("" when that is not known). */
@@ -80,7 +74,7 @@ export interface LeaseBeat {
   readonly milliseconds: number;
 }
 
-/** @returns undefined for one that an earlier version wrote, or that makes no sense. */
+/** Parses a Lease's boot ID and uptime. Undefined if malformed or missing, as with older agents. */
 export function parseBeat(annotation: string | undefined): LeaseBeat | undefined {
   const [, bootId, milliseconds] = /^([A-Za-z0-9.-]{1,80}):(\d{1,15})$/.exec(annotation ?? "") ?? [];
   return bootId === undefined ? undefined : { bootId, milliseconds: Number(milliseconds) };
@@ -91,9 +85,8 @@ export function formatBeat({ bootId, milliseconds }: LeaseBeat): string {
 }
 
 /**
- * The proof that a node is gone needs two more reports of each reporter at its end. To save time, agents then renew
- * their Leases more often. They begin when the fence delay since the last change of the membership is over. They do so
- * for `CLOSING_MS`, every `CLOSING_RENEWAL_MS`.
+ * A fence proof ends with two more reports from each agent. To speed that up, agents renew every `CLOSING_RENEWAL_MS`
+ * for `CLOSING_MS`, once the fence delay has passed since the last membership change.
  */
 export const CLOSING_MS = 2_000;
 export const CLOSING_RENEWAL_MS = 100;
@@ -118,16 +111,13 @@ export interface NodeMembership {
   /** Votes that a quorum device gives to this membership; absent without one. */
   readonly qdeviceVotes?: number;
   /**
-   * The host's watchdog is petted only while members with enough votes answer pings that are at most this old, in
-   * milliseconds. Absent: it is petted by corosync's word alone.
+   * The host pets its watchdog only if members with enough votes answered pings within this many milliseconds. If
+   * absent, it relies only on corosync's quorum.
    */
   readonly contactMilliseconds?: number;
-  /**
-   * Node -> for how long no ping of it came over any link, in milliseconds up to corosync's answer. Short ones are left
-   * out.
-   */
+  /** Node -> milliseconds without a ping on any link, when corosync was queried. Short silences are omitted. */
   readonly silences?: Readonly<Record<string, number>>;
-  /** Members whose keeper announces that no agent has worked in their present boot. */
+  /** Members whose keeper announces that no agent has been active since the host booted. */
   readonly vacant?: readonly string[];
 }
 
@@ -135,7 +125,7 @@ export interface NodeMembership {
 const AGE = /,"ageMilliseconds":(\d+)/;
 const SILENCES = /,"silences":\{[^{}]*\}/;
 
-/** The text of a report without its age and the lengths of silences. They change with each renewal and are no news. */
+/** Removes the age and silences, which change with every renewal, so that membership reports can be compared. */
 export function reportWithoutAge(report: string): string {
   return report.replace(AGE, "").replace(SILENCES, "");
 }
@@ -145,7 +135,7 @@ export function silencesIn(report: string): number[] {
   return SILENCES.test(report) ? Object.values(parseNodeMembership(report)?.silences ?? {}) : [];
 }
 
-/** The report as it is some milliseconds later. */
+/** Adds `milliseconds` to the age in a serialized membership report. */
 export function reportLater(report: string, milliseconds: number): string {
   return report.replace(
     AGE,
@@ -153,7 +143,7 @@ export function reportLater(report: string, milliseconds: number): string {
   );
 }
 
-/** The report in a Lease's annotation; undefined when there is none that makes sense. */
+/** Parses a Lease's membership report. Undefined if it is missing or malformed. */
 export function parseNodeMembership(annotation: string | undefined): NodeMembership | undefined {
   const value = annotation === undefined ? undefined : parseObject(annotation);
   if (value === undefined) return undefined;

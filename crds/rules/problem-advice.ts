@@ -1,7 +1,7 @@
 /** The severity, title and remedy of each type of problem. */
 import type { Severity } from "../types.ts";
 
-/** `delaySeconds`: how long it lasts before it is sent. `command`: kubectl's arguments; `{}` is the object's name. */
+/** `delaySeconds` is the wait before a notification. `command` has kubectl's arguments, with `{}` for the name. */
 export type Advice = readonly [
   severity: Severity,
   delaySeconds: number,
@@ -20,7 +20,7 @@ const MOVE_BLOCKED: Advice = [
   WHY,
 ];
 
-/** By kind and reason or type of the condition, or by kind alone. The order is that of the page. */
+/** Keyed by kind, optionally with a condition's type or reason. The web page lists problems in this order. */
 export const ADVICE: Readonly<Record<string, Advice>> = {
   "Cluster Quorate": [
     "Critical",
@@ -57,7 +57,7 @@ export const ADVICE: Readonly<Record<string, Advice>> = {
     "Check its power and its cluster network. Its guests under HA are recovered once it is fenced.",
     NODES,
   ],
-  // It is sent instead of Member, so it must be as severe.
+  // This notification replaces "ClusterNode Member", so it must be as severe.
   "ClusterNode Fenced": [
     "Critical",
     0,

@@ -15,7 +15,7 @@ import { ADVICE, type Advice } from "./problem-advice.ts";
 import { IN_SYNC, SYNC_REASONS } from "./sync.ts";
 
 export interface Problem {
-  /** The same for as long as the problem lasts. */
+  /** A stable identifier for as long as the problem lasts. */
   readonly key: string;
   /** Its entry in the table of advice, such as `ClusterNode Member`. */
   readonly type: string;
@@ -29,7 +29,7 @@ export interface Problem {
   /** The arguments of a kubectl command that shows more. */
   readonly command: string;
   readonly conditions: readonly Finding[];
-  /** Another problem explains it. */
+  /** This problem is a consequence of another reported one. */
   readonly isSymptom?: boolean;
   /** A recent fence or failover that has ended. */
   readonly isOver?: boolean;
@@ -41,7 +41,7 @@ export interface Subject {
   readonly status?: { readonly conditions?: readonly Condition[] };
 }
 
-/** True is bad. */
+/** Condition types for which True indicates a problem. */
 const BAD_WHEN_TRUE = new Set([
   "Failed",
   "Error",
@@ -52,7 +52,7 @@ const BAD_WHEN_TRUE = new Set([
   "Diverged",
   "Expiring",
 ]);
-/** Either value is normal. */
+/** Condition types for which neither value indicates a problem. */
 const NEUTRAL = new Set(["Armed", "WatchdogArmed", "Removable", "Cordoned", "RestartRequired"]);
 /** With these reasons, RestartRequired is about a change that has failed, not one that waits. */
 const FAILED_CHANGES = new Set(["DeviceNotChanged", "DeviceNotReleased", "LimitNotApplied", "VolumeNotGrown"]);
@@ -71,7 +71,7 @@ const BY_REASON: Readonly<Record<string, string>> = {
 const DAY_MS = 86_400_000;
 /** A new leader still reports a fence or failover that ended within this time. */
 const RECENT_MS = 3_600_000;
-/** As in the chart's alert rules. */
+/** The thresholds for stale caches and hung reconciles. They match the chart's alert rules. */
 const [STALE_MS, HANGS_MS] = [900_000, 600_000];
 
 /** The problems that the conditions of a cluster's objects show, in the order of the objects. */
@@ -91,7 +91,7 @@ export function findProblems(objects: readonly Subject[], nowMs: number): Proble
   return found.map((each) => ({ ...each, isSymptom: isSymptom(each) }));
 }
 
-/** Fences and failovers that last, or were recent. No condition shows them. */
+/** Ongoing and recent fences and failovers, which no condition reports. */
 export function findIncidents(
   nodes: readonly ClusterNode[],
   resources: readonly HAResource[],
@@ -104,7 +104,7 @@ export function findIncidents(
   const fences = nodes.flatMap(({ metadata: { name }, status = {} }) => {
     const { fenceTime, reason = "it was lost", by = "unknown" } = status.fence?.lastFence ?? {};
     if (fenceTime === undefined) return [];
-    // A later change of the state is a return, or another loss after one.
+    // A state change well after the fence means that the node has returned, even if it was lost again.
     const isAway = status.state === "Fence" || status.state === "Unknown";
     const isOver = !isAway || Date.parse(status.lastTransitionTime ?? "") > Date.parse(fenceTime) + 60_000;
     return incident("ClusterNode Fenced", name, fenceTime, `${reason} (at ${fenceTime}, proof: ${by})`, isOver);
@@ -152,12 +152,12 @@ export function findStalls(cluster: string, { caches, queues }: ProcessAges): Pr
   ];
 }
 
-/** The place of a type among the others, the worst first. */
+/** The sort position of a problem type, most severe first. */
 export function rankOfProblem(type: string): number {
   return Object.keys(ADVICE).indexOf(type in ADVICE ? type : "HAResource");
 }
 
-/** Whether a condition says that something is wrong or not known. */
+/** Whether a condition is unhealthy or unknown. */
 export function isBad({ type, status }: Pick<Condition, "type" | "status">): boolean {
   if (NEUTRAL.has(type)) return false;
   return BAD_WHEN_TRUE.has(type) ? status !== "False" : status !== "True";
@@ -168,12 +168,12 @@ export function isBad({ type, status }: Pick<Condition, "type" | "status">): boo
  * node has nothing to do.
  */
 function isNormal(kind: string, { type, status, reason }: Condition): boolean {
-  // What has not run yet has not failed.
+  // A backup, snapshot or drill that is suspended or has not run yet is not a failure.
   if (SAFEGUARDS.has(kind)) return status !== "False" || reason === "Suspended" || reason === "NotRunYet";
   if (kind === "RecoveryPoint") return type !== "Expiring";
   // The jobs of a policy show its other problems.
   if (kind === "ReplicationPolicy") return type !== "Fresh" || status !== "False";
-  // TopologySound and Fresh say its other reasons.
+  // The conditions TopologySound and Fresh already report the other reasons.
   if (type === "ToleratesHostLoss") return reason !== "NotEnoughMemory";
   if (type === IN_SYNC) return reason === SYNC_REASONS.secondary || reason === "Inactive";
   if (type === "VolumesMoved") return reason === "Moving";
@@ -210,7 +210,7 @@ function typeOf(kind: string, { type, reason }: Finding): string {
   return `${kind} ${aspect}` in ADVICE || !(kind in ADVICE) ? `${kind} ${aspect}` : kind;
 }
 
-/** A summary `Ready` counts only where no other condition gives the cause. A mere hint is no cause. */
+/** The object's unhealthy conditions. Omits the summary Ready if a condition above severity Info gives the cause. */
 function badConditions(object: Subject, nowMs: number): Finding[] {
   const { kind, status } = object;
   const bad: Finding[] = (status?.conditions ?? []).filter((one) => isBad(one) && !isNormal(kind, one));
@@ -239,7 +239,7 @@ function overdueVerification(object: Subject, nowMs: number): Finding[] {
   return [{ type: "VerificationOverdue", status: "True", reason: "Overdue", message: `it was due at ${due}` }];
 }
 
-/** Those that no later backup of their guest makes up for. A BackupPolicy reports the failures of its own. */
+/** Failed manual Backups with no later successful backup of the guest. A BackupPolicy reports its own failures. */
 function failedManualBackups(backups: readonly Backup[]): ReadonlySet<Subject> {
   const timeOf = ({ metadata, status }: Backup) => Date.parse(status?.dataTime ?? metadata.creationTimestamp ?? "");
   const completed = backups.filter(({ status }) => status?.phase === "Completed" && status.origin === undefined);
@@ -252,7 +252,7 @@ function failedManualBackups(backups: readonly Backup[]): ReadonlySet<Subject> {
   );
 }
 
-/** Then the Mirror only repeats what its GuestMirrors report. */
+/** Whether one of the Mirror's GuestMirrors is not Ready, in which case the Mirror's problem is a duplicate. */
 function hasUnreadyGuest(mirror: string, objects: readonly Subject[]): boolean {
   return objects.some(
     (each) =>
@@ -262,7 +262,7 @@ function hasUnreadyGuest(mirror: string, objects: readonly Subject[]): boolean {
   );
 }
 
-/** A lost host has a silent agent and unknown links. The summaries of the Cluster and of HA repeat other problems. */
+/** Returns a test for problems that follow from others, such as the unresponsive agent of a lost host. */
 function symptomsAmong(all: readonly Problem[]): (problem: Problem) => boolean {
   const namesOf = (test: (problem: Problem) => boolean) => new Set(all.filter(test).map(({ name }) => name));
   const gone = namesOf(({ type }) => type === "ClusterNode Member");

@@ -36,7 +36,7 @@ export function bytesOf(quantity: string): number {
   return bytes;
 }
 
-/** The size of a volume: whole sectors, which a size such as 500M is not. */
+/** A volume's size in bytes, rounded up to whole 512-byte sectors. */
 export function volumeBytes(quantity: string): number {
   return Math.ceil(bytesOf(quantity) / 512) * 512;
 }

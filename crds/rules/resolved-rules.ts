@@ -1,7 +1,4 @@
-/**
- * Rules and groups say by name, by label, or both which guests and nodes they are about. Here labels become names.
- * Controllers and the plugin share this, so that they always mean the same.
- */
+/** Resolves the label selectors of HARules and HAGroups to names, for both the controllers and the plugin. */
 
 import type {
   ClusterNode,
@@ -24,16 +21,16 @@ export interface Selectable {
 }
 
 interface Guests {
-  /** HAResources. Those that were given by name need not exist. */
+  /** The names of the HAResources. Explicitly listed ones may not exist. */
   readonly guestNames: string[];
 }
 
 interface Nodes {
-  /** Those that were given by name need not exist. */
+  /** The nodes and their priorities. Explicitly listed ones may not exist. */
   readonly nodes: NodePriority[];
 }
 
-/** A rule that says everything by name. */
+/** An HARule with its selectors resolved to names. */
 export interface ResolvedRule extends Omit<HARule, "spec"> {
   readonly spec: {
     readonly enabled: boolean;
@@ -43,7 +40,7 @@ export interface ResolvedRule extends Omit<HARule, "spec"> {
   };
 }
 
-/** A group that says everything by name. */
+/** An HAGroup with its selectors resolved to names. */
 export interface ResolvedGroup extends Omit<HAGroup, "spec"> {
   readonly spec: Omit<HAGroup["spec"], keyof Nodes> & Nodes;
 }
@@ -69,12 +66,11 @@ export function resolveGroup(group: HAGroup, among: Pick<Selectable, "nodes">): 
   return { ...group, spec: { ...group.spec, nodes: nodesOf(group.spec, among) } };
 }
 
-/** The guests that the rule is about. */
 export function guestsOfRule({ spec }: ResolvedRule): readonly string[] {
   return (spec.nodeAffinity ?? spec.guestAffinity ?? spec.spread)?.guestNames ?? [];
 }
 
-/** First the guests that were given by name, in their order, then the others by name. */
+/** The explicitly listed guests in their order, then the selected HA guests sorted by name. */
 function guestsOf(
   { guestNames = [], guestSelector }: Pick<GuestSpread, "guestNames" | "guestSelector">,
   { guests, resources }: Selectable,
@@ -88,7 +84,7 @@ function guestsOf(
   return [...new Set([...guestNames, ...selected])];
 }
 
-/** A priority that was given by name counts, else the highest of the selections that match. */
+/** The listed and selected nodes. An explicit priority wins, or else the highest of the matching selectors. */
 function nodesOf(
   { nodes: given = [], nodeSelectors = [] }: Pick<HAGroup["spec"], "nodes" | "nodeSelectors">,
   { nodes }: Pick<Selectable, "nodes">,

@@ -1,6 +1,6 @@
 /** Which snapshots or backups a retention keeps. Pure. */
 
-/** Each rule keeps so many by itself, and what any rule keeps stays. Absent: none. */
+/** How many items to keep per period, 0 by default. An item is kept if any rule keeps it. */
 export interface KeepRules {
   readonly last?: number;
   readonly hourly?: number;
@@ -13,10 +13,10 @@ export interface KeepRules {
 const DAY_MS = 86_400_000;
 
 /**
- * The items that stay. `daily: 7` keeps the newest item of each of the last 7 days that have one. The present time has
- * no part in it, so a schedule that rests loses nothing. The newest item always stays.
+ * The items to keep, always including the newest. `daily: 7` keeps the newest item of each of the last 7 days that have
+ * one. The current time is ignored, so a suspended schedule expires nothing.
  * @param timeOf milliseconds since the epoch
- * @param timeZone an IANA name, in which days begin. Weeks begin on Monday
+ * @param timeZone the IANA zone that defines days. Weeks begin on Monday.
  */
 export function retained<T>(
   items: readonly T[],
@@ -25,7 +25,7 @@ export function retained<T>(
   timeZone = "UTC",
 ): Set<T> {
   const newestFirst = items.toSorted((a, b) => timeOf(b) - timeOf(a));
-  // Swedish writes 2026-01-31 13:00.
+  // The Swedish locale formats dates like ISO 8601: 2026-01-31 13:00.
   const format = new Intl.DateTimeFormat("sv-SE", { timeZone, dateStyle: "short", timeStyle: "short" });
   const local = new Map(newestFirst.map((item) => [item, format.format(timeOf(item))]));
   const newestOf = (count = 0, period: (time: string) => unknown) =>

@@ -15,14 +15,14 @@ export const FOUND_ANNOTATION = "quorate.dev/found";
  * destroys the snapshot.
  */
 export const DATA_UNWANTED = "DataUnwanted";
-/** The agent's answer to that. */
+/** Condition of a deleted GuestSnapshot: whether the agent has destroyed its data. */
 export const DATA_REMOVED = "DataRemoved";
 
 /** Label of the clone of a drill: the name of its FailoverTest. The clone's disks are destroyed with its object. */
 export const DRILL_LABEL = "quorate.dev/failover-test";
-/** Annotation of such a clone: the text for which its agent watches the serial console. */
+/** Annotation of a drill's clone: the text for which the agent watches the serial console. */
 export const CONSOLE_TEXT_ANNOTATION = "quorate.dev/console-text";
-/** Condition of such a clone: that text has appeared. */
+/** Condition of a drill's clone: the expected text has appeared on the serial console. */
 export const CONSOLE_PRINTED = "ConsolePrinted";
 
 /** The guest's spec when the snapshot was taken. */
@@ -30,10 +30,7 @@ export function definitionOf({ status }: Pick<GuestSnapshot, "status">): GuestSp
   return status?.definition as GuestSpec | undefined;
 }
 
-/**
- * The spec of a new machine or container like this one, without all that two guests must not share. Undefined for a
- * service.
- */
+/** The spec for a clone of a machine or container, without unique fields such as addresses. Undefined for a service. */
 export function cloneSpec(spec: GuestSpec, source: GuestSource): GuestSpec | undefined {
   const {
     vmid: _vmid,
@@ -58,8 +55,8 @@ export function cloneSpec(spec: GuestSpec, source: GuestSource): GuestSpec | und
 }
 
 /**
- * For a guest that the controllers create from existing disks. They may not name Secrets and ConfigMaps, and what these
- * gave is on the disks.
+ * Removes the image and the Secret and ConfigMap references, for a guest created from existing disks. Controllers may
+ * not set such references, and their content is already on the disks.
  */
 export function withoutReferences({ image: _image, cloudInit, ...machine }: GuestMachine): GuestMachine {
   if (cloudInit === undefined) return machine;
@@ -67,7 +64,7 @@ export function withoutReferences({ image: _image, cloudInit, ...machine }: Gues
   return { ...machine, cloudInit: plain };
 }
 
-/** Windows and UEFI must find their devices where they were. The generation ID is left out: the data are older. */
+/** The hardware for a copy of a machine. Keeps the device layout for Windows and UEFI, but not the generation ID. */
 export function hardwareOfCopy(
   { generationId: _, ...hardware }: GuestHardware,
   uuid: string | undefined,

@@ -5,10 +5,10 @@ import { byAge } from "./the-cluster.ts";
 
 export const IN_SYNC = "InSync";
 
-/** Annotation of a ClusterNode: a session whose clones are discarded if their promotion has failed. */
+/** Annotation of a ClusterNode: the sync session whose clones may be discarded if promoting them has failed. */
 export const DISCARD_SYNC_COPY_ANNOTATION = "quorate.dev/discard-sync-copy";
 
-/** Reasons of the condition InSync on which others act. */
+/** Reasons of the condition InSync that other components act on. */
 export const SYNC_REASONS = {
   /** The target does not confirm the session on record, so the source begins another. */
   unconfirmed: "TargetUnconfirmed",
@@ -19,8 +19,8 @@ export const SYNC_REASONS = {
 } as const;
 
 /**
- * The guest's record, unless it has ended. A start, a live migration or a takeover voids it, also by an agent that does
- * not know the record.
+ * The guest's synchronous replication record, if it is still valid. Any start, live migration or takeover invalidates
+ * it, even by an older agent that ignores the record.
  */
 export function syncInForce(guest: Guest | undefined): SyncRecord | undefined {
   const { synchronous: record, run, reservedRun = 0, startTime, lastNodeName } = guest?.status ?? {};
@@ -29,7 +29,7 @@ export function syncInForce(guest: Guest | undefined): SyncRecord | undefined {
   return isSameRun && record.sourceNodeName === lastNodeName ? record : undefined;
 }
 
-/** A guest has one synchronous target: that of the oldest job that asks for it. */
+/** The guest's only synchronous job: the oldest active one with that mode. */
 export function syncJobOf(guest: string, jobs: readonly ReplicationJob[]): ReplicationJob | undefined {
   const asks = (job: ReplicationJob) => job.spec.mode === "Synchronous" && job.spec.guestName === guest;
   return jobs.filter((job) => asks(job) && isActiveJob(job)).sort(byAge)[0];

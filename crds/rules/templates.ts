@@ -7,12 +7,12 @@ export const TEMPLATE_FIELDS = ["resources", "volumes", "machine", "container", 
 /** The bound of `FoundGuest.template`. */
 const MAX_RECORD_LENGTH = 131_072;
 
-/** It says only which template it wants, and gets no node until the controllers have completed it. */
+/** Whether the Guest's template has yet to be copied into its spec. It is not placed until then. */
 export function awaitsTemplate({ spec: { template } }: Guest): boolean {
   return template !== undefined && template.takenSpec === undefined;
 }
 
-/** What a host remembers of the guest's template, so that a Guest that is applied again gets the same. */
+/** Serializes the applied template for the host to store, so that a recreated Guest gets the same spec. */
 export function templateRecord({ spec: { template } }: Guest): string | undefined {
   const record = template?.takenSpec && JSON.stringify({ name: template.name, spec: template.takenSpec });
   return record !== undefined && record.length <= MAX_RECORD_LENGTH ? record : undefined;

@@ -1,7 +1,7 @@
-/** What a machine's user data do to the plain fields of its cloudInit. Pure. */
+/** Detects conflicts between a machine's cloud-init user data and its other cloudInit fields. Pure. */
 import { loadAll, YAML11_SCHEMA } from "js-yaml";
 
-/** The keys of a cloud-config. None for user data of another format. @throws for what is no YAML */
+/** Parses a cloud-config. Returns an empty object for other user data formats. @throws on invalid YAML */
 export function cloudConfigOf(text: string): Readonly<Record<string, unknown>> {
   if (!/^\s*#cloud-config\s/.test(text)) return {};
   // As in cloud-init, it is YAML 1.1, and the last of two equal keys counts.
@@ -36,7 +36,7 @@ export function overriddenFields(userData: string, { user, sshKeys = [], passwor
   });
 }
 
-/** `users` is a list, a text with commas, or a map by name. */
+/** Whether cloud-init's `users`, a list, comma-separated string or map, includes the default user. */
 function namesDefault(users: unknown): boolean {
   const entries = typeof users === "object" && !Array.isArray(users) ? Object.keys(users ?? {}) : [users].flat();
   return entries.some((entry) =>

@@ -8,13 +8,13 @@ import { byAge } from "./the-cluster.ts";
 
 export interface VmidTwins {
   readonly vmid: number;
-  /** The oldest Guest that has it. */
+  /** The oldest Guest with this vmid. */
   readonly oldest: string;
-  /** The others, older first. */
+  /** The other Guests with this vmid, oldest first. */
   readonly younger: readonly string[];
 }
 
-/** The twins of each Guest with a duplicate vmid, by name. Guests with a unique vmid are left out. */
+/** Guest name -> the Guests that share its vmid. Guests with a unique vmid are omitted. */
 export function vmidTwins(guests: readonly Guest[]): ReadonlyMap<string, VmidTwins> {
   const names = new Map<number, string[]>();
   for (const { metadata, status } of [...guests].sort(byAge)) {

@@ -10,7 +10,7 @@ export interface VolumeMove {
   readonly targetStorageName: string;
 }
 
-/** UEFI variables and the TPM's state follow the first volume when a move leaves no other volume on their storage. */
+/** The pending storage moves. UEFI and TPM state follow the first volume if no other volume stays on their storage. */
 export function volumeMoves(guest: Guest): VolumeMove[] {
   const { volumes: wanted = [] } = guest.spec;
   const placed = volumesOf(guest);
@@ -32,7 +32,7 @@ export function hadMoves({ status }: Guest): boolean {
   return status?.volumeMoves !== undefined || status?.volumes?.some(({ moveCount }) => moveCount) === true;
 }
 
-/** Snapshots travel as streams, which keep the format and the key of their volume. */
+/** Whether a move preserves snapshots. Send streams require the same storage type, volume format and key. */
 export function keepsSnapshots(source: ClusterStorage, target: ClusterStorage): boolean {
   const kindOf = ({ type, volumeFormat = "File", keyFile }: ClusterStorage) => [type, volumeFormat, keyFile].join();
   return source.type !== "Directory" && kindOf(source) === kindOf(target);
@@ -40,12 +40,12 @@ export function keepsSnapshots(source: ClusterStorage, target: ClusterStorage): 
 
 interface VolumeMoveContext {
   readonly cluster: Pick<Cluster, "spec">;
-  /** Those of the guest. */
+  /** The guest's ReplicationJobs. */
   readonly jobs: readonly ReplicationJob[];
   readonly isMirrored: boolean;
 }
 
-/** What the objects alone say against a move, with the remedy. */
+/** Why the volume cannot move, judging by the API objects, with the remedy. */
 export function whyNotMovable(
   guest: Guest,
   { name, targetStorageName }: VolumeMove,

@@ -1,6 +1,6 @@
 /** Times that a host wrote under a wrong clock. Pure. */
 
-/** Clocks that differ by less delay a run, and make a copy look newer, by no more than that. */
+/** The tolerated clock skew. It can delay a run, or understate a copy's age, by at most this much. */
 const TOLERATED_MS = 600_000;
 
 /** Whether the clock that gave this time was ahead. */

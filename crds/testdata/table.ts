@@ -5,21 +5,21 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { load } from "js-yaml";
 
-/** A manifest without what every one has: apiVersion and namespace. */
+/** A manifest without apiVersion and namespace, which the tests add. */
 export interface Manifest {
   kind: string;
   metadata: { name: string };
   spec?: unknown;
-  /** Of an object that exists: what the controllers and agents have said of it. */
+  /** The status to set on a row's `before` object. */
   status?: unknown;
 }
 
 export interface Row {
   name: string;
-  /** The object that exists, when the row is a change of it. */
+  /** The existing object, if the row tests an update. */
   before?: Manifest;
   manifest: Manifest;
-  /** All that kubectl says when the API server refuses it; absent where it is accepted. */
+  /** kubectl's full error output. Absent if the manifest is accepted. */
   error?: string;
 }
 

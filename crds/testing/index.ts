@@ -20,7 +20,7 @@ export function startApi(): Promise<ControlPlane> {
   });
 }
 
-/** What `kubectl` says when it fails; undefined when it succeeds. */
+/** Runs kubectl and returns its error output, or undefined on success. */
 export async function complaint(controlPlane: ControlPlane, args: string[], input = ""): Promise<string | undefined> {
   try {
     await controlPlane.kubectl(args, { input });
@@ -32,7 +32,7 @@ export async function complaint(controlPlane: ControlPlane, args: string[], inpu
   }
 }
 
-/** What kubectl says against applying the manifest to what `prepareRows` made; undefined when it is accepted. */
+/** Applies a row as a dry run, after `prepareRows`. Returns kubectl's error, or undefined if it is accepted. */
 export async function tryRow(controlPlane: ControlPlane, row: Row, namespace: string): Promise<string | undefined> {
   const manifest = text(row.manifest, namespace);
   if (row.before !== undefined) return complaint(controlPlane, ["apply", "--dry-run=server", "-f", "-"], manifest);

@@ -1,7 +1,4 @@
-/**
- * Decides, without an API server, the rules of the schemas that look at one string only. The others (transitions, rules
- * over several fields) are left to the API server, which has the last word in any case.
- */
+/** Evaluates CEL rules on single strings without an API server. Transition and cross-field rules are skipped. */
 import ipaddr from "ipaddr.js";
 import type { ValidationRule } from "../index.ts";
 import { bytesOf } from "../index.ts";
@@ -68,7 +65,7 @@ function isNetwork(value: string): boolean {
   return !bits.join("").slice(prefix).includes("1");
 }
 
-/** Infinite for more than a JavaScript number holds exactly, which no field takes. */
+/** Parses a quantity. Returns Infinity if it is invalid or exceeds the safe integers, which no field accepts. */
 function bytes(value: string): number {
   try {
     return bytesOf(value);

@@ -1,7 +1,4 @@
-/**
- * Checks manifests without an API server: everything that the schemas say of types, names, values and single strings.
- * What needs the object before the change or several fields at once is left to the API server.
- */
+/** Validates manifests against the schemas without an API server. Transition and cross-field rules are skipped. */
 import { Ajv, type ErrorObject, type ValidateFunction } from "ajv";
 import ajvFormats from "ajv-formats";
 import { QuorateError } from "../../lib/errors.ts";
@@ -56,7 +53,7 @@ function check(kind: string, object: unknown): Problem[] {
 
 let validators: Map<string, () => ValidateFunction> | undefined;
 
-/** Each is compiled at its first use; ajv keeps it for its schema. */
+/** Kind -> its validator, which is compiled on first use and cached by ajv. */
 function allValidators(): Map<string, () => ValidateFunction> {
   const ajv = new Ajv({ strict: true, allErrors: true, useDefaults: true, verbose: true, code: { optimize: false } });
   ajvFormats.default(ajv, ["date-time", "int32", "int64"]);
@@ -71,7 +68,7 @@ function allValidators(): Map<string, () => ValidateFunction> {
   );
 }
 
-/** The API server drops fields that it does not know, or refuses them on request; here they are always wrong. */
+/** Makes a schema reject unknown fields, like the API server's strict field validation. */
 function closed(schema: Schema): object {
   const { properties, items, additionalProperties, ...rest } = schema;
   if (properties !== undefined) {
