@@ -9,7 +9,7 @@ import type { Stage } from "./stage.ts";
 
 type Command = (op: Op, world: Stage) => void;
 
-/** How long an override of the quorum holds when nobody ends it, in milliseconds. */
+/** The default lifetime of a quorum override. */
 const OVERRIDE_MS = 3_600_000;
 
 const service = (op: Op): string => String(op.service);
@@ -47,7 +47,7 @@ const COMMANDS: Readonly<Record<string, Command>> = {
       },
     });
   },
-  /** Cancels the last one. */
+  /** Cancels the most recent Migration. */
   "migration.delete": (_op, world) => remove(world, MIGRATIONS, `move-${world.moves}`),
   "service.stop": (op, world) =>
     change(world, HA_RESOURCES, service(op), {
@@ -65,11 +65,11 @@ const COMMANDS: Readonly<Record<string, Command>> = {
     const annotations = { [REQUEST_ANNOTATION]: `${op.action}/${world.time.now}` };
     change(world, GUESTS, service(op), { metadata: { annotations } });
   },
-  /** Written by the program that works on the guest, such as a backup. */
+  /** Sets the Guest's `status.lock`, as a program such as a backup tool would. */
   "service.lock": (op, world) =>
     change(world, GUESTS, service(op), { status: { lock: LOCKS[String(op.lock ?? "backup")] ?? "Backup" } }, "status"),
   "service.unlock": (op, world) => change(world, GUESTS, service(op), { status: { lock: null } }, "status"),
-  /** Done by a person, for guests that are not under HA. */
+  /** Stops the guest and rebinds it manually, bypassing HA. */
   "service.moved-outside": (op, world) => {
     for (const node of world.nodes.keys()) world.guests.setRunning(service(op), node, false);
     change(world, GUESTS, service(op), { status: { nodeName: String(op.target) } }, "status");
@@ -96,10 +96,7 @@ const COMMANDS: Readonly<Record<string, Command>> = {
       spec: { fencing: { mode: op.only === true ? "Hardware" : "Both", afterFailure: null, devices } },
     });
   },
-  /**
-   * Done by a person who believes that the other hosts are off. Without `expected_votes` the override ends. It expires
-   * after `seconds`.
-   */
+  /** Sets a quorum override that expires after `seconds`. Without `expected_votes`, removes it. */
   "quorum.override": (op, world) => {
     const lastsMs = typeof op.seconds === "number" ? op.seconds * 1000 : OVERRIDE_MS;
     const expirationTime = new Date(world.clock.wallMs() + lastsMs).toISOString();

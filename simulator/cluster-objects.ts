@@ -52,7 +52,7 @@ import { DEFAULT_DEFINED, type Scenario, type ScenarioService, type Want } from 
 export const NAMESPACE = "lab";
 export const RELEASE = "quorate-system";
 export const CLUSTER = "lab";
-/** What corosync of all hosts has as its key. */
+/** The corosync authkey of all simulated hosts. */
 export const AUTHKEY = Buffer.alloc(256, "key");
 
 type Spec<T extends { spec: unknown }> = T["spec"];
@@ -235,7 +235,7 @@ function nodeLabels({ nodes, groups, rules }: Scenario, name: string): Record<st
   return { ...(rack === undefined ? {} : { rack }), ...labelsBy([...rules, ...grouped], valueIn) };
 }
 
-/** The labels by which those rules and groups find an object that do not name it. */
+/** The labels that an object needs to be selected by the rules and groups with `by_label`. */
 function labelsBy(declarations: readonly unknown[], valueIn: (declared: DeclaredRule) => string | undefined) {
   const labels = (declarations as readonly DeclaredRule[]).flatMap((declared) => {
     const value = declared.by_label === true ? valueIn(declared) : undefined;
@@ -254,7 +254,7 @@ function declare<T extends KubeObject & { spec: unknown }>(
   return { type, object: { apiVersion: API_VERSION, kind: type.kind, metadata, spec } } as unknown as Declared;
 }
 
-/** Makes all of it, and the configuration that its hosts run with. @returns what stands in their corosync.conf */
+/** Creates the scenario's objects and publishes the corosync configuration. @returns the text of corosync.conf */
 export async function beginCluster(client: KubeApi, scenario: Scenario): Promise<string> {
   for (const name of [NAMESPACE, RELEASE]) await client.create(NAMESPACES, { metadata: { name } });
   for (const { type, object } of declaredObjects(scenario)) await client.create(type, object);

@@ -1,4 +1,4 @@
-/** Where the shipped parts end a guest of a conformance scenario otherwise than the reference system does, and why. */
+/** An intended difference between Quorate and the reference system in the final state of conformance scenarios. */
 export interface Difference {
   readonly why: string;
   /** Scenario -> guest -> how it ends. */

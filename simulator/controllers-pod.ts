@@ -18,7 +18,7 @@ export interface PodParts {
   readonly api: MemoryApi;
   readonly log: Logger;
   readonly random: Random;
-  /** Where it is installed. */
+  /** The namespace in which the controllers are installed. */
   readonly releaseNamespace: string;
   readonly name: string;
   readonly onLeading: (pod: ControllersPod, leads: boolean) => void;
@@ -35,7 +35,7 @@ export class ControllersPod {
   readonly #parts: PodParts;
   #process: Process | undefined;
   #forget: () => void = () => undefined;
-  /** Counts its processes, and their terms. */
+  /** Incremented at each process start and each change of leadership. */
   life = 0;
   leads = false;
 
@@ -80,7 +80,7 @@ export class ControllersPod {
       void controllers.stop();
     };
     this.#run(election, controllers, process).catch((error: unknown) => {
-      // As the process of the program, which Kubernetes starts again.
+      // The real program exits here, and Kubernetes restarts it.
       if (process.isDead) return;
       log.fatal({ err: classify(error) }, "a term ended with an error");
       this.crash(RESTART_MS);
@@ -98,7 +98,7 @@ export class ControllersPod {
     this.#setLeads(false);
   }
 
-  /** It dies, and Kubernetes starts it again. */
+  /** Kills the process, and restarts it after `afterMs`. */
   crash(afterMs: number): void {
     this.kill();
     this.#parts.time.after(afterMs, () => this.start());

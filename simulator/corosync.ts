@@ -1,8 +1,7 @@
 /**
- * The membership as each host's corosync sees it, with the configuration that it has loaded. After a loss, every host
- * of a partition knows it within T. After a gain, it takes a second. Until then each host reports its last membership.
- * A frozen corosync reports it until it wakes up, and then for the consensus time-out if its token had run out, else
- * for T.
+ * Simulates each host's corosync membership. A lost member is noticed after the membership change time, and a new one
+ * after a second. Until then a host reports its old membership. A thawed corosync keeps reporting it for the consensus
+ * timeout if its token has expired, and otherwise for the membership change time.
  */
 import { deriveTimings, effectiveToken } from "../controllers/ha/step/index.ts";
 import type { CorosyncConfig } from "../controllers/membership/index.ts";
@@ -10,10 +9,7 @@ import type { Network } from "./network.ts";
 import type { VirtualTime } from "./virtual-time.ts";
 
 const JOIN_MILLISECONDS = 1000;
-/**
- * A host that is heard by some members of a ring but not by all makes them form it anew this often: 5 to 30 s were
- * seen.
- */
+/** How often a ring re-forms while an outside host reaches only some members. Real corosync takes 5 to 30 s. */
 const DISTURBED_MILLISECONDS = 7000;
 
 /** A configuration that a corosync runs with. */
@@ -24,7 +20,7 @@ export interface Loaded {
 
 export interface Membership {
   readonly quorate: boolean;
-  /** Names of hosts, in their order. */
+  /** The members' host names, sorted. */
   readonly members: readonly string[];
   readonly ringId: string;
   readonly qdeviceVotes: number;
@@ -33,7 +29,7 @@ export interface Membership {
 /** How often hosts ping each other. */
 const PING_MILLISECONDS = 300;
 
-/** Pings on the way from one host to another: those of earlier times, and since when they come without a gap. */
+/** A ping counter for one direction: the count of earlier periods, and when the current unbroken one began. */
 interface Pings {
   readonly before: number;
   readonly since: number | undefined;
@@ -51,9 +47,9 @@ export class Corosync {
   readonly #network: Network;
   readonly #daemons = new Map<string, Daemon>();
   readonly #onChange: (host: string) => void;
-  /** `from to`: the pings that one host has sent and the other has heard. */
+  /** The pings that arrived, keyed by `from to`. */
   readonly #heard = new Map<string, Pings>();
-  /** `from to`: those whose answer came back. */
+  /** The pings that were answered, keyed by `from to`. */
   readonly #answered = new Map<string, Pings>();
   /** The hosts whose keeper is in the process group of vacant hosts. */
   readonly vacant = new Set<string>();
@@ -85,12 +81,12 @@ export class Corosync {
     return before + (since === undefined ? 0 : 1 + Math.floor((this.#time.now - since) / PING_MILLISECONDS));
   }
 
-  /** What it runs with; undefined: it does not run. */
+  /** The configuration of the host's corosync. Undefined if it is not running. */
   loaded(host: string): Loaded | undefined {
     return this.#daemons.get(host)?.loaded;
   }
 
-  /** Starts it, or has it read another configuration; undefined ends it. */
+  /** Starts or reloads the host's corosync with a configuration. Undefined stops it. */
   load(host: string, loaded: Loaded | undefined): void {
     const daemon = this.#daemon(host);
     if (daemon.loaded === undefined || loaded === undefined) daemon.membership = NONE;
@@ -109,7 +105,7 @@ export class Corosync {
     this.settle();
   }
 
-  /** The network is another one: each host whose membership is not what it reaches learns it after its delay. */
+  /** Schedules a new membership for each host whose reachable peers have changed. Call it after a network change. */
   settle(): void {
     this.#ping();
     if (this.#network.isUneven && !this.#isDisturbing) {
@@ -149,9 +145,7 @@ export class Corosync {
     return daemon?.loaded !== undefined && !daemon.frozen;
   }
 
-  /**
-   * Who would be in a ring with whom if nothing changed any more. Rings that a host outside keeps disturbing are none.
-   */
+  /** The rings that form if nothing else changes, excluding those that an outside host keeps disrupting. */
   rings(): { readonly members: readonly string[] }[] {
     const rings = new Map<string, { members: readonly string[] }>();
     for (const name of this.#running()) {
@@ -161,10 +155,7 @@ export class Corosync {
     return [...rings.values()];
   }
 
-  /**
-   * @param witnesses of the hosts that form a ring.
-   * @returns whether they have most votes, with the device's where it is for them.
-   */
+  /** Whether `witnesses`, a subset of `ring`, have a majority, counting the QDevice if it votes for that ring. */
   isMajority(witnesses: readonly string[], ring: readonly string[]): boolean {
     const loaded = this.#daemons.get(ring[0] ?? "")?.loaded;
     if (loaded === undefined) return false;
@@ -182,12 +173,12 @@ export class Corosync {
     return [...this.#daemons].filter(([, { loaded, frozen }]) => loaded !== undefined && !frozen).map(([name]) => name);
   }
 
-  /** @param anew the token was lost: also where all are members as before, they are so in another ring */
+  /** Forms a host's ring. @param force assigns a new ring id even to the same members, as after a lost token */
   #form(name: string, force = false): void {
     const daemon = this.#daemons.get(name);
     if (daemon?.loaded === undefined || daemon.frozen) return;
     const members = this.#reached(name);
-    // Of members that have not all loaded the newest configuration the larger total counts.
+    // If the members have different configurations, the highest vote total applies.
     const configs = members.flatMap((other) => this.#daemons.get(other)?.loaded ?? []);
     const qdeviceVotes = this.#qdeviceFavours(members) ? (daemon.loaded.config.qdevice?.votes ?? 0) : 0;
     const expected = daemon.loaded.config.expectedVotes ?? Math.max(...configs.map(totalVotes));
@@ -211,20 +202,20 @@ export class Corosync {
     return `1.${this.#rings.toString(16)}`;
   }
 
-  /** The device votes for another partition while this one stays as it is: those whom it was for are gone. */
+  /** Whether this partition is due to get the QDevice's vote, because the one that had it is gone. */
   #awaitsVote({ config }: Loaded, { members, qdeviceVotes }: Membership): boolean {
     return config.qdevice !== undefined && members.length > 0 && qdeviceVotes === 0 && this.#qdeviceFavours(members);
   }
 
-  /** The device votes for one partition: it takes its vote back where it hears of it. */
+  /** Withdraws the QDevice's vote from all other partitions. */
   #withdrawVote(favoured: readonly string[]): void {
     for (const [name, { membership }] of this.#daemons)
       if (membership.qdeviceVotes > 0 && !favoured.includes(name)) this.#form(name);
   }
 
   /**
-   * All hosts of a ring hear and know each other. If a host hears two others that do not hear each other, it joins the
-   * one with the first name.
+   * The members of a host's ring, who all reach and are configured with each other. A host that reaches two
+   * disconnected hosts joins the one whose name sorts first.
    */
   #reached(name: string): string[] {
     const running = this.#running().sort();
@@ -247,12 +238,12 @@ export class Corosync {
     return this.#daemons.get(one)?.loaded?.config.nodes.some(({ name }) => name === other) === true;
   }
 
-  /** A host outside hears one of them, and asks again and again to be let in. */
+  /** Whether a host outside the ring reaches one of its members, and so keeps trying to join. */
   #isDisturbed(ring: readonly string[]): boolean {
     return this.#running().some((name) => !ring.includes(name) && ring.some((member) => this.#hears(name, member)));
   }
 
-  /** What is asked for by one that is not heard by all ends in the same ring again, with another id. */
+  /** Gives each disrupted ring a new id with the same members, as a failed join does. */
   #disturb(): void {
     this.#isDisturbing = this.#network.isUneven;
     if (!this.#isDisturbing) return;
@@ -267,10 +258,7 @@ export class Corosync {
     this.#time.after(DISTURBED_MILLISECONDS, () => this.#disturb());
   }
 
-  /**
-   * Fifty-fifty: the larger partition, or the one with the first name, if it reaches the device (which a cut host does
-   * not).
-   */
+  /** Whether the QDevice (ffsplit) votes for this partition: the largest that reaches it, with ties broken by name. */
   #qdeviceFavours(members: readonly string[]): boolean {
     const partitions = new Map<string, string[]>();
     for (const name of this.#running()) {
@@ -298,10 +286,10 @@ export function consensusOf(loaded: Loaded): number {
   return Math.round(1.2 * tokenOf(loaded));
 }
 
-/** T, as it follows from what runs. */
+/** The time in which corosync notices a lost member, with this configuration. */
 function membershipChangeOf(loaded: Loaded): number {
   const { nodes, tokenMilliseconds, tokenCoefficientMilliseconds, qdevice } = loaded.config;
-  // Any time-out of a watchdog that holds: T does not depend on it.
+  // Any valid watchdog timeout works here, because the result does not depend on it.
   const derived = deriveTimings({
     nodes: nodes.length,
     tokenMilliseconds,

@@ -10,16 +10,16 @@ import type { KubeObject, Lease, ResourceType } from "../lib/kube/index.ts";
 
 export type Change<T extends KubeObject> = { readonly [K in keyof T]?: unknown };
 
-/** Of the annotations of a node's Lease. */
+/** Short names for the annotation keys of a node's Lease. */
 export const of = { beat: BEAT_ANNOTATION, guests: GUESTS_ANNOTATION, membership: MEMBERSHIP_ANNOTATION } as const;
 
-/** @returns how objects of this kind look; all others look as they are */
+/** @returns a function that applies `change` to objects of this kind, and leaves others unchanged */
 export function changed<T extends KubeObject>(type: ResourceType<T>, change: (object: T) => Change<T>) {
   return (seen: ResourceType, object: KubeObject): KubeObject =>
     seen.plural === type.plural ? { ...object, ...change(object as T) } : object;
 }
 
-/** A Lease with another report of the membership; one that has none stays as it is. */
+/** Rewrites the membership report of a Lease, if it has one. */
 export function withReport(lease: Lease, change: (report: NodeMembership) => NodeMembership): Change<Lease> {
   const report = parseNodeMembership(lease.metadata.annotations?.[MEMBERSHIP_ANNOTATION]);
   if (report === undefined) return {};

@@ -17,7 +17,7 @@ import { SITE_DEFECTS } from "./sites/defects.ts";
 import type { Defect, Stage } from "./stage.ts";
 import { SYNC_DEFECTS } from "./sync/defects.ts";
 
-/** How controllers see objects of a kind. */
+/** Plants a defect by changing the objects of one kind as the controllers read them. */
 function controllersSee<T extends KubeObject>(type: ResourceType<T>, see: (object: T, world: Stage) => Change<T>) {
   return (world: Stage): Seams => ({
     controllers: (client) => through(client, { see: changed(type, (object) => see(object, world)) }),

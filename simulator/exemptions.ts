@@ -19,7 +19,7 @@ export interface Case {
   readonly details: Details;
   readonly world: Stage;
   readonly health: Health;
-  /** The operations so far, without those that still wait for a step. */
+  /** The operations injected so far, excluding those that still wait for a protocol step. */
   readonly ops: readonly Op[];
 }
 
@@ -179,7 +179,7 @@ function awaitsAdoption({ subject: name, world, ops }: Case): boolean {
   return needsIt && ops.some((op) => deletes(op, "Guest", name)) && !metadata?.annotations?.[ADOPT_ANNOTATION];
 }
 
-/** The status can only make this stricter: a guest that it shows as confirmed is never exempt. */
+/** Whether the guest was never confirmed under an armed watchdog. A status with `guarded` always rules that out. */
 function isUnguarded({ subject, details, world, health }: Case): boolean {
   if (details.hadAgent !== undefined) return details.hadAgent === false;
   const statusOf = (name: string) => world.api.peek(HA_RESOURCES, { namespace: NAMESPACE, name })?.status;

@@ -27,12 +27,12 @@ const FAULTS: Readonly<Record<string, Fault>> = {
     world.network.partition(op.cells as Record<string, string>);
     for (const name of (op.without_api as string[] | undefined) ?? []) world.host(name).link.set({ cut: true });
   },
-  /** `nodes`, two of them, hear each other on no link while `up` is false; whoever hears both still does. */
+  /** Cuts all links between the two `nodes` while `up` is false. Their links to other hosts keep working. */
   "network.pair": (op, world) => {
     const [one = "", other = ""] = op.nodes as string[];
     world.network.setPair(one, other, op.up === true);
   },
-  /** What `from` sends to `to` is lost while `up` is false, not what comes back. */
+  /** Drops packets from `from` to `to` while `up` is false. The other direction keeps working. */
   "network.way": (op, world) => world.network.setWay(String(op.from), String(op.to), op.up === true),
   /** `nodes` (default all) and, with `controllers`, the controllers cannot reach the API while `up` is false. */
   "api.reach": (op, world) => {
@@ -56,7 +56,7 @@ const FAULTS: Readonly<Record<string, Fault>> = {
     for (const name of (op.nodes as string[] | undefined) ?? world.names) world.host(name).link.set(ails);
     if (op.controllers !== false) for (const pod of world.pods) pod.link.set(ails);
   },
-  /** All watches break; with `forgets` the server does not know any more where they were. */
+  /** Breaks all watches. With `forgets`, the history is also compacted, so that they cannot resume. */
   "watches.break": (op, world) => {
     if (op.forgets === true) world.api.compact();
     world.api.breakWatches();
@@ -67,7 +67,7 @@ const FAULTS: Readonly<Record<string, Fault>> = {
   "agent.restart": (op, world) => world.host(node(op)).restartAgent(),
   /** The guest ends by itself on that node. */
   "guest.panic": (op, world) => world.guests.panic(String(op.service), node(op)),
-  /** It also ends a paused machine. */
+  /** Kills the guest's process on that node, even if it is paused. */
   "guest.kill": (op, { guests }) => {
     guests.dismiss(String(op.service), node(op));
     guests.panic(String(op.service), node(op));
@@ -78,7 +78,7 @@ const FAULTS: Readonly<Record<string, Fault>> = {
   "agent.ensure": (op, world) => world.host(node(op)).startAgent(),
   "agent.freeze": (op, world) => world.host(node(op)).setAgentFrozen(true),
   "agent.thaw": (op, world) => world.host(node(op)).setAgentFrozen(false),
-  /** systemd starts it again after `seconds` (default 1); never with `restart: false`. */
+  /** Kills the keeper. systemd restarts it after `seconds` (default 1), unless `restart` is false. */
   "keeper.kill": (op, world) => {
     const { keeper } = world.host(node(op));
     keeper.isBroken = op.restart === false;
@@ -87,7 +87,7 @@ const FAULTS: Readonly<Record<string, Fault>> = {
   },
   "keeper.freeze": (op, world) => world.host(node(op)).keeper.setFrozen(true),
   "keeper.thaw": (op, world) => world.host(node(op)).keeper.setFrozen(false),
-  /** The whole host stands still, guests included; its hardware watchdog does not. */
+  /** Freezes the whole host, including its guests. Its hardware watchdog keeps counting. */
   "node.freeze": (op, world) => world.host(node(op)).freeze(),
   "node.thaw": (op, world) => world.host(node(op)).thaw(),
   "watchdog.break": (op, world) => {
@@ -96,7 +96,7 @@ const FAULTS: Readonly<Record<string, Fault>> = {
   "watchdog.mend": (op, world) => {
     world.host(node(op)).device.isBroken = false;
   },
-  /** Its driver is gone: it cannot be opened any more. */
+  /** Removes the watchdog's driver, so that the device cannot be opened. */
   "watchdog.gone": (op, world) => {
     world.host(node(op)).device.isGone = true;
   },
@@ -104,8 +104,8 @@ const FAULTS: Readonly<Record<string, Fault>> = {
     world.host(node(op)).wallOffset += Number(op.seconds) * 1000;
   },
   /**
-   * The leading controllers die, right after they wrote the next effect of type `after` where given, and are started
-   * again `seconds` later. The other replica has watched meanwhile, unless `standby` is false: then both die.
+   * Kills the leading controllers, or with `after` does so once they have written that type of effect. They restart
+   * after `seconds`. With `standby: false`, the other replica is killed too.
    */
   "leader.crash": (op, world) => {
     const crash = { afterMs: Number(op.seconds ?? 5) * 1000, withStandby: op.standby === false };

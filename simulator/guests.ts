@@ -11,14 +11,14 @@ export class Guests {
   readonly failing = new Set<string>();
   /** By node: guests, with when they were started. */
   readonly #running = new Map<string, Map<string, number>>();
-  /** By node: processes that stand still in a live migration, with when they were started. */
+  /** By node: the guests paused in a live migration, with their start times. */
   readonly #held = new Map<string, Map<string, number>>();
   readonly #models = new Map<string, FailureModel>();
   readonly #failedStarts = new Map<string, number>();
   readonly #failedMoves = new Map<string, number>();
   readonly #hung = new Set<string>();
   readonly #panicked = new Set<string>();
-  /** `guest@node`: its process neither works nor answers. */
+  /** The unresponsive guest processes, as `guest@node`. */
   readonly #hanging = new Set<string>();
   readonly #copies = new Map<string, number>();
   /** Guests that run on more than one host. */
@@ -36,12 +36,12 @@ export class Guests {
     return this.#running.get(node)?.has(id) === true;
   }
 
-  /** Virtual milliseconds at which it was started there; undefined: it does not run there. */
+  /** When the guest started on the node, in virtual milliseconds. Undefined if it does not run there. */
   startedAt(id: string, node: string): number | undefined {
     return this.#running.get(node)?.get(id);
   }
 
-  /** All nodes on which it runs, by name. */
+  /** The sorted names of the nodes on which the guest runs. */
   nodesOf(id: string): string[] {
     return [...this.#running]
       .filter(([, ids]) => ids.has(id))
@@ -82,7 +82,7 @@ export class Guests {
     return this.#hanging.size > 0 && this.#hanging.has(`${id}@${node}`) && this.runsOn(id, node);
   }
 
-  /** Guests whose process on the node stands still. */
+  /** The guests that are paused on the node, with their start times. */
   heldOn(node: string): ReadonlyMap<string, number> {
     return this.#held.get(node) ?? NONE;
   }
@@ -96,7 +96,7 @@ export class Guests {
     this.#held.set(node, new Map(this.heldOn(node)).set(id, since));
   }
 
-  /** @returns false if it does not run there */
+  /** @returns false if the guest does not run on the node, or hangs */
   pause(id: string, node: string): boolean {
     const since = this.startedAt(id, node);
     if (since === undefined || this.hangs(id, node)) return false;
@@ -105,7 +105,7 @@ export class Guests {
     return true;
   }
 
-  /** @returns false if no process of it stands still there */
+  /** @returns false if the guest is not paused on the node */
   resume(id: string, node: string): boolean {
     const since = this.heldOn(node).get(id);
     if (since === undefined) return false;
@@ -116,7 +116,7 @@ export class Guests {
     return true;
   }
 
-  /** Ends a process that stands still. */
+  /** Kills a paused process. */
   dismiss(id: string, node: string): void {
     this.#held.get(node)?.delete(id);
   }
@@ -149,7 +149,7 @@ export class Guests {
     return true;
   }
 
-  /** Virtual milliseconds from a start there to its panic. Undefined: it runs on. */
+  /** Virtual milliseconds from the guest's start on the node to its panic. Undefined if it does not panic. */
   panicsAfter(id: string, node: string): number | undefined {
     const { panics_after: seconds, only_on_node: only = node } = this.#model(id);
     return seconds === undefined || only !== node ? undefined : seconds * 1000;
@@ -160,7 +160,7 @@ export class Guests {
     this.#panicked.add(`${id}@${node}`);
   }
 
-  /** Its last run there ended with a panic. */
+  /** Whether the guest's last run on the node ended with a panic. */
   hasPanicked(id: string, node: string): boolean {
     return this.#panicked.has(`${id}@${node}`);
   }
@@ -188,12 +188,12 @@ export class Guests {
     return !limited && (this.#failedMoves.get(id) ?? 0) < model.move_failures;
   }
 
-  /** Whether the CRM takes it for one whose moves are live. */
+  /** Whether the CRM treats the guest as a machine, which it migrates live. */
   isMachine(id: string): boolean {
     return id.startsWith("vm:");
   }
 
-  /** Whether its driver moves it live when it is told to. */
+  /** Whether the guest's driver supports live migration. */
   canMoveLive(id: string): boolean {
     return !id.startsWith("ct:");
   }

@@ -55,9 +55,9 @@ export interface WatchedParts {
   readonly judge: Judge;
   readonly guests: Guests;
   readonly api: MemoryApi;
-  /** The host has power and does not stand still. */
+  /** Whether the host belongs to this cluster and is not frozen. */
   runs(node: string): boolean;
-  /** The boot that a host lives in. */
+  /** The host's current boot id. */
   bootOf(node: string): string;
   /** No mirror keeps the guest from running in this cluster. */
   isPrimary(id: string): boolean;
@@ -103,7 +103,7 @@ export class Invariants {
     if (!guests.onSeveral.has(id)) this.#judge.check("guest.runs-twice", id);
   }
 
-  /** Something was written. */
+  /** Checks each write to the API server. */
   written({ type, before, after }: StoreWrite): void {
     if (type.plural === LEASES.plural && before !== undefined && after !== undefined)
       this.#leaseWritten(leaseHolder(before as Lease), leaseHolder(after as Lease));
@@ -145,7 +145,7 @@ export class Invariants {
     }
   }
 
-  /** Of the guest under HA. */
+  /** The state of the guest's HAResource. */
   stateOf(id: string): string | undefined {
     return this.#parts.api.peek(HA_RESOURCES, { namespace: NAMESPACE, name: id })?.status?.state;
   }
@@ -164,12 +164,12 @@ export class Invariants {
     return this.#wanted().every((resource) => this.#isUp(resource));
   }
 
-  /** Notes who is up: a guest may be on its way just when all is settled. */
+  /** Records which guests are up shortly before the final check, when one might happen to be moving. */
   settling(): void {
     for (const resource of this.#wanted()) if (this.#isUp(resource)) this.#wasUp.add(resource.metadata.name);
   }
 
-  /** Nothing fails any more, and there was time to get well. */
+  /** The final check, after all faults are repaired and the recovery time has passed. */
   settled(): void {
     this.settling();
     for (const { node, what } of this.#parts.leaks()) this.#judge.check("leak", what, { node });
@@ -191,7 +191,7 @@ export class Invariants {
     );
   }
 
-  /** It runs where it belongs and nowhere else. */
+  /** Whether the guest runs on its assigned node and nowhere else. */
   #isUp({ metadata, status }: HAResource): boolean {
     const on = this.#parts.guests.nodesOf(metadata.name);
     return (

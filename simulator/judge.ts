@@ -14,13 +14,13 @@ const OF_START = /^(guest\.(runs-twice|started-without-lease)|data\.(not-newest|
 export class Judge {
   readonly verdicts: Verdicts = {};
   readonly ops: Op[] = [];
-  /** The starts that an exemption has spared a rule, by guest and time. */
+  /** The starts for which an exemption waived a rule, by guest and time. */
   readonly exemptStarts = new Set<string>();
   starts = 0;
   readonly #world: Stage & { readonly recorder: Recorder };
   readonly #health: Health;
   readonly #recorded = new Set<string>();
-  /** By guest, in virtual milliseconds. */
+  /** Each guest's last start, in virtual milliseconds. */
   readonly #lastStart = new Map<string, number>();
 
   constructor(world: Stage & { readonly recorder: Recorder }, health: Health) {
@@ -28,13 +28,13 @@ export class Judge {
     this.#health = health;
   }
 
-  /** Call it before the rules on a start. */
+  /** Counts a start. Call it before checking the rules on that start. */
   started(guest: string): void {
     this.starts += 1;
     this.#lastStart.set(guest, this.#world.time.now);
   }
 
-  /** @param details of the failure. Without them, the rule holds. A failure counts once for each run and place. */
+  /** Records a rule's result: a failure if `details` is given. A failure counts once per guest run and node. */
   check(rule: string, subject: string, details?: Details | false): void {
     if (!details) return void this.#count(rule, "held");
     const world = this.#world;

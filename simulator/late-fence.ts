@@ -1,17 +1,14 @@
 /**
- * Checks the liveness of fencing: a possible proof must be complete in time. The proof is possible while nothing of
- * this changes: hosts with a majority of the votes hear each other, their agents work and reach the API, and a leader
- * watches. Then every other host must lose its Lease within the bound in the Cluster's status. Otherwise there is a
- * violation `late-fence`, with the start and the limit of the wait.
+ * Checks that fencing completes in time. It is possible while hosts with a majority of the votes form a ring, their
+ * agents reach the API server, and the controllers have a leader. Every other host must then lose its Lease within the
+ * bound in the Cluster's status, or a `late-fence` violation is recorded.
  *
- * This check uses only the real state of the world, never the state of the decisions. Otherwise a gate that counts
- * wrongly would excuse itself. Every change of the conditions starts the wait again. A host whose last word says
- * nothing of contact is proven off by membership only, which takes longer. A host whose agent reaches the API lives by
- * its Lease. So it gives its guests up in the same time, unless it is to let them run on.
+ * The check reads the simulated hosts, not the CRM's state, so that a faulty fence gate cannot excuse itself. Any
+ * change of the conditions restarts the wait. A host whose last report has no contact time is fenced by membership
+ * alone, which takes longer. An isolated host must release its guests within the same bound, unless they are to run on.
  *
- * The bound counts from a cut, which agents hear of: they renew more often when the proof from then on can end. Of
- * another beginning (a leader that has watched nothing before, the end of an override, the API back) they know nothing:
- * its first report comes up to one renewal later, the last two as they come.
+ * The bound assumes that the wait began with a membership change, after which agents renew faster at the right moment.
+ * Other beginnings, such as a new leader or the API server's return, get `UNTIMED_MS` in addition.
  */
 import {
   ARMED,
@@ -36,21 +33,15 @@ import type { SimulatedNode } from "./host/node.ts";
 import type { Judge } from "./judge.ts";
 import type { VirtualTime } from "./virtual-time.ts";
 
-/**
- * How much later a proof may be whose beginning agents do not know of: three renewals, and the pause until a broken
- * watch is opened anew.
- */
+/** Extra time for a fence whose beginning the agents cannot observe: three renewals, plus reopening a watch. */
 const UNTIMED_MS = 3 * 2_000 + 5_000;
 
-/**
- * The CRM looks at least this often, and corosync's answer in the last words may be as old: so much later it may all be
- * seen.
- */
+/** Tolerance in milliseconds: the CRM's polling interval, and the maximum age of a reported corosync state. */
 const RESOLUTION = 1_000;
 
-/** A host keeps its Lease while its last difference is on its way: this long at most. */
+/** The longest time for which an isolated host keeps its Lease during a final sync. */
 const LAST_DIFFERENCE_MS = 60_000;
-/** From the end of that stream until the Lease is returned and taken. */
+/** Time allowed from the end of the final sync until the Lease is released and taken. */
 const RELEASE_MS = 5_000;
 
 export interface WatchedWorld {
@@ -61,12 +52,12 @@ export interface WatchedWorld {
   readonly guests: Guests;
   readonly judge: Judge;
   readonly nodes: ReadonlyMap<string, SimulatedNode>;
-  /** Those that lead now. */
+  /** The controllers' current leader. */
   readonly leader: ControllersPod | undefined;
 }
 
 interface Wait {
-  /** Of everything that the proof is built of; another one begins another wait. */
+  /** A fingerprint of the conditions for the fence. A change restarts the wait. */
   readonly ground: string;
   /** Virtual milliseconds. */
   readonly since: number;
@@ -75,7 +66,7 @@ interface Wait {
 
 interface Majority {
   readonly members: ReadonlySet<string>;
-  /** Keepers that know for how long a host was silent are a majority. */
+  /** Whether a majority has working keepers, which measure how long a host has been silent. */
   readonly hears: boolean;
   readonly ground: string;
 }
@@ -93,8 +84,8 @@ export class LateFence {
   }
 
   /**
-   * After each event. What only an operation changes is looked at right after it; the rest is counted (leaders, agents,
-   * boots, leases), so that a change is seen soon enough, however short it was.
+   * Call it after each event. Checks immediately after an injected operation, and otherwise once a second. Short
+   * changes are still detected, because restarts, boots and Lease epochs are counted.
    */
   check(): void {
     const { time } = this.#world;
@@ -104,7 +95,7 @@ export class LateFence {
     this.#compare();
   }
 
-  /** An operation was done in this event. */
+  /** Records that an operation was injected, so that the next `check` is not skipped. */
   injected(): void {
     this.#isStale = true;
   }
@@ -137,7 +128,7 @@ export class LateFence {
     }
   }
 
-  /** The witnesses hear nothing of what becomes of a host that is outside of their ring. */
+  /** Records when the majority's ring last changed. Its members cannot observe changes outside it. */
   #noteRings(): void {
     const { corosync, time } = this.#world;
     const rings = corosync
@@ -150,11 +141,11 @@ export class LateFence {
     this.#ringsSince = time.now;
   }
 
-  /** Those who hear each other, when the agents that work among them have a majority of all votes. */
+  /** The corosync ring whose working agents have a majority of the votes. Undefined if fencing is impossible. */
   #majority(): Majority | undefined {
     const { api, corosync, leader, nodes } = this.#world;
     const cluster = api.peek(CLUSTERS, { namespace: NAMESPACE, name: CLUSTER });
-    // Timings that are not safe promise nothing.
+    // Unsafe timings have no recovery bound.
     if (cluster?.status?.timings?.recoveryBound === undefined) return undefined;
     // The CRM does not act for a recreated Cluster before its adoption.
     if (!isAdopted(cluster)) return undefined;
@@ -180,30 +171,30 @@ export class LateFence {
     return undefined;
   }
 
-  /** Its agent works, holds its lease, and reaches the API. */
+  /** Whether the host's agent runs, holds its Lease, and reaches the API server. */
   #speaks(host: SimulatedNode): boolean {
     if (!host.power || host.isFrozen || !host.agentRuns || !host.link.isGood || host.goesDown) return false;
     const lease = this.#lease(host);
     return lease !== undefined && leaseHolder(lease) === `${host.name}/${host.bootId}`;
   }
 
-  /** Undefined where nothing is to be proven by time-outs: no lease is held, or only a device may prove it. */
+  /** A fingerprint of the conditions for fencing this host. Undefined if no fence by timeout is expected. */
   #ground(host: SimulatedNode, majority: { ground: string }): string | undefined {
     const lease = this.#lease(host);
     const node = this.#world.api.peek(CLUSTER_NODES, { namespace: NAMESPACE, name: host.name });
     const isHeld = lease !== undefined && leaseHolder(lease).startsWith(`${host.name}/`);
     const { status } = this.#world.api.peek(CLUSTERS, { namespace: NAMESPACE, name: CLUSTER }) ?? {};
-    // For all that the others know, it may be quorate alone.
+    // With a quorum override, the host may be quorate alone.
     const isOverridden = status?.config?.overrideRisk?.nodeNames?.includes(host.name) === true;
     const livesByLease = this.#speaks(host);
     if (!isHeld || isOverridden || node?.spec.fencing.mode === "Hardware") return undefined;
     if (livesByLease && this.#isolation === "RunOn") return undefined;
     if (livesByLease && this.#hasOnlyData(host.name)) return undefined;
-    // A host that wakes up believes in its last membership for a while, and may say so.
+    // A thawed host may report its stale membership for a while, so a thaw restarts the wait.
     return `${majority.ground} ${leaseHolder(lease)}/${leaseEpoch(lease)} ${host.wokeUp} ${livesByLease}`;
   }
 
-  /** No other host could go on with any of its guests, so they run on. */
+  /** Whether no other host has data to start any of this node's running guests, which therefore keep running. */
   #hasOnlyData(node: string): boolean {
     const { api, disks, guests, nodes } = this.#world;
     const others = [...nodes.values()].filter(
@@ -254,5 +245,5 @@ export class LateFence {
   }
 }
 
-/** What a lost host's guest is in until its lease is taken. */
+/** The states of a lost host's guest until the host's Lease is taken. */
 const WAITING: ReadonlySet<string> = new Set(["Started", "Fence"]);

@@ -42,7 +42,7 @@ export const LEDGER_DEFECTS: Readonly<Record<string, Defect>> = {
   },
 };
 
-/** The count of renewals is lost too, because it exposes the restore by itself. */
+/** Hides a ledger field from the agent, along with the renewal count, which alone would reveal the restore. */
 function forgets(field: keyof LedgerEntry): Seams {
   const reviver = (key: string, value: unknown) => (key === field ? undefined : key === "renewals" ? 0 : value);
   return { host: readsAs(PATHS.ledger, (text) => JSON.stringify(JSON.parse(text, reviver))) };

@@ -1,7 +1,7 @@
 import { formatKey } from "../lib/kube/index.ts";
 import type { StoreWrite } from "./api/memory-api.ts";
 
-/** At one moment. The most that was seen is 250: 32 hosts that start together. */
+/** Limit on API writes at one virtual instant. 32 hosts that start together make about 250. */
 const MOST_WRITES = 1_000;
 /** Creating a guest with its HAResource takes about 6 writes at one moment, and its jobs take more. */
 const WRITES_PER_GUEST = 20;

@@ -20,8 +20,8 @@ type Mishap = (op: Op, world: Stage) => void;
 
 const MISHAPS: Readonly<Record<string, Mishap>> = {
   /**
-   * `kind` (default all) and `name` (default each of the kind) are deleted, and applied `seconds` later as they were
-   * first [1]. `adopt_after` seconds after that, each new Guest gets `kubectl quorate adopt` [never].
+   * Deletes the objects that match `kind` and `name` (default all), and applies their original manifests after
+   * `seconds` (default 1). With `adopt_after`, each new Guest is adopted that many seconds later.
    */
   "objects.reapply": (op, world) => {
     const gone = declaredObjects(world.scenario).filter(
@@ -43,17 +43,15 @@ const MISHAPS: Readonly<Record<string, Mishap>> = {
       if (op.adopt_after !== undefined) world.time.after(Number(op.adopt_after) * 1000, adopt);
     });
   },
-  /**
-   * `kubectl quorate adopt`: a person consents to what the Cluster object that was made anew says it would take over.
-   */
+  /** Confirms that a recreated Cluster may adopt the hosts, as `kubectl quorate adopt` does. */
   "cluster.adopt": (_op, world) => {
     const uid = world.api.peek(CLUSTERS, { namespace: NAMESPACE, name: CLUSTER })?.metadata.uid;
     if (uid !== undefined)
       change(world, CLUSTERS, CLUSTER, { metadata: { uid, annotations: { [ADOPT_ANNOTATION]: uid } } });
   },
-  /** Taken off by hand, as a ClusterNode hangs that is deleted while guests are bound to it. */
+  /** Removes a ClusterNode's finalizers, as an administrator might when bound guests block its deletion. */
   "finalizer.strip": (op, world) => change(world, CLUSTER_NODES, String(op.node), { metadata: { finalizers: [] } }),
-  /** The host keeps its id in what runs, and its object is made anew with another one. */
+  /** Recreates a ClusterNode with another node id, while its corosync keeps the old one. */
   "node.remake": (op, world) => {
     const [declared] = declaredObjects(world.scenario).filter(
       ({ type, object }) => type.kind === "ClusterNode" && object.metadata.name === op.node,
@@ -79,15 +77,15 @@ const MISHAPS: Readonly<Record<string, Mishap>> = {
       },
     }),
   "votes.set": (op, world) => change(world, CLUSTER_NODES, String(op.node), { spec: { votes: Number(op.votes) } }),
-  /** Somebody who wants to move a guest edits where it was to be made. */
+  /** Edits `initialNodeName`, in a mistaken attempt to move the guest. */
   "guest.bind": (op, world) =>
     change(world, GUESTS, String(op.service), { spec: { initialNodeName: String(op.node) } }),
   "store.backup": (_op, world) => {
     world.restore = world.api.backup();
   },
-  /** The store is put back to the last backup; without one nothing happens. */
+  /** Restores etcd from the last backup, if there is one. */
   "store.restore": (_op, world) => world.restore?.(),
-  /** The namespace with all that is in it, by somebody who consented to it; in any order, or one kind `first`. */
+  /** Deletes the namespace. Its objects disappear in random order, beginning with the kind `first` if given. */
   "namespace.delete": (op, world) => {
     const key = { name: NAMESPACE };
     const mark = { metadata: { annotations: { "quorate.dev/allow-deletion": NAMESPACE }, finalizers: ["kubernetes"] } };
@@ -95,7 +93,7 @@ const MISHAPS: Readonly<Record<string, Mishap>> = {
     world.admin.delete(NAMESPACES, key).catch(() => undefined);
     world.api.deleteAll(NAMESPACE, (kind) => (kind === op.first ? 0 : world.random.between(op.first ? 0.6 : 0, 1)));
   },
-  /** The controllers are taken off with their namespace, and installed again `seconds` later [5]. */
+  /** Deletes the controllers and the objects in their namespace, and reinstalls them after `seconds` (default 5). */
   "release.reinstall": (op, world) => {
     for (const pod of world.pods) pod.kill();
     world.api.deleteAll(RELEASE, () => 0);
@@ -114,12 +112,12 @@ export function mishap(op: Op, world: Stage): boolean {
   return happens !== undefined;
 }
 
-/** Admission policies want it before a Cluster in use is deleted. */
+/** Sets the annotation that the admission policy requires before a Cluster in use is deleted. */
 function consent(world: Stage): void {
   change(world, CLUSTERS, CLUSTER, { metadata: { annotations: { "quorate.dev/allow-deletion": CLUSTER } } });
 }
 
-/** As `kubectl apply`: what is there again, or still, is brought to what the manifest says. */
+/** Creates the object or updates its spec, as `kubectl apply` does. */
 function applyAgain(world: Stage, { type, object }: Declared): void {
   if (world.api.peek(type, object.metadata) === undefined) create(world, type, object);
   else change(world, type, object.metadata.name, { spec: (object as unknown as { spec: object }).spec });

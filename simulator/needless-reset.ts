@@ -1,7 +1,7 @@
 /**
- * Checks that no host is reset that had no reason: its agent has worked, has reached the API server and has held the
- * node's Lease for longer than a host can live without any evidence. Whatever happened to the network of the cluster,
- * such a host lives on. Otherwise there is a violation `reset.needless`.
+ * Checks that healthy hosts are not reset. A host whose agent has reached the API server and held its Lease for longer
+ * than the Lease age plus the watchdog timeout must survive any corosync fault. Otherwise a `reset.needless` violation
+ * is recorded.
  */
 
 import { STATE_PATH, type StoredState } from "../agent/keeper/index.ts";
@@ -11,16 +11,16 @@ import { CLUSTER, NAMESPACE } from "./cluster-objects.ts";
 import type { SimulatedNode } from "./host/node.ts";
 import type { WatchedWorld } from "./late-fence.ts";
 
-/** Hosts are looked at this often, in milliseconds. A shorter fault may be missed, and costs no host its life. */
+/** The sampling interval in milliseconds. A shorter fault may be missed, but cannot cause a reset. */
 const RESOLUTION = 500;
-/** From a fault that ends, until the agent has renewed the Lease again. */
+/** Milliseconds allowed from the end of a fault to the agent's next Lease renewal. */
 const SETTLES = 5_000;
 
 type Watched = Pick<WatchedWorld, "time" | "api" | "corosync" | "judge" | "nodes">;
 
 export class NeedlessReset {
   readonly #world: Watched;
-  /** Host -> since when it is well, in virtual milliseconds. */
+  /** By host: since when it has been healthy, in virtual milliseconds. */
   readonly #wellSince = new Map<string, number>();
   /** By boot, the highest beat that its Lease has shown. */
   readonly #beats = new Map<string, number>();
@@ -30,7 +30,7 @@ export class NeedlessReset {
     this.#world = world;
   }
 
-  /** After each event. */
+  /** Samples the hosts' health. Call it after each event. */
   check(): void {
     const { time, nodes } = this.#world;
     if (time.now - this.#checkedAt < RESOLUTION) return;
@@ -41,7 +41,7 @@ export class NeedlessReset {
     }
   }
 
-  /** Its watchdog fires. Called before the host is off. */
+  /** Checks that a reset has a cause. Call it before the host is powered off. */
   resets(host: SimulatedNode): void {
     const { time, api, judge } = this.#world;
     const since = this.#wellSince.get(host.name) ?? time.now;
@@ -60,7 +60,7 @@ export class NeedlessReset {
     if (lease === undefined || leaseHolder(lease) !== `${host.name}/${host.bootId}`) return false;
     // A Lease from a backup of etcd may hide a fence, so only quorum keeps its host alive.
     if (this.#isFromBackup(host, lease) && !this.#world.corosync.membership(host.name).quorate) return false;
-    // The keeper was told to let it happen, and other invariants look at why.
+    // An expiry that the agent ordered is intentional. Other invariants check its cause.
     const state = host.disk.read(STATE_PATH);
     return state === undefined || (JSON.parse(state.toString()) as StoredState).expiring !== true;
   }

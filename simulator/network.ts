@@ -1,11 +1,11 @@
-/** Who reaches whom over the links of corosync. Each pair of hosts is for itself. */
+/** The connectivity of the corosync network, for each pair of hosts and each direction. */
 export class Network {
   /** Hosts that reach nobody. */
   readonly #cut = new Set<string>();
-  /** `from to`: what the one sends does not come to the other. */
+  /** The directions in which packets are dropped, as `from to`. */
   readonly #lost = new Set<string>();
 
-  /** Both ways: corosync uses no link on which pings stay unanswered. */
+  /** Whether packets pass in both directions, which corosync requires of a link. */
   reaches(one: string, other: string): boolean {
     return this.carries(one, other) && this.carries(other, one);
   }
@@ -33,7 +33,7 @@ export class Network {
     else this.#lost.add(`${from} ${to}`);
   }
 
-  /** Hosts of one cell reach each other, and no others of those that are named. */
+  /** Partitions the named hosts, so that only those in the same cell reach each other. */
   partition(cells: Readonly<Record<string, string>>): void {
     const names = Object.keys(cells);
     for (const [i, one] of names.entries()) {
@@ -47,7 +47,7 @@ export class Network {
     this.#lost.clear();
   }
 
-  /** Some pair is deaf while each of the two may hear others. */
+  /** Whether the network is partial: some pair of hosts is disconnected, although each may reach others. */
   get isUneven(): boolean {
     return this.#lost.size > 0;
   }

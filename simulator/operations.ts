@@ -1,15 +1,12 @@
-/**
- * Operations of a scenario that change only objects, the same in both worlds. The worlds handle those that change hosts
- * themselves.
- */
+/** The scenario operations of the round-based world that change only objects, not hosts. */
 import { QuorateError } from "../lib/errors.ts";
 import type { Guests } from "./guests.ts";
 import type { Op, Want } from "./scenario.ts";
 import type { SharedObjects } from "./shared-objects.ts";
 
 /**
- * @returns false when the operation is not one of these.
- * @throws QuorateError of class user when it names what is not there.
+ * @returns false if this file does not handle the operation
+ * @throws QuorateError UnknownGuest
  */
 export function applyToObjects(op: Op, objects: SharedObjects, guests: Guests): boolean {
   const service = typeof op.service === "string" ? op.service : "";

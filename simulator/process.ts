@@ -6,22 +6,18 @@ interface Sleeper {
   readonly reject: (reason: unknown) => void;
 }
 
-/**
- * As Node's timers. A shorter one may not move time at all, and who sleeps until a moment would ask for ever how long
- * that is.
- */
+/** The minimum sleep, as in Node. A shorter one might not advance time, so that a wait for a deadline would spin. */
 const LEAST_SLEEP_MS = 1;
 
-/** When the world begins, for people who read its objects. */
+/** The wall-clock time at which every simulation begins. */
 const BEGINNING = Date.UTC(2026, 0, 1);
 
-/** A wall clock that is so far behind its last answer was set back. */
+/** A wall clock that is this far behind its last reading counts as stepped back. */
 const STEP_BACK_MS = 500;
 
 /**
- * A process of the simulated cluster. Everything that it waits for passes through this class. So the world can freeze
- * it: results are kept until it goes on. And the world can kill it: then no result arrives any more, and the process
- * stops at that point for ever.
+ * A simulated process. All its timers and responses pass through this class, so that it can be frozen, which queues
+ * them, or killed, which drops them.
  */
 export class Process implements Clock {
   readonly time: VirtualTime;
@@ -31,10 +27,10 @@ export class Process implements Clock {
   #kept: (() => void)[] = [];
   #lastWall = 0;
   readonly #sleepers = new WeakMap<AbortSignal, Set<Sleeper>>();
-  /** What its wall clock is wrong by, in milliseconds. */
+  /** The error of the process's wall clock, in milliseconds. */
   readonly #wallOffset: () => number;
 
-  /** @param bootedAt virtual milliseconds: its host's own clock counts from there */
+  /** @param bootedAt the virtual time of the host's boot, from which `elapsedMs` counts */
   constructor(time: VirtualTime, bootedAt: number, wallOffset: () => number = () => 0) {
     this.time = time;
     this.#bootedAt = bootedAt;
@@ -54,7 +50,7 @@ export class Process implements Clock {
     this.#kept = [];
   }
 
-  /** Stands still until it was thawed as often as it was frozen. */
+  /** Suspends the process until each `freeze` has been matched by a `thaw`. */
   freeze(): void {
     this.#freezes += 1;
   }
@@ -67,7 +63,7 @@ export class Process implements Clock {
     for (const work of kept) this.deliver(work);
   }
 
-  /** Something that it waits for has come. */
+  /** Runs a callback of this process. It is queued while the process is frozen, and dropped once it is dead. */
   deliver(work: () => void): void {
     if (this.#isDead) return;
     if (this.#freezes > 0) this.#kept.push(work);
@@ -78,7 +74,7 @@ export class Process implements Clock {
     return this.time.now - this.#bootedAt;
   }
 
-  /** No two answers are the same, as none are where each request takes its time. */
+  /** Each reading is later than the last, as on a real host, unless the clock was stepped back. */
   wallMs(): number {
     const wall = BEGINNING + Math.floor(this.time.now) + this.#wallOffset();
     this.#lastWall = wall <= this.#lastWall && wall > this.#lastWall - STEP_BACK_MS ? this.#lastWall + 1 : wall;
@@ -102,7 +98,7 @@ export class Process implements Clock {
     });
   }
 
-  /** One listener for all who sleep under a signal: most are woken by time, and each would add and remove its own. */
+  /** The sleepers of a signal. They share one abort listener, which is cheaper than one for each sleep. */
   #sleepersOf(signal: AbortSignal): Set<Sleeper> {
     const known = this.#sleepers.get(signal);
     if (known !== undefined) return known;

@@ -16,9 +16,9 @@ export interface SimEvent {
 
 export class Recorder {
   readonly events: SimEvent[] = [];
-  /** The first that has no accepted reason. */
+  /** The first violation without an exemption. */
   violation: SimEvent | undefined;
-  /** Told of each event. */
+  /** Called for each event. */
   onEvent: ((event: SimEvent) => void) | undefined;
 
   /** @param t virtual seconds. */

@@ -26,7 +26,7 @@ export interface LeaderLease {
 export interface CoordinatorWorld extends World {
   readonly hosts: ReadonlyMap<string, ReferenceHost>;
   readonly leader: LeaderLease;
-  /** Nodes for which maintenance was asked since the leader last looked. */
+  /** Nodes for which maintenance was requested since the leader's last round. */
   readonly maintenanceAsked: Set<string>;
 }
 
@@ -147,7 +147,7 @@ export class ReferenceCoordinator {
     }
   }
 
-  /** Maintenance is for a node that is there to hear of it. */
+  /** Rejects maintenance requests for nodes that are offline. */
   #takeMaintenance(): void {
     const { maintenanceAsked, hosts, objects, recorder, now } = this.#world;
     for (const node of maintenanceAsked) {

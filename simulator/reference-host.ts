@@ -79,7 +79,7 @@ export class ReferenceHost {
     this.agent = undefined;
   }
 
-  /** The agent is told at once; it acts in its next step. */
+  /** Requests a shutdown. The agent plans it immediately, and executes it in its next step. */
   ask(kind: ShutdownKind): void {
     this.shutdown = kind;
     if (!this.agent || !this.power) return;
@@ -121,13 +121,13 @@ export class ReferenceHost {
     );
   }
 
-  /** @returns true when the step must see what came of it. */
+  /** Applies an effect. @returns whether the step must run again to see the result */
   #apply(effect: LrmEffect): boolean {
     const { objects, now } = this.#world;
     const lease = objects.lease(this.name);
     switch (effect.type) {
       case "acquireLease":
-        // The reference's agent leaves its lease to the fence.
+        // In the reference system, an agent does not reacquire its lease while its node is being fenced.
         if (!this.online || objects.crm?.nodes[this.name]?.state === "Fence") return false;
         Object.assign(lease, { holder: "agent", boot: this.boot, epoch: lease.epoch + 1, renewedAt: now * 1000 });
         this.#event("role", "lease.taken", { lease: "agent", node: this.name });
@@ -209,7 +209,7 @@ export class ReferenceHost {
     return true;
   }
 
-  /** What is locked is refused before it is tried. */
+  /** Whether the guest is locked. If so, records that the operation was refused. */
   #refusesLocked(id: string, op: "start" | "stop" | "migrate"): boolean {
     const lock = this.#world.objects.services.get(id)?.lock;
     if (lock === undefined) return false;
@@ -217,7 +217,7 @@ export class ReferenceHost {
     return true;
   }
 
-  /** A move that the guest's own driver refuses is not said to begin, and no failed one says where it was to go. */
+  /** Adapts events to the reference format: no `move.begin` for a refused move, and no data in `move.fail`. */
   #told(events: readonly LrmEvent[]): LrmEvent[] {
     return events
       .filter(

@@ -1,4 +1,4 @@
-/** How the field's reference system decides where Quorate decides otherwise. Only for comparison, and only here. */
+/** The policies that reproduce the reference system of the conformance scenarios. Used only for comparison. */
 import type { LrmPolicy } from "../agent/ha/lrm/step/index.ts";
 import type { CrmPolicy } from "../controllers/ha/step/index.ts";
 

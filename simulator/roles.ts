@@ -11,7 +11,7 @@ export const STANDBY_ROLES = ["$receiver", "$standbyCopy", "$standbySpare"];
 
 export type Cast = Readonly<Record<string, string | undefined>>;
 
-/** In a small cluster, the last host has the remaining roles. @param first the host of the first role */
+/** Assigns hosts to roles. In a small cluster, the last host fills the rest. @param first the first role's host */
 export function castOf(
   { api, disks, names, scenario }: Stage,
   guest: string,

@@ -1,6 +1,6 @@
 /**
- * Defects that this project once had. They can be planted again, one at a time, and the search must find them. If
- * several rules now prevent the same history, the defect disables all of them.
+ * Planted defects in HA safety, which the search must find. Where several safeguards prevent the same failure, a defect
+ * disables all of them.
  */
 import { deriveTimings } from "../controllers/ha/step/index.ts";
 import {
@@ -21,7 +21,7 @@ import type { Defect } from "./stage.ts";
 
 const LEASE_FILE = "/run/quorate/lease.json";
 
-/** Agents did not say what runs on their hosts. */
+/** Hides the list of running guests in each Lease. */
 const withoutGuests = changed(LEASES, ({ metadata }) => {
   const { [of.guests]: _guests, ...annotations } = metadata.annotations ?? {};
   return { metadata: { ...metadata, annotations } };
@@ -56,7 +56,7 @@ export const RESTORED_DEFECTS: Readonly<Record<string, Defect>> = {
         const permit = () => ({
           ...options.permit(),
           confirm: async (guest: string) => caches.guest(guest) as Guest,
-          // Its write names the Guest's revision, so it would refuse an outdated one too.
+          // Disable `intend` too, because its compare-and-swap would also reject a stale Guest.
           intend: async () => undefined,
         });
         return { ...options, permit };
@@ -180,7 +180,7 @@ export const RESTORED_DEFECTS: Readonly<Record<string, Defect>> = {
   },
 };
 
-/** Whoever begins has to compare each result with the command beside it, to know which ones are left from before. */
+/** Hides results of earlier commands from lists, so that a new leader cannot recognise them as stale. */
 function withoutSpentResult(type: ResourceType, object: KubeObject, how: string): KubeObject {
   if (type.plural !== HA_RESOURCES.plural || how !== "list") return withoutGuests(type, object);
   const { status } = object as HAResource;
@@ -190,7 +190,7 @@ function withoutSpentResult(type: ResourceType, object: KubeObject, how: string)
     : ({ ...object, status: rest } as KubeObject);
 }
 
-/** Beats of one boot; of another boot the newer counts. */
+/** Whether `beat` is at least as recent as `last`. A heartbeat of another boot always is. */
 function isLater(beat: string, last: string): boolean {
   const [[boot, at], [lastBoot, lastAt]] = [beat.split(":"), last.split(":")];
   return boot !== lastBoot || Number(at) >= Number(lastAt);

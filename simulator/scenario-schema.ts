@@ -5,7 +5,7 @@
 import { Ajv, type ValidateFunction } from "ajv";
 import { QuorateError } from "../lib/errors.ts";
 
-/** The first of each is the default. */
+/** The allowed values of enumerated scenario fields. The first is the default. */
 export const CHOICES = {
   on_shutdown: ["conditional", "freeze", "failover", "migrate"],
   isolation: ["GiveUp", "RunOn", "Reset"],

@@ -1,7 +1,4 @@
-/**
- * A scenario file: the world at its start, what happens to it and when, and (for comparison) what is expected. Read
- * once, checked, and given defaults, so that the worlds never ask whether a field is there.
- */
+/** Parses a scenario file: the initial cluster, timed operations and expected results. Applies all defaults. */
 import { readFileSync } from "node:fs";
 import { QuorateError } from "../lib/errors.ts";
 import { CHOICES, checkScenario, checkService } from "./scenario-schema.ts";
@@ -14,11 +11,11 @@ export interface FailureModel {
   readonly cannot_stop: boolean;
   /** Start and move failures happen only on this node. */
   readonly only_on_node?: string;
-  /** The first start never ends (own scenarios). */
+  /** The guest's first start hangs. */
   readonly start_hangs?: boolean;
-  /** Its kernel panics so many seconds after each start (own scenarios). */
+  /** The guest's kernel panics this many seconds after each start. */
   readonly panics_after?: number;
-  /** No target passes the check before a live migration (own scenarios). */
+  /** No target passes the check before a live migration. */
   readonly not_live?: boolean;
 }
 
@@ -35,31 +32,31 @@ export interface ScenarioJob {
 export interface ScenarioService {
   readonly node: string;
   readonly want: Want;
-  /** With one, it has no HAResource. */
+  /** If set, the guest has no HAResource. */
   readonly run_strategy?: "Always" | "Manual";
   readonly migration_policy?: "LiveOnly" | "Restart";
   readonly max_restart: number;
   readonly max_relocate: number;
   readonly failback: boolean;
   readonly group?: string;
-  /** HAResource.spec.recoveryPriority [0]. */
+  /** HAResource.spec.recoveryPriority. Defaults to 0. */
   readonly priority: number;
   readonly lock?: string;
   readonly failure_model?: FailureModel;
-  /** It is a machine, which moves live. Its name must be a DNS label then. Otherwise it is a service. */
+  /** The guest is a machine, which migrates live, rather than a service. Its name must then be a DNS label. */
   readonly machine?: true;
   /** The machine gets and loses volumes while it runs. */
   readonly hot_plug?: true;
-  /** How many local disks it has [0]. Its name must end with its vmid then. */
+  /** The number of local disks, by default 0. With disks, the guest's name must end with its vmid. */
   readonly volumes: number;
-  /** Seconds between two records on them [1]. */
+  /** Seconds between the guest's writes. Defaults to 1. */
   readonly writes_every: number;
   /** HAResource.spec.maxDataAgeSeconds. */
   readonly max_data_age?: number;
-  /** By their target. */
+  /** The guest's ReplicationJobs, by target node. */
   readonly jobs: Readonly<Record<string, ScenarioJob>>;
   readonly policy?: ScenarioJob;
-  /** It is mirrored to the other site. The Mirror is applied at `from` seconds [0]. */
+  /** Mirrors the guest to the other site. The Mirror is created at `from` seconds, by default 0. */
   readonly mirror?: ScenarioJob & { readonly from?: number };
   /** Guest.spec.startOrder. */
   readonly start_order?: number;
@@ -98,7 +95,7 @@ export interface Scenario {
   readonly rules: readonly unknown[];
   readonly policy: {
     readonly onShutdown: "conditional" | "freeze" | "failover" | "migrate";
-    /** What a host without quorum does that reaches the API server. The reference has no such policy. */
+    /** The policy for a host that has no quorum but reaches the API server. Ignored with `--timings file`. */
     readonly isolation: "GiveUp" | "RunOn" | "Reset";
     readonly scheduler: "basic" | "static" | "dynamic";
     readonly placeOnStart: boolean;
@@ -107,7 +104,7 @@ export interface Scenario {
   readonly defined: Readonly<Record<string, Usage>>;
   readonly measured: Readonly<Record<string, Usage>>;
   readonly initialState?: InitialState;
-  /** For the default timings: what the membership is built of. */
+  /** Cluster settings, used only with `--timings quorate`. */
   readonly cluster: {
     readonly tokenMilliseconds: number;
     readonly watchdogTimeoutSeconds: number;
@@ -116,9 +113,9 @@ export interface Scenario {
     readonly qdevice: boolean;
     /** The longest delay in each direction of a request to a healthy API server. */
     readonly apiLatencyMs: number;
-    /** Copies take the network of the API server, and not the links of corosync. */
+    /** Replication uses the API server's network instead of corosync's links. */
     readonly transferNetwork: boolean;
-    /** It has a BackupStore, and the controllers and rules for snapshots, backups and drills. */
+    /** Enables a BackupStore, and the controllers and checks for snapshots, backups and drills. */
     readonly protection: boolean;
     /** An operation moves a volume, so each host has several storages. */
     readonly movesVolumes: boolean;
@@ -128,15 +125,15 @@ export interface Scenario {
   readonly batches: readonly { readonly at: number; readonly ops: readonly Op[] }[];
   readonly endTime: number;
   readonly final: { readonly services: Readonly<Record<string, Final>> };
-  /** Own scenarios: what must and must not be in the events. */
+  /** Assertions on the recorded events. */
   readonly checks: readonly Check[];
-  /** Which world it is for when the command line does not say. */
+  /** The default for `--timings`. */
   readonly timings: "file" | "quorate";
   /** A defect to plant, see defects.ts. */
   readonly defect?: string;
-  /** Of chance in the run: when caches list, and which requests a bad link loses [1]. */
+  /** The random seed, which decides when caches relist and which requests are lost. Defaults to 1. */
   readonly seed: number;
-  /** Seconds; by then nothing fails any more and every guest that is wanted must run. */
+  /** The second by which all faults have ended and every guest that should run must be running. */
   readonly settledAt?: number;
 }
 
@@ -158,8 +155,8 @@ export interface InitialState {
 }
 
 /**
- * Events with all these fields: exactly `count` of them (default at least one; 0: none) between `after` and `before`
- * seconds, or `after` and the recovery bound of Cluster.status.timings later.
+ * Expects `count` events with the fields of `match`, by default at least one. They must occur between `after` and
+ * `before` seconds or, with `within`, at most the Cluster's recovery bound after `after`.
  */
 export interface Check {
   readonly match: Readonly<Record<string, unknown>>;
@@ -259,7 +256,7 @@ function parseNode(node: Json): ScenarioNode {
   };
 }
 
-/** A rule as the step has it, with `by_label`. One that spreads goes by racks, or with `over: "node"` by nodes. */
+/** Converts a scenario's rule to the CRM's form. A spread rule uses racks, or nodes with `over: "node"`. */
 function parseRule({ services, ...rule }: Json, nodes: Scenario["nodes"]): Json {
   if (rule.kind !== "spread") return { ...rule, guests: services };
   const places = mapValues(nodes as Json, ({ rack }) => String(rack ?? ""));
@@ -325,8 +322,8 @@ function parseRebalance(rebalance: Json): {
 }
 
 /**
- * `fa:abcdef`: b start failures, c move failures, d not 0: cannot be stopped, f: number of the node to which b and c
- * are limited.
+ * A guest's failure model. Unless given, it is encoded in the digits of a name `fa:abcdef`: b start failures, c move
+ * failures, d nonzero if it cannot stop, and f the number of the only node on which b and c apply.
  */
 export function failureModel(id: string, given: FailureModel | undefined): FailureModel {
   if (given) return given;
@@ -358,7 +355,7 @@ function truthy(value: unknown): boolean {
 function mapValues<T>(values: Json, map: (value: Json) => T): Record<string, T> {
   return Object.fromEntries(Object.entries(values).map(([key, value]) => [key, map(object(value))]));
 }
-/** The schema has checked it. */
+/** Reads an enumerated field that the schema has validated, or returns its default. */
 function choice<K extends keyof typeof CHOICES>(from: Json, field: K): (typeof CHOICES)[K][number] {
   return (from[field] ?? CHOICES[field][0]) as (typeof CHOICES)[K][number];
 }

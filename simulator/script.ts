@@ -26,7 +26,7 @@ export interface Scripted {
 interface Entry {
   readonly atMs: number;
   readonly run: () => void;
-  /** Its operation with `early`. */
+  /** The entry's operation, if it has `early` and so may run as soon as the guests have recovered. */
   readonly early?: Op | undefined;
 }
 

@@ -8,29 +8,29 @@ import type { KubeApi, KubeObject, ObjectKey, ResourceType, WatchEvent } from ".
 type NodeCaches = NodeParts["caches"];
 
 export interface Seams {
-  /** What the controllers ask of the API server. */
+  /** Wraps the controllers' API client. */
   readonly controllers?: (client: KubeApi) => KubeApi;
-  /** What a process of the controllers takes its chance from. */
+  /** Creates the source of randomness for a controllers process. */
   readonly randomBytes?: () => (size: number) => Buffer;
-  /** What the agent of a node asks of the API server. */
+  /** Wraps the API client of a node's agent. */
   readonly agent?: (client: KubeApi, node: string) => KubeApi;
-  /** What an agent has its parts made of, once the caches are there: its guests are started by it. */
+  /** Changes the options from which an agent builds the parts that start guests. */
   readonly starts?: (options: PartsOptions, caches: NodeCaches) => PartsOptions;
-  /** What the agent of `source` hears of another node's copies. */
+  /** Wraps a replication target of the agent on `source`. */
   readonly target?: (target: ReplicationTarget, source: string) => ReplicationTarget;
-  /** The files and commands of a host, as its agent has them. */
+  /** Wraps an agent's access to its host's files and commands. */
   readonly host?: (host: Host) => Host;
-  /** Replaces the answers of an agent's ledger. */
+  /** Patches the methods of an agent's ledger. */
   readonly ledger?: (ledger: NodeParts["ledger"]) => void;
-  /** What an agent hears of its keeper. */
+  /** Wraps an agent's connection to its keeper. */
   readonly keeperLine?: (line: KeeperTransport) => KeeperTransport;
-  /** What a keeper hears of corosync. */
+  /** Changes the quorum state that a keeper reads from corosync. */
   readonly corosync?: (word: QuorumState, node: string) => QuorumState;
-  /** The end of a keeper closes the watchdog as if that were in order. */
+  /** A keeper that dies disarms the watchdog. */
   readonly keeperCloses?: boolean;
-  /** Controllers choose a leader for each namespace that they are installed in. */
+  /** Each installation of the controllers elects its own leader, in its own namespace. */
   readonly electsAtHome?: boolean;
-  /** Watchdogs fire so many times later than they say [1]. */
+  /** The factor by which watchdogs fire later than their timeout. Defaults to 1. */
   readonly watchdogSlowness?: number;
 }
 
@@ -53,15 +53,15 @@ export function readsAs(prefix: string, change: (text: string) => string | undef
 }
 
 export interface Through {
-  /** How an object that is read looks; undefined: as if there were none. */
+  /** Transforms each object that is read. Undefined hides it. */
   readonly see?: (
     type: ResourceType,
     object: KubeObject,
     how: "get" | "list" | "watch" | "write",
   ) => KubeObject | undefined;
-  /** What is read where there is none. */
+  /** Supplies an object when a `get` finds none. */
   readonly missing?: (type: ResourceType, key: ObjectKey) => KubeObject | undefined;
-  /** How one that is written arrives; undefined: it does not, and seems to. */
+  /** Transforms each object that is written. Undefined drops the write, which still appears to succeed. */
   readonly write?: (
     type: ResourceType,
     object: KubeObject,
@@ -69,7 +69,7 @@ export interface Through {
   ) => KubeObject | undefined;
 }
 
-/** A client whose answers and writes are not what they should be. */
+/** Wraps a client so that its reads and writes pass through the given transformations. */
 export function through(
   client: KubeApi,
   { see = (_, object) => object, missing = () => undefined, write = (_, object) => object }: Through,

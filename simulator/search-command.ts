@@ -1,4 +1,4 @@
-/** `quorate search`: looks for a history of faults in which something happens that must not, and writes it down. */
+/** `quorate search`: searches for a sequence of faults that violates an invariant, and saves it as a scenario. */
 import { mkdirSync, writeFileSync } from "node:fs";
 import { availableParallelism } from "node:os";
 import { join } from "node:path";
@@ -68,7 +68,7 @@ export async function main(args: string[]): Promise<void> {
   }
 }
 
-/** @returns undefined when only something about the command was asked. */
+/** @returns undefined after printing the help or the list of defects */
 function parse(args: string[]): SearchRequest | undefined {
   const { values } = parseArgs({
     args,

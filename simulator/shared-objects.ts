@@ -1,7 +1,4 @@
-/**
- * The objects that all parts of a simulated cluster share: what users asked for, what the CRM and the agents wrote, the
- * leases. Both worlds use it; they differ in who may read and write it when.
- */
+/** The shared state of the round-based world: users' requests, the CRM's and agents' records, and the leases. */
 import type {
   AgentMode,
   CommandResult,

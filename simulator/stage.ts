@@ -15,14 +15,12 @@ import type { Seams } from "./seams.ts";
 import type { VirtualTime } from "./virtual-time.ts";
 
 export interface Crash {
-  /** Until they are started again. */
+  /** The delay until the controllers restart. */
   readonly afterMs: number;
   readonly withStandby: boolean;
 }
 
-/**
- * What makes a cluster one of two sites. Both have the same guests and pools, so a guest that runs at both runs twice.
- */
+/** Makes a cluster one of two sites. They share `guests` and `disks`, so a guest that runs at both is detected. */
 export interface Site {
   readonly name: string;
   readonly time: VirtualTime;
@@ -41,34 +39,34 @@ export interface Site {
 export interface Stage {
   readonly scenario: Scenario;
   readonly time: VirtualTime;
-  /** Nobody's: it never stands still. */
+  /** A clock that no fault freezes or skews. */
   readonly clock: Clock;
   readonly random: Random;
   readonly api: MemoryApi;
-  /** Of the administrators. */
+  /** The simulated administrators' API client. */
   readonly admin: KubeApi;
   readonly network: Network;
   readonly corosync: Corosync;
   readonly guests: Guests;
   readonly disks: Disks;
-  /** What guests use now, where that is not what all do. */
+  /** The resource usage of guests that differ from the default. */
   readonly usage: Map<string, Usage>;
-  /** In the order of their names. */
+  /** The hosts, sorted by name. */
   readonly nodes: ReadonlyMap<string, SimulatedNode>;
   readonly names: readonly string[];
   readonly pods: readonly ControllersPod[];
   readonly fenceDevices: FenceDevices;
-  /** Milliseconds from a cut to the order to start elsewhere. */
+  /** The bound, in milliseconds, from losing a host to the command that starts its guests elsewhere. */
   readonly recoveryBound: number;
-  /** Migrations that were asked for. */
+  /** The number of Migrations requested so far. */
   moves: number;
-  /** Puts the store back to the last backup. */
+  /** Restores etcd from the last backup, if there is one. */
   restore: (() => void) | undefined;
-  /** The leader dies right after it wrote such an effect. */
+  /** A pending crash of the leader, triggered by its next write of this effect. */
   crashAfter: (Crash & { readonly effect: string }) | undefined;
   /** @throws QuorateError UnknownNode */
   host(name: string): SimulatedNode;
-  /** Only a host that joined has power. */
+  /** Powers the host on, unless it never joined the cluster. */
   powerOn(name: string): void;
   crashLeader(crash: Crash): void;
   /** A second installation of the controllers, beside the first. */
@@ -88,7 +86,7 @@ export interface Stage {
 
 export interface Defect {
   readonly summary: string;
-  /** Only such a world shows it. */
+  /** The feature that a simulation needs to expose this defect. */
   readonly needs?: "disks" | "sites";
   readonly plant: (world: Stage) => Seams;
 }

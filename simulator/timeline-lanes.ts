@@ -1,6 +1,5 @@
 /**
- * What a picture of a run shows: for each node and guest its states over time, where the guest ran, and what was done
- * to the world.
+ * Derives a timeline's lanes from events: the states of nodes and guests, where guests ran, and injected operations.
  */
 import type { Lane, Mark, Span } from "../lib/timeline/index.ts";
 import type { SimEvent } from "./recorder.ts";
@@ -28,7 +27,7 @@ export function guestLanes(events: readonly SimEvent[], end: number): Lane[] {
   }));
 }
 
-/** What was done to the world, in words. */
+/** A labelled mark for each injected operation. */
 export function inputMarks(events: readonly SimEvent[]): Mark[] {
   return events
     .filter((event) => event.class === "input")
@@ -68,7 +67,7 @@ function changes(events: readonly SimEvent[], kind: string, subject: string): Si
   return events.filter((event) => event.kind === kind && event.subject === subject);
 }
 
-/** A later change at the same time replaces the earlier one: what is too short to be seen is not drawn. */
+/** Converts state changes to spans, dropping those of zero length. */
 function spansOf(list: readonly SimEvent[], end: number): Span[] {
   return list
     .map((event, i) => ({ from: event.t, to: list[i + 1]?.t ?? end, state: String(event.to) }))
@@ -96,7 +95,7 @@ function hostState({ op, on }: Op): string | undefined {
   return op === "node.thaw" || op === "repair" ? "runs" : undefined;
 }
 
-/** By what the agents reported and which hosts lost power. */
+/** Where a guest ran over time, derived from the agents' events and power losses. */
 function runningSpans(events: readonly SimEvent[], id: string, end: number): Span[] {
   const spans: Span[] = [];
   let open: { from: number; state: string } | undefined;

@@ -1,13 +1,10 @@
-/**
- * A picture of a run: one lane for each node and each guest over virtual time, coloured by state, with where guests ran
- * and what was done to the world.
- */
+/** Draws a simulation as SVG: one lane per node and guest, coloured by state, with the injected operations. */
 import { drawSvg, type Lane, type Tone } from "../lib/timeline/index.ts";
 import type { SimEvent } from "./recorder.ts";
 import { DOWN, FROZEN, guestLanes, inputMarks, nodeLanes, OFF } from "./timeline-lanes.ts";
 
 const WIDTH = 1200;
-/** More guests than these are not drawn: those first of which there is most to see. */
+/** The maximum number of guests to draw. Those with the most events are chosen. */
 const MOST_GUESTS = 40;
 
 const TONES: Readonly<Record<string, Tone>> = {
@@ -62,7 +59,7 @@ export function timeline(title: string, events: readonly SimEvent[]): string {
   });
 }
 
-/** A little after the last event; what is the same until the end need not be looked at. */
+/** The end of the time axis: shortly after the last event, omitting the idle remainder. */
 function shownUntil(events: readonly SimEvent[], last: number): number {
   const quiet = events.reduce((latest, event) => (event.class === "final" ? latest : Math.max(latest, event.t)), 1);
   return Math.min(last, Math.ceil(quiet * 1.12 + 5));

@@ -1,7 +1,6 @@
 /**
- * Virtual time and the single run queue of a simulated cluster. Time moves only when all begun work has come to rest.
- * Events of the same moment happen in the order in which they were scheduled. So the same world always has the same
- * history.
+ * Virtual time and the single run queue of a simulation. Time advances only when no promise callback is pending.
+ * Simultaneous events run in the order in which they were scheduled, so a simulation is deterministic.
  */
 export class VirtualTime {
   /** Virtual milliseconds since the world began. */
@@ -35,7 +34,7 @@ export class VirtualTime {
     alarm.ring = undefined;
   }
 
-  /** When the next thing happens; undefined: nothing is waited for. */
+  /** The time of the next alarm, if there is one. */
   get next(): number | undefined {
     for (;;) {
       const first = this.#heap[0];
@@ -44,12 +43,12 @@ export class VirtualTime {
     }
   }
 
-  /** What is due later does not happen any more. */
+  /** Ends `runUntil` without running later alarms. */
   stop(): void {
     this.#isStopped = true;
   }
 
-  /** Lets happen what is due before `end`. @param afterEach called when all that one moment began has come to rest */
+  /** Runs the alarms due before `end`. @param afterEach called when all work of one instant has finished */
   async runUntil(end: number, afterEach?: () => void): Promise<void> {
     await atRest();
     for (let next = this.next; next !== undefined && next < end && !this.#isStopped; next = this.next) {
@@ -85,7 +84,7 @@ export class VirtualTime {
 export interface Alarm {
   readonly at: number;
   readonly order: number;
-  /** Absent: it was cancelled. */
+  /** The callback. Undefined once the alarm is cancelled. */
   ring: (() => void) | undefined;
 }
 
@@ -93,10 +92,7 @@ function isBefore(a: Alarm, b: Alarm): boolean {
   return a.at < b.at || (a.at === b.at && a.order < b.order);
 }
 
-/**
- * Resolves when no callback of any promise is left to run. Node calls what `nextTick` was given only then, and this
- * without a turn of its event loop, which would cost more than most of what happens here.
- */
+/** Resolves when the microtask queue is empty. `nextTick` achieves that without a costly turn of the event loop. */
 function atRest(): Promise<void> {
   return new Promise((resolve) => process.nextTick(resolve));
 }

@@ -51,7 +51,7 @@ import { VirtualTime } from "./virtual-time.ts";
 import { cutPower, makeNode } from "./world-hosts.ts";
 
 const WRITE_MS = 1_000;
-/** Writes to these kinds are no step of an operation on a guest. */
+/** Kinds whose routine writes do not count as steps of a guest operation. */
 const PERIODIC = new Set(["Lease", "Event", "Cluster", "ClusterNode"]);
 /**
  * Operations that can make another replica of the controllers take over. Without them a standby would only cost time.
@@ -61,32 +61,32 @@ const NEEDS_STANDBY = /^(leader|coordinator|api|watches|release|namespace)\.|^st
 export class World implements Stage {
   readonly scenario: Scenario;
   readonly time: VirtualTime;
-  /** Nobody's: it never stands still. */
+  /** A clock that no fault freezes or skews. */
   readonly clock: Process;
   readonly random: Random;
   readonly recorder: Recorder;
   readonly api: MemoryApi;
-  /** Of the administrators. */
+  /** The simulated administrators' API client. */
   readonly admin: KubeApi;
   readonly network = new Network();
   readonly ports: Ports;
   readonly corosync: Corosync;
   readonly guests: Guests;
   readonly disks: Disks;
-  /** What guests use now, where that is not what all do. */
+  /** The resource usage of guests that differ from the default. */
   readonly usage: Map<string, Usage>;
-  /** In the order of their names. */
+  /** The hosts, sorted by name. */
   readonly nodes = new Map<string, SimulatedNode>();
   readonly pods: ControllersPod[] = [];
   readonly fenceDevices = new FenceDevices((name) => ({
     power: this.host(name).power,
     powerOff: () => this.#switchOff(this.host(name)),
   }));
-  /** Migrations that were asked for. */
+  /** The number of Migrations requested so far. */
   moves = 0;
-  /** Puts the store back to the last backup. */
+  /** Restores etcd from the last backup, if there is one. */
   restore: (() => void) | undefined;
-  /** The leader dies right after it wrote such an effect. */
+  /** A pending crash of the leader, triggered by its next write of this effect. */
   crashAfter: (Crash & { readonly effect: string }) | undefined;
   readonly seams: Seams;
   readonly script: Script = new Script(this);
@@ -159,7 +159,7 @@ export class World implements Stage {
     this.seams = defectNamed(scenario.defect).plant(this);
   }
 
-  /** The cluster as it is before its hosts have power. */
+  /** Creates the cluster with all hosts powered off. */
   static async make(scenario: Scenario, site?: Site): Promise<World> {
     const world = new World(scenario, site);
     const conf = await beginCluster(world.admin, scenario);
@@ -194,7 +194,7 @@ export class World implements Stage {
     });
   }
 
-  /** The cables for copies between two of its hosts work. */
+  /** Whether the replication network between two hosts works. */
   isLinked(...ends: [string, string]): boolean {
     if (!this.scenario.cluster.transferNetwork) return this.network.reaches(...ends);
     return ends.map((end) => this.host(end).link.state).every(({ cut, isServerAlone }) => !cut || isServerAlone);
@@ -241,7 +241,7 @@ export class World implements Stage {
     return this.pods.find((pod) => pod.leads);
   }
 
-  /** Milliseconds from a cut to the order to start elsewhere, as the Cluster shows it. */
+  /** The Cluster's bound, in milliseconds, from losing a host to the command that starts its guests elsewhere. */
   get recoveryBound(): number {
     const cluster = this.api.peek(CLUSTERS, { namespace: NAMESPACE, name: CLUSTER });
     return cluster?.status?.timings?.recoveryBound?.milliseconds ?? 0;
@@ -283,7 +283,7 @@ export class World implements Stage {
     throw new QuorateError("UnknownNode", `an operation names node "${name}", which is not in the scenario`);
   }
 
-  /** Only a host that joined has power. */
+  /** Powers the host on, unless it never joined the cluster. */
   powerOn(name: string): void {
     const host = this.host(name);
     if (host.power || this.scenario.nodes[name]?.joined !== true) return;
@@ -379,21 +379,21 @@ export class World implements Stage {
     }
   }
 
-  /** Kills all processes, because the moment would never end while they write. */
+  /** Records a livelock and kills all processes, because virtual time cannot advance while they write. */
   #endInLivelock(subject: string): void {
     this.judge.check("decision.livelock", subject, {});
     this.time.stop();
     this.#end();
   }
 
-  /** Nothing of it is left in this process. */
+  /** Stops all simulated hosts and controllers. */
   #end(): void {
     this.recorder.onEvent = undefined;
     for (const node of this.nodes.values()) node.powerOff();
     for (const pod of this.pods) pod.kill();
   }
 
-  /** By its fence device. It stays off. */
+  /** Powers a host off through its fence device. It stays off. */
   #switchOff(node: SimulatedNode): void {
     if (!node.power) return;
     this.#needlessReset.resets(node);

@@ -29,9 +29,9 @@ export class ApiLink {
 }
 
 export interface LinkState {
-  /** Requests fail when their time is over, and open watches are silent. */
+  /** The connection is down: requests time out, and open watches deliver nothing. */
   readonly cut: boolean;
-  /** The host's network is whole, and carries transfers. */
+  /** Only the API server is unreachable. Transfers between hosts still work. */
   readonly isServerAlone: boolean;
   /** The share of requests that are carried out and whose answer is lost. */
   readonly answersLost: number;

@@ -18,19 +18,19 @@ export interface Asked<T> {
   /** The longest delay of a healthy link. */
   readonly latencyMs: number;
   readonly caller: Caller;
-  /** In words. */
+  /** A description of the request, for error messages. */
   readonly doing: string;
   readonly call: Call;
-  /** What the server does with it. */
+  /** Executes the request on the server. */
   readonly work: () => T;
-  /** An answer came, whichever. */
+  /** Called when any response arrives, including an error. */
   readonly heard: () => void;
   readonly after: (ms: number, work: () => void) => void;
   /** In [0, 1). */
   readonly random: () => number;
 }
 
-/** Until what could not be sent is tried again. */
+/** The maximum delay before a request is retransmitted once the link is back. */
 const SENT_AGAIN_MS = 1_000;
 
 /** Sends a request over a bad link. The request and its answer may be late or lost. */

@@ -44,9 +44,9 @@ const ALIVE: Caller = { isDead: false, deliver: (work) => work() };
 
 export interface StoreWrite {
   readonly type: ResourceType;
-  /** Undefined: it is made. */
+  /** Undefined when the object is created. */
   readonly before: KubeObject | undefined;
-  /** Undefined: it is deleted. */
+  /** Undefined when the object is deleted. */
   readonly after: KubeObject | undefined;
   /** The field manager; "" where none is named. */
   readonly manager: string;
@@ -55,15 +55,15 @@ export interface StoreWrite {
 export interface MemoryApiOptions {
   /** In [0, 1). Decides about failures and delays. */
   readonly random?: () => number;
-  /** A write that is about to be carried out. @throws ApiError to refuse it, as an admission policy does */
+  /** Called before each write. @throws ApiError to refuse it, as an admission policy does */
   readonly admit?: (write: StoreWrite) => void;
   /** Adds the defaults of its schema to a new object. */
   readonly withDefaults?: (type: ResourceType, object: KubeObject) => KubeObject;
-  /** Two servers give different uids ["uid"]. */
+  /** The prefix of generated uids, which keeps those of two servers distinct. Defaults to "uid". */
   readonly uidPrefix?: string;
-  /** The longest delay in each direction of a healthy request of a simulated process [0]. */
+  /** The maximum one-way delay of a simulated process's requests over a healthy link. Defaults to 0. */
   readonly latencyMs?: number;
-  /** Told of each that was carried out. */
+  /** Called after each write. */
   readonly onWrite?: (write: StoreWrite) => void;
 }
 
@@ -104,7 +104,7 @@ export class MemoryApi {
     this.#store.onChange = (type, change) => this.#tell(type, change);
   }
 
-  /** @returns puts the store back to what it is now, as a server that is stopped, restored and started */
+  /** Takes a backup of etcd. @returns a function that restores it and breaks all watches */
   backup(): () => void {
     const restore = this.#store.backup();
     return () => {
@@ -118,14 +118,14 @@ export class MemoryApi {
     return this.#entry(type, key)?.object as unknown as T | undefined;
   }
 
-  /** All of a kind, as `peek`. */
+  /** All objects of a kind, read directly from the store. */
   all<T extends KubeObject>(type: ResourceType<T>): readonly T[] {
     return this.#store.kind(type).all as unknown as readonly T[];
   }
 
   /**
-   * Deletes everything in a namespace, as if the namespace was deleted. Finalizers do not prevent it.
-   * @param delay in [0, 1) of the few seconds that it takes, for each object
+   * Deletes all objects of a namespace, ignoring finalizers.
+   * @param delay when to delete an object, as a fraction of `NAMESPACE_ENDS_MS`
    */
   deleteAll(namespace: string, delay: (kind: string) => number): void {
     for (const { type, object } of this.#store.everything()) {
@@ -145,7 +145,7 @@ export class MemoryApi {
     for (const watches of this.#watches.values()) for (const { watch } of [...watches]) watch.end(broken);
   }
 
-  /** The server forgets what happened until now: a watch from an earlier place is refused. */
+  /** Discards the change history, so that a watch from an earlier revision is refused. */
   compact(): void {
     this.#store.compact();
   }
@@ -285,7 +285,7 @@ export class MemoryApi {
     return this.#put(type, this.#made(type, object), [], undefined, fieldManager);
   }
 
-  /** As the server fills it in; a status that is given with it is left out where there is such a subresource. */
+  /** Adds the server-generated metadata to a new object, and drops its status. */
   #made(type: ResourceType, object: KubeObject): Stored {
     const { status: _status, ...rest } = object as Stored;
     const { resourceVersion: _version, ...given } = rest.metadata;
@@ -350,7 +350,7 @@ export class MemoryApi {
       );
     if (before !== undefined) {
       requireVersion(type, before.object, applied.metadata);
-      // Of a status it is not compared.
+      // The API server ignores the uid when a status is applied.
       if (part === "") requireUid(type, before.object, applied.metadata);
     }
     const { name, namespace } = applied.metadata;

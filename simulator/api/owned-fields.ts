@@ -3,13 +3,10 @@
  * parts are shared.
  */
 
-/**
- * What is owned below a field: all of it (a value that is one), or some of its fields. Elements of a list that is a map
- * are `[keys]`.
- */
+/** A set of owned fields: `true` for a whole value, or else its owned subfields. List map items are named `[keys]`. */
 export type Fields = true | { readonly [field: string]: Fields };
 
-/** The keys of a list that is a map, by the field that it is in; undefined: the list is one value. */
+/** The merge keys of the list in a field. Undefined for an atomic list. */
 export type ListKeys = (field: string) => readonly string[] | undefined;
 
 export interface Owner {
@@ -42,9 +39,9 @@ export function fieldsOf(value: unknown, listKeys: ListKeys, withoutEmpty = fals
 }
 
 /**
- * @param before what the object has
- * @param applied what the owner wants to be so: all that it owns from now on
- * @param mine what it owned until now: what it leaves out is removed, unless others own it too
+ * Merges an applied configuration into a value.
+ * @param wanted the fields of `applied`, which the manager owns from now on
+ * @param mine the manager's previous fields. Omitted ones are removed, unless `others` own them too.
  * @returns `before` itself when nothing changes
  */
 export function merged(
@@ -96,7 +93,7 @@ function without(value: unknown, gone: Fields, others: readonly Fields[], keep: 
     if (rest === undefined) delete left[name];
     else left[name] = rest;
   }
-  // An element of which only the keys are left goes with the last other field.
+  // Remove a list item when only its merge keys are left.
   if (Object.keys(left).every((name) => keep.includes(name)) && others.length === 0) return undefined;
   return keys === undefined ? left : Object.values(left);
 }
@@ -150,14 +147,14 @@ export function withoutPath(fields: Fields, [name, ...rest]: readonly string[]):
   return { ...others, [name]: withoutPath(at as Fields, rest) };
 }
 
-/** For people: `.status.conditions[Armed].reason`. */
+/** Formats a field path, such as `.status.conditions[Armed].reason`. */
 export function shown(path: readonly string[]): string {
   return path
     .map((name) => (name.startsWith("[") ? `[${Object.values(elementKeys(name)).join()}]` : `.${name}`))
     .join("");
 }
 
-/** Of plain data. What is one object is not looked into. */
+/** Deep equality of plain data, ignoring undefined fields. */
 export function isEqual(a: unknown, b: unknown): boolean {
   if (a === b) return true;
   if (typeof a !== "object" || typeof b !== "object" || a === null || b === null) return false;

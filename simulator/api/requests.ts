@@ -60,7 +60,7 @@ export function since(changes: readonly Change[], place: number): readonly Chang
   return changes.slice(first);
 }
 
-/** Only what shipped code selects by: one field, and labels by equality. */
+/** A predicate for a request's selectors. Supports only what Quorate uses: one field, and label equality. */
 export function selectedBy({ namespace, labelSelector, fieldSelector }: Selection): (object: KubeObject) => boolean {
   const [, path, value] = /^([\w.]+)=(.*)$/.exec(fieldSelector ?? "") ?? [];
   const fields = path?.split(".") ?? [];
@@ -80,7 +80,7 @@ export function requireVersion(type: ResourceType, { metadata }: KubeObject, { r
   throw modified(type, metadata);
 }
 
-/** As a field that nobody may change. */
+/** Rejects a different uid with the API server's error for an immutable field. */
 export function requireUid(type: ResourceType, { metadata }: KubeObject, { uid }: Preconditions): void {
   if (uid === undefined || uid === metadata.uid) return;
   const what = `${type.kind} ${formatKey(metadata)} is invalid: metadata.uid: Invalid value: "${uid}": field is immutable`;
@@ -128,7 +128,7 @@ export function isSameButStatus(before: Stored, after: Stored): boolean {
   return true;
 }
 
-/** RFC 7386. */
+/** Applies a JSON merge patch (RFC 7386). */
 export function patched(target: unknown, patch: unknown): unknown {
   if (typeof patch !== "object" || patch === null || Array.isArray(patch)) return patch;
   const base = typeof target === "object" && target !== null && !Array.isArray(target) ? target : {};

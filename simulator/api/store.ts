@@ -3,7 +3,7 @@ import type { Owner } from "./owned-fields.ts";
 
 export type Stored = KubeObject & Record<string, unknown>;
 
-/** An object as it is kept: frozen, so that all who read it can have the same one. */
+/** A stored object. It is frozen, so that all readers can share it. */
 export interface Entry {
   readonly object: Stored;
   readonly owners: readonly Owner[];
@@ -17,13 +17,13 @@ export interface Change {
   readonly before?: Stored | undefined;
 }
 
-/** Changes of a kind that are remembered for a watch that begins at an earlier place. */
+/** The minimum number of changes kept per kind, for watches that start from an earlier revision. */
 const REMEMBERED = 2_000;
 
 class Kind {
   readonly entries: Map<string, Entry>;
   changes: Change[] = [];
-  /** What happened up to here is forgotten. */
+  /** The revision up to which the change history is compacted. */
   forgotten: number;
   #sorted: readonly Stored[] | undefined;
 
@@ -38,7 +38,7 @@ class Kind {
     this.#sorted = undefined;
   }
 
-  /** In the order of their keys. */
+  /** All objects, sorted by key. */
   get all(): readonly Stored[] {
     this.#sorted ??= [...this.entries].sort(([a], [b]) => (a < b ? -1 : 1)).map(([, { object }]) => object);
     return this.#sorted;
@@ -57,7 +57,7 @@ export class Store {
   revision = 1;
   #kinds = new Map<string, Kind>();
   readonly #types = new Map<string, ResourceType>();
-  /** Told of every change, in their order. */
+  /** Called for each change, in order. */
   onChange: (type: ResourceType, change: Change) => void = () => undefined;
 
   kind(type: ResourceType): Kind {
@@ -70,7 +70,7 @@ export class Store {
     return made;
   }
 
-  /** @param object undefined: it is gone. @returns it as it is kept, under a new revision */
+  /** Stores or deletes an object. @returns the object with its new revision */
   write(type: ResourceType, object: Stored, owners: readonly Owner[], how: Change["type"]): Stored {
     this.revision += 1;
     const metadata = { ...object.metadata, resourceVersion: String(this.revision) };
@@ -88,7 +88,7 @@ export class Store {
     return [...this.#types.values()].flatMap((type) => this.kind(type).all.map((object) => ({ type, object })));
   }
 
-  /** All that happened until now is forgotten: a watch from an earlier place is refused. */
+  /** Discards the change history, so that a watch from an earlier revision is refused. */
   compact(): void {
     for (const kind of this.#kinds.values()) {
       kind.forgotten = this.revision;
@@ -96,7 +96,7 @@ export class Store {
     }
   }
 
-  /** @returns puts everything back to what it is now */
+  /** @returns a function that restores the current state */
   backup(): () => void {
     const { revision } = this;
     const kept = new Map([...this.#kinds].map(([name, { entries }]) => [name, new Map(entries)]));
@@ -107,7 +107,7 @@ export class Store {
   }
 }
 
-/** What was frozen before is not looked into again. */
+/** Deep-freezes a value, skipping parts that are already frozen. */
 function frozen<V>(value: V): V {
   if (typeof value !== "object" || value === null || Object.isFrozen(value)) return value;
   for (const name in value) frozen(value[name]);

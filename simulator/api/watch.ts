@@ -7,10 +7,10 @@ type WatchResult = IteratorResult<WatchEvent<KubeObject>, undefined>;
 export interface WatchParts {
   readonly link: ApiLink;
   readonly isSelected: (object: KubeObject) => boolean;
-  /** After so many milliseconds. */
+  /** Schedules `work` in virtual time. */
   readonly after: (ms: number, work: () => void) => void;
   readonly now: () => number;
-  /** To the process that watches. */
+  /** Runs a callback in the watching process. */
   readonly deliver: (work: () => void) => void;
   readonly onBytes: () => void;
   readonly onEnd: () => void;
@@ -19,7 +19,7 @@ export interface WatchParts {
 /** A watch for one client. It delivers the events in order, with the delay of the client's link. */
 export class Watch implements AsyncGenerator<WatchEvent<KubeObject>, undefined> {
   readonly #parts: WatchParts;
-  /** Changes on their way, with the time at which they are there. */
+  /** Undelivered changes, with their delivery times. */
   readonly #coming: { readonly change: Change; readonly dueMs: number }[] = [];
   #reader: PromiseWithResolvers<WatchResult> | undefined;
   #end: { readonly error?: Error } | undefined;
@@ -30,7 +30,7 @@ export class Watch implements AsyncGenerator<WatchEvent<KubeObject>, undefined> 
     this.#unsubscribe = parts.link.subscribe(() => this.#pump());
   }
 
-  /** An object that begins or ceases to be selected is added or deleted. */
+  /** Queues a change. An object that enters or leaves the selection is reported as added or deleted. */
   push(given: Change): void {
     const { isSelected } = this.#parts;
     const was = given.before !== undefined && isSelected(given.before);
@@ -43,7 +43,7 @@ export class Watch implements AsyncGenerator<WatchEvent<KubeObject>, undefined> 
     else this.#pump();
   }
 
-  /** The stream ends, in order or not; what was on its way is lost. */
+  /** Ends the watch, dropping undelivered changes. */
   end(error?: Error): void {
     if (this.#end !== undefined) return;
     this.#end = error === undefined ? {} : { error };

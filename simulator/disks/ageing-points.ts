@@ -3,8 +3,8 @@ import type { RecoveryPoint } from "../../crds/index.ts";
 import type { Disks } from "./disks.ts";
 
 /**
- * The shipped RecoveryPoints on a clock that `points.age` advances, because an expiry takes days. Only a point whose
- * end was announced before such a step may take records with it.
+ * The real RecoveryPoints on a clock that `points.age` advances, because expiry takes days. Destroying a point's data
+ * is allowed only if its expiry was announced before such a step.
  */
 export function ageingPoints(
   options: ConstructorParameters<typeof RecoveryPoints>[0],

@@ -1,7 +1,4 @@
-/**
- * Ways of losing data that this project once had. If several rules prevent the same history, the defect disables all of
- * them.
- */
+/** Planted defects that lose data. Where several safeguards prevent the same loss, a defect disables all of them. */
 import { DISK_INVENTORIES, type DiskReport, GUESTS, HA_RESOURCES, REPLICATION_JOBS } from "../../crds/index.ts";
 import { rfc3339 } from "../../lib/kube/index.ts";
 import { NAMESPACE } from "../cluster-objects.ts";
@@ -20,12 +17,12 @@ const boundAsRun = changed(GUESTS, ({ status }) =>
   status?.nodeName === undefined ? {} : { status: { ...status, lastNodeName: status.nodeName } },
 );
 
-/** After their first run. */
+/** Makes jobs appear suspended after their first run. */
 const suspended = changed(REPLICATION_JOBS, ({ spec, status }) => ({
   spec: { ...spec, suspend: status?.lastSyncTime !== undefined },
 }));
 
-/** How the controllers see the disks that a node reports. */
+/** Falsifies the disk reports that the controllers read. */
 function reported(change: (disks: readonly DiskReport[], node: string) => readonly DiskReport[]): Seams {
   const see = changed(DISK_INVENTORIES, ({ metadata, status }) => ({
     status: { ...status, disks: change(status?.disks ?? [], metadata.name) },

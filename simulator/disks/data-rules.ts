@@ -46,9 +46,9 @@ import { TrueReports } from "./true-reports.ts";
 
 /** A failed run delays the next one by up to this long. */
 const RETRY_MS = 25_000;
-/** The last difference has arrived within this time. */
+/** The deadline for a final sync after a guest has stopped. */
 const SOON_MS = 15_000;
-/** From the last change of a guest's circumstances to its start. */
+/** The deadline for a guest's start, from the last change of hosts or pools. */
 const STARTS_WITHIN_MS = 70_000;
 /** A failed pool is reported after a minute. */
 const POOL_REPORT_MS = 75_000;
@@ -60,7 +60,7 @@ interface Holder {
   readonly content: Content;
 }
 
-/** An orderly end, and the nodes that are to get its last difference. */
+/** An orderly stop of a guest, and the nodes that must receive its final sync. */
 interface End extends Holder {
   readonly at: number;
   readonly targets: readonly string[];
@@ -104,7 +104,7 @@ export class DataRules implements DiskObserver {
     }
   }
 
-  /** A restored status may name a volume's former storage, which is not the work of a move. */
+  /** Resets the checks after an etcd restore. A status that names a former storage is then not a move's fault. */
   storeRestored(): void {
     this.health.storeRestored();
     this.#copies &&= new UsableCopies(this.#world);
@@ -142,7 +142,7 @@ export class DataRules implements DiskObserver {
     this.#judge.check("data.too-old", name, isLoss && isTooOld && { ...shown, lostMs });
     if (!isLoss) return;
     this.#sync.loses(guest, node, content);
-    // A copy of a sibling branch also lacks records that are older than itself. The status shows the age of the copy.
+    // A diverged copy also lacks records older than itself, but the status shows only the copy's age.
     this.losses.add(name, node, Math.min(lostMs, (newest?.at ?? 0) - (content?.at ?? 0)));
   }
 
@@ -257,7 +257,7 @@ export class DataRules implements DiskObserver {
 
   #newerHolder(guest: Writer, content: Content): Holder | undefined {
     const holders = this.#holders(guest);
-    // Clones that are not confirmed may count as too old.
+    // With an age limit, ignore synchronous clones, because unconfirmed ones may count as too old.
     const targets = limitMs(this.#resource(guest)) < Infinity ? [] : holders;
     const clones = targets.map(({ node }) => ({ node, content: this.#sync.clonedOn(guest, node) }));
     const newer = [...holders, ...clones].filter((holder) => numberOf(holder.content) > numberOf(content));
@@ -282,7 +282,7 @@ export class DataRules implements DiskObserver {
     for (const { guest, node } of this.#copies?.lost() ?? []) this.#judge.check("data.copy-unusable", guest, { node });
   }
 
-  /** Healthy nodes with data of the guest. One in maintenance takes no guest, and can pass on only the newest data. */
+  /** The healthy nodes with data of the guest, except those in maintenance, which accept no guests. */
   #holders(guest: Writer): Holder[] {
     const { api, disks, nodes } = this.#world;
     return [...nodes].flatMap(([node, host]) => {
@@ -292,7 +292,7 @@ export class DataRules implements DiskObserver {
     });
   }
 
-  /** The limit counts from the time of the data to the loss of the node, which is the present at the latest. */
+  /** Whether the guest may start from this data without consent. Conservatively measures its age up to the present. */
   #mayUse(guest: Writer, { node, content }: Holder): boolean {
     const limit = limitMs(this.#resource(guest));
     if (content === guest.newest && node === this.#guestStatus(guest)?.lastNodeName) return true;

@@ -16,20 +16,20 @@ import { Transfers } from "./transfers.ts";
 /** A guest with local disks. */
 export interface Writer {
   readonly name: string;
-  /** Those that it has run with, and still has. The first one is never removed. */
+  /** The volumes that the guest has used and still has. The first is never removed. */
   volumes: readonly VolumeId[];
-  /** The names of those that were removed from its spec. */
+  /** The names of the volumes that were removed from the guest's spec. */
   readonly removed: Set<string>;
-  /** Those of them that its process still has open. */
+  /** The removed volumes that the guest's process still has open. */
   readonly idle: Set<string>;
-  /** Of a clone: the hosts of its site. The other site may give its vmid to another guest. */
+  /** For a cloned guest: the hosts of its site. The other site may use its vmid for another guest. */
   readonly hosts?: readonly string[];
   readonly everyMs: number;
-  /** The last record that it wrote to its first volume, on any host. */
+  /** The last record that the guest wrote to its first volume, on any host. */
   newest: Content;
-  /** The highest number that it has used. An unplanned promotion sets `newest` back. */
+  /** The highest record number used. It can exceed that of `newest`, which an unplanned promotion sets back. */
   highest?: number;
-  /** When it last had two histories outside recovery points, in virtual milliseconds. */
+  /** When the guest's data last diverged outside recovery points, in virtual milliseconds. */
   divergedAt?: number;
   readonly restores: Restored[];
 }
@@ -39,46 +39,46 @@ export interface Restored {
   readonly record: DataRecord;
 }
 
-/** Of a disk that moves to another storage. */
+/** A simulated QEMU block mirror of a disk that moves to another storage. */
 export interface Mirror {
   readonly pool: Pool;
   readonly target: Volume;
   /** Virtual milliseconds. */
   readonly readyAt: number;
-  /** It copies only tracked blocks, and nothing has copied the others. */
+  /** The mirror copies only tracked blocks, and the others were never copied. */
   readonly hasGaps: boolean;
 }
 
 /** What one process of a guest has open. */
 export interface OpenDisks {
-  /** Both by volume. */
+  /** The storage of each open volume. */
   readonly storages: Map<string, string>;
   readonly mirrors: Map<string, Mirror>;
-  /** The attempt in which it last switched disks. */
+  /** The volume move attempt in which the process last switched disks. */
   switchedIn?: string;
-  /** By a switch. */
+  /** The process is paused for a disk switch. */
   isPaused?: boolean;
-  /** A snapshot keeps it from writing until then, in virtual milliseconds. */
+  /** The virtual time until which a snapshot blocks the guest's writes. */
   stillUntil?: number;
 }
 
-/** Told of what happens to data. */
+/** Receives the events that affect guests' data. */
 export interface DiskObserver {
   /** The storage on which the objects of the node's cluster have this volume. */
   storageOf?(id: VolumeId, node: string): string | undefined;
   /** The other site was promoted, though this one may not know it. */
   isSuperseded?(guest: Writer, node: string): boolean;
-  /** It has opened its disks there, and has not written yet. */
+  /** The guest has opened its disks on the node, and has not written yet. */
   starts(guest: Writer, node: string): void;
-  /** A live migration or a storage move resumes it there. It has not written yet. */
+  /** A live migration or volume move resumes the guest on the node. It has not written yet. */
   resumes(guest: Writer, node: string): void;
-  /** It has got a volume while it runs, and has not written to it yet. */
+  /** A volume was hot-plugged into the guest, which has not written to it yet. */
   plugged(guest: Writer, node: string, id: VolumeId): void;
-  /** It has seen a write completed. */
+  /** A write of the guest has completed. */
   wrote?(guest: Writer, node: string): void;
-  /** Its agent has stopped it. */
+  /** The agent has stopped the guest. */
   stopped(guest: Writer, node: string): void;
-  /** It runs there, but not with disks of its own that show one moment. */
+  /** The guest runs on the node with missing or inconsistent disks, or on a copy. */
   lacksDisks(guest: Writer, node: string): void;
   removed: PoolContext["onRemoved"];
   /** A fault is about to take the data of this pool away. */
@@ -90,7 +90,7 @@ export interface DisksParts {
   readonly time: VirtualTime;
   readonly guests: Guests;
   readonly isFrozen: (node: string) => boolean;
-  /** The cables for copies between two hosts work. */
+  /** Whether the replication network between two hosts works. */
   readonly linked: (one: string, other: string) => boolean;
 }
 
@@ -110,10 +110,10 @@ export class Disks {
   readonly emptied = new Map<string, number>();
   /** By volume: the contents of recovery points that an administrator has discarded, or has let expire. */
   readonly discarded = new Map<string, Content[]>();
-  /** The time that has passed for recovery points alone. */
+  /** How far `points.age` has advanced the clock of recovery points. */
   pointsAgedMs = 0;
   observer: DiskObserver | undefined;
-  /** By `guest@node`, of its last process there. */
+  /** The disks of each guest's last process on each node, keyed by `guest@node`. */
   readonly #open = new Map<string, OpenDisks>();
   readonly #diverged = new Set<Writer>();
   readonly #parts: DisksParts;
@@ -158,7 +158,7 @@ export class Disks {
     return [...this.#pools.values()];
   }
 
-  /** No pool and no network for copies has a fault. */
+  /** Whether all pools, the replication network and the backup repository are healthy. */
   get isWhole(): boolean {
     const { cut, slow } = this.transfers;
     return (
@@ -191,9 +191,7 @@ export class Disks {
     return new PlacedDisks(({ volume }) => this.pool(node, this.#open.get(`${name}@${node}`)?.storages.get(volume)));
   }
 
-  /**
-   * Lets the faults strike that wait for this step of a storage move. `$target` is the first other host with a copy.
-   */
+  /** Injects the faults that wait for this step of a volume move. `$target` is the first other host with a copy. */
   reached(step: MoveStep, guest: string | undefined, source: string): void {
     const [id] = this.writers.get(guest ?? "")?.volumes ?? [];
     if (id === undefined) return;
@@ -202,13 +200,13 @@ export class Disks {
     this.migrations.reached(step, { source, target }, "volume.at");
   }
 
-  /** Undefined: the guest has no process there. */
+  /** The disks that the guest's process on the node has open. Undefined without a process. */
   openOn(name: string, node: string): OpenDisks | undefined {
     const { guests } = this.#parts;
     return guests.runsOn(name, node) || guests.isHeld(name, node) ? this.#open.get(`${name}@${node}`) : undefined;
   }
 
-  /** A new process of the guest is about to open these. */
+  /** Records the volumes that a new process of the guest opens. */
   open(name: string, node: string, volumes: readonly Pick<VolumeRef, "storage" | "volume">[]): void {
     const storages = new Map(volumes.map(({ volume, storage }) => [volume, storage]));
     if (this.openOn(name, node) === undefined) this.#open.set(`${name}@${node}`, { storages, mirrors: new Map() });
@@ -241,7 +239,7 @@ export class Disks {
     return this.#parts.guests.nodesOf(name).length === 1 && disks.every(({ content }) => includes(newest, content));
   }
 
-  /** A clone has got its disks. From here on it is a guest like any other. */
+  /** Registers a cloned guest once it has its disks. */
   addWriter(name: string, volumes: readonly Volume[], hosts: readonly string[]): void {
     const [ids, newest] = [volumes.map(({ id }) => id), volumes[0]?.content];
     this.writers.set(name, {
@@ -256,7 +254,7 @@ export class Disks {
     });
   }
 
-  /** The guest's spec has changed from these volumes to those. It stops using a removed one at once. */
+  /** Records a change of the volumes in the guest's spec. The guest stops writing to a removed one immediately. */
   declared(name: string, before: readonly string[], after: readonly string[]): void {
     const guest = this.writers.get(name);
     if (guest === undefined) return;
@@ -302,10 +300,7 @@ export class Disks {
       .filter(({ volume }) => volume.vmid === vmid).length;
   }
 
-  /**
-   * Guests end with a pool that goes missing. On one that is full or suspended they stand still. A fault hits all pools
-   * of the host.
-   */
+  /** Sets the state of all pools of a host. Guests crash on a missing pool, and stall on a full or suspended one. */
   setPool(node: string, state: PoolState, { isEmpty = false } = {}): void {
     const pools = this.poolsOf(node);
     const { guests } = this.#parts;
@@ -360,7 +355,7 @@ export class Disks {
     this.observer?.stopped(guest, node);
   }
 
-  /** One record, out of turn. */
+  /** Makes the guest write one record immediately. */
   write(name: string, node: string): void {
     const guest = this.writers.get(name);
     if (guest !== undefined) this.#write(guest, node);
@@ -399,7 +394,7 @@ export class Disks {
     for (const { target } of mirrors?.values() ?? []) Object.assign(target, { content: TORN, cached: undefined });
   }
 
-  /** The first volume begins a restore, and the others follow it. */
+  /** Records a restore, and returns the volume's new content. The first volume creates the record that all share. */
   #restored(node: string, { id }: Volume, content: Content): Content {
     const guest = this.writerOf(id.vmid, node);
     if (guest === undefined) return content;
@@ -418,7 +413,7 @@ export class Disks {
   }
 }
 
-/** The record as a volume gets it. One that was added later has a history of its own. */
+/** Appends a record to a volume's history, which differs from the others' if the volume was added later. */
 function after(previous: Content, record: DataRecord): DataRecord {
   return previous === record.previous ? record : { ...record, previous };
 }

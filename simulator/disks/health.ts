@@ -81,7 +81,7 @@ export class Health {
     return names.filter((node) => scenario.nodes[node]?.joined);
   }
 
-  /** The host has met no majority since its boot, and a host that is off may have outlived its previous boot. */
+  /** Whether the host has seen no majority since booting, while a host that is off may know of later changes. */
   lacksWitnesses(node: string): boolean {
     const { boots, absent } = this.#witnessed.get(node) ?? {};
     const mayKnowMore = (other: string) => !this.#world.host(other).power && !absent?.includes(other);
@@ -99,7 +99,7 @@ export class Health {
     return this.#unreported.size > 0;
   }
 
-  /** Within this time, the controllers had a bad connection to the API server. */
+  /** Whether the controllers' API connection had a fault in the last `ms`. */
   hasStaleView(ms: number): boolean {
     return !this.#isWell("view", ms);
   }
@@ -108,37 +108,37 @@ export class Health {
     return this.#isWell(`pool ${node}`, ms);
   }
 
-  /** The host has been online with a working pool for so long. */
+  /** Whether the host has been online with a working pool for the last `ms`. */
   isKnown(node: string, ms: number): boolean {
     return this.isOnline(node, ms) && this.hasPool(node, ms);
   }
 
-  /** The controllers have led without a fault for so long. */
+  /** Whether the controllers have had a healthy leader for the last `ms`. */
   controls(ms: number): boolean {
     return this.#isWell("control", ms);
   }
 
-  /** Its agent has run and reached the API server for so long, and its pool has worked. */
+  /** Whether the node's agent, API connection and pool have worked for the last `ms`. */
   serves(node: string, ms: number): boolean {
     return this.#isWell(`agent ${node}`, ms) && this.#isWell(`pool ${node}`, ms);
   }
 
-  /** Its agent has run for so long, in a ring with a majority. */
+  /** Whether the node has had a working agent and quorum for the last `ms`. */
   isOnline(node: string, ms: number): boolean {
     return this.#isWell(`agent ${node}`, ms) && this.#isWell(`member ${node}`, ms);
   }
 
-  /** Its network for copies has worked at full speed for so long. */
+  /** Whether the node's replication network has worked at full speed for the last `ms`. */
   transfers(node: string, ms: number): boolean {
     return this.#isWell(`link ${node}`, ms);
   }
 
-  /** As `transfers`, but full streams may be slow. */
+  /** Whether incremental transfers to the node have worked at full speed for the last `ms`. */
   getsDifferences(node: string, ms: number): boolean {
     return this.#isWell(`differences ${node}`, ms);
   }
 
-  /** Both hosts and the way between them have worked for so long. */
+  /** Whether both hosts and the network between them have worked for the last `ms`. */
   canSend(from: string, to: string, ms: number): boolean {
     const works = (node: string) => this.serves(node, ms) && this.#isWell(`cable ${node}`, ms);
     return works(from) && works(to) && this.getsDifferences(to, ms);

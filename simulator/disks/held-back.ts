@@ -1,4 +1,4 @@
-/** Finds a job that misses its interval while it sends a volume that its running machine has yet to get. */
+/** Detects a job that misses its interval because it is sending a volume that waits to be hot-plugged. */
 import { GUESTS, HA_RESOURCES, isActiveJob, REPLICATION_JOBS } from "../../crds/index.ts";
 import { NAMESPACE } from "../cluster-objects.ts";
 import type { Stage } from "../stage.ts";

@@ -69,7 +69,7 @@ export class MemoryReplication implements ReplicationStorage {
     pool.get(id).replicaOf ??= job;
   }
 
-  /** Nobody runs the command: see `transfers.ts`. */
+  /** Returns a placeholder command, because `transfers.ts` simulates the stream. */
   send(id: VolumeId, { to }: SendStep): Command {
     return { command: "send", args: [volumeName(id), to.name] };
   }
@@ -132,7 +132,7 @@ export class MemoryReplication implements ReplicationStorage {
     return name;
   }
 
-  /** A copy never loses its name here. */
+  /** Simulated rollbacks are atomic, so there is never one to finish. */
   async finishRecoveryPoint(): Promise<boolean> {
     return false;
   }
@@ -182,12 +182,12 @@ export function mark(volume: Volume, marks: readonly CopyMark[]): void {
     snapshotOf(volume, version).newestOn = newestOn;
 }
 
-/** After its newest snapshot. */
+/** Whether the volume has changed since its newest snapshot. */
 export function isWritten({ content, snapshots }: Volume): boolean {
   return content !== snapshots.at(-1)?.content;
 }
 
-/** A stream destroys nothing: it continues only from the very state of its base. */
+/** Throws unless the volume exactly matches the stream's base, so that a receive never overwrites data. */
 function requireBase(pool: Pool, id: VolumeId, { from }: ExpectedStream): void {
   const name = volumeName(id);
   if (from === undefined) {
@@ -217,7 +217,7 @@ function arrive(
   mark(volume, marks);
 }
 
-/** @returns the names of those that somebody else holds, or that a clone depends on */
+/** Destroys snapshots. @returns the names of those kept because of another hold or a dependent clone */
 function discard(pool: Pool, volume: Volume, job: JobId, old: readonly SnapshotRef[]): string[] {
   const named = old.flatMap(({ id, name }) => {
     const maker = checkedJobOfSnapshot(volume.id, name);

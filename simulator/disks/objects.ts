@@ -7,7 +7,7 @@ import { STORAGE } from "./pool.ts";
 
 export const STORAGES: ClusterStorage[] = [{ name: STORAGE, type: "ZFS", dataset: STORAGE, shared: false }];
 
-/** Hosts have these too in a scenario that moves volumes. Snapshots move along to the first only. */
+/** Additional storages for scenarios with volume moves. Only the first can take a volume's snapshots. */
 const FURTHER_STORAGES: ClusterStorage[] = [
   { name: "fast", type: "ZFS", dataset: "fast", shared: false },
   { name: "zvols", type: "ZFS", dataset: "zvols", shared: false, volumeFormat: "Block" },
@@ -17,14 +17,14 @@ export function storagesOf({ cluster }: Scenario): ClusterStorage[] {
   return cluster.movesVolumes ? [...STORAGES, ...FURTHER_STORAGES] : STORAGES;
 }
 
-/** Its value is the name of the guest, and of the ReplicationPolicy that selects it. */
+/** The label by which a ReplicationPolicy selects its guest. The value is the name of both. */
 export const POLICY_LABEL = "policy";
 
 export function hasDisks({ services }: Scenario): boolean {
   return Object.values(services).some(({ volumes }) => volumes > 0);
 }
 
-/** Guests are often called by their number, such as vm:100. */
+/** The vmid at the end of a guest's name, such as vm:100. */
 export function vmidOf(id: string): number | undefined {
   const vmid = Number(/\d+$/.exec(id)?.[0]);
   return vmid >= 100 ? vmid : undefined;
@@ -34,7 +34,7 @@ export function volumeSpecs({ volumes }: ScenarioService): GuestVolume[] {
   return Array.from({ length: volumes }, (_, i) => volumeSpec(`disk${i + 1}`));
 }
 
-/** It is small, because a backup reads each MiB by itself. */
+/** A simulated volume's spec. It is small, because a backup reads each MiB separately. */
 export function volumeSpec(name: string): GuestVolume {
   return { name, storageName: STORAGE, size: "8Mi", replicate: true };
 }
@@ -60,7 +60,7 @@ export function policySpec(guest: string, policy: ScenarioJob): ReplicationPolic
   };
 }
 
-/** A promotion creates jobs that rely on the defaults of their schema. */
+/** Applies the schema defaults of ReplicationJobs, on which the jobs that a promotion creates rely. */
 export function withDefaults({ kind }: ResourceType, object: KubeObject): KubeObject {
   if (kind !== "ReplicationJob") return object;
   return { ...object, spec: { ...jobSpec("", "", {}), ...(object as { spec?: object }).spec } } as KubeObject;

@@ -1,4 +1,4 @@
-/** Operations of a scenario on pools, on the network for copies, and on the objects of replication. */
+/** Scenario operations on pools, the replication network and replication objects. */
 
 import {
   DATA_LOSS_ANNOTATION,
@@ -24,11 +24,11 @@ const OPERATIONS: Readonly<Record<string, (op: Op, world: Stage) => void>> = {
   "pool.lose": (op, { disks }) => disks.setPool(node(op), "Missing"),
   "pool.fill": (op, { disks }) => disks.pool(node(op)).state !== "Missing" && disks.setPool(node(op), "Full"),
   "pool.suspend": (op, { disks }) => disks.pool(node(op)).state !== "Missing" && disks.setPool(node(op), "Suspended"),
-  /** With `empty`, it is a new pool on new disks. */
+  /** Repairs the pool or, with `empty`, replaces it with an empty one. */
   "pool.mend": (op, { disks }) => disks.setPool(node(op), "Available", { isEmpty: op.empty === true }),
   /**
-   * The host's network for copies is down while `up` is false. With `seconds`, each stream to the host takes so long,
-   * or with `only_full` each full one.
+   * Cuts the host's replication network while `up` is false. `seconds` sets the duration of each stream to the host or,
+   * with `only_full`, of each full stream.
    */
   "transfer.link": (op, { disks: { transfers } }) => {
     if (op.up === false) transfers.cut.add(node(op));
@@ -44,7 +44,7 @@ const OPERATIONS: Readonly<Record<string, (op: Op, world: Stage) => void>> = {
       metadata: { namespace: NAMESPACE, name: job(op) },
       spec: jobSpec(guest(op), String(op.target), op as ScenarioJob),
     }),
-  /** With `keep`, its copies are to stay. */
+  /** Deletes a ReplicationJob. With `keep`, its copies stay. */
   "job.delete": (op, world) => {
     if (op.keep === true) change(world, REPLICATION_JOBS, job(op), { spec: { removalPolicy: "Keep" } });
     remove(world, REPLICATION_JOBS, job(op));

@@ -3,9 +3,9 @@ import type { Disk } from "../host/disk.ts";
 import type { Process } from "../process.ts";
 import type { Pool } from "./pool.ts";
 
-/** Hosts and agents can die between two changes. */
+/** The duration of a storage change. Not zero, so that a crash can fall between two changes. */
 const CHANGE_MS = 20;
-/** To copy the data of a whole volume within a host. */
+/** The time to copy a whole volume within a host. */
 const COPY_MS = 2_000;
 /** A command on a suspended pool is given up after this. */
 const COMMAND_TIMEOUT_MS = 30_000;
@@ -14,7 +14,7 @@ const COMMAND_TIMEOUT_MS = 30_000;
 export class PoolAccess {
   readonly pool: Pool;
   readonly agent: Process;
-  /** The files of its host. */
+  /** The host's file system. */
   readonly files: Disk;
 
   constructor(pool: Pool, agent: Process, files: Disk) {
@@ -23,7 +23,7 @@ export class PoolAccess {
     this.agent = agent;
   }
 
-  /** To another pool of the same host. */
+  /** Access to another pool of the same host. */
   on(storage: string): PoolAccess {
     return new PoolAccess(this.pool.world.pool(this.pool.node, storage), this.agent, this.files);
   }
@@ -52,7 +52,7 @@ export class PoolAccess {
     return this.agent.sleep(COPY_MS, signal);
   }
 
-  /** A change that needs room. @throws QuorateError NoSpace */
+  /** Waits for a change that needs free space. @throws QuorateError NoSpace */
   async allocate(): Promise<Pool> {
     const pool = await this.change();
     if (pool.state === "Full") throw new QuorateError("NoSpace", `${pool.storage} on ${pool.node} is full`);

@@ -15,7 +15,7 @@ export const STORAGE = "tank";
 
 export type PoolState = "Available" | "Missing" | "Suspended" | "Full";
 
-/** What is the same of a snapshot on every host. */
+/** The properties of a snapshot that are the same on every host. */
 export interface PoolSnapshot extends Pick<Snapshot, "id" | "name" | "createdAt"> {
   readonly content: Content;
   readonly sizeBytes: number;
@@ -37,9 +37,9 @@ export interface Volume {
   stamp?: Stamp | undefined;
   content: Content;
   sizeBytes: number;
-  /** Of a copy: what a live migration has written beside it. */
+  /** For a copy: the data that an incoming live migration has written alongside it. */
   incoming?: { readonly content: Content } | undefined;
-  /** What a mirror has written, and a snapshot gets only after a flush. */
+  /** A QEMU mirror's writes, which snapshots include only after a flush. */
   cached?: { readonly content: Content } | undefined;
   /** When its last complete copy from another storage began, by `PoolContext.next`. */
   syncBegan?: number;
@@ -56,7 +56,7 @@ export interface PoolContext {
   /** Each call gives a higher number. */
   readonly next: () => number;
   readonly pool: (node: string, storage: string) => Pool;
-  /** By their ids. A stream names its snapshot, and carries nothing. */
+  /** All snapshots, by id. A simulated stream carries only that id. */
   readonly snapshots: Map<string, PoolSnapshot>;
   /** What the image files of all hosts hold, see `images.ts`. */
   readonly images: Content[];

@@ -8,16 +8,14 @@ export interface DataRecord {
   readonly previous: Content;
   /** The names of the volumes that have a record with this number. Any other was added later. */
   readonly volumes: readonly string[];
-  /**
-   * It stands for a restore, which has put `previous` on the disk. So the newest data always have the highest number.
-   */
+  /** This record marks a restore of `previous`. It ensures that the current data always have the highest number. */
   readonly isRestore?: true;
 }
 
 /** Undefined: an empty disk. */
 export type Content = DataRecord | undefined;
 
-/** The content of a disk that is being copied. It is of no one moment, and holds no record. */
+/** The inconsistent content of a disk that is being copied. It holds no record. */
 export const TORN: DataRecord = { number: 0, at: 0, previous: undefined, volumes: [] };
 
 export function isTorn(content: Content): boolean {
@@ -28,7 +26,7 @@ export function numberOf(content: Content): number {
   return content?.number ?? 0;
 }
 
-/** Whether these volumes of a guest, the first one first, show one moment. */
+/** Whether a guest's volumes are mutually consistent. Its first volume must come first. */
 export function isOneMoment(
   volumes: readonly { readonly id: { readonly volume: string }; readonly content: Content }[],
 ): boolean {

@@ -17,7 +17,7 @@ interface Loss {
   readonly earlier: string | undefined;
 }
 
-/** A host that is cut off runs on until its watchdog fires, but the age of data counts only until the cut. */
+/** How far a reported loss may fall short: a disconnected host writes until its reset, but data age ends at the cut. */
 export function unseenMs({ recoveryBound }: Stage): number {
   return Math.max(20_000, recoveryBound);
 }
@@ -26,7 +26,7 @@ export class ShownLosses {
   readonly #world: Stage;
   readonly #health: Health;
   readonly #judge: Judge;
-  /** By guest. */
+  /** The losses that are not checked yet, by guest. */
   readonly #open = new Map<string, Loss>();
 
   constructor(world: Stage, health: Health, judge: Judge) {

@@ -1,7 +1,4 @@
-/**
- * The network for copies. Requests reach the shipped `answer` of the other agent. Connections, certificates and streams
- * are simulated.
- */
+/** The replication network. Connections, certificates and streams are simulated; the request handler is real. */
 import type { ReplicationTarget, Transport, VolumeStream } from "../../agent/replication/jobs/index.ts";
 import {
   answer,
@@ -39,7 +36,7 @@ interface Server {
 type Sending = (receiver: Process, stopped: AbortSignal) => Promise<void>;
 
 export class Transfers {
-  /** Hosts whose network for copies is down. */
+  /** Hosts whose replication network is down. */
   readonly cut = new Set<string>();
   /** By host: how long a stream to it takes, in milliseconds, where that is longer than usual. */
   readonly slow = new Map<string, number>();
@@ -47,7 +44,7 @@ export class Transfers {
   readonly slowWhenFull = new Set<string>();
   /** By host: when a stream from it was last held up by a slow link, in virtual milliseconds. */
   readonly heldUpAt = new Map<string, number>();
-  /** Those under way, and those whose receiver has died. */
+  /** The streams in progress, including those whose receiver has died. */
   readonly streams = new Set<VolumeId & { from: string; to: string; receiver: Process; since: number }>();
   onStream: ((stream: VolumeStream, from: string) => void) | undefined;
   readonly #servers = new Map<string, Server>();
@@ -72,7 +69,7 @@ export class Transfers {
     };
   }
 
-  /** The volumes that this server of the node has. */
+  /** A replication target that sends its requests to `server` on `node`. */
   to(access: PoolAccess, node: string, server: () => Server | undefined): ReplicationTarget {
     return targetOf(
       (...asked) => this.#ask(access, node, server, ...asked),
@@ -171,7 +168,7 @@ function receiving(agent: Process, sending: Sending): NonNullable<ServedVolumes[
   };
 }
 
-/** Rejects when the other side has not been heard for too long. */
+/** Rejects when the other side is unreachable at one of the periodic checks. */
 async function silence(agent: Process, isHeard: () => boolean, over: AbortSignal): Promise<never> {
   do await agent.sleep(SILENCE_MS, over);
   while (isHeard());

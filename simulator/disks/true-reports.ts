@@ -6,9 +6,9 @@ import type { Stage } from "../stage.ts";
 import type { Writer } from "./disks.ts";
 import type { Health } from "./health.ts";
 
-/** A copy that only advances is reported once a minute. */
+/** The deadline for a DiskInventory update. Routine replication progress is reported only once a minute. */
 const REPORTED_WITHIN_MS = 75_000;
-/** Disks that vanish from a working pool are missed at its next listing. */
+/** The deadline for reporting disks that vanish from a working pool, which only its next listing detects. */
 const MISSED_WITHIN_MS = 145_000;
 
 /** Compares the DiskInventories with the pools. */

@@ -44,7 +44,7 @@ export interface SimulatedGuests {
   readonly peers?: ((access: PoolAccess) => PeerNetwork) | undefined;
 }
 
-/** Time that a guest without volumes takes on its way, each time. */
+/** The duration of each transfer step when a guest without volumes moves. */
 const SEND_MS = 1000;
 
 /** A machine that is restored from a backup is placed only on a node that reports a QEMU. */
@@ -89,7 +89,7 @@ function simulatedParts(options: PartsOptions, host: HostParts, simulated: Simul
   );
   return {
     ...parts,
-    // These look at the real machine.
+    // Replace the parts that would access the real machine.
     machines: { observe: async () => MACHINES, offer: simulated.hasProtection ? MACHINES : undefined },
     media: { reconcile: nothing, close: nothing },
     sleep: { check: nothing },
@@ -99,9 +99,9 @@ function simulatedParts(options: PartsOptions, host: HostParts, simulated: Simul
         return usageOf(parts.guests, simulated);
       },
     },
-    // It grows the volumes of running guests.
+    // The health check is needed only to change the volumes of running guests.
     ...(!simulated.hasProtection && { health: { check: () => undefined } }),
-    // A world without volumes spares their watches.
+    // Without volumes, omit replication and its watches to save time.
     ...(disks.writers.size === 0 && {
       replication: { tick: () => undefined, serve: nothing, close: nothing, endpoint: undefined },
       sync: undefined,
@@ -143,5 +143,5 @@ function usageOf(guests: GuestWatch, { usage }: SimulatedGuests): NodeUsage {
   return { measurementTime: MEASURED, ...total, guests: here };
 }
 
-/** Nothing is decided by it. */
+/** A constant `measurementTime`, on which no decision depends. */
 const MEASURED = "2026-01-01T00:00:00Z";

@@ -4,7 +4,7 @@ import { type Corosync, consensusOf, tokenOf } from "../corosync.ts";
 
 const ANSWERED_WITHIN_MS = 1000;
 
-/** @returns undefined where it does not run, or is in no ring yet */
+/** @returns undefined if the host's corosync is not running, or its configuration lacks the host */
 export function quorumState(corosync: Corosync, host: string): QuorumState | undefined {
   const loaded = corosync.loaded(host);
   const self = loaded?.config.nodes.find(({ name }) => name === host);
@@ -34,7 +34,7 @@ export function vacantIds(corosync: Corosync, host: string, isMember: boolean): 
   return nodes.filter(({ name }) => corosync.vacant.has(name) && members.includes(name)).map(({ nodeId }) => nodeId);
 }
 
-/** All links of a host fail together here, so there is one. */
+/** The ping counters to each peer. Only link 0 is simulated, because all links fail together. */
 export function linkTraffic(corosync: Corosync, host: string): LinkTraffic {
   const nodes = corosync.loaded(host)?.config.nodes ?? [];
   const links = nodes

@@ -7,7 +7,7 @@ export function foldersOn(disk: Disk): Folders {
     list: async (folder) => disk.list(folder),
     make: async (folder) => disk.make(folder),
     remove: async (path) => disk.remove(path),
-    // Nobody reads what is in it.
+    // Only create the folder, because nothing reads its contents.
     copyIn: async (_own, folder) => disk.make(folder),
     rename: async (from, to) => disk.rename(from, to),
     isThere: async (path) => disk.isThere(path),

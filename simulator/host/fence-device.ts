@@ -1,4 +1,4 @@
-/** The management controllers of the hosts, and the program by which agents speak to them. */
+/** Simulates the hosts' BMCs, and the fence agent that controls them. */
 import type { Process } from "../process.ts";
 
 /** The name of the program. */
@@ -11,7 +11,7 @@ export interface Switched {
 }
 
 const METADATA = `<parameter name="ip"/><action name="off"/><action name="status"/>`;
-/** A real fence agent starts Python, signs in and asks. */
+/** The duration of one fence agent call: starting Python, logging in and sending the request. */
 const TAKES_MS = 700;
 
 export class FenceDevices {
@@ -24,7 +24,7 @@ export class FenceDevices {
     this.#hostOf = hostOf;
   }
 
-  /** @param input as fence agents read it. @param caller in whose time it runs */
+  /** Runs the fence agent. @param input its standard input, as `name=value` lines */
   async run(input: string, caller: Process): Promise<{ stdout?: string; exitCode?: number }> {
     await caller.sleep(TAKES_MS);
     const parameter = (name: string) => new RegExp(`^${name}=(.*)$`, "m").exec(input)?.[1] ?? "";

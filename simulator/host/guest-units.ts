@@ -34,22 +34,20 @@ export interface GuestUnitsParts {
   readonly disks: Disks;
   readonly node: string;
   readonly namespace: string;
-  /** Its systemd does what it was told, whatever becomes of the agent. */
+  /** The host's systemd, which finishes starts and stops even if the agent dies. */
   readonly machine: Process;
-  /** Who asks. */
+  /** The calling agent's process. */
   readonly agent: Process;
   readonly onStarted: (guest: string) => void;
 }
 
 /**
- * The guests of a simulated host: they start, stop and fail as the scenario says, and take their time. The driver of
- * services lists them all.
+ * A guest driver whose guests start, stop and fail as the scenario specifies. The `Service` instance lists all guests,
+ * including machines.
  */
 export class GuestUnits implements GuestDriver {
   readonly #parts: GuestUnitsParts;
-  /**
-   * By the moment of a start. Each reading advances the simulated wall clock, so a second one could give another time.
-   */
+  /** Cached wall-clock start times, by virtual time. Recomputing one could differ, as each clock reading is unique. */
   readonly #startTimes = new Map<number, string>();
   readonly name: "Service" | "QEMU";
   readonly stopsWithHost = true;
@@ -159,7 +157,7 @@ export class GuestUnits implements GuestDriver {
     if (!hangs) disks.stopped(name, node);
   }
 
-  /** The agent hears what became of it, if it is there still. */
+  /** Delivers the result of `work` to the agent, unless the agent has died. */
   #told(work: Promise<void>): Promise<void> {
     const { agent } = this.#parts;
     return new Promise((resolve, reject) => {

@@ -31,9 +31,9 @@ export interface KeeperUnitParts {
   readonly log: Logger;
   /** Milliseconds of virtual time at which the host booted, and the name of that boot. */
   readonly boot: () => { readonly at: number; readonly id: string };
-  /** Stands still with the host. */
+  /** Registers the keeper's process, so that it freezes with the host. */
   readonly register: (process: Process) => void;
-  /** Corosync's answers; it does not answer while it is frozen. */
+  /** Queries corosync's quorum state. */
   readonly ask: () => Promise<QuorumState>;
   readonly traffic: () => LinkTraffic;
   readonly maps: () => CmapEntries;
@@ -52,7 +52,7 @@ export class KeeperUnit {
   #answer: ((request: Request) => Promise<Reply>) | undefined;
   #isStored = false;
   #isFrozen = false;
-  /** In memory of the host. */
+  /** The keeper's stored proof. It survives a keeper restart, but not a power loss. */
   #proof: Proof | undefined;
 
   constructor(parts: KeeperUnitParts) {
@@ -63,15 +63,15 @@ export class KeeperUnit {
     return this.#process !== undefined;
   }
 
-  /** It runs, and does not stand still. */
+  /** Whether the keeper runs, and is neither frozen nor broken. */
   get isWell(): boolean {
     return this.isActive && !this.#isFrozen && !this.isBroken;
   }
 
-  /** It does not start any more, whoever tells it to. */
+  /** While set, every start of the keeper fails. */
   isBroken = false;
 
-  /** Starts it, as far as it is configured. One that runs is left alone. */
+  /** Starts the keeper if it is configured and not running. */
   start(): void {
     const { disk, device, log, boot, ask, traffic, maps, time, register } = this.#parts;
     const text = disk.read(CONFIG_PATH);
@@ -128,7 +128,7 @@ export class KeeperUnit {
     void resetWhenOverdue({ keeper, sleep: (ms) => process.sleep(ms), reset: () => device.resetHost(), log });
   }
 
-  /** Ends it, as a signal does. Systemd keeps the device open. */
+  /** Kills the keeper. systemd keeps the watchdog device open. */
   stop(): void {
     const process = this.#process;
     this.#process = undefined;
@@ -140,7 +140,7 @@ export class KeeperUnit {
     this.#parts.device.release(process);
   }
 
-  /** It dies, and systemd starts it again after a while. */
+  /** Kills the keeper, and restarts it after `afterMs` as systemd would. */
   crash(afterMs = RESTART_MS): void {
     this.stop();
     const { id } = this.#parts.boot();
@@ -163,7 +163,7 @@ export class KeeperUnit {
     this.#proof = undefined;
   }
 
-  /** How a process of this host asks it. */
+  /** A connection to the keeper for a process on this host. */
   lineFor(caller: Process): KeeperTransport {
     return (request, timeoutMs) => {
       if (caller.isDead) return new Promise(() => undefined);

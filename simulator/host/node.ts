@@ -28,7 +28,7 @@ import { KernelWatchdog } from "./watchdog-device.ts";
 
 export interface NodeParts {
   readonly name: string;
-  /** Of its addresses. */
+  /** The host's number, from which its IP address is derived. */
   readonly number: number;
   readonly namespace: string;
   readonly time: VirtualTime;
@@ -45,22 +45,22 @@ export interface NodeParts {
   readonly usage: (guest: string) => Usage;
   readonly guestStarted: (guest: string) => void;
   readonly agentStarted: () => void;
-  /** The watchdog has reset it. */
+  /** Called when the watchdog resets the host. */
   readonly onReset: (node: SimulatedNode) => void;
-  /** It went down in order. */
+  /** Called when an orderly shutdown has finished. */
   readonly onDown: (node: SimulatedNode, kind: "reboot" | "power-off") => void;
   readonly reloadRing: () => void;
   readonly fenceDevices: FenceDevices;
   readonly ports: Ports;
   readonly seams: Seams;
-  /** The link to a second site [none]. */
+  /** The link to a second site, if there is one. */
   readonly peers?: SimulatedGuests["peers"];
 }
 
 interface Agent {
   readonly process: Process;
   readonly stop: AbortController;
-  /** Lets go of what this process holds for it. */
+  /** Releases the simulator's resources for a dead agent. */
   forget: () => void;
   isFrozen: boolean;
 }
@@ -75,22 +75,22 @@ export class SimulatedNode {
   readonly disk = new Disk();
   readonly device: KernelWatchdog;
   readonly keeper: KeeperUnit;
-  /** To the API server. */
+  /** The host's connection to the API server. */
   readonly link = new ApiLink();
   readonly #parts: NodeParts;
   #boots = 0;
   #bootedAt = 0;
-  /** Ends with the boot; stands for systemd and the kernel. */
+  /** The process that represents systemd and the kernel. Undefined while the host is off. */
   #machine: Process | undefined;
   #agent: Agent | undefined;
   #processes: Process[] = [];
   #isFrozen = false;
   #goesDown: string | undefined;
-  /** What its wall clock is wrong by, in milliseconds; nothing may depend on it. */
+  /** The error of the host's wall clock, in milliseconds. No decision may depend on it. */
   wallOffset = 0;
-  /** How often it has stood still and gone on. */
+  /** How often the host has been thawed. */
   wokeUp = 0;
-  /** Counts its agents, and their ends. */
+  /** Incremented whenever an agent starts or dies. */
   life = 0;
 
   constructor(parts: NodeParts) {
@@ -132,7 +132,7 @@ export class SimulatedNode {
     return this.#goesDown !== undefined;
   }
 
-  /** Its agent is there and goes on. */
+  /** Whether the host has an agent that is not frozen. */
   get agentRuns(): boolean {
     return this.#agent?.process.runs === true;
   }
@@ -150,7 +150,7 @@ export class SimulatedNode {
     if (this.power) return;
     const { time, corosync, name, number } = this.#parts;
     this.#boots += 1;
-    // Hosts do not count in one step.
+    // Give each host's monotonic clock a different origin.
     this.#bootedAt = time.now - 30_000 - number * 137;
     this.#goesDown = undefined;
     this.#isFrozen = false;
@@ -176,7 +176,7 @@ export class SimulatedNode {
     corosync.load(name, undefined);
   }
 
-  /** The whole host stands still, guests included; its hardware watchdog does not. */
+  /** Freezes the whole host, including its guests. Its hardware watchdog keeps counting. */
   freeze(): void {
     if (this.#isFrozen || !this.power) return;
     this.#isFrozen = true;
@@ -235,14 +235,14 @@ export class SimulatedNode {
     );
     this.#agent = started;
     agentStarted();
-    // It ends by itself when a shutdown of its host was taken back, or by an error: systemd starts it again.
+    // The agent exits after an error or a cancelled host shutdown, and systemd restarts it.
     const ended = () => {
       if (this.#agent === started) this.restartAgent();
     };
     agent.run(started.stop.signal).then(ended, ended);
   }
 
-  /** It dies at once, in whatever it was doing. */
+  /** Kills the agent immediately, as SIGKILL does. */
   killAgent(): void {
     const agent = this.#agent;
     if (agent === undefined) return;
@@ -250,12 +250,12 @@ export class SimulatedNode {
     this.life += 1;
     agent.process.kill();
     this.#processes = this.#processes.filter((process) => process !== agent.process);
-    // Nothing of it reaches anybody any more.
+    // The process is already dead, so this only releases the simulator's resources.
     agent.stop.abort();
     agent.forget();
   }
 
-  /** In order, as an update does it: guests run on. */
+  /** Kills the agent and starts a new one a second later. Guests keep running. */
   restartAgent(): void {
     this.killAgent();
     this.#parts.time.after(AGENT_RESTART_MS, () => this.startAgent());
@@ -269,7 +269,7 @@ export class SimulatedNode {
     else agent.process.thaw();
   }
 
-  /** The host is told to go down; what is shipped for that holds it up until its guests are taken care of. */
+  /** Begins an orderly shutdown, which the real shutdown hook delays until the guests are handled. */
   shutDown(kind: "reboot" | "power-off"): void {
     const machine = this.#machine;
     if (machine === undefined || this.#goesDown !== undefined) return;
@@ -332,7 +332,7 @@ export class SimulatedNode {
     return this.disk.isThere(`/etc/enabled/${unit}`);
   }
 
-  /** As its library: who asks one that stands still waits. */
+  /** Answers the keeper's quorum query. Throws if corosync is not running. */
   async #askCorosync() {
     const { corosync, name, seams } = this.#parts;
     const word = quorumState(corosync, name);

@@ -22,11 +22,11 @@ import { foldersOn } from "./disk-folders.ts";
 import { FENCE_AGENT, type FenceDevices } from "./fence-device.ts";
 
 const CONF = "/etc/corosync/corosync.conf";
-/** Their number and size. */
+/** The simulated output of `stat -f`: the number of free blocks, and their size. */
 const FREE_BLOCKS = "1000000 4096";
 const COROSYNC_UNIT = "corosync.service";
 
-/** A unit that does something here. */
+/** A systemd unit with simulated behaviour. */
 export interface Unit {
   readonly isActive: boolean;
   start(): void;
@@ -38,12 +38,12 @@ export interface SimulatedHostParts {
   readonly disk: Disk;
   readonly corosync: Corosync;
   readonly bootId: string;
-  /** By its full name; others that were started are active and do nothing. */
+  /** The simulated units, by full name. Any other unit can be started, but does nothing. */
   readonly units: Readonly<Record<string, Unit>>;
-  /** What `systemctl list-jobs` has, as `reboot.target`. */
+  /** The pending shutdown target in `systemctl list-jobs`, such as `reboot.target`. */
   readonly goesDown: () => string | undefined;
   readonly keeper: KeeperTransport;
-  /** The corosyncs of its ring read their files again. */
+  /** Makes every corosync in the host's ring reload its configuration. */
   readonly reloadRing: () => void;
   readonly hardware: Hardware;
   readonly openPort: Host["openPort"];
@@ -83,7 +83,7 @@ export class SimulatedHost implements Host {
     throw new CommandError("CommandFailed", `${command}: exit code ${exitCode}`, result);
   }
 
-  /** Only restic works on streams. */
+  /** Spawns the simulated restic, the only streaming command that is supported. */
   spawn(_command: string, args: readonly string[]): ChildProcess {
     const { name: node, disk, repository } = this.#parts;
     return spawnRestic(args, { node, disk, repository, caller: this.#caller });
@@ -181,7 +181,7 @@ export class SimulatedHost implements Host {
   }
 }
 
-/** What is on the disk of a host for corosync to start with. */
+/** Parses the host's corosync.conf. */
 export function confOn(disk: Disk): Loaded | undefined {
   const text = disk.read(CONF)?.toString();
   if (text === undefined) return undefined;

@@ -2,17 +2,14 @@ import type { OpenWatchdog, WatchdogDevice, WatchdogFacts } from "../../agent/ke
 import type { Seams } from "../seams.ts";
 import type { VirtualTime } from "../virtual-time.ts";
 
-/** Until a time-out is set. */
+/** The device's timeout until the keeper sets one. */
 const DEFAULT_SECONDS = 60;
-/** A device counts in steps: it may fire that much later than it was asked for. */
+/** The device's timer resolution. It fires this much later than its timeout. */
 const GRANULARITY_MS = 250;
 
 type WatchdogDefects = Pick<Seams, "keeperCloses" | "watchdogSlowness">;
 
-/**
- * A kernel watchdog by the rules of drivers/watchdog/watchdog_dev.c: every touch pets, and the last close decides
- * whether it goes on.
- */
+/** A watchdog that follows drivers/watchdog/watchdog_dev.c: every access pets it, and only a magic close stops it. */
 export class KernelWatchdog implements WatchdogDevice {
   readonly #time: VirtualTime;
   readonly #fires: () => void;
@@ -21,7 +18,7 @@ export class KernelWatchdog implements WatchdogDevice {
   #letter = false;
   #timeoutMs = DEFAULT_SECONDS * 1000;
   #dueMs = 0;
-  /** When the end is looked at next. */
+  /** When the deadline is next checked. */
   #checksAtMs = Number.POSITIVE_INFINITY;
   #isBroken = false;
   brokeInThisBoot = false;
@@ -42,7 +39,7 @@ export class KernelWatchdog implements WatchdogDevice {
     this.#fires = fires;
   }
 
-  /** It never fires. Whole again, it counts from the start. */
+  /** A broken watchdog never fires. Repairing it restarts its timer. */
   set isBroken(isBroken: boolean) {
     if (this.#isBroken && !isBroken) this.#pet();
     this.#isBroken = isBroken;
@@ -58,12 +55,12 @@ export class KernelWatchdog implements WatchdogDevice {
     return { identity, magicClose: true, nowayout: false, active: this.#isActive };
   }
 
-  /** The keeper's own reset. It fails in a boot whose device has failed, so that faults reach the rules behind both. */
+  /** The keeper's software reset. It fails along with the device, so that faults can test the remaining safeguards. */
   resetHost(): void {
     if (!this.brokeInThisBoot && this.#defects.watchdogSlowness === undefined) this.#fires();
   }
 
-  /** For an owner of its own: a keeper, whose descriptors the kernel closes when it dies. */
+  /** The device as one process uses it. `release(owner)` closes that process's descriptor. */
   openedBy(owner: object): WatchdogDevice {
     return { facts: () => this.facts(), open: () => this.#open(owner), adopt: () => this.#adopt(owner) };
   }
@@ -81,7 +78,7 @@ export class KernelWatchdog implements WatchdogDevice {
     this.#owners.add(owner);
   }
 
-  /** The owner closes it, or is dead. */
+  /** Closes an owner's descriptor, explicitly or because it died. */
   release(owner: object): void {
     const isOwner = this.#owners.delete(owner);
     const closesAnyway = this.#defects.keeperCloses === true;
@@ -91,7 +88,7 @@ export class KernelWatchdog implements WatchdogDevice {
     else this.#pet();
   }
 
-  /** The host starts anew. */
+  /** Resets the device, as a reboot does. */
   reset(): void {
     this.brokeInThisBoot = this.#isBroken;
     this.#isActive = false;
@@ -138,7 +135,7 @@ export class KernelWatchdog implements WatchdogDevice {
     if (this.#dueMs < this.#checksAtMs) this.#watch();
   }
 
-  /** A pet only moves the end, which is looked at when the old one comes; a shorter time-out is looked at sooner. */
+  /** Schedules a check at the deadline. Pets only move the deadline, and the check then reschedules itself. */
   #watch(): void {
     const atMs = this.#dueMs;
     this.#checksAtMs = atMs;

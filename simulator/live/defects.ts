@@ -2,7 +2,7 @@
 import type { Seams } from "../seams.ts";
 import type { Defect } from "../stage.ts";
 
-/** What reaches the disk of a host in place of a mark. */
+/** Alters each migration marker file as a host writes it. */
 function marksAs(change: (text: string) => string): Seams {
   return {
     host: (host) =>

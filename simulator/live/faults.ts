@@ -3,14 +3,14 @@ import type { Op } from "../scenario.ts";
 
 export interface LiveFault {
   readonly ops: readonly Op[];
-  /** They follow after a third of `seconds`. */
+  /** Operations injected after a third of `seconds`. */
   readonly soon?: readonly Op[];
-  /** They follow after `seconds`. */
+  /** Operations that end the fault after `seconds`. */
   readonly ends?: readonly Op[];
   readonly seconds?: number;
   /** The guest may have to boot. */
   readonly boots?: true;
-  /** The API server stays away for longer than the guest may stand still. */
+  /** The API server outage lasts longer than the guest may stay paused. */
   readonly lacksApi?: true;
   /** Afterwards the guest runs on, but a person has to adopt it. */
   readonly needsPerson?: true;

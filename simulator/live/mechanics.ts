@@ -41,7 +41,7 @@ interface SimulatedGuests {
 const HARDWARE = { qemuVersion: "7.2.0", accelerator: "KVM", cpuFeatures: [], bridges: [] };
 const REQUEST_MS = 2;
 const CONNECT_WITHIN_MS = 10_000;
-/** Memory takes this many seconds. */
+/** The number of rounds in which memory is copied. Each normally takes a second. */
 const MEMORY_ROUNDS = 3;
 const ROUND_BYTES = 2 ** 20;
 
@@ -49,12 +49,12 @@ export class MemoryMechanics implements Mechanics {
   readonly #options: Options;
   readonly #world: SimulatedGuests;
   readonly #access: PoolAccess;
-  /** All by guest, and all end with the agent. */
+  /** By guest: the function that releases its cutover lock. */
   readonly #cutovers = new Map<string, () => void>();
   readonly #runsEnded = new Map<string, Promise<void>>();
   readonly #receives = new Set<string>();
   readonly #awaited = new Set<string>();
-  /** Their disks become copies as soon as the process has ended. */
+  /** Migrated guests without a reverse run, whose disks become copies as soon as their process has ended. */
   readonly #unwanted = new Set<string>();
   readonly #sent = new Map<string, { readonly guest: Guest; readonly versions: Record<string, string> }>();
 
@@ -87,7 +87,7 @@ export class MemoryMechanics implements Mechanics {
     const { agent } = this.#world;
     const { op, move } = request;
     if (op !== "abort") await this.#step(op, move);
-    // An agent that has begun without the API server knows no addresses but those of its mark.
+    // An agent that started without the API server knows only the addresses in its marker file.
     const peer = (addresses ?? this.#options.guest(move.guest)) && this.#peer(move);
     if (peer === undefined) {
       await agent.sleep(CONNECT_WITHIN_MS, signal);
@@ -200,7 +200,7 @@ export class MemoryMechanics implements Mechanics {
 
   async complete(move: Move): Promise<void> {
     await this.#step("flush", move);
-    // The end of the memory may still be on its way, and nothing tells that its sender is gone.
+    // The last memory pages may be in flight, and the target cannot detect that the sender has died.
     const isHeard = () =>
       this.#world.disks.transfers.reaches(move.source, move.target) &&
       this.#world.disks.migrations.peers.get(move.source)?.agent.runs;
@@ -250,7 +250,7 @@ export class MemoryMechanics implements Mechanics {
     }
   }
 
-  /** An agent that has not read its Cluster knows no storage. A real machine runs on its open disks meanwhile. */
+  /** A volume's driver, with a fallback for an agent that has not read its Cluster: real QEMU has its disks open. */
   #storageOf(id: VolumeId): StorageDriver {
     const { storage } = this.#world.disks.at(this.#options.node).poolOf(id);
     return this.#options.storages.of(storage) ?? new MemoryStorage(this.#access.on(storage));
@@ -296,7 +296,7 @@ export class MemoryMechanics implements Mechanics {
     return (disks.writers.get(guest)?.volumes ?? []).flatMap((id) => disks.at(this.#options.node).find(id) ?? []);
   }
 
-  /** An agent that a fault kills here goes no further. */
+  /** Injects the faults that wait for this step. Never resolves if one of them kills the agent. */
   async #step(step: Step, move: Move): Promise<void> {
     this.#world.disks.migrations.reached(step, move);
     await this.#world.agent.sleep(REQUEST_MS);

@@ -1,13 +1,12 @@
-/** What the live migrations of a world share: who answers on each host, and the faults that wait for a step. */
+/** State shared by simulated live migrations: each host's agent, and the faults that wait for a protocol step. */
 import type { Move } from "../../agent/guests/migration/index.ts";
 import type { Process } from "../process.ts";
 import type { Op } from "../scenario.ts";
 
 /**
- * The moments of a live migration, in their order. `complete`: the guest is paused, and all of it is sent. `flush`: the
- * target waits for the last bytes.
- * `completed`: it has said that it has them. `handOver`: the source has its mark. `resume`: the target has its own.
- * `leave`: the guest runs on the target.
+ * The fault points of a live migration, in order. `complete`: the guest is paused and fully sent. `flush`: the target
+ * waits for the last bytes. `completed`: the target has confirmed them. `handOver`: the source has recorded the
+ * handover. `resume`: the target has recorded it. `leave`: the guest runs on the target.
  */
 export const STEPS = [
   "check",
@@ -24,13 +23,13 @@ export const STEPS = [
 ] as const;
 export type Step = (typeof STEPS)[number];
 
-/** An agent, as the source of a migration meets it. */
+/** A target agent, as seen by the source of a migration. */
 export interface Peer {
   readonly agent: Process;
   readonly answer: (from: string, request: unknown) => Promise<void>;
-  /** Without the objects, it listens only for a verdict. */
+  /** Whether the agent accepts requests for a guest. Without API objects, it does only for a pending handover. */
   readonly listens: (guest: string) => boolean;
-  /** Guests whose streams it takes. */
+  /** The guests whose migration streams the agent is receiving. */
   readonly receives: ReadonlySet<string>;
 }
 
@@ -57,7 +56,7 @@ export class Migrations {
     this.reached(++this.changes, { source: "", target: "" }, "change.at");
   }
 
-  /** Lets the faults strike that wait for this step. */
+  /** Injects the faults that wait for this step. */
   reached(step: string | number, { source, target }: Pick<Move, "source" | "target">, name = "migration.at"): void {
     const due = this.#waiting.filter((op) => op.op === name && op.step === step);
     this.#waiting = this.#waiting.filter((op) => !due.includes(op));

@@ -35,11 +35,11 @@ export type OperationKind =
   | "start"
   | "stop";
 
-/** One that an object asks for. */
+/** An operation that an API object requests. */
 export interface Operation {
   readonly kind: OperationKind;
   readonly guest: string;
-  /** Of the object. */
+  /** The name of the requesting object. */
   readonly name: string;
   /** Virtual milliseconds. */
   readonly since: number;
@@ -47,7 +47,7 @@ export interface Operation {
 
 type Asked = readonly [kind: OperationKind, guest: string | undefined] | false;
 
-/** By the kind of an object: what it still waits for. */
+/** By kind: the unfinished operation that an object requests, if any. */
 const OPEN: Readonly<Record<string, (object: never, world: Stage) => Asked>> = {
   Migration: ({ spec, status }: Migration) => status?.completionTime === undefined && ["migration", spec.guestName],
   GuestSnapshot: (object: GuestSnapshot) => {
@@ -55,7 +55,7 @@ const OPEN: Readonly<Record<string, (object: never, world: Stage) => Asked>> = {
     const { request = 0, state, message } = status?.restore ?? {};
     const isRestoring = (spec.restoreRequest ?? 0) > request || state === "Running" || (state && !message);
     if (isRestoring) return ["snapshot-restore", spec.guestName];
-    // One that cannot be taken or destroyed is retried for as long as it exists, and its condition has the cause.
+    // A failed snapshot or removal is retried indefinitely, so it counts as ended once a condition reports it.
     const isAnswered = findCondition(object, metadata.deletionTimestamp === undefined ? "Ready" : "DataRemoved");
     return !isAnswered && ["snapshot", spec.guestName];
   },
@@ -102,7 +102,7 @@ export class Activity {
     return [...this.#open.values()];
   }
 
-  /** A kind occurs once for each operation. */
+  /** The kind of each operation in progress for the guest. */
   of(guest: string): OperationKind[] {
     const { api, disks, guests, nodes } = this.#world;
     const kinds = this.unfinished().flatMap((each) => (each.guest === guest ? [each.kind] : []));

@@ -14,7 +14,7 @@ import { type Leak, leftOfMoves } from "../storage-moves/move-rules.ts";
 
 const TEMPORARY = [`${PATHS.backups}/staging`, PATHS.scratch, PATHS.volumeMoves];
 
-/** What operations hold only while they last. When all have ended, none of it may be left. */
+/** Finds the temporary snapshots, clones, locks and files that remain. None may once all operations have ended. */
 export function leaksOf(world: Stage, lacksData: (guest: string) => boolean): Leak[] {
   const { api, disks, guests, nodes } = world;
   const all = api.all(GUESTS);

@@ -61,7 +61,7 @@ const OPERATIONS: Readonly<Record<string, (op: Op, world: Stage) => void>> = {
     const backup = named(op, world, BACKUPS);
     if (backup !== undefined) change(world, BACKUPS, backup.metadata.name, { spec: { state: "Discarded" } });
   },
-  /** From a copy, or with `from_backup` from the newest backup. */
+  /** Starts a drill from a copy or, with `from_backup`, from the newest backup. */
   "drill.run": (op, world) =>
     create(world, FAILOVER_TESTS, {
       metadata: newName(op, world),
@@ -74,19 +74,19 @@ const OPERATIONS: Readonly<Record<string, (op: Op, world: Stage) => void>> = {
         maxAgeDays: 35,
       },
     }),
-  /** With `seconds`, its manifest is applied again so much later. */
+  /** Deletes an operation's object. With `seconds`, applies it again after that delay. */
   "operation.delete": (op, world) => deleteObject(op, world, KINDS[String(op.kind)] ?? GUEST_SNAPSHOTS),
-  /** With `name`, one that was removed. */
+  /** Adds a new volume or, with `name`, one that was removed. */
   "volume.add": (op, world) =>
     editVolumes(op, world, (volumes) => [...volumes, volumeSpec(newName({ ...op, op: "disk" }, world).name)]),
   "volume.grow": (op, world) =>
     editVolumes(op, world, (volumes) =>
       volumes.map((volume) => ({ ...volume, size: `${Number.parseInt(volume.size, 10) + 1}Mi` })),
     ),
-  /** The last one, unless it is the only one. */
+  /** Removes the last volume, unless it is the only one. */
   "volume.remove": (op, world) =>
     editVolumes(op, world, (volumes) => volumes.slice(0, Math.max(1, volumes.length - 1))),
-  /** The volume `name`, or all, to `storage`. */
+  /** Moves the volume `name`, or all volumes, to `storage`. */
   "volume.move": (op, world) =>
     editVolumes(op, world, (volumes, { status }) => {
       // The API server refuses it for a volume that the guest has not run with.
@@ -96,7 +96,7 @@ const OPERATIONS: Readonly<Record<string, (op: Op, world: Stage) => void>> = {
     }),
   /** Cancels the moves that are not complete. */
   "volume.revert": (op, world) => editVolumes(op, world, (_, guest) => [...placedVolumes(guest)]),
-  /** It powers off from inside. */
+  /** The guest powers itself off. */
   "guest.shutdown": (op, { guests, disks, nodes }) => {
     for (const node of guests.nodesOf(guestOf(op))) {
       if (nodes.get(node)?.isFrozen !== false || guests.hangs(guestOf(op), node)) continue;
@@ -104,11 +104,11 @@ const OPERATIONS: Readonly<Record<string, (op: Op, world: Stage) => void>> = {
       guests.setRunning(guestOf(op), node, false);
     }
   },
-  /** Its process stops working and answering, until it is killed or `repair`. */
+  /** Makes the guest's process unresponsive until it is killed, or until `repair`. */
   "guest.hang": (op, { guests }) => {
     for (const node of guests.nodesOf(guestOf(op))) guests.hang(guestOf(op), node);
   },
-  /** `node` [all] does not reach the BackupStore while `up` is false. With `seconds`, each volume takes so long. */
+  /** Cuts `node`, or all nodes, off from the BackupStore while `up` is false. `seconds` is the time per volume. */
   "store.reach": ({ node, up, seconds }, { disks }) =>
     disks.repository.setLink(node as string, up !== false, typeof seconds === "number" ? seconds * 1000 : undefined),
 };

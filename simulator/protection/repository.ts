@@ -7,7 +7,7 @@ export interface StoredSnapshot {
   readonly files: ReadonlyMap<string, Buffer>;
 }
 
-/** To upload or download one volume. */
+/** The time to upload or download one volume. */
 const VOLUME_MS = 3_000;
 /** Stands for all hosts. */
 const ALL = "";
@@ -17,7 +17,7 @@ export class Repository {
   id: string | undefined;
   /** By their ids, the oldest first. */
   readonly snapshots = new Map<string, StoredSnapshot>();
-  /** By host, where the link has a fault. */
+  /** The faulty connections to the repository, by host. */
   readonly #links = new Map<string, { readonly isUp: boolean; readonly volumeMs: number }>();
   #ids = 0;
 

@@ -13,7 +13,7 @@ interface Parts {
   readonly node: string;
   readonly disk: Disk;
   readonly repository: Repository;
-  /** Restic ends with it. */
+  /** The calling process. restic dies with it. */
   readonly caller: Process;
 }
 
@@ -28,7 +28,7 @@ interface Call extends Parts {
 
 const COMMAND_MS = 200;
 const CONNECT_MS = 10_000;
-/** Restic retries so long when the server goes away during a run. */
+/** How long restic retries when the server becomes unreachable during a run. */
 const RETRY_MS = 900_000;
 const POLL_MS = 500;
 const TERMINATED = 130;
@@ -42,7 +42,7 @@ class Exit extends Error {
   }
 }
 
-/** Each returns what is printed as JSON, or a text. */
+/** The simulated restic commands. Each returns its output, as text or as a value to print as JSON. */
 const COMMANDS: Readonly<Record<string, (call: Call) => unknown>> = {
   init: ({ repository }) => {
     repository.id ??= repository.nextId();
@@ -65,7 +65,7 @@ const COMMANDS: Readonly<Record<string, (call: Call) => unknown>> = {
   check: () => ({ message_type: "summary", num_errors: 0 }),
 };
 
-/** @param args of the programs that confine restic, then its own */
+/** @param args the arguments of the wrappers that confine restic, followed by restic's command line */
 export function spawnRestic(args: readonly string[], parts: Parts): ChildProcess {
   const [command = "", ...rest] = args.slice(args.findIndex((arg) => arg.endsWith("/restic")) + 1);
   const work = COMMANDS[command];
@@ -95,7 +95,7 @@ export function spawnRestic(args: readonly string[], parts: Parts): ChildProcess
   return child as unknown as ChildProcess;
 }
 
-/** Unlike a stream, it delivers within the same moment of virtual time. */
+/** A stand-in for stdout or stderr. Unlike a real stream, it delivers synchronously. */
 function pipe(): EventEmitter {
   return Object.assign(new EventEmitter(), { resume: () => undefined, pause: () => undefined });
 }

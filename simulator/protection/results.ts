@@ -34,7 +34,7 @@ import type { Stage } from "../stage.ts";
 
 type Data = readonly Pick<Volume, "id" | "content">[];
 
-/** A status write may be under way for so long. A pool that has changed meanwhile proves nothing. */
+/** The longest delay of a status write. Results are not checked if their node had a fault within this time. */
 const WRITTEN_WITHIN_MS = 10_000;
 
 export class Results {
@@ -147,7 +147,7 @@ export class Results {
     this.#restored(spec.guestName, status?.nodeName ?? "", sources);
   }
 
-  /** The new guest of any other Restore is checked when it is filled. */
+  /** Checks an in-place Restore. A restore to a new guest is checked by `#filled`. */
   #backupRestored({ spec, status }: Restore): void {
     const backup = this.#world.api.peek(BACKUPS, { namespace: NAMESPACE, name: spec.backupName });
     const sources = this.#stored(backup?.status?.id).map(({ content }) => content);
@@ -166,7 +166,7 @@ export class Results {
     if (guest.newest !== restore.record || guests.nodesOf(name).length > 0) return;
     if (disks.at(node).startable(guest.volumes)?.content !== restore.record)
       this.#judge.check("status.restore-false", name, { node });
-    // Its copies must get it, like the last writes before an orderly stop.
+    // The restored data must reach the copies, like the last writes before an orderly stop.
     this.#rules.stopped(guest, node);
   }
 
@@ -216,7 +216,7 @@ export class Results {
       .filter((volume) => !wasRemoved(volume));
   }
 
-  /** The volumes of a backup, the first one first. */
+  /** The contents of a backup's volumes, in the guest's order. */
   #stored(id = ""): Data {
     const { repository, images } = this.#world.disks;
     return [...(repository.snapshots.get(id)?.files ?? [])].flatMap(([path, file]) => {

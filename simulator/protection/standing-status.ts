@@ -1,11 +1,10 @@
 /**
- * Truthful status, second part: what the status says about the present must not stay false while the cluster is
- * healthy.
+ * Checks that statuses about the current state do not stay wrong while the cluster is healthy.
  *
  * - status.not-fresh: an HAResource is Fresh, but no other node has a copy within its limit, or no job updates the
  *   copies.
  * - status.forecast-false: `kubectl quorate simulate` recovers a guest on a node that has no data, or older data than
- *   it says.
+ *   it predicts.
  * - status.snapshot-gone: a GuestSnapshot names a node that does not have it.
  */
 import { onRecord, whatIf } from "../../controllers/ha/index.ts";
@@ -35,12 +34,12 @@ interface Untruth {
   readonly kind: string;
   readonly subject: string;
   readonly shown: { readonly node?: string } & Readonly<Record<string, unknown>>;
-  /** The status has so long to follow. */
+  /** The time allowed for the status to be corrected. */
   readonly withinMs: number;
 }
 
 const EVERY_MS = 10_000;
-/** Disks that vanish from a working pool are missed at its next listing. */
+/** The deadline for statuses that depend on disks, whose loss only the pool's next listing detects. */
 const DISKS_KNOWN_MS = 160_000;
 const OBJECTS_KNOWN_MS = 30_000;
 /** Times in a status are whole seconds, and are taken before the snapshot. */
@@ -50,7 +49,7 @@ export class StandingStatus {
   readonly #world: Stage;
   readonly #health: Health;
   readonly #judge: Judge;
-  /** When each untruth was first seen. */
+  /** When each wrong status was first seen. */
   #since = new Map<string, number>();
   #checkedAt = 0;
   #healthySince = 0;
@@ -81,7 +80,7 @@ export class StandingStatus {
     }
   }
 
-  /** It has been since the last check. A host that is off reports nothing, and is not counted on. */
+  /** Whether the node has been healthy since the last check. A host that is off passes, as nothing relies on it. */
   #isHealthy(node: string): boolean {
     const health = this.#health;
     return !this.#world.host(node).power || (health.serves(node, EVERY_MS) && health.isOnline(node, EVERY_MS));

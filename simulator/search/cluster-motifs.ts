@@ -37,7 +37,7 @@ export const move = once("service.move", ({ random, node }) => ({
 export const moveAway = oneOf(on("$copy", move), on("$spare", move));
 export const restart = once("guest.request", () => ({ action: "Restart" }));
 
-/** From a second to a day, with each order of magnitude equally likely. */
+/** Steps a host's clock by between a second and a day, with each order of magnitude equally likely. */
 export const clockStep = once("clock.step", ({ random, node }) => ({
   node,
   seconds: random.pick([-1, 1]) * Math.round(10 ** random.between(0, 5)),
@@ -237,8 +237,8 @@ export const SETTINGS: readonly Motif[] = [
 ];
 
 /**
- * The control plane is down for a restore of etcd. Hosts reboot with it: none, all, one of the guest's, or all others.
- * Hosts with the same fate often share the cause of a late return.
+ * Restores etcd during a control plane outage. Some, all or no hosts reboot meanwhile, and those that do not often
+ * reconnect late together.
  * @param off hosts that are off already, and boot afterwards
  */
 const restore =

@@ -10,7 +10,7 @@ import type { Player } from "./play.ts";
 
 interface Operation {
   readonly request: Op;
-  /** These precede the request by three seconds. */
+  /** Steps that run three seconds before the request. */
   readonly before?: readonly Op[];
   /** The guest is stopped before, and started afterwards. */
   readonly isStopped?: true;

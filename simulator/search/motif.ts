@@ -3,7 +3,7 @@ import type { LiveFault } from "../live/faults.ts";
 import type { Random } from "../random.ts";
 import type { Op } from "../scenario.ts";
 
-/** Operations, so many seconds after their motif begins. They are for the guest of the scene. */
+/** Operations on the scene's guest, `at` seconds after their motif begins. */
 export type Step = readonly [at: number, ...ops: Op[]];
 
 export interface Scene {
@@ -11,7 +11,7 @@ export interface Scene {
   readonly service: string;
   /** The hosts of one cluster, by their roles (roles.ts). */
   readonly nodes: readonly string[];
-  /** The host to strike. */
+  /** The host that the fault affects. */
   readonly node: string;
 }
 
@@ -31,7 +31,7 @@ export function between(begins: string, ends: string): Fault {
   return (node, isOver) => ({ op: isOver ? ends : begins, node });
 }
 
-/** Seconds. */
+/** A random duration of up to `longest` seconds, biased towards short ones. */
 export function duration(random: Random, longest: number): number {
   return random.chance(0.4) ? random.between(0.1, longest / 6) : random.between(longest / 6, longest);
 }

@@ -5,21 +5,21 @@ import type { Op } from "../scenario.ts";
 import { OPERATIONS, type Operation, PAIRS } from "../sites/overlaps.ts";
 import { type Motif, type Step, want } from "./motif.ts";
 
-/** What makes an operation happen. */
+/** The scenario steps that trigger a guest operation. */
 interface Recipe {
-  /** They come first: they slow it down, or stop the guest for it. */
+  /** Preparations that slow the operation down, or stop the guest for it. */
   readonly before?: readonly Op[];
   readonly request: readonly Op[];
-  /** They undo the others. */
+  /** Steps that undo `before` and `request`. */
   readonly ends?: readonly Op[];
-  /** Seconds from the request until it is in progress [0]. */
+  /** Seconds from the request until the operation is in progress. Defaults to 0. */
   readonly latency?: number;
 }
 
 /** Seconds from `before` to the first request. */
 const LEAD = 6;
 
-/** These can last, so others are most likely to meet them. */
+/** Long-running operations, which others are most likely to overlap. */
 const TRANSFERS = ["Replication", "Mirror", "Mirror", "Migration", "Migration", "Backup"] as const;
 
 const WHILE_STOPPED = { before: [want("stopped")], ends: [want("started")] };
@@ -102,7 +102,7 @@ const RECIPES: Readonly<Record<Operation, (random: Random, seconds: number) => R
 export function overlapping(hasSites: boolean): Motif {
   const isPossible = (name: string) => hasSites || !/Mirror|Promotion/.test(name);
   return ({ random }) => {
-    // The long ones outlast the limit of bounded loss, and the timeouts of operations.
+    // The longest duration exceeds both the bound on data loss and the timeouts of operations.
     const seconds = random.pick([15, 25, 80]);
     const operations = random.pick(PAIRS.filter(isPossible)).split("+") as Operation[];
     const more = [...random.some([random.pick(TRANSFERS)], 0.6), ...random.some([random.pick(OPERATIONS)], 0.5)];

@@ -15,7 +15,7 @@ export interface Plan {
   readonly hasSites?: true;
   /** Node -> its rack, which is a label. */
   readonly racks: Readonly<Record<string, string>>;
-  /** Declared besides, but their hosts never joined. */
+  /** Additional ClusterNodes whose hosts never joined. */
   readonly neverJoined: readonly string[];
   readonly services: Readonly<Record<string, Readonly<Record<string, unknown>>>>;
   readonly groups: Readonly<
@@ -27,14 +27,14 @@ export interface Plan {
     readonly [field: string]: unknown;
   }[];
   readonly policy: Readonly<Record<string, unknown>>;
-  /** In the order of their times, seconds. */
+  /** The operations, sorted by time. */
   readonly history: readonly Timed[];
-  /** Seconds at which it ends, without a repair. */
+  /** If set, the simulation ends at this second, without repairing the faults. */
   readonly until?: number;
   readonly defect?: string;
 }
 
-/** Seconds. By then, guests run and have their copies. */
+/** The second at which the initial snapshots and backups are taken. By then, guests run and have their copies. */
 export const BACKED_UP = 12;
 export const FIRST_FAULT = 20;
 /**

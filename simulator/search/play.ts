@@ -8,7 +8,7 @@ export interface Violation {
   readonly kind: string;
   /** Virtual seconds. */
   readonly t: number;
-  /** The same moment in the times of the history, which early steps put ahead. */
+  /** The time in the plan's history, in seconds. It exceeds `t` by the time that `early` steps have skipped. */
   readonly at: number;
   readonly text: string;
 }
@@ -27,7 +27,7 @@ export interface Outcome extends Counts {
 
 export type Player = (plan: Plan) => Promise<Outcome>;
 
-/** An exception is a violation too. */
+/** Simulates a plan until its first violation. An exception counts as one. */
 export async function play(plan: Plan): Promise<Outcome> {
   // Requests fail all the time, and their stack traces are expensive.
   Error.stackTraceLimit = 0;

@@ -18,16 +18,16 @@ const REPLAYS = 60;
 
 export interface SearchOptions {
   readonly seed: number;
-  /** No world begins after so many faults, or so many seconds. */
+  /** The search starts no new simulation after this many faults, or after `seconds`. */
   readonly faults: number;
   readonly seconds?: number;
   /** A name of DEFECTS. The search then ends with its first finding. */
   readonly defect?: string | undefined;
-  /** They take turns. Default: the simplest kind that shows the defect. */
+  /** The kinds of world to alternate between. Defaults to the simplest that exposes the defect. */
   readonly kinds?: readonly Kind[] | undefined;
   /** Enumerates the crashes of the operations with such names, instead of random worlds. */
   readonly crashes?: RegExp | undefined;
-  /** Each plays one world at a time. Default: this thread. */
+  /** The workers, each of which runs one simulation at a time. Defaults to this thread. */
   readonly players?: readonly Player[];
   readonly onProgress?: (counts: Counts) => void;
   /** Called with the whole world, and again if it has been shrunk. */
@@ -90,7 +90,7 @@ async function smallest(found: Found, player: Player, isLate: () => boolean): Pr
     if (violation?.kind === found.violation.kind) best = { ...found, plan, violation };
     return best.plan === plan;
   };
-  // Most violations need nothing that follows them.
+  // First drop the steps after the violation, which rarely matter.
   const until = Math.ceil(found.violation.at) + 1;
   await fails({ ...found.plan, until, history: found.plan.history.filter(({ at }) => at <= until) });
   await shrink(best.plan, fails, REPLAYS);

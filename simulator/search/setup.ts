@@ -133,7 +133,7 @@ export function randomJob(random: Random, isSync: boolean, schedules = SCHEDULES
   return { ...random.pick(schedules), ...(isSync && { synchronous: random.chance(0.25) ? "Pause" : "Continue" }) };
 }
 
-/** Some hosts of each site. */
+/** Random priorities for a random subset of hosts, with at least one of each site. */
 function priorities(random: Random, sites: readonly string[][]): Record<string, number> {
   const members = sites.flatMap((nodes) => [random.pick(nodes), ...random.some(nodes, 0.6)]);
   return Object.fromEntries(members.map((node) => [node, random.int(0, 2)]));

@@ -1,7 +1,7 @@
-/** From a world in which something goes wrong to a small one in which the same goes wrong. */
+/** Reduces a failing plan to a smaller one with the same violation. */
 import type { Plan, Timed } from "./plan.ts";
 
-/** @param fails whether the same still goes wrong; asked at most `budget` times. */
+/** @param fails whether a plan still has the violation. Called at most `budget` times. */
 export async function shrink(world: Plan, fails: (world: Plan) => Promise<boolean>, budget: number): Promise<Plan> {
   let best = world;
   let left = budget;
@@ -39,7 +39,7 @@ async function shrinkHistory(world: Plan, accept: Accept): Promise<void> {
   }
 }
 
-/** Each gives worlds that are simpler; the first in which the same goes wrong is taken, and asked again. */
+/** Generators of simpler plans. The first plan that still fails is kept, and simplified again. */
 const SIMPLER: readonly ((world: Plan) => Generator<Plan>)[] = [
   function* fewerServices(world) {
     // Mirrored guests must keep their consecutive vmids.

@@ -25,7 +25,7 @@ import { PROMOTIONS, SITE_FAULTS, SITE_RESTORES } from "./site-motifs.ts";
 
 const SITE_OVERLAPS = [overlapping(true)];
 
-/** The kinds of faults, by the feature without which they have nothing to strike. */
+/** The kinds of faults, by the feature that they require. */
 const FAULTS = {
   any: [CONTROL_PLANE, AGENTS, NETWORK, HOSTS, FENCING, COMMANDS, OBJECTS, SETTINGS, RESTORES],
   disks: [COPIES, STORAGE, MIGRATIONS, STORAGE_MOVES, PROTECTION],

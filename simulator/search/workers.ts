@@ -19,7 +19,7 @@ export function serveAsWorker(args: readonly string[]): boolean {
 export class Worker {
   #child: ChildProcess | undefined;
 
-  /** A world that ends the process is a finding, and the next world gets a new process. */
+  /** Simulates a plan in the child process. A crash counts as a violation, and the next plan gets a new process. */
   readonly play = (plan: Plan): Promise<Outcome> => {
     // A world allocates much and keeps little, so a large young generation saves collections.
     const execArgv = [...process.execArgv, "--max-semi-space-size=64"];

@@ -26,7 +26,7 @@ export async function outcomeOf(sites: TwoSites, promotion: ReturnType<TwoSites[
   return findCondition(promotion(), "Ready")?.reason;
 }
 
-/** @param from a backup of objects has their annotations, and Git has not */
+/** The manifests of a site's objects. @param from `Backup` keeps their annotations, and `Git` drops them */
 export function manifestsOf(site: Site, types: readonly ResourceType[], from: "Git" | "Backup"): Manifest[] {
   return types.flatMap((type) =>
     site.api.all(type).map((stored) => {

@@ -14,7 +14,7 @@ import type { World } from "../world.ts";
 import { homeOf } from "./objects.ts";
 import { boundNode, hasControllers, isHealthy, type Sites } from "./sites.ts";
 
-/** For a run, the final sync of a move, and the reversal of a job after it. */
+/** Allowed delay beyond a job's interval: one run, a move's final sync, and reversing the job afterwards. */
 const GRACE_MS = 30_000;
 
 /** A copy that is kept up to date. */
@@ -24,7 +24,7 @@ interface Path {
   readonly intervalSeconds: number;
   /** The best copy on these nodes counts. */
   readonly nodes: readonly string[];
-  /** The nodes whose links carry it. */
+  /** The nodes that receive the copy's streams. */
   readonly receivers: readonly string[];
 }
 
@@ -76,7 +76,7 @@ export class BoundedLoss {
     this.#states = states;
   }
 
-  /** The copies of running guests that are behind now, whatever has happened to them. */
+  /** The copies of running guests that currently exceed their lag limit, regardless of faults. */
   behind(): { guest: string; copy: string }[] {
     const { disks, guests } = this.#sites;
     return [...disks.writers.values()].flatMap((guest) => {
@@ -137,7 +137,7 @@ export class BoundedLoss {
     );
   }
 
-  /** The final sync of a move is exclusive. Over a link that is slow even for differences, it has no bound. */
+  /** Whether the guest is moving over a slow link. Its final sync then blocks replication for an unbounded time. */
   #hasSlowFinalSync({ api }: World, { name }: Writer): boolean {
     const { slow, slowWhenFull } = this.#sites.disks.transfers;
     const isSlow = (node = "") => slow.has(node) && !slowWhenFull.has(node);

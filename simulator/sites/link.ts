@@ -1,7 +1,4 @@
-/**
- * The link between two sites. Questions and requests reach the shipped parts of the other agent. Sockets, certificates
- * and streams are simulated.
- */
+/** The link between two sites. Sockets, certificates and streams are simulated; the request handlers are real. */
 import type { PeerNetwork } from "../../agent/replication/mirrors/index.ts";
 import { QuorateError } from "../../lib/errors.ts";
 import type { PoolAccess } from "../disks/pool-access.ts";
@@ -17,12 +14,12 @@ interface End {
   readonly ends: Ends;
 }
 
-/** Each way. */
+/** The one-way latency between the sites. */
 const DELAY_MS = 50;
 /** After this, a link that is cut counts as closed. */
 const NOTICED_MS = 5_000;
 
-/** Each site has the other as a ClusterPeer of the other's name. */
+/** The simulated network between two sites. Each site's ClusterPeer is named after the other site. */
 export class SiteLink {
   isUp = true;
   readonly #transfers: Transfers;

@@ -16,7 +16,7 @@ const CONNECTED_MS = 15_000;
 
 export class MirrorRules {
   readonly #sites: Sites;
-  /** Guests of an unplanned promotion that was open while the peer had power and was unreachable, until one follows. */
+  /** Guests promoted unplanned while their peer was unreachable but not off. Cleared once a site is Following. */
   readonly #falselyConfirmed = new Set<string>();
   /** Guests whose epoch was raised without a handover, until that site is active. */
   readonly #seized = new Set<string>();

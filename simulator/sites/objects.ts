@@ -44,7 +44,7 @@ export function createMirrors(sites: Sites, [guest, ...rest] = mirroredGuests(si
   poll();
 }
 
-/** It has the name of its guest. */
+/** Creates a guest's Mirror, named after the guest. */
 export function createMirror(sites: Sites, guest: string): void {
   const { schedule = "*/15", interval } = sites.scenario.services[guest]?.mirror ?? {};
   const home = homeOf(sites, guest);

@@ -27,7 +27,7 @@ const OPERATIONS: Readonly<Record<string, Operation>> = {
   "sites.link": (op, _, { link }) => {
     link.isUp = op.up === true;
   },
-  /** All hosts of the site, and its controllers. */
+  /** Powers all hosts and controllers of the site on or off. */
   "site.power": ({ on }, cluster) => {
     for (const node of cluster.names) cluster.inject({ op: "node.power", node, on });
     for (const pod of cluster.pods) pod[on === true ? "start" : "kill"]();

@@ -9,10 +9,7 @@ import type { OperationKind } from "../protection/activity.ts";
 import type { World } from "../world.ts";
 import { openPromotions, type Sites } from "./sites.ts";
 
-/**
- * Named as in the agent's table of conflicts, where they take a lock. Its phases of a migration, backup or restore
- * count as one operation.
- */
+/** The operations whose overlaps are counted. All phases of a migration, backup or restore count as one. */
 export const OPERATIONS = [
   "Start",
   "Stop",
@@ -60,13 +57,13 @@ const ACTIVITIES: Readonly<Record<OperationKind, Operation>> = {
   "volume-move": "VolumeMove",
 };
 
-/** Transfers begin and end without a write to an object. A shorter overlap with one may be missed. */
+/** The sampling interval for transfers, which write no object. Shorter overlaps may be missed. */
 const SAMPLE_MS = 200;
 
 export class Overlaps {
   readonly counts: PairCounts = {};
   readonly #sites: Sites;
-  /** By guest. */
+  /** The pairs of operations that currently overlap, by guest. */
   readonly #current = new Map<string, readonly Pair[]>();
   #sampledAt = 0;
 
@@ -78,7 +75,7 @@ export class Overlaps {
     if (this.#sites.time.now - this.#sampledAt >= SAMPLE_MS) this.#sample();
   }
 
-  /** Snapshots, stops and refused requests end within milliseconds. */
+  /** Samples after each API write, because snapshots, stops and refused requests last only milliseconds. */
   written({ type }: StoreWrite): void {
     if (type.kind !== "Lease") this.#sample();
   }

@@ -57,13 +57,13 @@ interface Stall extends Finding {
 export class Progress {
   readonly #sites: Sites;
   readonly #copies: BoundedLoss;
-  /** Guests that somebody has stopped. A promotion may rightly carry that state or the one before it. */
+  /** Guests that were stopped on purpose. After a promotion they may be either running or stopped. */
   readonly #stopped = new Set<string>();
   /** Ids of the boots in which an agent has run. */
   readonly #bootsWithAgent = new Set<string>();
   /** Uids of the HAResources that have been on a node with an agent since their site became the primary. */
   readonly #guardable = new Set<string | undefined>();
-  /** By kind and guest, in virtual milliseconds. */
+  /** When each stall began, in virtual milliseconds, by rule and guest. */
   #stalledSince = new Map<string, number>();
   #faultAt = 0;
 
@@ -106,7 +106,7 @@ export class Progress {
       cluster.judge.check("progress.timed-out", after?.metadata.name ?? "", { message });
   }
 
-  /** Nothing fails any more, and there was time to recover. */
+  /** Reports what is still unfinished after all faults are repaired and the recovery time has passed. */
   settled(): void {
     for (const { kind, cluster, guest, shown = {} } of this.#remaining()) cluster.judge.check(kind, guest, shown);
   }

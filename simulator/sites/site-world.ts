@@ -58,7 +58,7 @@ export class SiteWorld implements Sites {
     this.link = new SiteLink(this.disks.transfers, (node) => this.#isCut(node));
   }
 
-  /** The sites as they are before their hosts have power. */
+  /** Creates both sites with all hosts powered off. */
   static async make(scenario: Scenario): Promise<SiteWorld> {
     const world = new SiteWorld(scenario);
     const names = [...new Set(Object.values(scenario.nodes).map(({ site = "" }) => site))];

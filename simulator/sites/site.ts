@@ -24,10 +24,7 @@ import type { Seams } from "../seams.ts";
 import type { VirtualTime } from "../virtual-time.ts";
 import type { SiteLink } from "./link.ts";
 
-/**
- * What both sites have in common. Guests and pools are those of all hosts, so a guest that runs at both sites runs
- * twice.
- */
+/** The state that both sites share. `guests` and `disks` span all hosts, so a guest running at both is detected. */
 export interface Shared {
   readonly time: VirtualTime;
   readonly random: Random;
@@ -117,7 +114,7 @@ export class Site {
     return this.api.peek(GUEST_MIRRORS, { namespace: NAMESPACE, name: guest });
   }
 
-  /** Without hosts, the whole site, with its controllers. */
+  /** Powers on the given hosts or, by default, the whole site with its controllers. */
   powerOn(nodes?: readonly SimulatedNode[]): void {
     for (const node of nodes ?? this.nodes) {
       this.network.setHost(node.name, true);

@@ -41,7 +41,7 @@ export function openPromotions({ api }: World): Promotion[] {
   return api.all(PROMOTIONS).filter(({ status }) => (status?.phase ?? "Running") === "Running");
 }
 
-/** Its agent runs and reaches the API server, it is in a ring with a majority, and its pool and network work. */
+/** Whether the node has quorum, and its agent, API connection, pool and networks work. */
 export function isHealthy(cluster: World, node: string): boolean {
   const { agentRuns, link, goesDown } = cluster.host(node);
   const { disks, network } = cluster;

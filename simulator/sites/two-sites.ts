@@ -21,17 +21,17 @@ import { VirtualTime } from "../virtual-time.ts";
 import { SiteLink } from "./link.ts";
 import { Site } from "./site.ts";
 
-/** The standby gives it the same number, which is its lowest. */
+/** The mirrored guest. Its vmid is the lowest possible, so the standby assigns the same one. */
 export const GUEST = "m100";
 
 export interface TwoSitesOptions {
   /** Fields of the guest, as in a scenario. */
   readonly service?: object;
-  /** Hosts at each site [1]. */
+  /** The number of hosts at each site. Defaults to 1. */
   readonly hosts?: number;
-  /** `accept.copies` of site b [2]. */
+  /** `accept.copies` of site b. Defaults to 2. */
   readonly copies?: number;
-  /** More guests, which are mirrored and promoted with it [none]. */
+  /** Additional guests that are mirrored and promoted together with `GUEST`. */
   readonly others?: readonly string[];
 }
 
@@ -45,11 +45,11 @@ export class TwoSites {
   readonly b: Site;
   /** When a GuestMirror changed its phase or epoch: `<seconds> <site> <phase> <epoch>`. */
   readonly history: string[] = [];
-  /** What must not happen. */
+  /** Descriptions of the violated invariants. */
   readonly violations: string[] = [];
   /** Each start, and whether it had all that the guest had written. */
   readonly starts: { readonly node: string; readonly hasAll: boolean }[] = [];
-  /** Told of each new phase, before anybody else hears of it. */
+  /** Called when a GuestMirror's phase is written, before any simulated process reacts. */
   onPhase: (site: Site, phase: string) => void = () => undefined;
   readonly #names: string[];
   #promotions = 0;
@@ -159,7 +159,7 @@ export class TwoSites {
     );
   }
 
-  /** @returns reads the Promotion as it is */
+  /** Creates a Promotion. @returns a function that reads its current state */
   promote(
     site: Site,
     type: Promotion["spec"]["type"] = "Planned",
@@ -196,7 +196,7 @@ export class TwoSites {
     }
   }
 
-  /** Nothing of it is left in this process. */
+  /** Stops all simulated hosts and controllers. */
   [Symbol.dispose](): void {
     this.a.powerOff();
     this.b.powerOff();

@@ -19,7 +19,7 @@ export interface Leak {
   readonly what: string;
 }
 
-/** Only a person ends these. */
+/** Reasons that block a volume move until an administrator acts. */
 const REFUSALS: readonly string[] = ["Mirrored", "SnapshotsInTheWay", "NotSupported"];
 
 /** Finds a job's copy that a failover could use, and that a storage move has made unusable. */
@@ -55,7 +55,7 @@ export function isMoving(guest: Guest): boolean {
   return volumeMoves(guest).length > 0 && !REFUSALS.includes(findCondition(guest, VOLUMES_MOVED)?.reason ?? "");
 }
 
-/** Moves that could have ended, and disks that ended ones have left. */
+/** Finds volume moves that should have finished, and disks that finished moves left behind. */
 export function leftOfMoves(world: Stage, lacksData: (guest: string) => boolean): Leak[] {
   const { api, disks, guests } = world;
   return [...disks.writers.values()].flatMap((writer) => {

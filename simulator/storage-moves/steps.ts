@@ -1,8 +1,8 @@
 /**
- * The moments of a storage move, in their order. `seed`: the first stream of a new disk to a job's target. `drain`: the
- * last run begins. `last`: it sends a difference of a new disk. `switch`: the machine is about to be paused.
- * `switched`: it has the new disks, and nothing records that.
- * `recorded`: the status names the new storage. A stopped guest has no `drain`, `switch`, `switched` and `resume`.
+ * The fault points of a volume move, in order. `seed`: a new disk's first stream to a job's target. `drain`: the final
+ * sync begins. `last`: a new disk's incremental stream. `switch`: the machine is about to be paused. `switched`: it
+ * uses the new disks, which is not recorded yet. `recorded`: the status names the new storage. A stopped guest skips
+ * `drain`, `switch`, `switched` and `resume`.
  */
 export const MOVE_STEPS = [
   "create",

@@ -6,21 +6,21 @@ import type { Pool, Volume } from "../disks/pool.ts";
 import { type Content, numberOf, TORN } from "../disks/records.ts";
 import type { Process } from "../process.ts";
 
-/** `joined`: InSync is not on record yet. `synced`: it is. `leave`: OutOfSync is. `promote` follows the first disk. */
+/** Fault points of a session. InSync is recorded between `joined` and `synced`, and OutOfSync before `leave`. */
 export const SYNC_STEPS = ["replicate", "prepare", "copy", "joined", "synced", "leave", "left", "promote"] as const;
 
 export interface Clones extends Session {
   readonly source: string;
   readonly node: string;
-  /** The boot that exports them. */
+  /** The host boot that exports the clones. */
   machine: Process;
   state: TargetStatus["state"];
-  /** The target has read that they were in sync. From then on, they count as a holder of writes. */
+  /** The target has read that the clones were in sync, so discarding them is checked for data loss. */
   isKnownInSync?: boolean;
   /** Stands for the stamps in the journal of a promotion. */
   stampOf?: Parameters<SyncTarget["promote"]>[1];
   readonly disks: { readonly ref: VolumeRef; content: Content; flushed: Content }[];
-  /** They have no clones, and are promoted as they are. */
+  /** Volumes without clones, whose copies are promoted unchanged. */
   readonly others: readonly VolumeRef[];
 }
 
@@ -29,7 +29,7 @@ export interface Link extends Session {
   readonly open: object | undefined;
   readonly machine: Process;
   readonly sizes: Record<string, number>;
-  /** Set once it is joined. */
+  /** The target's clones, set once the session has joined. */
   clones?: Clones;
   isBroken?: boolean;
   stalledAt?: number | undefined;
@@ -41,7 +41,7 @@ interface Disks {
   openOn(guest: string, node: string): object | undefined;
 }
 
-/** In `Pool.clones`. As on btrfs, it depends on no snapshot, and outlasts its copy. */
+/** A synchronous clone's key in `Pool.clones`. As on btrfs, it depends on no snapshot, and outlives its copy. */
 export function cloneName(ref: VolumeRef): string {
   return `sync-${volumeName(ref)}`;
 }
@@ -52,7 +52,7 @@ export function isFlushed(content: Content): boolean {
 }
 
 export class SyncLinks {
-  /** Both by `guest@node`. */
+  /** The source side of each session. Keyed, like `clones`, by `guest@node`. */
   readonly links = new Map<string, Link>();
   readonly clones = new Map<string, Clones>();
   readonly held = new WeakSet<object>();
@@ -111,7 +111,7 @@ export class SyncLinks {
 
   #joined(guest: string, node: string): Link | undefined {
     const link = this.links.get(`${guest}@${node}`);
-    // A guest that shuts down writes once more when it does not count as running.
+    // Keep the link without a process: a guest's shutdown write comes after it has stopped counting as running.
     return link?.clones && link.open === (this.#disks.openOn(guest, node) ?? link.open) ? link : undefined;
   }
 }

@@ -55,7 +55,7 @@ export function memorySync(here: Here): SyncMechanics {
   };
 }
 
-/** An agent that a fault kills here goes no further. */
+/** Injects the faults that wait for this step. Never resolves if one of them kills the agent. */
 async function reached({ agent, caches, disks }: Here, step: (typeof SYNC_STEPS)[number], guest: string) {
   await agent.sleep(20);
   const { sourceNodeName: source, targetNodeName: target } = caches.guest(guest)?.status?.synchronous ?? {};

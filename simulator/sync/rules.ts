@@ -57,7 +57,7 @@ export class SyncRules {
     time.after(2000, () => disks.migrations.reached("synced", { source, target }, "sync.at"));
   }
 
-  /** Events for tests. */
+  /** Records events for new RecoveryPoints and failovers, which tests inspect. */
   written(plural: string, before: unknown, after: unknown): void {
     if (!this.#hasSessions) return;
     if (plural === RECOVERY_POINTS.plural && before === undefined) {
@@ -89,7 +89,7 @@ export class SyncRules {
     return counts ? clones.disks[0]?.content : undefined;
   }
 
-  /** It starts there without its newest records. */
+  /** Called when a guest starts without its newest records. Checks that no status claims a lossless failover. */
   loses({ name, newest }: Writer, node: string, content: Content): void {
     const { api, time } = this.#world;
     const key = { namespace: NAMESPACE, name };

@@ -1,4 +1,4 @@
-/** The other end of thread.ts. */
+/** The entry point of the worker thread that thread.ts starts. */
 import { parentPort } from "node:worker_threads";
 import { makeWorld } from "../make-world.ts";
 import type { Scenario } from "../scenario.ts";
@@ -6,7 +6,7 @@ import { play } from "../search/play.ts";
 import { search } from "../search/search.ts";
 import { simulate, World } from "../world.ts";
 
-/** Longer than the proof of a fence takes. */
+/** A simulation may end after this long without events, which is longer than fencing takes. */
 const QUIET_SECONDS = 35;
 
 /** @param mayEndAfter seconds after which it ends early, as soon as nothing happens any more */

@@ -10,7 +10,7 @@ import {
   type WatchEvent,
 } from "../../../lib/kube/index.ts";
 
-/** An API server under test, and a namespace of it that is there and empty. */
+/** An API server under test, and an empty namespace on it. */
 export interface ApiUnderTest {
   readonly api: KubeApi;
   readonly namespace: string;
@@ -154,7 +154,7 @@ function applies(make: Make): void {
       return true;
     });
     await api.apply(CONFIG_MAPS, { metadata: id, data: { x: "2" } }, { ...two, force: true });
-    // It is the other's now: what the first leaves out is not its own any more.
+    // The second manager owns x, so the first one's omission does not remove it.
     const now = await api.apply(CONFIG_MAPS, { metadata: id, data: { y: "1" } }, { fieldManager: "one" });
     assert.deepEqual(now.data, { x: "2", y: "1" });
   });
@@ -191,7 +191,7 @@ function applies(make: Make): void {
     const of = (metadata: object) =>
       api.applyStatus(CLUSTER_NODES, { metadata: { ...id, ...metadata }, status: { linksUp: "1/1" } }, how);
     assert.equal((await of({ uid: "another" })).status?.linksUp, "1/1");
-    // What is compared is the version.
+    // The resourceVersion is still checked.
     await assert.rejects(of({ resourceVersion: made.metadata.resourceVersion ?? "" }), { name: "ConflictError" });
   });
 }
