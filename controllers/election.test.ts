@@ -6,7 +6,7 @@ import { ManualClock } from "../lib/kube/testing/index.ts";
 import { MemoryApi } from "../simulator/api/memory-api.ts";
 import { controllersElection, ELECTION_NAMESPACE } from "./election.ts";
 
-it("one replica leads for all installations, and the others say whom they wait for", async () => {
+it("one replica leads for all installations, and the others log the leader", async () => {
   const clock = new ManualClock();
   const server = new MemoryApi(clock);
   const replicas = ["first/a", "first/b", "second/c"].map((name) => {

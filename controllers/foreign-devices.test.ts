@@ -13,7 +13,7 @@ const found = (one: Record<string, string>, other: Record<string, string>) => {
   return [...foreignDevices(n1, [n1, node("n2", other)], []).keys()];
 };
 
-test("one device cannot be that of two nodes", () => {
+test("a fence device that two nodes share is rejected", () => {
   assert.deepEqual(found({ ip: "10.9.0.1", lanplus: "1" }, { ip: "10.9.0.1" }), ["bmc"]);
   assert.deepEqual(found({ ip: "10.9.0.1" }, { ip: "10.9.0.2" }), []);
   assert.deepEqual(found({ ip: "10.9.0.9", plug: "1" }, { ip: "10.9.0.9", plug: "1" }), ["bmc"]);
@@ -22,7 +22,7 @@ test("one device cannot be that of two nodes", () => {
   assert.deepEqual(found({ lanplus: "1" }, { lanplus: "1" }), [], "nobody knows where they are");
 });
 
-test("a device that denied a host at work is not its own", () => {
+test("a fence device that reports a running host as off is rejected", () => {
   const n1 = node("n1", { ip: "10.9.0.1" });
   const check = { nodeName: "n1", deviceName: "bmc", message: "why" };
   assert.deepEqual([...foreignDevices(n1, [n1], [{ ...check, outcome: "Mistaken" }])], [["bmc", "why"]]);

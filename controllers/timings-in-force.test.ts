@@ -24,7 +24,7 @@ const t = (of: Cluster, all: ClusterNode[]) => inForce(of, all).membershipChange
 const SLOW = 23_430;
 const FAST = 3_630;
 
-test("the slowest of settings, of what was published and of what a host runs with is in force", () => {
+test("the slowest of the configured, published and reported timings applies", () => {
   const fast = nodes(runs(1650), runs(1650), runs(1650));
   assert.equal(t(cluster(1000), fast), FAST);
   assert.equal(t(cluster(10_000), fast), SLOW, "a longer token, before any host has it");
@@ -32,7 +32,7 @@ test("the slowest of settings, of what was published and of what a host runs wit
   assert.equal(t(cluster(1000, { config: { membershipChangeMilliseconds: SLOW } }), fast), SLOW);
 });
 
-test("of a host that said nothing, what was published counts; also as a version noted it that knew the token only", () => {
+test("published timings apply to a host without a report, even if an older release recorded only the token", () => {
   const unknown = nodes(undefined, { corosync: { running: true } }, { corosync: { tokenMilliseconds: 1650 } });
   assert.equal(t(cluster(1000, { config: { membershipChangeMilliseconds: SLOW } }), unknown), SLOW);
   assert.equal(t(cluster(1000, { config: { tokenMilliseconds: 10_000 } }), unknown), SLOW);
@@ -63,7 +63,7 @@ test("the timeout counts twice for Intel's watchdog, and for an unidentified one
   assert.equal(w({ identity: "Software Watchdog", timeoutSeconds: 10 }), 10_250);
 });
 
-test("a new cluster's token grows little with its size, and one that runs keeps its own growth", () => {
+test("a new cluster gets a small token coefficient, and a running one keeps its own", () => {
   const growth = (status: ClusterStatus, spec = {}) => tokenCoefficientOf({ spec, status } as Cluster);
   assert.equal(growth({}), 125);
   assert.equal(growth({ config: { version: 7, tokenMilliseconds: 3000 } }), 650, "published by an earlier version");

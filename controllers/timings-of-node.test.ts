@@ -21,7 +21,7 @@ const nodes = [
   }),
 ];
 
-test("what a host says of itself counts for its own fence, and what was published for each", () => {
+test("a host's reported timings affect only its own fence, and published timings affect all", () => {
   const of = (name?: string) => {
     const result = timingsOfNode(timingsInForce, { cluster, nodes }, name);
     assert.ok(result.ok);

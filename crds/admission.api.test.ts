@@ -76,7 +76,7 @@ describe("agents", { skip }, () => {
     });
   }
 
-  it("do not write what is the controllers' in the status of their own objects", async () => {
+  it("cannot write the controllers' status fields of their own objects", async () => {
     await refused(
       write(pod, "clusternode/n1", { status: { state: "Online", votes: 9 } }),
       /may not write status\.state, status\.votes of clusternodes "n1"; that belongs to the controllers/,
@@ -85,7 +85,7 @@ describe("agents", { skip }, () => {
       write(pod, "haresource/web1", { status: { nodeName: "n2" } }),
       /may not write status\.nodeName of haresources/,
     );
-    // A guest that no watchdog guarded must not be taken for one that a fence by waiting is a proof for.
+    // An unguarded guest must not be marked as guarded, or a timed fence would recover it.
     await refused(
       write(pod, "haresource/web1", { status: { guarded: true } }),
       /may not write status\.guarded of haresources "web1"; that belongs to the controllers/,
@@ -175,13 +175,13 @@ describe("agents", { skip }, () => {
     });
   });
 
-  it("are the only ones that this binds: an administrator may do the rest of it", async () => {
+  it("are the only users that the policy restricts, unlike administrators", async () => {
     assert.equal(await write([], "clusternode/n2", { status: { state: "Online" } }), undefined);
     assert.equal(await write([], "haresource/web2", { status: { nodeName: "n1" } }), undefined);
     assert.equal(await write([], "haresource/web2", { status: { nodeName: "n2" } }), undefined);
   });
 
-  it("do not come into it: the binding of a guest is changed by controllers only", async () => {
+  it("cannot change a guest's binding, which only controllers may", async () => {
     for (const given of [{ nodeName: "n3" }, { vmid: 7 }, { nodeName: null }]) {
       await refused(
         write(["--as=editor"], "guest/web2", { status: given }),
@@ -194,7 +194,7 @@ describe("agents", { skip }, () => {
     }
     assert.equal(await write(["--as=editor"], "guest/web2", { status: { message: "looked at" } }), undefined);
     assert.equal(await write(controllers, "guest/web2", { status: { nodeName: "n3", vmid: 7 } }), undefined);
-    // To repair one, by who may do everything.
+    // A cluster administrator may repair a binding.
     assert.equal(await write([], "guest/web2", { status: { nodeName: "n2" } }), undefined);
   });
 

@@ -5,12 +5,12 @@ import { type ControlPlane, startControlPlane, whyNoControlPlane } from "../lib/
 import { until } from "../lib/kube/testing/until.ts";
 import { complaint, createNamespaces } from "./testing/index.ts";
 
-// With the controllers of Kubernetes itself: a namespace is to end for real.
+// Runs the Kubernetes controllers, so that namespaces are really deleted.
 const skip = whyNoControlPlane({ cluster: true }) ?? false;
 const controllers = "--as=system:serviceaccount:quorate:quorate-controllers";
 const POLICIES = ["cluster-deletion", "namespace-deletion", "namespace-label", "migration-deletion", "revocations"];
 
-describe("what is in use", { skip }, () => {
+describe("deletion protection", { skip }, () => {
   let controlPlane: ControlPlane;
   const run = (args: string[], input?: object) =>
     controlPlane.kubectl(args, input === undefined ? {} : { input: JSON.stringify(input) });
@@ -69,7 +69,7 @@ describe("what is in use", { skip }, () => {
   });
   after(() => controlPlane?.stop());
 
-  it("is a Cluster that nobody deletes by a slip, and kubectl says what to do", async () => {
+  it("refuses to delete a Cluster in use, and gives the remedy", async () => {
     assert.equal(
       (await refusal("delete", "cluster", "lab", "-n", "lab"))?.replace(/^.* denied request: /s, ""),
       'Cluster "lab" is in use (3/3 nodes online): without it nobody guards its guests, which run on. To take it down, disarm it first: ' +
@@ -77,7 +77,7 @@ describe("what is in use", { skip }, () => {
     );
   });
 
-  it("is a revocation, which only the plugin removes", async () => {
+  it("lets only the plugin remove a revocation", async () => {
     const cluster = ["cluster", "lab", "-n", "lab"];
     await run(["annotate", ...cluster, "revoked.quorate.dev/0a1b=west", "other=1"]);
     const erase = ["patch", ...cluster, "--type=merge", "--dry-run=server", "-p", '{"metadata":{"annotations":null}}'];
@@ -92,12 +92,12 @@ describe("what is in use", { skip }, () => {
     );
   });
 
-  it("is not deleted with all others either", async () => {
+  it("also refuses a bulk deletion", async () => {
     const collection = "/apis/quorate.dev/v1alpha1/namespaces/lab/clusters";
     assert.match((await refusal("delete", "--raw", collection)) ?? "(accepted)", /Cluster "lab" is in use/);
   });
 
-  it("is a namespace that nobody deletes by a slip, and kubectl says what to do", async () => {
+  it("refuses to delete a namespace in use, and gives the remedy", async () => {
     assert.equal(
       (await refusal("delete", "namespace", "lab"))?.replace(/^.* denied request: /s, ""),
       'namespace "lab" holds a Quorate cluster that is in use: without its objects nobody guards its guests, which run on. To take it down, disarm it first: ' +
@@ -105,13 +105,13 @@ describe("what is in use", { skip }, () => {
     );
   });
 
-  it("is not released with a consent to another name", async () => {
+  it("ignores a confirmation with another name", async () => {
     await run(["annotate", "namespace", "lab", "quorate.dev/allow-deletion=true"]);
     assert.match((await refusal("delete", "namespace", "lab")) ?? "(accepted)", /is in use/);
     await run(["annotate", "namespace", "lab", "quorate.dev/allow-deletion-"]);
   });
 
-  it("is no Cluster that never had nodes, and none that is disarmed", async () => {
+  it("exempts a Cluster that never had nodes or is disarmed", async () => {
     assert.equal(await refusal("delete", "cluster", "lab", "-n", "fresh"), undefined);
     await status("disarmed", { ...inUse, ...armed(false, "Disarming") });
     assert.match((await refusal("delete", "cluster", "lab", "-n", "disarmed")) ?? "(accepted)", /is in use/);
@@ -119,7 +119,7 @@ describe("what is in use", { skip }, () => {
     assert.equal(await refusal("delete", "cluster", "lab", "-n", "disarmed"), undefined);
   });
 
-  it("is deleted with the consent, and a namespace that ends takes its Cluster with it", async () => {
+  it("allows a confirmed deletion, including a namespace with its Cluster", async () => {
     await status("ends", { ...inUse, ...armed(true, "Armed") });
     await label("ends");
     await run(["annotate", "namespace", "ends", "quorate.dev/allow-deletion=ends"]);
@@ -128,7 +128,7 @@ describe("what is in use", { skip }, () => {
     assert.equal(await refusal("delete", "cluster", "lab", "-n", "lab"), undefined);
   });
 
-  it("is no Migration, but whoever deletes one too late to cancel it is told", async () => {
+  it("allows deleting a Migration, but warns if it is too late to cancel", async () => {
     await run(["apply", "-f", "-"], {
       apiVersion: "quorate.dev/v1alpha1",
       kind: "Migration",
@@ -151,7 +151,7 @@ describe("what is in use", { skip }, () => {
     assert.match(await deletion("Starting"), /^Warning: .*too late to cancel: guest "web1" belongs to n2 already/);
   });
 
-  it("is told by a label that is all the controllers may write of a namespace", async () => {
+  it("uses a label, which is all that the controllers may write to a namespace", async () => {
     const patch = (body: object) =>
       refusal("patch", "namespace", "lab", "--type=merge", "-p", JSON.stringify(body), controllers);
     assert.equal(await patch({ metadata: { labels: { "quorate.dev/in-use": null } } }), undefined);

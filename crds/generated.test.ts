@@ -153,7 +153,7 @@ test("every kind has a constant that addresses it", () => {
   assert.deepEqual(addressed, crdManifests().map(address).toSorted(byKind));
 });
 
-test("a policy says of its objects what these say themselves", () => {
+test("a policy's settings have the same schema as in the objects that it creates", () => {
   const fieldsOf = (kind: string) =>
     schemaOf(crdManifests().find(({ spec }) => spec.names.kind === kind) as CrdManifest).properties?.spec?.properties ??
     {};

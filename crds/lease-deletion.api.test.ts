@@ -5,7 +5,7 @@ import { type ControlPlane, startControlPlane, whyNoControlPlane } from "../lib/
 import { until } from "../lib/kube/testing/until.ts";
 import { complaint, createNamespaces } from "./testing/index.ts";
 
-// With the controllers of Kubernetes itself: a namespace is to end for real.
+// Runs the Kubernetes controllers, so that namespaces are really deleted.
 const skip = whyNoControlPlane({ cluster: true }) ?? false;
 const controllers = "--as=system:serviceaccount:quorate:quorate-controllers";
 const refusal = /without the Lease "quorate-agent-n1" nothing starts on node "n1", .* delete ClusterNode "n1"/s;
@@ -39,16 +39,16 @@ describe("the Lease of a node", { skip }, () => {
   const remove = (name: string, ...more: string[]) =>
     complaint(controlPlane, ["delete", "lease", name, "-n", "lab", ...more]);
 
-  it("is deleted by nobody, an administrator included, who is told what to do", async () => {
+  it("cannot be deleted even by an administrator, and the error gives the remedy", async () => {
     assert.match((await remove("quorate-agent-n1")) ?? "(accepted)", refusal);
   });
 
-  it("is not deleted with all others either", async () => {
+  it("is also protected from a bulk deletion", async () => {
     const collection = "/apis/coordination.k8s.io/v1/namespaces/lab/leases";
     assert.match((await complaint(controlPlane, ["delete", "--raw", collection])) ?? "(accepted)", refusal);
   });
 
-  it("is the only one that this is about", async () => {
+  it("is protected, unlike other Leases", async () => {
     await apply([lease("of-something-else", "lab")]);
     assert.equal(await remove("of-something-else"), undefined);
   });
@@ -57,7 +57,7 @@ describe("the Lease of a node", { skip }, () => {
     assert.equal(await remove("quorate-agent-n1", controllers), undefined);
   });
 
-  it("goes with its namespace", async () => {
+  it("is deleted with its namespace", async () => {
     assert.equal(await complaint(controlPlane, ["delete", "namespace", "ends", "--wait", "--timeout=120s"]), undefined);
   });
 });

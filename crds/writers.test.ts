@@ -11,7 +11,7 @@ const kinds = crdManifests().map(({ spec }) => spec.names);
 const isAgents = ({ manager }: { manager: string }) => manager.startsWith("quorate-agent");
 
 describe("who writes what", () => {
-  it("each field has one owner, and none is set by others without being said", () => {
+  it("each field has one owner, and other writers of it are declared", () => {
     const twice = WRITERS.flatMap((one, index) =>
       WRITERS.slice(index + 1)
         .filter((other) => other.kind === one.kind)
@@ -28,7 +28,7 @@ describe("who writes what", () => {
       assert.ok(WRITERS.filter((one) => one.kind === kind && one.owns.includes("status")).length <= 1, plural);
   });
 
-  it("names only fields that there are", () => {
+  it("names only existing fields", () => {
     const schemas = new Map(crdManifests().map((manifest) => [manifest.spec.names.kind, schemaOf(manifest)]));
     for (const { kind, owns, sets = [] } of WRITERS)
       for (const field of [...owns, ...sets].filter((one) => !one.startsWith("metadata."))) {
@@ -38,7 +38,7 @@ describe("who writes what", () => {
       }
   });
 
-  it("a write that is not declared is seen, whoever would make it", () => {
+  it("an undeclared write is detected for any writer", () => {
     const fields = (manager: string, written: object, isApplied = true, kind = "Guest") =>
       undeclaredFields(kind, manager, written, isApplied);
     const identity = { metadata: { name: "web", namespace: "lab", uid: "u", resourceVersion: "1" } };
@@ -129,7 +129,7 @@ describe("the chart and the policies agree with the table", () => {
     }
   });
 
-  it("and the conditions of a ClusterNode that are", () => {
+  it("agents are refused the ClusterNode conditions that the controllers own", () => {
     const policy = readFileSync(join(import.meta.dirname, "admission/agents-own-node.yaml"), "utf8");
     const [, listed = ""] = /name: ownConditions\s+expression: "\[(.*)\]"/.exec(policy) ?? [];
     const own = listed.split(",").map((name) => name.replace(/['\s]/g, ""));

@@ -29,7 +29,7 @@ async function requestFor(
 }
 
 describe("a certificate", () => {
-  test("is of the cluster's authority, for the node that asked, with its addresses, for 90 days", async () => {
+  test("is issued by the cluster's CA for the requesting node and its addresses, for 90 days", async () => {
     const authority = await newAuthority("lab", now);
     const pem = await requestFor(nodeName);
     const asked = await readRequest(pem);
@@ -48,7 +48,7 @@ describe("a certificate", () => {
     assert.ok(issued.validFromDate.getTime() < now, "a clock that is a little behind takes it too");
     assert.deepEqual(issued.keyUsage, ["1.3.6.1.5.5.7.3.1", "1.3.6.1.5.5.7.3.2"]);
   });
-  test("has no name that only the request wants", async () => {
+  test("omits additional names from the request", async () => {
     const authority = await newAuthority("lab", now);
     const pem = await requestFor(nodeName);
     const issued = new X509Certificate(await sign(authority, pem, { node: "n1", namespace: "lab" }, [], now));
@@ -63,7 +63,7 @@ describe("a certificate", () => {
     );
     assert.equal(issued.validToDate.getTime(), new X509Certificate(authority.cert).validToDate.getTime());
   });
-  test("of another cluster's authority is not taken for one of ours", async () => {
+  test("from another cluster's CA is not accepted", async () => {
     const [ours, theirs] = [await newAuthority("lab", now), await newAuthority("lab", now)];
     const issued = new X509Certificate(
       await sign(theirs, await requestFor(nodeName), { node: "n1", namespace: "lab" }, [], now),
@@ -72,7 +72,7 @@ describe("a certificate", () => {
   });
 });
 
-describe("a request is unsound", () => {
+describe("a request is malformed", () => {
   const problem = async (pem: string) => {
     const asked = await readRequest(pem);
     assert.ok("problem" in asked, JSON.stringify(asked));

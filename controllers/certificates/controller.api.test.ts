@@ -125,7 +125,7 @@ describe("the certificates controller", { skip }, () => {
     await controlPlane?.stop();
   });
 
-  it("makes an authority for a cluster once: the certificate for all, the key in a Secret", async () => {
+  it("creates a cluster's CA once, publishes its certificate, and stores its key in a Secret", async () => {
     const map = await eventually(
       "the authority",
       () => client.get(CONFIG_MAPS, { namespace: "lab", name: "quorate-ca" }),
@@ -215,7 +215,7 @@ describe("the certificates controller", { skip }, () => {
     );
   });
 
-  it("denies what is no request of an agent", async () => {
+  it("denies a request that is not a valid agent request", async () => {
     const keys = await webcrypto.subtle.generateKey(P256, true, ["sign", "verify"]);
     const pem = (
       await x509.Pkcs10CertificateRequestGenerator.create({ name: "CN=n1", keys, signingAlgorithm: P256 })

@@ -1,7 +1,4 @@
-/**
- * By an API server in memory, which lets the test say who asked; the real one fills that in itself
- * (`controller.api.test.ts`).
- */
+/** Uses the in-memory API server, on which a test can set the requester. See also `controller.api.test.ts`. */
 import assert from "node:assert/strict";
 import { webcrypto, X509Certificate } from "node:crypto";
 import { after, before, describe, it } from "node:test";
@@ -63,7 +60,7 @@ describe("a request for a certificate", () => {
     assert.deepEqual(Object.keys(kept?.data ?? {}).sort(), ["lab.crt", "lab.key"]);
   });
 
-  it("by another agent is denied, and so is one for a node that is not there, which costs no authority", async () => {
+  it("by another agent or for an unknown node is denied, and the latter creates no CA", async () => {
     assert.deepEqual(conditions(await ask("foreign", "quorate:agent:lab:n2")), ["Denied NotThisNodesAgent"]);
     assert.deepEqual(conditions(await ask("none", "quorate:agent:other:n1", "other")), ["Denied NoSuchNode"]);
     const kept = await client.get(SECRETS, { namespace: "quorate", name: AUTHORITIES });

@@ -34,7 +34,7 @@ function web1Left(view: any): void {
   for (const { status } of [view.guests[0], view.resources[0]]) status.nodeName = "n2";
 }
 
-test("a drain waits for each guest, and tells those that leave from those that need a person", () => {
+test("a drain waits for each guest, and distinguishes moving guests from ones that need manual action", () => {
   const web1 = (status: object) => (view: any) => Object.assign(view.resources[0].status, status);
   assert.match(drain(), /^held, GuestsLeaving: .* web1 waits for its turn$/);
   assert.match(drain(web1({ state: "Migrate", targetNodeName: "n2" })), /^held, GuestsLeaving: .* web1 moves to n2$/);
@@ -56,7 +56,7 @@ test("a drain waits for each guest, and tells those that leave from those that n
   assert.match(drain(web1Left), /^released, Drained/);
 });
 
-test("an empty host waits for its maintenance, for a last process, and for a host without which it would take the quorum", () => {
+test("an empty host waits for maintenance mode, for its last process, and while quorum depends on it", () => {
   const empty = (change: (view: any) => void) =>
     drain((view) => {
       web1Left(view);

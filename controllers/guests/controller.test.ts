@@ -74,7 +74,7 @@ describe("a new guest", () => {
     ]);
   });
 
-  describe("whose number was noted, and whose own write was refused,", () => {
+  describe("whose vmid was reserved, and whose own write was rejected,", () => {
     const noted = (...guests: Guest[]) => {
       const [cluster] = snapshot([]).clusters;
       const annotations = { "quorate.dev/used-vmids": "100", "quorate.dev/reserved-vmids": "uid-web=100" };
@@ -95,7 +95,7 @@ describe("a new guest", () => {
     });
   });
 
-  test("is given nothing by a cache: it is read from the API server whether it has a node", () => {
+  test("is assigned nothing until an uncached read confirms that it has no node", () => {
     const cached = snapshot([guest("web")]);
     assert.deepEqual(planGuests(cached, undefined, now, {}), { needs: ["present"] });
     assert.deepEqual(plan(cached, { guests: [guest("web", {}, { nodeName: "n2", vmid: 100 })] }), []);
@@ -105,7 +105,7 @@ describe("a new guest", () => {
     assert.match(plan(cached, { resources: onRecord }).at(-1) ?? "", /"nodeName":"n3"/);
   });
 
-  test("counts for those that are placed with it", () => {
+  test("counts towards the load for guests placed in the same reconcile", () => {
     const guests = Array.from({ length: 30 }, (_, i) => guest(`g${i}`));
     const written = plan(snapshot(guests)).join();
     for (const node of ["n1", "n2", "n3"]) assert.equal(written.split(`"nodeName":"${node}"`).length - 1, 10);
@@ -128,7 +128,7 @@ describe("a new guest", () => {
     assert.deepEqual(plan(snapshot([guest("web")], clusters({}))), []);
   });
 
-  test("is not bound without a number: all are used, it is another's, or it cannot be read which ones were used", () => {
+  test("is not bound if vmids are exhausted, its vmid is taken, or the used list is unreadable", () => {
     const db = guest("db", {}, { nodeName: "n1", vmid: 100 });
     assert.deepEqual(plan(snapshot([db, guest("web", { vmid: 100 })])), ['Guest web: "VmidTaken"']);
     const [cluster] = snapshot([]).clusters;

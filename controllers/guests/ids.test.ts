@@ -59,7 +59,7 @@ describe("a vmid", () => {
     assert.equal(second.used, "7,100-104");
     assert.deepEqual(allocateVmids([guest("e")], range, second.used), { vmids: new Map(), used: "7,100-104" });
   });
-  test("is not given while it cannot be read which ones were used", () => {
+  test("is not allocated while the list of used vmids is unreadable", () => {
     for (const used of ["100-", "a", "104-100", "100,,101", " "])
       assert.throws(() => allocateVmids([guest("a")], range, used), { reason: "UsedVmidsUnreadable" }, used);
   });

@@ -27,7 +27,7 @@ const says = (guest, disks) => {
   return obstacle === undefined ? "placed" : `${obstacle.reason}: ${obstacle.message}`;
 };
 
-describe("a machine that other software has run", () => {
+describe("an imported machine", () => {
   const replicated = { n1: disk({ modified: true }), n2: disk(), n3: disk({ snapshotTime: "2026-01-01T09:45:00Z" }) };
 
   it("gets a node only with the consent for this very object", () => {
@@ -64,7 +64,7 @@ describe("a machine that other software has run", () => {
     });
   });
 
-  it("is told which hosts could not be compared", () =>
+  it("reports the hosts that could not be checked", () =>
     assert.match(
       says(guestWith(), replicated),
       /last snapshot 2026-01-01T10:00:00Z, written since.* n1, n2, n3 could not be asked/,

@@ -56,7 +56,7 @@ describe("a new guest", () => {
     assert.equal(place(guest("web"), { nodes: [node("n1"), node("n2")], guests: [large, ...small] }), "n2");
   });
 
-  test("goes to no node that cannot have it, and it is said of each why not", () => {
+  test("is not placed on unsuitable nodes, and reports the reason for each", () => {
     const nodes = [
       node("n1"),
       node("n2", { availability: "Maintenance" }),
@@ -71,7 +71,7 @@ describe("a new guest", () => {
     assert.match(place(guest("web"), { nodes: [] }), /^NoNodeFits: there is no ClusterNode/);
   });
 
-  test("is made where its user wants it, or waits: never elsewhere", () => {
+  test("is placed on its requested node or waits, without a fallback", () => {
     assert.equal(place(guest("web", { initialNodeName: "n2" }), { guests: [guest("a", {}, "n2")] }), "n2");
     const desired = guest("web", { initialNodeName: "n1", ...ON_TANK });
     assert.match(place(desired), /^InitialNodeNotPossible: "n1", which spec.initialNodeName names, has no storage/);

@@ -108,7 +108,7 @@ describe("templates, with the chart's roles and policies", {
     assert.deepEqual((await complete("web1")).spec, spec);
   });
 
-  it("changed overrides are followed, or told", async () => {
+  it("changed overrides are applied, or reported if invalid", async () => {
     await change(GUESTS, "web2", { spec: { template: { overrides: { volumes: [{ name: "root", size: "30Gi" }] } } } });
     await guestWhen("web2", ({ spec }) => spec.volumes[0].size === "30Gi" && spec.resources.memory === "2Gi");
     await change(GUESTS, "web2", { spec: { template: { overrides: { volumes: [{ name: "root", size: "1Gi" }] } } } });
@@ -164,7 +164,7 @@ describe("templates, with the chart's roles and policies", {
     assert.deepEqual((await complete("restored")).spec.resources, spec.resources);
   });
 
-  it("says what is wrong", async () => {
+  it("reports why a template cannot be applied", async () => {
     await put("Guest", "lost", { template: { name: "other" } });
     await waits("lost", /there is no GuestTemplate "other"/);
     await put("Guest", "bad", { template: { name: "web" } });
@@ -181,7 +181,7 @@ describe("templates, with the chart's roles and policies", {
     await assert.rejects(put("GuestTemplate", "x", lan("192.0.2.1/24")), /unknown field/);
   });
 
-  it("only who may read a Secret names it, in a template or in overrides", async () => {
+  it("referencing a Secret in a template or in overrides requires read access to it", async () => {
     await kubectl("create", "rolebinding", "ada", "--clusterrole=quorate-admin", "--user=ada");
     const named = (secretName) => ({ machine: { kernel: "tiny", cloudInit: { password: { secretName, key: "k" } } } });
     const refusal = (work) => work.then(() => "", String);

@@ -18,7 +18,7 @@ interface GuestSetup {
   readonly spec?: object;
   readonly status?: object;
   readonly annotations?: Record<string, string>;
-  /** What each host that answers has of it. */
+  /** What each responding host reports about the guest. */
   readonly hosts?: Readonly<Record<string, Partial<SoughtOnHost>>>;
   /** Hosts that do not answer. */
   readonly silent?: readonly string[];
@@ -74,8 +74,8 @@ describe("a guest without a node is new", () => {
     assert.equal(says({}), "New");
     assert.equal(says({ spec: { volumes: ROOT } }), "New");
   });
-  test("also while a host is off: nothing says that it was there", () => assert.equal(says({ silent: ["n3"] }), "New"));
-  test("not before the agents of all hosts that are there have said so", () =>
+  test("while a host is off, if nothing places the guest there", () => assert.equal(says({ silent: ["n3"] }), "New"));
+  test("only after all live agents have reported", () =>
     assert.match(
       says({ silent: ["n3"], alive: ["n1", "n2", "n3"] }),
       /^HostsAsked: the agent of n3 has not reported yet/,
@@ -103,7 +103,7 @@ describe("a guest whose status was lost belongs where it was", () => {
     assert.deepEqual(given({ silent: ["n3"], leases: { n3: '{"web":""}' } }), { nodeName: "n3" }));
 });
 
-describe("a guest of which it is unclear where it was gets no node", () => {
+describe("a guest whose previous node is unclear is not placed", () => {
   const unclear = (told: GuestSetup, why: RegExp) => {
     assert.match(says(told), /^PlaceUnclear: it had a node before, so it is not placed again: /);
     assert.match(says(told), why);
@@ -116,7 +116,7 @@ describe("a guest of which it is unclear where it was gets no node", () => {
     unclear({ silent: ["n3"], spec, resource: { nodeName: "n3" } }, why);
     unclear({ silent: ["n3"], spec, hosts: { n1: { disks: [disk] } } }, /n3 does not answer and may have newer ones/);
   });
-  test("two say that they have it", () => {
+  test("two sources name different nodes", () => {
     unclear(
       { resource: { nodeName: "n1" }, leases: { n2: '{"web":""}' } },
       /HAResource has it on n1, but it has a process on n2/,
@@ -220,7 +220,7 @@ describe("a guest that was recreated", () => {
   const guests = [{ name: "web", running: false, vmid: 100, uids: ["old"] }];
   const told = { spec: { volumes: ROOT }, hosts: { n1: {}, n2: { guests, disks: [old] } } };
 
-  test("gets the disks of the earlier one only when a person says so, and can do without them", () => {
+  test("adopts the earlier disks only after confirmation, or starts without them", () => {
     assert.match(says(told), /^NotAdopted: n2 has .*vmid 100.* kubectl quorate adopt web -n lab.* --as-new$/);
     assert.deepEqual(given({ ...told, annotations: { "quorate.dev/adopt": "new" } }), {
       nodeName: "n2",
@@ -230,7 +230,7 @@ describe("a guest that was recreated", () => {
     assert.equal(says({ ...told, annotations: { "quorate.dev/adopt": "new/new" } }), "New");
     assert.match(says({ ...told, annotations: { "quorate.dev/adopt": "old" } }), /^NotAdopted/, "out of a backup");
   });
-  test("is not new a second time: what a person said then does not count when it has had disks itself", () => {
+  test("ignores an earlier start-as-new decision once it has had disks", () => {
     const annotations = { "quorate.dev/adopt": "new/new" };
     const hosts = { n1: { disks: [disk] }, n2: { guests, disks: [] } };
     assert.deepEqual(given({ ...told, hosts, annotations, status: { vmid: 100 } }), { nodeName: "n1", vmid: 100 });

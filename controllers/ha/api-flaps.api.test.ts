@@ -1,7 +1,4 @@
-/**
- * The CRM in real time, while the real API server stands still again and again. Agents are played: they renew as long
- * as it lets them.
- */
+/** Runs the CRM in real time against a real API server that pauses repeatedly. Fake agents renew their Leases. */
 import assert from "node:assert/strict";
 import { after, before, describe, it } from "node:test";
 import {
@@ -36,7 +33,7 @@ describe("an API server that comes and goes after an outage", { skip, timeout: 9
     return lease === undefined ? undefined : leaseHolder(lease);
   };
 
-  /** Until it ends, the agent of the node says by each renewal that these are the members. */
+  /** Keeps renewing the node's Lease with a report of these members. */
   const agent = (node: string, members: readonly number[]) => {
     agents.get(node)?.abort();
     const end = new AbortController();
@@ -98,7 +95,7 @@ describe("an API server that comes and goes after an outage", { skip, timeout: 9
     await crm.start();
     const leads = crm.lead({ identity: "test", incarnation: "real", mayAct: () => true, signal: end.signal });
     try {
-      // Longer than a proof takes, if time that nobody saw counted.
+      // Long enough for a fence proof, if unobserved time were wrongly counted.
       controlPlane.pauseApiServer();
       await timePasses(1_000, "the server answers nobody");
       agents.get("n3")?.abort();

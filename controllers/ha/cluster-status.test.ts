@@ -28,7 +28,7 @@ describe("the disarm that a leader finds", () => {
   });
 });
 
-test("nodes that wait for a fence device that does not work are not said to be recoverable", () => {
+test("nodes that require a broken fence device are reported as unrecoverable", () => {
   const node = (name: string, mode: string, works = "False") => {
     const conditions = [{ type: "FencingWorks", status: works }];
     return { metadata: { name }, spec: { fencing: { mode } }, status: { conditions } } as ClusterNode;
@@ -37,7 +37,7 @@ test("nodes that wait for a fence device that does not work are not said to be r
   assert.deepEqual(unrecoverableNodes(nodes), ["n2"]);
 });
 
-test("guests are said to be guarded from the first quorum on, and also while it is lost", () => {
+test("the cluster is reported as armed from its first quorum on, even while quorum is lost", () => {
   const word = { leader: "a", disarm: undefined, awaited: undefined, unrecoverable: [] };
   const armed = (quorate: boolean, status: ClusterStatus = {}) => {
     const cluster = { metadata: { name: "lab" }, spec: { ha: {} }, status } as unknown as Cluster;

@@ -40,7 +40,7 @@ describe("a host may be switched off", () => {
     assert.equal(may({ isRequested: true, quorumOverride: true }, { mode: "Watchdog" }), true);
     assert.equal(may({ isRequested: true, isMember: true }), false, "by a wish, not by the proof of its loss");
   });
-  test("not when its agent has given the Lease back in order, or cannot renew it because it was taken", () => {
+  test("not when its Lease was released or taken", () => {
     for (const holderIdentity of ["", "quorate-crm"]) assert.equal(may({}, {}, lease({ holderIdentity })), false);
   });
 });

@@ -1,7 +1,4 @@
-/**
- * What the CRM does with fence devices and their answers: on an API server in memory, with an agent that answers as a
- * test says.
- */
+/** Tests the CRM's use of fence devices, with an in-memory API server and scripted agent results. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import {
@@ -35,7 +32,7 @@ async function order(lab: MemoryLab) {
   return (await statusOf(lab))?.fence?.order;
 }
 
-/** The agent that was asked says so, or another one. */
+/** Answers the fence order, as the agent that received it or as another. */
 async function answers(lab: MemoryLab, outcome: FenceOutcome, by?: string): Promise<void> {
   const asked = await order(lab);
   assert.ok(asked, "nobody was asked");
@@ -108,7 +105,7 @@ describe("a lost host with fence devices", () => {
     assert.equal((await order(lab))?.level, 2);
   });
 
-  it("is switched off again for another leader, who believes no earlier answer", async () => {
+  it("is powered off again by a new leader, which trusts no earlier result", async () => {
     const lab = await labWith({ mode: "Hardware" });
     lab.members = cut;
     await lab.pass(10);
@@ -125,7 +122,7 @@ describe("a lost host with fence devices", () => {
   });
 });
 
-describe("a host that a person wants off", () => {
+describe("a manually fenced host", () => {
   const request = async (lab: MemoryLab, boot = "n1/boot@1") => {
     const until = new Date(lab.clock.wallMs() + 120_000).toISOString();
     const annotations = { [FENCE_ANNOTATION]: formatFenceRequest({ boot, until, reason: "smoke" }) };
@@ -170,7 +167,7 @@ describe("the confirmation that a host is off", () => {
     const lab = await labWith({ mode: "Hardware" });
     lab.members = cut;
     await lab.pass(10);
-    // In the store, and in no stream yet.
+    // The API server has this write, but no watch has delivered it yet.
     lab.meanwhile = async () => lab.renew("n1");
     await answers(lab, "Off");
     await lab.pass(2);

@@ -60,7 +60,7 @@ describe("the proof of a fence, as ClusterNode.status shows it", { skip }, () =>
     await worlds?.stop();
   });
 
-  it("is there from the first moment, ends in a fence that says what proved it, and goes when the node is back", async () => {
+  it("appears immediately, ends in a fence record with the evidence, and is cleared when the node returns", async () => {
     const made = await world("shown");
     assert.equal((await node(made)).status?.fence, undefined);
     made.membership(["n2", "n3"]);
@@ -152,7 +152,7 @@ describe("the proof of a fence, as ClusterNode.status shows it", { skip }, () =>
     await made.until("the failover", async () => (await made.get(HA_RESOURCES, "web1")).status?.nodeName !== "n1", 10);
   });
 
-  it("ends with a read of all Leases: one that the streams have not brought yet keeps the node from being fenced", async () => {
+  it("ends with an uncached read of all Leases, so an undelivered update prevents the fence", async () => {
     let lists = 0;
     const late: { write?: () => Promise<void> } = {};
     const made = await world("late", (client) => {

@@ -174,7 +174,7 @@ describe("a forced Migration of a guest under HA", () => {
     assert.equal(await seen(), "Starting n3");
   });
 
-  it("breaks no rule", async () => {
+  it("does not override placement rules", async () => {
     const { world, lose, force } = await cluster({ groupName: "two" });
     const spec = { nodes: [{ name: "n1" }, { name: "n2" }], enforcement: "Required" };
     await world.apply([{ kind: "HAGroup", metadata: { name: "two" }, spec }]);
@@ -231,7 +231,7 @@ describe("a forced Migration after other commands", () => {
     assert.equal(await seen(20), "Arrived n3");
   });
 
-  it("names a way out when the dead node was removed", async () => {
+  it("reports a remedy when the dead node was removed", async () => {
     const { world, lose, force, seen, confirmOff } = await cluster();
     await lose();
     await confirmOff();

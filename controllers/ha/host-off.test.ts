@@ -1,7 +1,4 @@
-/**
- * What a person can do for the guests of a host that is gone for good, where time proves nothing: on an API server in
- * memory.
- */
+/** Tests manual power-off confirmations for hosts that no timeout can fence, on an in-memory API server. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import {
@@ -17,7 +14,7 @@ import { leaseEpoch, leaseHolder } from "../../lib/kube/index.ts";
 import { checkFence } from "../../plugin/failover/prove.ts";
 import { MemoryLab, namespace } from "./testing/memory-lab.ts";
 
-describe("the guest of a host that is off permanently, where time proves nothing", () => {
+describe("the guest of a dead host that no timeout can fence", () => {
   const saysOff = async (lab: MemoryLab, node = "n1") => {
     const held = await lab.lease(node);
     assert.ok(held);
@@ -32,7 +29,7 @@ describe("the guest of a host that is off permanently, where time proves nothing
     });
   };
 
-  it("starts elsewhere once a person has said so, though no watchdog guarded it", async () => {
+  it("starts elsewhere after confirm-off, although it was unguarded", async () => {
     const lab = await new MemoryLab().start();
     lab.members = ["n2", "n3"];
     await lab.pass(60);
@@ -42,7 +39,7 @@ describe("the guest of a host that is off permanently, where time proves nothing
     assert.deepEqual(await lab.web(), { startedOn: "n2", forbiddenBy: [] });
   });
 
-  it("starts elsewhere once a person has said so, under an override of the quorum", async () => {
+  it("starts elsewhere after confirm-off, under a quorum override", async () => {
     const lab = await new MemoryLab().start();
     lab.members = ["n2"];
     await override(lab);
@@ -75,7 +72,7 @@ describe("the guest of a host that is off permanently, where time proves nothing
     assert.deepEqual(await lab.web(), { startedOn: "n3", forbiddenBy: [] });
   });
 
-  it("starts elsewhere once a person has said so, when it was frozen by a disarm that its host did not outlive", async () => {
+  it("starts elsewhere after confirm-off, if its host died while a disarm had frozen it", async () => {
     const lab = await new MemoryLab().start();
     await lab.patch(GUESTS, "web", { status: { state: "Running", lastNodeName: "n1" } }, "status");
     await lab.patch(CLUSTERS, "lab", { spec: { ha: { disarm: "Freeze" } } });
@@ -90,7 +87,7 @@ describe("the guest of a host that is off permanently, where time proves nothing
     assert.deepEqual(await lab.web(), { startedOn: "n2", forbiddenBy: [] });
   });
 
-  it("starts elsewhere once a person has said so of all that are lost, after a backup of the store was put back for those that are left", async () => {
+  it("starts elsewhere after an etcd restore, once all lost hosts are confirmed off", async () => {
     const lab = await new MemoryLab().start();
     lab.members = ["n2"];
     lab.says = { [STORE_WENT_BACK_ANNOTATION]: "2026-01-01T00:00:05Z" };
@@ -110,7 +107,7 @@ describe("the guest of a host that is off permanently, where time proves nothing
     assert.deepEqual(await lab.web(), { startedOn: "n2", forbiddenBy: [] });
   });
 
-  it("stays where it is when that is said of a host that is there, or was said of an earlier boot of it", async () => {
+  it("stays if the confirmation names a live host or an earlier boot", async () => {
     const lab = await new MemoryLab().start();
     await saysOff(lab);
     await lab.pass(60);

@@ -18,12 +18,12 @@ async function cut(meanwhile: (lab: MemoryLab, second: number) => Promise<void> 
   return undefined;
 }
 
-it("a node is not fenced that is a member again by what the store has, though the stream of Leases is late", async () => {
+it("a node that has rejoined is not fenced, even if the Lease watch lags", async () => {
   const taken = await cut();
   assert.ok(taken !== undefined && taken > 15, `after ${taken} s`);
   const back = await cut(async (lab, second) => {
     if (second !== taken) return;
-    // Its agent has not spoken yet: only the others say that its corosync is back.
+    // Its agent has not renewed yet: only the other nodes report it as a member.
     lab.members = ["n1", "n2", "n3"];
     await lab.clock.advance(10);
     for (const node of ["n2", "n3"]) await lab.renew(node);

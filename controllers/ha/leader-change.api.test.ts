@@ -7,7 +7,7 @@ import { type CrmWorld, CrmWorlds } from "./testing/index.ts";
 const skip = whyNoControlPlane() ?? false;
 const NODES = ["n1", "n2", "n3", "n4", "n5"];
 
-describe("what a leader knew of a guest, its successor knows", { skip }, () => {
+describe("a guest's record across a change of leader", { skip }, () => {
   let worlds: CrmWorlds;
   const world = async (namespace: string) => {
     const made = await worlds.world({ namespace, nodes: NODES });

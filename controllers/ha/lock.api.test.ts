@@ -15,7 +15,7 @@ describe("a lock that a fenced node left", { skip }, () => {
     await worlds?.stop();
   });
 
-  it("is removed where its work ended with the node, and stays where it says that the guest is not whole", async () => {
+  it("is removed if its operation ended with the node, and kept if it marks an incomplete guest", async () => {
     const world = await worlds.world({ namespace: "locks", nodes: ["n1", "n2", "n3"] });
     const locks = { web1: "Backup", web2: "SnapshotDelete", web3: "Create" };
     const status = async (name: string) => (await world.get(HA_RESOURCES, name)).status;

@@ -4,7 +4,7 @@ import { test } from "node:test";
 import { findCondition, GUESTS } from "../../crds/index.ts";
 import { CrmWorld, memoryServer } from "./testing/index.ts";
 
-test("a guest of a lost host is shown as not known, with what it was and since when, until an agent speaks again", async () => {
+test("a lost host's guest is Unknown, with its last state and time, until an agent reports it", async () => {
   const world = new CrmWorld({ server: memoryServer(), namespace: "lost", nodes: ["n1", "n2", "n3"] });
   const seen = async (name: string) => {
     const guest = await world.get(GUESTS, name);

@@ -162,7 +162,7 @@ test("moves count as begun and arrived or failed, and a refused one as refused",
   ]);
 });
 
-test("a replica that leads no more shows no states", async () => {
+test("a former leader exports no state gauges", async () => {
   const cluster = new Cluster();
   cluster.step(0);
   cluster.metrics.forget();

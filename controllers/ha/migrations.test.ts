@@ -43,7 +43,7 @@ const answer = async (world: CrmWorld, outcome: "Ok" | "Failed", message?: strin
 };
 
 describe("migrations of one guest", () => {
-  it("run one after the other, the oldest first, and say for whom they wait", async () => {
+  it("run sequentially, oldest first, and report which one they wait for", async () => {
     const world = await cluster();
     world.obeys = false;
     await migrate(world, "z", "n2");
@@ -95,7 +95,7 @@ describe("migrations of one guest", () => {
     }
   });
 
-  it("have each their own end: a wrong one does not fail its neighbour", async () => {
+  it("end independently: an invalid one does not fail the others", async () => {
     const world = await cluster();
     await migrate(world, "bad", "n99");
     await migrate(world, "good", "n2");
@@ -131,7 +131,7 @@ describe("migrations of one guest", () => {
     await world.until("the move", async () => (await place(world)) === "Started n2");
   });
 
-  it("say what the agent said when the guest stays where it is", async () => {
+  it("report the agent's error when the move fails", async () => {
     const world = await cluster();
     world.obeys = false;
     await migrate(world, "m", "n2");
@@ -194,8 +194,8 @@ describe("a migration that is deleted", () => {
   });
 });
 
-describe("a migration that cannot be", () => {
-  it("says why, and what to do", async () => {
+describe("an impossible migration", () => {
+  it("reports the cause and the remedy", async () => {
     const world = await cluster();
     const to = (guestName: string) => ({ guestName });
     await migrate(world, "live", "n2", { mode: "Live" });

@@ -34,7 +34,7 @@ describe("a storage of a guest", () => {
   const web = (storageName: string) =>
     guest("web", { machine: {}, volumes: [{ name: "root", storageName, size: "8Gi" }] });
   test("that the cluster has is fine", () => assert.equal(found(web("tank")), ""));
-  test("that it has not is named, with those that there are", () => {
+  test("that the cluster lacks is reported, with the available storages", () => {
     assert.equal(
       found(web("tnak")),
       'StorageNotFound: Guest "web", volume "root": the cluster has no storage "tnak"; it has "tank"; add it to Cluster.spec.storages, or recreate the guest with another',
@@ -85,7 +85,7 @@ describe("of two guests", () => {
 describe("a guest that is larger than every node", () => {
   const nodes = [node("n1", { cpu: 4, memoryBytes: 2 ** 33 }), node("n2", { cpu: 8, memoryBytes: 2 ** 34 })];
   const sized = (cpu: number, memory: string) => guest("web", { machine: { kernel: "k" }, resources: { cpu, memory } });
-  test("says what there is", () => {
+  test("reports the largest node's capacity", () => {
     assert.equal(
       found(sized(9, "1Gi"), { nodes }),
       'TooLarge: Guest "web" wants 9 CPUs, and the largest node has 8; lower spec.resources.cpu',
@@ -101,7 +101,7 @@ describe("a guest that is larger than every node", () => {
     assert.equal(found(sized(1024, "99Ti"), { nodes: [...nodes, node("n3")] }), ""));
 });
 
-test("it is said of the HAResource", () => {
+test("the problem is reported on the HAResource", () => {
   const web = guest("web", { machine: {}, volumes: [{ name: "root", storageName: "nope", size: "8Gi" }] });
   const resources = [object<HAResource>("HAResource", "web", {})];
   const objects = { cluster: cluster(), nodes: [node("n1")], guests: [web], resources, groups: [] };

@@ -37,7 +37,7 @@ interface ReportSetup {
   readonly qdeviceVotes?: number;
 }
 
-/** Seconds in each of which nodes report what is said of them; a node of which nothing is said is silent. */
+/** Simulates seconds in which the given nodes report. All other nodes are silent. */
 class Watched {
   nodes = [clusterNode("n1", 1), clusterNode("n2", 2)];
   /** Of the Cluster. */
@@ -172,13 +172,13 @@ describe("of two nodes and a quorum device, the lost node", () => {
   });
 });
 
-/** Of three, n1 is lost; what the others say of it. */
+/** The other two nodes' reports after n1 is lost. */
 class Three extends Watched {
   override nodes = [clusterNode("n1", 1), clusterNode("n2", 2), clusterNode("n3", 3)];
   override spec: object = { links: [] };
   override status: ClusterStatus = { config: { version: 1, expectedVotes: 3 } };
 
-  /** All are there, then n2 and n3 say this for so long. */
+  /** Starts with full membership, then n2 and n3 send this report for the given time. */
   lose(said: ReportSetup, seconds = 40): this {
     const all = { members: [1, 2, 3], names: ["n1", "n2", "n3"] };
     return this.pass(10, { n1: all, n2: all, n3: all }).pass(seconds, { n2: said, n3: said });
@@ -308,8 +308,8 @@ test("a report without the age of its answer counts as one of three seconds", ()
   assert.deepEqual([after(24, old), after(25, old)], [false, true]);
 });
 
-describe("timings that do not hold any more", () => {
-  test("take every proof back, also one that was complete, and let none begin", () => {
+describe("invalid timings", () => {
+  test("void all fence proofs, even complete ones, and prevent new ones", () => {
     const cut = new Watched().pass(10, both).pass(40, { n2: { members: [2], qdeviceVotes: 1 } });
     assert.equal(cut.verdict.proven, true);
     cut.observer.setTimings(undefined);
@@ -322,8 +322,8 @@ describe("timings that do not hold any more", () => {
   });
 });
 
-describe("a proof that is judged once more, by Leases as the store has them", () => {
-  /** After M; `late` is what the streams have not brought yet. */
+describe("a proof that is rechecked against uncached Leases", () => {
+  /** Rechecks after the fence delay. `late` has the updates that the watch has not delivered. */
   const judged = (late: Readonly<Record<string, ReportSetup>>, more: object = {}) => {
     const cut = new Three().lose(without1);
     assert.equal(cut.verdict.proven, true, cut.verdict.reasons.join());
@@ -332,7 +332,7 @@ describe("a proof that is judged once more, by Leases as the store has them", ()
   };
   const all: ReportSetup = { members: [1, 2, 3], names: ["n1", "n2", "n3"] };
 
-  test("holds when nothing is new, or says the same", () => {
+  test("holds if the reports are unchanged", () => {
     assert.equal(judged({}).proven, true);
   });
 
@@ -352,14 +352,14 @@ describe("a proof that is judged once more, by Leases as the store has them", ()
   });
 });
 
-test("a node that says that its host lives on longer is fenced later, and keeps no other from being fenced", () => {
+test("a node that reports longer timeouts is fenced later, without delaying other fences", () => {
   const parameters = { fenceDelay: 20_000, leaseDuration: 16_000, reportFreshness: 6_000 };
   const slow = { ...parameters, fenceDelay: 60_000 };
   const proven = (own: ReadonlyMap<string, typeof parameters | undefined>) => {
     const cut = new Three();
     cut.observer.setTimings(parameters, own);
     cut.lose(without1, 30);
-    // It says so only now, and says another thing each time: that begins nothing anew.
+    // Late and changing timeouts must not restart the observation.
     cut.observer.setTimings(parameters, new Map([...own, ["n3", slow]]));
     return cut.verdict.proven;
   };

@@ -52,7 +52,7 @@ const isTaking = ({ verb, name, body }: Call) =>
 const isBinding = ({ kind, body }: Call) => kind === "Guest" && (body?.status?.nodeName ?? "n1") !== "n1";
 
 describe("a leader", () => {
-  it("takes a Lease right after a read that confirms it, says so, binds the guest, and puts it on record: in this order", async () => {
+  it("confirms the proof, takes the Lease, records the fence, binds the guest and writes its record, in that order", async () => {
     const { made, calls } = await world();
     lose(made);
     await made.until("the failover", async () => (await web(made))?.nodeName !== "n1");

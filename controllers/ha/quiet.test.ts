@@ -18,9 +18,7 @@ import type { ClusterObjects } from "./objects.ts";
 
 const NODES = ["n1", "n2", "n3"];
 
-/**
- * A cluster at rest, as one process sees it: each second every agent that is not silent renews, and says what it says.
- */
+/** An idle cluster in which every live agent renews its Lease each second. */
 class Quiet {
   readonly clock = new ManualClock();
   readonly leases = new Map<string, Lease>();
@@ -174,7 +172,7 @@ async function atRest(): Promise<Quiet> {
 }
 
 describe("rounds of a quiet cluster", () => {
-  it("are left out while agents merely renew, and come every five seconds all the same", async () => {
+  it("are skipped while agents only renew, but run every five seconds", async () => {
     const quiet = await atRest();
     const seen: boolean[] = [];
     quiet.writes = 0;
@@ -193,7 +191,7 @@ describe("rounds of a quiet cluster", () => {
     assert.equal(quiet.crm.needsRound(), true);
   });
 
-  it("come again after a change that met a round of less than a second before, which does not do all", async () => {
+  it("run again after a change that only a partial round has handled", async () => {
     const quiet = await atRest();
     await quiet.clock.advance(500);
     quiet.crm.changed();
@@ -204,7 +202,7 @@ describe("rounds of a quiet cluster", () => {
     assert.equal(quiet.crm.needsRound(), false);
   });
 
-  it("come at once when an agent has fallen silent, with nothing but time to say so", async () => {
+  it("run immediately when an agent stops renewing", async () => {
     const quiet = await atRest();
     quiet.silent.add("n3");
     await quiet.pass(4);
@@ -227,7 +225,7 @@ describe("rounds of a quiet cluster", () => {
     assert.ok(quiet.writes > 0, "the state of the node was written");
   });
 
-  it("do not end while something is not written", async () => {
+  it("continue while a write is pending", async () => {
     const quiet = await atRest();
     quiet.nodeState = "Unknown";
     quiet.crm.forget();

@@ -28,7 +28,7 @@ test("a guest is ready when its agent is alive, has answered the current command
   assert.equal(ready({ heard: false }), "Unknown NotConfirmed");
 });
 
-test("what is wanted stopped is ready when it is stopped, and what is on its way is not", () => {
+test("a guest requested to stop is ready once stopped, and one in transition is not", () => {
   assert.equal(ready({ wanted: "Stopped", state: "Stopped", guest: { state: "Stopped" } }), "True Stopped");
   const stopped = { wanted: "Stopped", state: "Stopped" };
   assert.equal(ready({ ...stopped, guest: { state: "Running" } }), "False NotStopped");

@@ -17,7 +17,7 @@ function processed(status: HAResourceStatus): string | undefined {
 }
 
 describe("an answer that a leader finds", () => {
-  it("was taken in when all that it changes is on record", () => {
+  it("counts as processed if the status already reflects it", () => {
     assert.equal(processed(RUNNING), "3.1/Ok");
     const over = { sourceNodeName: "n2", targetNodeName: "n1", startTime: "2026-01-01T00:00:00Z" };
     assert.equal(processed({ ...RUNNING, lastFailover: over }), "3.1/Ok");

@@ -4,7 +4,7 @@ import { CLUSTERS } from "../../crds/index.ts";
 import { leaseHolder } from "../../lib/kube/index.ts";
 import { MemoryLab } from "./testing/memory-lab.ts";
 
-it("settings that are refused fence nobody: not by the times of before either, which hosts may have left behind", async () => {
+it("invalid timings disable fencing, without falling back to the previous timings", async () => {
   const holderAfterCut = async (spec: object) => {
     const lab = await new MemoryLab().start();
     await lab.answer("web", "n1");

@@ -35,7 +35,7 @@ describe("a guest that failed over and is replaced by a file with its old node",
     await worlds?.stop();
   });
 
-  it("is never ordered to start there, whoever leads, and what the condition says leads out", async () => {
+  it("is never started there by any leader, and the condition's remedy works", async () => {
     const world = await failedOver("replaced");
     await remove(world, "guest");
     await world.pass(11);

@@ -50,7 +50,7 @@ interface Held {
   beat: number;
   guests: readonly string[];
   members: readonly string[];
-  /** Since when its agent says that the store went back. */
+  /** When the agent began to report an etcd restore. */
   wentBack?: string;
 }
 
@@ -84,7 +84,7 @@ class Restored {
     this.leases.set(name, { ...held, beat: 1_000_000 + this.now, ...change });
   }
 
-  /** Seconds in each of which `agents` renew, with a look and a step. */
+  /** Simulates seconds in which `agents` renew, and the CRM observes and steps. */
   pass(seconds: number, agents: readonly string[], members = agents): this {
     for (let i = 0; i < seconds; i += 1) {
       this.now += 1000;
@@ -184,7 +184,7 @@ describe("after a restore", () => {
     assert.equal(world.state.storeWentBack, undefined);
   });
 
-  test("a node of which nobody knows how long its host lives on is never taken for off by time", () => {
+  test("a node with unknown timings is never proven off by a timeout", () => {
     const world = new Restored({}, "n1");
     world.observer.setTimings(COMMON, new Map([["n3", undefined]]));
     world.pass(5, ["n1", "n2", "n3"]);
@@ -222,9 +222,8 @@ describe("after a restore", () => {
     assert.deepEqual([world.state.guests.web?.node, world.owner], ["n2", "n2"]);
   });
 
-  // n2's stream of the Cluster began again only when all was settled, and its host's clock is some seconds ahead: it
-  // has not seen the condition True, and takes the time of its end for an earlier one. It waits, begins nothing, and
-  // nobody tells it anything more.
+  // n2's Cluster watch resumed only after the restore was settled, and its clock is ahead. It never saw the condition
+  // True, and mistakes the settlement for an earlier one, so it stays blocked.
   test("an agent that keeps reporting an etcd restore is notified again that all is settled", () => {
     const world = new Restored({}, "n1");
     world.pass(5, ["n1", "n2", "n3"]);
@@ -245,7 +244,7 @@ describe("after a restore", () => {
   // In the backup n3 had just given its Lease back in order and web was on record there still. Now n3 runs web, and its
   // agent, which waits for the controllers, renews the free Lease and says so. It is cut off before it has the Lease
   // again.
-  test("a free Lease in which its agent says that guests run proves nothing", () => {
+  test("an unheld Lease that lists running guests is no fence proof", () => {
     const world = new Restored({}, "n3");
     world.pass(5, ["n1", "n2", "n3"]);
     world.leases.set("n3", { holder: "", beat: 10, guests: [], members: ["n1", "n2", "n3"] });
@@ -263,7 +262,7 @@ describe("after a restore", () => {
   // The cluster was disarmed after the backup: no watchdog is armed anywhere, and the guests run. The restored store
   // knows nothing of it.
   // n3 runs web, and is cut off before its agent could arm: nothing ends web there, ever.
-  test("a guard that only the backup speaks of proves nothing for a node that is unreachable", () => {
+  test("a guarded flag from the backup is not trusted for an unreachable node", () => {
     const world = new Restored({}, "n3");
     world.renew("n3", { guests: ["web"] });
     world.pass(5, ["n1", "n2", "n3"]);

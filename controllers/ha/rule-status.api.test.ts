@@ -7,7 +7,7 @@ import { type CrmWorld, CrmWorlds } from "./testing/index.ts";
 
 const skip = whyNoControlPlane() ?? false;
 
-describe("what became of rules, groups and migrations", { skip }, () => {
+describe("the status of rules, groups and migrations", { skip }, () => {
   let worlds: CrmWorlds;
   let world: CrmWorld;
   const rule = (name: string, spec: object) => ({ kind: "HARule", metadata: { name }, spec });
@@ -39,7 +39,7 @@ describe("what became of rules, groups and migrations", { skip }, () => {
     await worlds?.stop();
   });
 
-  it("a rule says about whom it decides, and which names it does not know", async () => {
+  it("a rule reports its guests and any unknown names", async () => {
     await world.apply([
       rule("spread", apart("web1", "web2")),
       rule("fast", prefer(["db1", "db9"], [{ name: "n1", priority: 2 }, { name: "n2" }, { name: "n9" }])),
@@ -95,7 +95,7 @@ describe("what became of rules, groups and migrations", { skip }, () => {
     assert.equal(await revision(), before);
   });
 
-  it("an ended migration goes when its time is over, and not before", async () => {
+  it("a finished migration is deleted only after its TTL", async () => {
     await world.apply([
       {
         kind: "Migration",

@@ -25,7 +25,7 @@ test("a rule of which no node exists is not ready, and says what that means for 
   );
 });
 
-test("a group of which no node exists does not speak of other nodes", () => {
+test("a group without existing nodes does not mention other nodes", () => {
   const group = (enforcement: string, ...names: string[]) => {
     const made = {
       metadata: { name: "dc" },
@@ -39,7 +39,7 @@ test("a group of which no node exists does not speak of other nodes", () => {
   assert.match(group("Required"), /^False NodeNotFound: spec.nodeSelectors match no ClusterNode .*may run nowhere; /);
 });
 
-test("a rule that spreads guests says over what, and one whose selector matches nobody says so", () => {
+test("a spread rule reports its topology domains, or that its selector matches no guest", () => {
   const racks = ["a", "b", undefined].map((rack, i) => ({
     metadata: { name: `n${i}`, labels: rack === undefined ? {} : { rack } },
   }));

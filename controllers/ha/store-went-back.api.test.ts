@@ -13,7 +13,7 @@ import { type CrmWorld, CrmWorlds } from "./testing/index.ts";
 
 const skip = whyNoControlPlane() ?? false;
 
-describe("a store that went back in time", { skip }, () => {
+describe("an etcd restore", { skip }, () => {
   let worlds: CrmWorlds;
   const runs = (...guests: string[]) => ({
     [GUESTS_ANNOTATION]: JSON.stringify(Object.fromEntries(guests.map((guest) => [guest, ""]))),
@@ -40,7 +40,7 @@ describe("a store that went back in time", { skip }, () => {
     await worlds?.stop();
   });
 
-  it("starts nothing until all agents have said what runs, and then goes by that", async () => {
+  it("blocks starts until all agents have reported their guests, and then follows the reports", async () => {
     const made = await world("back");
     made.annotations.set("n1", { ...runs(), [STORE_WENT_BACK_ANNOTATION]: "2026-11-30T02:00:00Z" });
     made.annotations.set("n3", runs());
@@ -48,7 +48,7 @@ describe("a store that went back in time", { skip }, () => {
     await made.pass(20);
     assert.match((await shown(made)) ?? "", /^True Comparing: .* node n2 does not report which guests run there/);
     const old = await made.get(HA_RESOURCES, "web1");
-    // Another leader goes on where this one was.
+    // A new leader continues the reconciliation.
     made.newLeader();
     await made.pass(5);
     assert.match((await shown(made)) ?? "", /^True Comparing/);
@@ -67,7 +67,7 @@ describe("a store that went back in time", { skip }, () => {
     assert.match((await shown(made)) ?? "", /^False Settled/, "the agent may still say so: it was settled");
   });
 
-  it("goes by what the store says now, whatever a stream still shows of the time before", async () => {
+  it("is reconciled from uncached objects, even if a watch shows the earlier state", async () => {
     const made = await world("stale");
     // In what was lost, web1 had been recovered on n2, and its binding said so.
     const web1 = await made.get(GUESTS, "web1");
@@ -81,7 +81,7 @@ describe("a store that went back in time", { skip }, () => {
     assert.equal((await made.get(GUESTS, "web1")).status?.nodeName, "n2");
   });
 
-  it("is seen by a beat that goes down, too; a guest that runs twice is started on neither", async () => {
+  it("is also detected by a decreasing beat, and a guest that runs twice is started on neither node", async () => {
     const made = await world("down");
     const says = (beat: number, ...guests: string[]) => ({ ...runs(...guests), [BEAT_ANNOTATION]: `boot:${beat}` });
     for (const node of ["n1", "n2"]) made.annotations.set(node, says(5000, "web1"));
@@ -96,7 +96,7 @@ describe("a store that went back in time", { skip }, () => {
     assert.match(error?.message ?? "", /runs on n1 and n2 at once/);
   });
 
-  it("is nothing that a guest on another node says: that is refused, and shown", async () => {
+  it("is not inferred from a guest running on another node, which is refused and reported", async () => {
     const made = await world("elsewhere");
     for (const node of ["n1", "n3"]) made.annotations.set(node, runs());
     made.annotations.set("n2", runs("web1"));

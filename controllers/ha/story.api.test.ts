@@ -24,7 +24,7 @@ describe("kubectl describe haresource", { skip }, () => {
     await worlds?.stop();
   });
 
-  it("tells the story of a failover in order", async () => {
+  it("lists the events of a failover in order", async () => {
     world.membership(["n2", "n3"]);
     await world.until("the failover", async () => (await web1())?.lastFailover?.startTime !== undefined);
     const story = [

@@ -37,7 +37,7 @@ describe("a command and its answer", { skip }, () => {
     await world.pass(1);
     await world.apply([{ kind: "Cluster", metadata: { name: "lab" }, spec: cluster.spec }]);
     await world.publish();
-    // The shell lets go of the CRM of a namespace without a Cluster; its leadership goes on.
+    // The CRM of a namespace without a Cluster is discarded, while the replica remains the leader.
     const epoch = world.incarnation;
     world.newLeader();
     world.incarnation = epoch;

@@ -3,7 +3,7 @@ import { it } from "node:test";
 import { HA_RESOURCES } from "../../crds/index.ts";
 import { MemoryLab, namespace } from "./testing/memory-lab.ts";
 
-it("no two beginnings give a command the same uid, though the same leader counts from the start each time", async () => {
+it("command uids stay unique when the same leader restarts its counter", async () => {
   const uids = [];
   for (const lab of [new MemoryLab(), new MemoryLab()]) {
     await lab.start();

@@ -92,7 +92,7 @@ describe("objects that are there before their Cluster", { skip }, () => {
     assert.match(stdout, /False +Queued .*no Cluster in namespace "lab"; apply one first/);
   });
 
-  it("keep what was decided of a guest in the time of a Cluster that is gone", async () => {
+  it("keep a guest's record from a deleted Cluster", async () => {
     await applyAll(controlPlane, namespace, guest("old"));
     const ready = {
       type: "Ready",
@@ -111,7 +111,7 @@ describe("objects that are there before their Cluster", { skip }, () => {
     assert.deepEqual({ state, nodeName, guarded, command }, record);
   });
 
-  it("are taken up when it has its hosts, and nothing of the waiting stays", async () => {
+  it("are reconciled once it is adopted, and lose their waiting status", async () => {
     await applyAll(controlPlane, namespace, [
       { kind: "Cluster", metadata: { name: "lab" }, spec: { links: [{ network: "10.6.0.0/24" }] } },
     ]);

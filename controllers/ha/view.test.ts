@@ -42,7 +42,7 @@ const bound = (name: string, more: object = {}, status: object = {}) => ({
 });
 const unbound = { resources: { memory: "1Gi" }, service: { unit: "web.service" } };
 
-test("a lock is spelled as HA decisions spell it, however its holder did", () => {
+test("lock names are converted to the step's spelling", () => {
   const locks = { Backup: "backup", SnapshotDelete: "snapshot-delete", "snapshot-delete": "snapshot-delete" };
   for (const [lock, known] of Object.entries(locks)) assert.equal(lockOf(lock), known);
 });
@@ -59,12 +59,12 @@ describe("a guest under HA whose Guest is missing", () => {
     assert.deepEqual(away(wanted, [bound("web")]), []);
   });
 
-  it("is so no more when the HAResource goes, or leaves the guest alone", () => {
+  it("leaves HA when its HAResource is deleted or ignored", () => {
     assert.deepEqual(away(object("HAResource", "web", {}, { deletionTimestamp: "2026-01-01T00:00:00Z" })), []);
     assert.deepEqual(away(object("HAResource", "web", { state: "Ignored" })), []);
   });
 
-  it("is known to have been where the controllers had it", () => {
+  it("keeps its last recorded node", () => {
     const { guests } = view([wanted], [bound("web")]);
     assert.deepEqual([guests.web?.owner, guests.web?.lastNode], ["n1", "n2"]);
   });

@@ -38,7 +38,7 @@ describe("two Guests with one vmid", { skip }, () => {
   });
   after(() => worlds?.stop());
 
-  it("both say it, and the younger is not begun", async () => {
+  it("both report the conflict, and the younger is not started", async () => {
     await guest("a-old", "n1", 100);
     await guest("own", "n3", 101);
     await world.until("a-old runs", async () => (await world.get(GUESTS, "a-old")).status?.state === "Running");
@@ -59,7 +59,7 @@ describe("two Guests with one vmid", { skip }, () => {
     assert.deepEqual([old.status?.state, old.status?.lastNodeName], ["Running", "n1"], "what its agent says stands");
   });
 
-  it("is over when one of them is gone: the other says so, and is begun", async () => {
+  it("the remaining one reports a unique vmid and starts when the other is deleted", async () => {
     await worlds.controlPlane.kubectl(["delete", "guest,haresource", "a-old", "-n", "twins"]);
     await conditionsAre("b-young", ["True Unique"]);
     await world.until("b-young runs", async () => (await world.get(GUESTS, "b-young")).status?.state === "Running");

@@ -161,7 +161,7 @@ describe("a definition from the peer", () => {
     for (const spec of [merged(large, small), merged(small, large)]) assert.equal(spec.volumes?.[0]?.size, "2Gi");
   });
 
-  it("changes a Guest of this site, and leaves it what does not travel", () => {
+  it("updates a local Guest, and keeps the fields that are not mirrored", () => {
     const cloudInit = { user: "old", password: { secretName: "s", key: "k" } };
     const local = guest({
       vmid: 7,
@@ -179,7 +179,7 @@ describe("a definition from the peer", () => {
   });
 });
 
-it("a primary does not give way to an epoch that no promotion could follow", () => {
+it("a primary ignores a peer's epoch that would exhaust the counter", () => {
   const phaseAt = (epoch: number) => {
     const one = record(
       "web",
@@ -313,7 +313,7 @@ describe("a Promotion", () => {
     )[0];
   };
 
-  it("takes no half of a first copy, and falls back on the last definition that has all its volumes", () => {
+  it("refuses a partial first copy, and falls back on the last fully copied definition", () => {
     const two = { volumes: [ROOT, { ...ROOT, name: "data" }] };
     assert.match(waiting(copy(two))?.entry.message ?? "", /no complete copy of volumes \["data"\]/);
     const given = { promotionRequest: {}, leases: undefined, vmid: 101, load: new Map() };
@@ -432,7 +432,7 @@ describe("a Promotion", () => {
   });
 });
 
-it("the peer is told the storage that a volume is on, not the target of its move", () => {
+it("the peer receives a volume's current storage, not the target of its move", () => {
   const spec = { volumes: [{ name: "root", storageName: "fast", size: "1Gi" }] };
   const guest = { metadata: { name: "web" }, spec, status: { volumes: [{ name: "root", storageName: "tank" }] } };
   assert.doesNotMatch(definitionOf(guest as Guest, undefined), /fast/);

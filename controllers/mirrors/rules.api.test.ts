@@ -71,7 +71,7 @@ describe("the rules of a second site", { skip: whyNoControlPlane() ?? false }, (
     await assert.rejects(create(agent, PROMOTIONS, UNPLANNED, true), /forbidden/);
   });
 
-  it("lets only somebody promote who may create Guests", async () => {
+  it("requires permission to create Guests for a Promotion", async () => {
     const kubectl = (...args: string[]) => plane.kubectl(["-n", namespace, "create", ...args]);
     await kubectl("role", "promoter", "--verb=create", "--resource=promotions.quorate.dev");
     await kubectl("rolebinding", "promoter", "--role=promoter", "--user=pat");

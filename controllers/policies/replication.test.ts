@@ -120,7 +120,7 @@ describe("a ReplicationPolicy", () => {
   });
 });
 
-describe("a schedule with which a ReplicationPolicy cannot do what it says", () => {
+describe("a schedule that cannot satisfy its ReplicationPolicy", () => {
   const cases: [string, object, RegExp][] = [
     ["is none", { schedule: "*/25:00" }, /^False ScheduleRefused: .* repetition 25 is out of range/],
     ["has an unknown time zone", { timeZone: "Europe/Berln" }, /^False ScheduleRefused: time zone "Europe\/Berln"/],
@@ -207,7 +207,7 @@ describe("when nodes change, a ReplicationPolicy", () => {
 describe("a mistake in a selector", () => {
   const wrong = { guestSelector: { matchLabels: { tier: "wbe" } } };
 
-  it("deletes nothing for a day, is told, and can be corrected", () => {
+  it("deletes nothing for a day, is reported, and can be corrected", () => {
     const world = started();
     const jobs = world.names("ReplicationJob");
     world.apply(KIND, "web", wrong);

@@ -10,7 +10,7 @@ const choose = (given: Partial<Choice>) =>
 describe("the targets of a guest", () => {
   const candidates = [node("n2"), node("n3"), node("n4")];
 
-  it("are those that it has, complete ones first, whatever their load is", () => {
+  it("are its existing ones, complete copies first, regardless of load", () => {
     const load: Choice["load"] = (name) => (name === "n4" ? [9, 9] : [0, 0]);
     assert.deepEqual(choose({ candidates, load, present: new Map([["n4", false]]) }), ["n4"]);
     const present = new Map([
@@ -35,7 +35,7 @@ describe("the targets of a guest", () => {
     assert.deepEqual(choose({ candidates: spread, taken: ["a"], present }), ["b1"], "a copy beside the guest is moved");
   });
 
-  it("are online if they are new; one that it has may be away", () => {
+  it("must be online when new, while an existing one may be offline", () => {
     const away = [node("n2", "n2", false), node("n3")];
     assert.deepEqual(choose({ candidates: away }), ["n3"]);
     assert.deepEqual(choose({ candidates: away, present: new Map([["n2", true]]) }), ["n2"]);

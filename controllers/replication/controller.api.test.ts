@@ -196,7 +196,7 @@ describe("the replication controller", { skip }, () => {
     await report("web1.n2", { state: "Idle", lastAttemptTime: at(5, 0), failCount: 0 });
   });
 
-  it("says in a condition what is wrong, and takes it back when it is put right", async () => {
+  it("reports a problem in a condition, and clears it once fixed", async () => {
     await applyAll(controlPlane, namespace, [
       job("app1", "n2"),
       job("web1", "n1"),
@@ -241,7 +241,7 @@ describe("the replication controller", { skip }, () => {
     assert.deepEqual(told, []);
   });
 
-  it("does not wait for copies on a node that is gone, and tells that they stay", async () => {
+  it("does not wait for copies on a removed node, and reports that they remain", async () => {
     await report("web1.n3", { state: "Idle", lastAttemptTime: at(5, 0) });
     await controlPlane.kubectl(["delete", "clusternode", "n3", "-n", namespace]);
     await controlPlane.kubectl(["delete", "replicationjob", "web1.n3", "-n", namespace, "--timeout=120s"]);

@@ -13,7 +13,7 @@ import { COPIES_UNWANTED } from "./removal.ts";
 
 const skip = whyNoControlPlane() ?? false;
 
-/** Nobody plays an agent: what it may do is what the condition says. */
+/** No agent runs here, so the tests check the condition that permits removal. */
 describe("the copies of a deleted job on a real API server", { skip }, () => {
   let controlPlane: ControlPlane;
   let client: KubeClient;
@@ -118,7 +118,7 @@ describe("the copies of a deleted job on a real API server", { skip }, () => {
       [],
     );
 
-  it("may go when it was deleted alone", async () => {
+  it("may be removed if only the job was deleted", async () => {
     await cluster("alone");
     await remove("alone", "replicationjob", name);
     await eventually(

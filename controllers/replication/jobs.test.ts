@@ -113,7 +113,7 @@ describe("two jobs for one guest and target", () => {
   });
 });
 
-describe("a sound job", () => {
+describe("a valid job", () => {
   test("that was reversed finds its target by the disks, after an adoption", () => {
     const holding = (name, run, uid = "old") => ({
       metadata: meta(name),
@@ -145,7 +145,7 @@ describe("a sound job", () => {
     );
     assert.equal(decide(vienna).status.nextSyncTime, "2026-11-21T02:00:18Z");
   });
-  test("says a warning of the schedule", () =>
+  test("reports the schedule's warnings", () =>
     assert.match(ready(job(undefined, { schedule: "*/00" })), /True Scheduled: .*repeats nothing/));
 });
 
@@ -321,7 +321,7 @@ describe("a deleted job", () => {
       release: true,
     });
   });
-  test("does not wait for ever, and says what stays", () => {
+  test("stops waiting after a timeout, and reports the remaining copies", () => {
     assert.deepEqual(decideRelease(deleted(ran), nodes, wallMs + 35_000, undefined), {
       release: true,
       left: "the agent of n1 did not remove them",
@@ -331,7 +331,7 @@ describe("a deleted job", () => {
       left: "n2 is no node of the cluster any more",
     });
   });
-  test("goes with its copies left when it is not deleted alone", () => {
+  test("leaves its copies when it is deleted with other objects", () => {
     const kept = 'Guest "web1" is being deleted';
     assert.deepEqual(decideRelease(deleted(ran), nodes, wallMs, kept), { release: true, left: kept });
     const removing = deleted({ ...ran, ...answer("False") });
@@ -359,7 +359,7 @@ describe("the id of a job", () => {
   });
 });
 
-describe("a job does not wait for nothing", () => {
+describe("a job avoids needless delays", () => {
   const later = { wallMs: Date.parse("2026-11-21T01:00:00Z") };
   const failed = (lastAttemptTime: string, reason: string, failCount = 1, view = {}) =>
     decide(job({ lastAttemptTime, failCount, lastRun: { outcome: "Failed", reason } }), view).status.nextSyncTime;
@@ -377,7 +377,7 @@ describe("a job does not wait for nothing", () => {
     assert.equal(failed("2026-11-21T00:05:00Z", "NetworkUnreachable", 4), "2026-11-21T00:05:40Z");
   });
 
-  test("a target that does not know enough yet is waited for in seconds, but not for ever", () => {
+  test("a transient refusal by the target is retried within seconds at first", () => {
     assert.equal(failed("2026-11-21T00:05:00Z", "NotOwner"), "2026-11-21T00:05:05Z");
     assert.equal(failed("2026-11-21T00:05:00Z", "NotOwner", 7), "2026-11-21T00:10:00Z");
     assert.equal(failed("2026-11-21T01:00:00Z", "NotOwner", 10, later), "2026-11-21T01:30:00Z");

@@ -144,7 +144,7 @@ describe("a replication job", () => {
     assert.deepEqual(life.told, []);
   });
 
-  it("leaves its copies when it goes with its namespace, and says so", async () => {
+  it("leaves and reports its copies when it is deleted with its namespace", async () => {
     const life = new Life();
     await life.begin();
     await life.apply(REPLICATION_JOBS, "web.n2", { guestName: "web", targetNodeName: "n2", schedule: "*/5" });

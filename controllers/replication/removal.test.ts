@@ -4,7 +4,7 @@ import type { Cluster, Guest, ReplicationJob } from "../../crds/index.ts";
 import type { Namespace } from "../../lib/kube/index.ts";
 import { keptBecause } from "./removal.ts";
 
-test("copies go with a job that was deleted alone, and with nothing else", () => {
+test("copies are removed only if the job alone was deleted", () => {
   const there = (name: string) => ({ metadata: { name } });
   const ending = (name: string) => ({ metadata: { name, deletionTimestamp: "2026-01-01T00:00:00Z" } });
   const job = { metadata: { name: "web.n2", namespace: "lab" }, spec: { guestName: "web" } } as ReplicationJob;

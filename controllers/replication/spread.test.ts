@@ -21,7 +21,7 @@ describe("jobs of one schedule", () => {
       for (const tenth of perTenth) assert.ok(tenth.length > 30 && tenth.length < 90, `${tenth.length} of 600`);
     });
 
-  it("each keep their distance from run to run", () => {
+  it("each keep a constant interval between runs", () => {
     const job = { name: "web1.n2", schedule: parseSchedule("*/5"), timeZone: "UTC" };
     assert.equal(delayOf(job, MIDNIGHT), delayOf(job, MIDNIGHT + 300));
   });

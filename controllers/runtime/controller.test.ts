@@ -87,7 +87,7 @@ describe("a controller", () => {
     }
   });
 
-  it("is told what it asks for, and decides on the same moment then", async () => {
+  it("receives the facts that it requests, and plans again for the same moment", async () => {
     const moments: string[] = [];
     const asking: Controller<never, { word: string }> = {
       name: "test",
@@ -135,7 +135,7 @@ describe("a controller", () => {
     });
   });
 
-  it("has its work done in order up to the first failure, and apart in spite of failures", async () => {
+  it("stops ordered work at the first failure, and continues independent work", async () => {
     let plans = 0;
     const refused = { verb: "fail", error: new QuorateError("NoCluster", "no") } as const;
     const ordered: Controller<never, object> = {

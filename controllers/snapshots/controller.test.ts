@@ -44,7 +44,7 @@ test("a snapshot is destroyed only when the API server confirms that it was dele
   }
 });
 
-test("a policy asks once for missed times, and a lost snapshot pushes no good one out, nor a local one the replicated", () => {
+test("missed runs cause one snapshot, and lost or local snapshots do not expire good or replicated ones", () => {
   const made = (name: string, hours: number, status: string, ...more: object[]) =>
     snapshot(
       name,

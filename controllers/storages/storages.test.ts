@@ -35,7 +35,7 @@ describe("a storage", () => {
   const used = { name: "tank", type: "ZFS", place: "tank/guests", guestNames: ["web1"] } as const;
   const inUse: ClusterStatus = { storages: [{ ...used, guestNames: ["web1"] }] };
 
-  it("is noted when a guest has a disk there, with the place where that is", () => {
+  it("is recorded with its location when a guest has a disk on it", () => {
     assert.deepEqual(written(cluster([tank]), [guest("web1")]), { ...inUse, conditions: [] });
     assert.equal(written(cluster([tank], inUse), [guest("web1")]), undefined, "once");
   });

@@ -22,13 +22,13 @@ describe("a report in an annotation", () => {
     const value: NodeMembership = { ringId: "1.4", quorate: true, members: [1, 2], nodeId: 1 };
     assert.deepEqual(parseNodeMembership(JSON.stringify(value)), value);
   });
-  test("says what a quorum device gives, and nothing when that is no number of votes", () => {
+  test("includes the QDevice's votes only if they are a valid number", () => {
     const value = { ringId: "1.4", quorate: true, members: [1], nodeId: 1 };
     assert.deepEqual(parseNodeMembership(JSON.stringify({ ...value, qdeviceVotes: 1 })), { ...value, qdeviceVotes: 1 });
     for (const qdeviceVotes of [0, -1, 1.5, "1", null, true])
       assert.deepEqual(parseNodeMembership(JSON.stringify({ ...value, qdeviceVotes })), value);
   });
-  test("that makes no sense counts as none", () => {
+  test("is ignored if malformed", () => {
     for (const text of [
       undefined,
       "",

@@ -9,7 +9,7 @@ const guest = (name: string, vmid: number | undefined, day: number): Guest =>
     status: vmid === undefined ? {} : { vmid },
   }) as Guest;
 
-test("of Guests with one vmid each knows the oldest and the younger; who has none, or its own, has no twins", () => {
+test("Guests that share a vmid are grouped by age, and Guests with a unique vmid or none are omitted", () => {
   const guests = [
     guest("c", 100, 3),
     guest("a", 100, 2),

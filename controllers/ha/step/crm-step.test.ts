@@ -8,7 +8,7 @@ import { guest, node, view } from "./testing/views.ts";
 
 const step = (state: CrmState, given: CrmView, now = 0): ReturnType<typeof crmStep> =>
   crmStep(state, given, now, DEFAULT_CRM_PARAMETERS);
-/** Adopted, started, and its agent has said so under an armed watchdog. */
+/** A guest that is adopted, started and guarded. */
 const started = (given = view()): CrmState => {
   const { state } = step(initialCrmState({}, {}, 0), given);
   const guests = Object.fromEntries(
@@ -34,7 +34,7 @@ test("a node that is gone but not proven dead is left alone", () => {
   assert.deepEqual(kinds(result.effects), ["setNode"]);
 });
 
-test("a report that may be left over changes no node's state", () => {
+test("a possibly stale report changes no node's state", () => {
   const after = (n1: "Online" | "Unknown" | "Fence", memberInDoubt: boolean) => {
     const given = view({ nodes: { n1: node({ agentAlive: false, memberInDoubt }) }, guests: {} });
     return step(initialCrmState({}, { n1 }, 0), given).state.nodes.n1?.state;
@@ -43,7 +43,7 @@ test("a report that may be left over changes no node's state", () => {
   assert.equal(after("Unknown", false), "Online");
 });
 
-test("nothing is recovered to a node that came back while its lease is in the CRM's hands", () => {
+test("no guest is recovered to a returned node while the CRM holds its lease", () => {
   const nodes = { n1: node({ ...gone, lease: "crm" }), n2: node({ lease: "crm" }), n3: node() };
   const result = step(started(), view({ nodes }), 60_000);
   assert.deepEqual(
@@ -87,7 +87,7 @@ test("a proven node's lease is taken first, and seen taken before anything is re
   assert.deepEqual(kinds(second.effects), ["setNode", "setNodeOwner", "setResource", "releaseLease"]);
 });
 
-test("a guest whose agent has not answered for it is not recovered by time-outs, only by a fence device", () => {
+test("an unguarded guest is recovered only by a fence device, not by timeouts", () => {
   const { state } = step(initialCrmState({}, {}, 0), view());
   const cut = (fence: NodeView["fence"]): CrmView =>
     view({ nodes: { n1: node({ ...gone, fence }), n2: node(), n3: node() } });
@@ -133,7 +133,7 @@ test("a disarm reissues the command to every agent that has answered, so that no
   const policy = { scheduler: "basic", rebalanceOnStart: false, disarm: "Ignore" } as const;
   const observe = (state: CrmState, now: number) =>
     step(state, view({ policy, guests: { web: guest("n1", { result: answerOf(state) }) } }), now).state;
-  // Adopted and unguarded: its first answer comes in the look that agrees, the second before the agent has heard of it.
+  // The guest is unguarded. One result arrives as the CRM agrees to disarm, the next before the agent sees that.
   const first = observe(step(initialCrmState({}, {}, 0), view()).state, 20_000);
   assert.deepEqual([first.disarm?.agreed, first.guests.web?.guarded], [true, false]);
   const second = observe(first, 21_000);
@@ -236,7 +236,7 @@ test("a node that comes back with its own lease before it was taken keeps its gu
   assert.ok(back.events.some((event) => event.kind === "fence.cancelled"));
 });
 
-test("what fails in the middle of a decision leaves nothing of it: no binding without its record", () => {
+test("a decision that throws writes neither a binding nor a record", () => {
   const cut = (lease: NodeView["lease"]) => ({ n1: node({ ...gone, fence: proven, lease }), n2: node(), n3: node() });
   const both = { db: guest("n1"), web: guest("n1") };
   const fencing = step(started(view({ guests: both })), view({ guests: both, nodes: cut("agent") }), 60_000).state;
@@ -278,7 +278,7 @@ test("a fence that a dead leader began for a node alone ends when the node is ba
 const failedOver = (): CrmState => started(view({ guests: { web: guest("n2") } }));
 const away = view({ guests: {}, withoutGuest: new Set(["web"]) });
 
-test("a recovery that a dead leader had bound already is not decided again: nothing is proven of the node that has it", () => {
+test("a recovery that a previous leader has bound keeps its target, which is not fenced", () => {
   const given = started();
   const { web } = given.guests;
   assert.ok(web);
@@ -352,7 +352,7 @@ test("Guest and HAResource that are recreated together, for another node, start 
   for (const before of [state, bothAway]) {
     assert.deepEqual(fromScratch(before, { uid: "b", guestUid: "h", running: false }), ["Error", "n2"]);
     assert.deepEqual(fromScratch(before, { uid: "b", guestUid: "h", running: true }), ["Started", "n1"]);
-    // The Guest is the same: who bound it elsewhere and made a new HAResource has decided that.
+    // The Guest is unchanged, so the new binding and HAResource are deliberate.
     assert.deepEqual(fromScratch(before, { uid: "b", guestUid: "g", running: false }), ["Started", "n1"]);
   }
   assert.ok(state.guests.web);
@@ -504,13 +504,13 @@ const anyRound = fc.record({
   quorate: fc.boolean(),
 });
 
-/** A name is data, also where every object has something of that name. */
+/** Names must not collide with the properties that every JavaScript object has. */
 const anyNames = fc.uniqueArray(fc.constantFrom("constructor", "valueOf", "toString", "s0", "s1", "s2"), {
   minLength: 3,
   maxLength: 3,
 });
 
-test("a guest and a node may be called as they like", () => {
+test("guests and nodes can be named like built-in object properties", () => {
   const guests = { constructor: guest("constructor"), web: guest("n2") } as unknown as CrmView["guests"];
   const nodes = { constructor: node(), n2: node(), n3: node() } as unknown as CrmView["nodes"];
   const given = view({ guests, nodes });

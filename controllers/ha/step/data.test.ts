@@ -1,4 +1,4 @@
-/** Guests with local disks: where a guest goes on depends on where its data is. */
+/** Tests how the location of a guest's local disks determines its placement. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { GuestRecord, GuestView, NodeView } from "./index.ts";
@@ -160,12 +160,12 @@ describe("a node that cannot start a guest", () => {
     assert.equal(after({ unfitNodes: ["n2", "n3"] }).state, "Recovery");
   });
 
-  it("does not get it by a failback, and keeps it if it has it", () => {
+  it("does not receive it by failback, but keeps it if it is already there", () => {
     assert.equal(after({ group: "g", unfitNodes: ["n2"] }, online).target, "n3");
     assert.equal(after({ group: "g", unfitNodes: ["n1", "n2", "n3"] }, online).state, "Started");
   });
 
-  it("is also one where it has just crashed", () => {
+  it("includes one on which the guest has just crashed", () => {
     const record = { crashed: true, triedNodes: ["n2", "n3"] } as const;
     assert.equal(after({ group: "g" }, { ...online, record }).state, "Started");
   });

@@ -85,7 +85,7 @@ test("reports that a late watch delivers prove only the time until they were wri
   assert.deepEqual([afterReports(4000), afterReports(2000)], [true, false]);
 });
 
-test("each reason why not yet is given", () => {
+test("every unmet condition is reported", () => {
   const verdict = ask(run(fresh(), 5, bothLack));
   assert.equal(verdict.proven, false);
   assert.match(verdict.reasons.join("\n"), /unchanged for \d+ of 16000 ms/);
@@ -173,7 +173,7 @@ test("a confirmed fence device opens it at once, even with an override", () => {
   );
 });
 
-test("a lease given back in order may be taken at once", () => {
+test("a cleanly released lease may be taken at once", () => {
   assert.equal(ask(run(fresh(), 1, bothLack, "none")).proven, true);
 });
 
@@ -219,8 +219,7 @@ test("a report from just before the node came back proves nothing for the time a
     };
     const lostAt = ms("membershipChange");
     const backAt = lostAt + ms("quorumProofAge") + ms("watchdog") - 100;
-    // The reporters' words are on their way for long, each as late as the one before; the last ones of before it was
-    // back arrive late.
+    // All reports have the same long delay, so some from before the node's return arrive after it.
     for (const lateMs of [0, 1000, 3000, 5000]) {
       let observations: FenceObservations = {};
       for (let now = -10_000; now < 60_000; now += 250) {
@@ -246,7 +245,7 @@ test("a report from just before the node came back proves nothing for the time a
   }
 });
 
-test("a report speaks for the moment of corosync's answer in it: an old answer that is said again proves nothing new", () => {
+test("a report is dated by corosync's answer, so repeating an old answer does not extend the proof", () => {
   const aged = (ageMilliseconds: number): Reports => ({
     n1: { ...without3, ageMilliseconds },
     n2: { ...without3, ageMilliseconds },
@@ -260,7 +259,7 @@ test("a report speaks for the moment of corosync's answer in it: an old answer t
   assert.equal(ask(repeated).proven, false, "its age grows as time passes");
 });
 
-test("a report with a member that nobody can name says of nobody that he is gone", () => {
+test("a report with an unidentified member proves no node absent", () => {
   const unnamed = { ...without3, hasUnnamed: true };
   const verdict = ask(run(fresh(), 60, { n1: unnamed, n2: without3 }));
   assert.match(verdict.reasons.join(), /with 1 of 3 votes/);
@@ -275,8 +274,7 @@ test("a majority is of the votes that some host may still count, although fewer 
 });
 
 test("a report from before the node renewed its lease is no evidence against it", () => {
-  // Off for long; then it is back and renews, and a report from before comes late: only the next one, which has the
-  // node, tells.
+  // The node returns and renews, and then an older report arrives. Only the next report lists the node.
   const off = run(fresh(), 21, bothLack);
   const tokens: Record<string, number> = { ...off.tokens, n3: (off.tokens.n3 ?? 0) + 1 };
   const sample = (node: string, token: number, report: MembershipReport): LeaseSample => ({
@@ -310,7 +308,7 @@ test("a host that lived by its Lease is proven off only by what was seen after i
   assert.equal(ask(isolated).proven, false, "it renews its Lease");
   const before = run(isolated, 15, bothLack);
   assert.equal(ask(before).proven, false);
-  // Nobody has said anything since L was over: it may have joined again meanwhile.
+  // There is no report from after the Lease expired, so the node may have rejoined.
   const unheard = run(before, 3, {});
   assert.equal(ask(unheard).proven, false);
   assert.match(ask(unheard).reasons.join("\n"), /^agents with 0 of 3 votes have proven node n3 gone/);

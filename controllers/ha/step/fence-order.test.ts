@@ -6,7 +6,7 @@ import { type FenceNeed, type GivenOrder, nextFenceOrder } from "./fence-order.t
 
 const need: FenceNeed = { boot: "n1/boot@3", renewTime: "t", levels: [1, 3], agents: ["n2", "n4"] };
 
-/** A leader that gives orders, with answers as a test says them. */
+/** A leader that issues fence orders and receives scripted results. */
 class Leader {
   given: GivenOrder | undefined;
   now = 0;
@@ -60,7 +60,7 @@ describe("the order to switch a lost host off", () => {
     assert.equal(leader.given?.order.failures, 2);
   });
 
-  test("is not repeated for a person who has been told that it failed", () => {
+  test("is not retried after a manual fence has failed", () => {
     const { renewTime: _, ...byHand } = need;
     const order = { uid: "u0", nodeName: "n2", level: 3, boot: need.boot, failures: 0 };
     const last = nextFenceOrder({ order, since: 0 }, "Failed", byHand, "u1", 0);

@@ -19,7 +19,7 @@ interface Course {
   readonly answerAge: number;
 }
 
-/** Looks until the gate opens. @returns what it was asked then; undefined: it stays closed for a minute */
+/** Observes until the gate opens, and returns its arguments. Undefined if it stays closed for a minute. */
 function opened(course: Course): { question: GateQuestion; now: number } | undefined {
   const nodes = course.votes.map((_, index) => `n${index + 1}`);
   const votes = Object.fromEntries(nodes.map((node, index) => [node, course.votes[index] ?? 0]));
@@ -68,7 +68,7 @@ const courses: fc.Arbitrary<Course> = fc.record({
   answerAge: fc.integer({ min: 0, max: 1500 }),
 });
 
-test("the gate says of each record what it said when it decided", () => {
+test("replaying a stored proof gives the gate's original verdict", () => {
   let proofs = 0;
   fc.assert(
     fc.property(courses, (course) => {
@@ -85,7 +85,7 @@ test("the gate says of each record what it said when it decided", () => {
   assert.ok(proofs > 30, `${proofs} proofs`);
 });
 
-test("whatever agents report, the record is one that the API server takes: without it, no guest would be recovered", () => {
+test("the record fits the schema whatever agents report, so that it cannot block recovery", () => {
   const long = "x".repeat(100_000);
   const peers = Array.from({ length: 60 }, (_, index) => `peer${index}`);
   const strange = {

@@ -29,7 +29,7 @@ interface Course {
   readonly contactMilliseconds: number | undefined;
   /** n3 renews its Lease until then. */
   readonly renewsUntil: number;
-  /** The CRM begins to look. */
+  /** When the CRM begins to observe. */
   readonly begins: number;
   readonly reporters: readonly string[];
 }

@@ -1,4 +1,4 @@
-/** Guests that are spread over places, and who comes first when many need a node. */
+/** Tests spread rules and recovery priorities. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { GuestView, Rule } from "./index.ts";
@@ -15,7 +15,7 @@ const spread = (places: Record<string, string>, more: Partial<Extract<Rule, { ki
   ...more,
 });
 
-test("a recovered guest goes to the place with the fewest of those it is spread with, also where the load is higher", () => {
+test("a recovered guest goes to the emptiest topology domain, even if the load there is higher", () => {
   const on = { a: "n1", b: "n2", x: "n4", y: "n4" };
   const nodes = { n1: lost, n2: node(), n3: node(), n4: node() };
   const places = { n1: "r1", n2: "r1", n3: "r1", n4: "r2" };
@@ -27,7 +27,7 @@ test("a recovered guest goes to the place with the fewest of those it is spread 
   assert.equal(recovered([spread(places), strict]), "n2", "it is a wish, which leaves a guest no other node");
 });
 
-test("guests that run where they are too many stay", () => {
+test("running guests are not moved to satisfy a spread rule", () => {
   const on = { a: "n1", b: "n1", c: "n1" };
   const given = view({ guests: guests(on), rules: [spread({ n1: "n1", n2: "n2", n3: "n3" })] });
   const { state } = step(on, given);
@@ -37,7 +37,7 @@ test("guests that run where they are too many stay", () => {
   );
 });
 
-test("a rule that has nothing to spread over says so", () => {
+test("a spread rule with a single topology domain is reported", () => {
   const { droppedRules } = step({}, view({ guests: {}, rules: [spread({ n1: "", n2: "", n3: "" })] }));
   assert.deepEqual(droppedRules, [{ rule: "s", reason: "one-place-only" }]);
 });

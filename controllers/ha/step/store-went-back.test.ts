@@ -38,7 +38,7 @@ describe("after an etcd restore", () => {
   const waitsFor = (given: Partial<CrmView>, now = 5000) =>
     step(waiting(record("Started", "n1")), view({ ...sign, ...given }), now).state.storeWentBack?.waitsFor;
 
-  test("a sign of it stops everything, and says so on the Cluster", () => {
+  test("evidence of it suspends all decisions, and is reported on the Cluster", () => {
     const result = step(state(record("Recovery", "n1")), view(sign), 1000);
     assert.deepEqual(kinds(result), ["setStoreWentBack"]);
     assert.deepEqual(orderEvents(result), ["store.went-back"]);
@@ -62,7 +62,7 @@ describe("after an etcd restore", () => {
     assert.equal(waitsFor({ nodes: spoken(2000) }), undefined);
   });
 
-  test("it waits for a node that is not there until nothing can run on it, whatever its Lease says of old", () => {
+  test("it waits until an absent node is proven off, whatever its restored Lease shows", () => {
     const away = { member: false, agentAlive: false, spokeAt: 0 };
     const nodes = (more: Partial<NodeView>) => spoken(2000, { n3: { ...away, ...more } });
     const released = { lease: "none", fence: { proven: true, reasons: ["given back"] } } as const;
@@ -79,7 +79,7 @@ describe("after an etcd restore", () => {
     assert.equal(blind.state.storeWentBack?.since, 50_000, "nobody says who is away");
   });
 
-  test("a Lease that the CRM held at that time is given back to a member, which could say nothing else", () => {
+  test("a restored Lease held by the CRM is released, so that the member can report", () => {
     const result = step(
       waiting(record("Started", "n1")),
       view({ ...sign, nodes: spoken(2000, { n1: { lease: "crm", spokeAt: 0 } }) }),
@@ -147,7 +147,7 @@ test("a changed binding is an error only after a restore has had time to show", 
   assert.equal(step(repaired, rebound, 90_000).state.guests.web.state, "Started");
 });
 
-describe("a guest of which another node says that it runs there", () => {
+describe("a guest that another node reports as running", () => {
   const said = (runsOn: readonly string[], more: Partial<GuestView> = {}) =>
     view({ guests: { web: guest("n1", { runsOn, ...more }) } });
 

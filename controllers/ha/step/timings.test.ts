@@ -28,7 +28,7 @@ test("a token of 1 s and a watchdog of 5 s recover within 15 s", () => {
   );
 });
 
-test("what is derived always keeps the inequality, also that of the lease", () => {
+test("derived timings always satisfy the safety inequalities, including the lease's", () => {
   const settings = fc.record({
     nodes: fc.integer({ min: 1, max: 50 }),
     watchdogTimeoutSeconds: fc.integer({ min: 5, max: 300 }),
