@@ -1,6 +1,6 @@
 /**
- * Connections between agents: identity, TLS, framing, listeners and channels. Requests always use mutual TLS; only the
- * bulk data of an `Insecure` transfer is unencrypted.
+ * Connections between agents: identity, TLS, framing, listeners, channels and the messages of transfers. Requests
+ * always use mutual TLS; only the bulk data of an `Insecure` transfer is unencrypted.
  */
 export { written } from "./batches.ts";
 export {
@@ -31,6 +31,21 @@ export { Listeners } from "./listeners.ts";
 export { ALIVE_EVERY_MS, DEFAULT_PORT, IDLE_MS, messageIn, refusal, resultIn, SILENCE_MS } from "./messages.ts";
 export { listenForNbd, type NbdEndpoint, NbdProbe, nbdEndpoint, PSK_USER, scratchExportOf } from "./nbd.ts";
 export { followInvitation, PlainStreams } from "./plain-streams.ts";
+export {
+  type Operation,
+  parseRequest,
+  parseResult,
+  type Report,
+  type Request,
+  type Result,
+  reportIn,
+  SENDER_GAVE_UP,
+  type WireVolume,
+} from "./protocol.ts";
 export { type Limit, RateLimit } from "./rate-limit.ts";
 export { SocketReader } from "./socket-reader.ts";
 export { limitUnproven, UNPROVEN_LIMIT } from "./unauthenticated.ts";
+export { VERSION_1 } from "./version-1.ts";
+export { VERSION_2 } from "./version-2.ts";
+export type { WireFormat } from "./wire-format.ts";
+export { WIRE_FORMATS } from "./wire-formats.ts";

@@ -2,7 +2,7 @@ import { type Clock, systemClock } from "../../../../lib/clock.ts";
 import { classify, QuorateError } from "../../../../lib/errors.ts";
 import type { Logger } from "../../../../lib/log.ts";
 import type { Host } from "../../../host/index.ts";
-import type { Connection, Limit, PlainStreams } from "../../../peer/index.ts";
+import type { Connection, Limit, PlainStreams, Request, Result, WireVolume } from "../../../peer/index.ts";
 import {
   asStamp,
   checkedJob,
@@ -15,7 +15,6 @@ import {
 } from "../../../storage/drivers/index.ts";
 import type { Verdict } from "./admission.ts";
 import { bare, framed } from "./incoming.ts";
-import type { Request, Result, WireVolume } from "./protocol.ts";
 import { receiveStream } from "./receive.ts";
 import { releaseStaleHolds } from "./stale-holds.ts";
 

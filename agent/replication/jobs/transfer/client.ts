@@ -15,20 +15,23 @@ import {
   IDLE_MS,
   isOldAnswer,
   MAX_ANSWER_BYTES,
+  type Operation,
   openChannel,
+  parseResult,
+  type Request,
+  type Result,
   resultIn,
   supportsReuse,
   TLS_SETTINGS,
   type TlsIdentity,
+  VERSION_1,
+  VERSION_2,
+  WIRE_FORMATS,
+  type WireFormat,
 } from "../../../peer/index.ts";
 import type { GuestVolume, JobId, SnapshotRef, Stamp, VolumeState } from "../../../storage/drivers/index.ts";
 import type { ReplicationTarget, VolumeStream } from "../target.ts";
-import { type Operation, parseResult, type Request, type Result } from "./protocol.ts";
 import { sendStream, sendUnencrypted } from "./send.ts";
-import { VERSION_1 } from "./version-1.ts";
-import { VERSION_2 } from "./version-2.ts";
-import type { WireFormat } from "./wire-format.ts";
-import { WIRE_FORMATS } from "./wire-formats.ts";
 
 const CONNECT_WITHIN_MS = 10_000;
 const NEXT_ADDRESS_AFTER_MS = 1_000;

@@ -6,12 +6,13 @@ import {
   connectionLost,
   type Frame,
   protocolError,
+  type Report,
   reportWaiting,
+  SENDER_GAVE_UP,
   SILENCE_MS,
   stopwatch,
 } from "../../../peer/index.ts";
 import { withinStall } from "./child.ts";
-import { type Report, SENDER_GAVE_UP } from "./protocol.ts";
 
 /** The chunks of a stream. Iteration throws a QuorateError if they stop before the sender has announced the end. */
 export type Incoming = (stopped: AbortSignal) => AsyncIterable<Buffer>;

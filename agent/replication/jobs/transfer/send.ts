@@ -9,17 +9,20 @@ import {
   connectionLost,
   endFrame,
   type Limit,
+  parseResult,
   protocolError,
   RateLimit,
+  type Report,
   refusal,
+  reportIn,
   resultIn,
+  SENDER_GAVE_UP,
   SILENCE_MS,
   SocketReader,
   stopwatch,
 } from "../../../peer/index.ts";
 import type { VolumeStream } from "../target.ts";
 import { type ChildEnd, childFailure, watchChild, withinStall } from "./child.ts";
-import { parseResult, type Report, reportIn, SENDER_GAVE_UP } from "./protocol.ts";
 
 /** The block size of rate-limited streams. Larger bursts would delay other traffic, such as corosync's token. */
 const LIMITED_BLOCK_BYTES = 64 * 1024;

@@ -11,16 +11,18 @@ import {
   MAX_REQUEST_BYTES,
   messageIn,
   PlainStreams,
+  parseRequest,
   peerNode,
+  type Request,
+  type Result,
   refusal,
   serveChannel,
   TLS_SETTINGS,
   type TlsIdentity,
+  WIRE_FORMATS,
   wireFormatOf,
 } from "../../../peer/index.ts";
 import { abortReceives, answer, type Receive, requireMember, type ServedVolumes, type Streams } from "./answer.ts";
-import { parseRequest, type Request, type Result } from "./protocol.ts";
-import { WIRE_FORMATS } from "./wire-formats.ts";
 
 const HANDSHAKE_WITHIN_MS = 10_000;
 const REQUEST_WITHIN_MS = 10_000;

@@ -1,6 +1,6 @@
-import { QuorateError } from "../../../../lib/errors.ts";
-import { boolean, list, number, type Of, optional, record, text } from "../../../runtime/index.ts";
-import { jobOfSnapshot, type VolumeState } from "../../../storage/drivers/index.ts";
+import { QuorateError } from "../../lib/errors.ts";
+import { boolean, list, number, type Of, optional, record, text } from "../runtime/index.ts";
+import { jobOfSnapshot, type VolumeState } from "../storage/drivers/index.ts";
 import type { Request, Result, WireVolume } from "./protocol.ts";
 import type { WireFormat } from "./wire-format.ts";
 

@@ -1,4 +1,4 @@
-import { QuorateError } from "../../../../lib/errors.ts";
+import { QuorateError } from "../../lib/errors.ts";
 import {
   boolean,
   list,
@@ -10,8 +10,8 @@ import {
   type Schema,
   text,
   textThat,
-} from "../../../runtime/index.ts";
-import { ANY_NODE, checkedLabel, checkedUid, isSnapshotId } from "../../../storage/drivers/index.ts";
+} from "../runtime/index.ts";
+import { ANY_NODE, checkedLabel, checkedUid, isSnapshotId } from "../storage/drivers/index.ts";
 
 const snapshotId = textThat(isSnapshotId);
 const uid = textThat((value) => checkedUid(value) === value);

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { commonWireFormat } from "../../../peer/index.ts";
+import { commonWireFormat } from "./index.ts";
 import { VERSION_1 } from "./version-1.ts";
 import { VERSION_2 } from "./version-2.ts";
 import { WIRE_FORMATS } from "./wire-formats.ts";
