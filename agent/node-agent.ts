@@ -1,11 +1,12 @@
 import { CLUSTERS } from "../crds/index.ts";
 import { classify, QuorateError } from "../lib/errors.ts";
-import type { Logger } from "../lib/log.ts";
+import type { NodeContext } from "./context.ts";
 import { StartRefused } from "./guests/drivers/index.ts";
 import { NodeLrm, otherMembers, readInputs } from "./ha/lrm/index.ts";
 import { Reboots } from "./ha/shutdown/index.ts";
 import { RESUME_MS, resumeHeldGuests } from "./held-guests.ts";
-import { type NodeParts, nodeParts, type PartsOptions } from "./node-parts.ts";
+import type { LrmHooks } from "./host-parts.ts";
+import { type NodeParts, nodeParts } from "./node-parts.ts";
 import type { NodeAgentOptions } from "./options.ts";
 import { LockStatus, loop } from "./runtime/index.ts";
 
@@ -27,22 +28,17 @@ const EMPTY_MS = 3_000;
  * loop, and none waits for another.
  */
 export class NodeAgent {
-  readonly #options: NodeAgentOptions;
-  readonly #log: Logger;
+  readonly #context: NodeContext;
   readonly #parts: NodeParts;
   #lrm: NodeLrm | undefined;
   #aliveAt: number;
   #guestsObservedAt = Number.NEGATIVE_INFINITY;
 
   /** @param makeParts lets a simulated host substitute its own parts */
-  constructor(options: NodeAgentOptions, makeParts: (options: PartsOptions) => NodeParts = nodeParts) {
+  constructor(options: NodeAgentOptions, makeParts = nodeParts) {
     const log = options.log.child({ namespace: options.namespace });
-    this.#options = options;
-    this.#log = log;
     this.#aliveAt = options.clock.elapsedMs();
-    this.#parts = makeParts({
-      ...options,
-      log,
+    const hooks: LrmHooks = {
       onChange: () => this.#changed(),
       onGuestChange: (guest) => this.#changed(guest),
       announce: () => this.#announceWatchdog(),
@@ -55,17 +51,19 @@ export class NodeAgent {
         if (this.#lrm === undefined) throw new StartRefused("AgentStarts", "the agent does not decide anything yet");
         return this.#lrm.permit;
       },
-    });
+    };
+    this.#parts = makeParts({ ...options, log }, hooks);
+    this.#context = this.#parts.context;
   }
 
   #changed(guest?: string): void {
     if (this.#lrm === undefined) return;
     this.#lrm.poke(guest);
-    this.#parts.locks.refresh();
-    this.#parts.moves?.poke();
-    this.#parts.fencing.reconcile();
+    this.#context.locks.refresh();
+    this.#parts.guest.moves.poke();
+    this.#parts.cluster.fencing.reconcile();
     // The "ledger" loop retries the save and logs failures.
-    if (guest !== undefined) this.#parts.ledger.save().catch(() => undefined);
+    if (guest !== undefined) this.#parts.host.ledger.save().catch(() => undefined);
   }
 
   /** When the LRM loop last ran, in `clock.elapsedMs()`. The liveness probe checks its age. */
@@ -75,9 +73,9 @@ export class NodeAgent {
 
   /** Applies the cluster's shutdown policy. Resolves when that is done, or after `limitMs`. */
   async endHost(limitMs: number): Promise<void> {
-    const { clock } = this.#options;
+    const { clock } = this.#context;
     const until = clock.elapsedMs() + limitMs;
-    this.#parts.shutdown.signal();
+    this.#parts.host.shutdown.signal();
     while (this.#lrm?.ended !== true && clock.elapsedMs() < until) await clock.sleep(200);
   }
 
@@ -86,13 +84,13 @@ export class NodeAgent {
    * no API server. Abort the signal only if `run` will not be called.
    */
   async settleMoves(signal: AbortSignal): Promise<void> {
-    const { moves, replication, drivers } = this.#parts;
+    const { moves, replication, drivers } = this.#parts.guest;
     signal.addEventListener("abort", () => {
       drivers.close();
       replication.close().catch(() => undefined);
     });
-    await moves?.begin(signal);
-    await this.#parts.volumeMoves.begin();
+    await moves.begin(signal);
+    await this.#parts.guest.volumeMoves.begin();
   }
 
   /**
@@ -100,18 +98,21 @@ export class NodeAgent {
    * has released everything, and a new one must be started. Guests, corosync and the keeper run on afterwards.
    */
   async run(until: AbortSignal): Promise<void> {
-    const { events, reset, caches, corosync, keeper, prechecks, recoveryPoints, replication } = this.#parts;
+    const { events, caches } = this.#context;
+    const { reset, corosync, keeper } = this.#parts.host;
+    const { prechecks } = this.#parts.cluster;
+    const { recoveryPoints, replication } = this.#parts.guest;
     const withdrawn = new AbortController();
     const signal = AbortSignal.any([until, withdrawn.signal]);
-    this.#aliveAt = this.#options.clock.elapsedMs();
-    const bootId = await this.#options.host.bootId();
+    this.#aliveAt = this.#context.clock.elapsedMs();
+    const bootId = await this.#context.host.bootId();
     await reset.read();
     // A paused guest must not wait for the API server. The "paused-guests" loop retries and logs failures.
-    await resumeHeldGuests(this.#parts.drivers, this.#log).catch(() => {});
-    await this.#parts.moves?.begin(signal);
-    await this.#parts.volumeMoves.begin();
+    await resumeHeldGuests(this.#parts.guest.drivers, this.#context.log).catch(() => {});
+    await this.#parts.guest.moves.begin(signal);
+    await this.#parts.guest.volumeMoves.begin();
     await caches.start();
-    await this.#parts.ledger.load();
+    await this.#parts.host.ledger.load();
     corosync.start();
     const loops = this.#startLoops(bootId, withdrawn, signal);
     await this.#observeFirst(signal);
@@ -120,14 +121,14 @@ export class NodeAgent {
     await Promise.all([...loops, lrm.run(signal)]);
     lrm.close();
     prechecks.close();
-    await this.#parts.volumeMoves.idle();
-    await this.#parts.sync?.close();
-    this.#parts.drivers.close();
+    await this.#parts.guest.volumeMoves.idle();
+    await this.#parts.guest.sync?.close();
+    this.#parts.guest.drivers.close();
     await events.stop();
     await replication.close();
     await recoveryPoints.close();
-    await this.#parts.inventory.close();
-    await this.#parts.media.close();
+    await this.#parts.guest.inventory.close();
+    await this.#parts.guest.media.close();
     await corosync.stop();
     keeper.close();
     await caches.stop();
@@ -135,18 +136,19 @@ export class NodeAgent {
 
   /** @param withdrawn aborted when a shutdown of the host is cancelled */
   #startLoops(bootId: string, withdrawn: AbortController, signal: AbortSignal): Promise<void>[] {
-    const { caches, corosync, drivers, fencing, keeper, membership, prechecks } = this.#parts;
-    const { guests, health, media, machines, owner, qdevice, recoveryPoints, replication, report, shutdown, sleep } =
-      this.#parts;
-    const reboots = new Reboots({ ...this.#options, ...this.#parts }, bootId);
-    const lockStatus = new LockStatus({ ...this.#options, ...this.#parts });
+    const { caches, clock, log } = this.#context;
+    const { corosync, keeper, ledger, qdevice, shutdown } = this.#parts.host;
+    const { drivers, guests, health, media, machines, owner, recoveryPoints, replication, sleep } = this.#parts.guest;
+    const { fencing, membership, prechecks, report } = this.#parts.cluster;
+    const reboots = new Reboots(this.#context, { corosync, guests }, bootId);
+    const lockStatus = new LockStatus(this.#context);
     const every = (ms: number, what: string, work: () => Promise<unknown>) =>
-      loop(what, ms, work, { clock: this.#options.clock, log: this.#log, signal });
+      loop(what, ms, work, { clock, log, signal });
     const whileUp = AbortSignal.any([signal, shutdown.begun]);
     return [
-      this.#parts.consoles?.run(signal) ?? Promise.resolve(),
-      this.#parts.snapshots?.run(signal) ?? Promise.resolve(),
-      this.#parts.mirrors?.run(signal, () => corosync.quorate()) ?? Promise.resolve(),
+      this.#parts.guest.consoles?.run(signal) ?? Promise.resolve(),
+      this.#parts.guest.snapshots.run(signal),
+      this.#parts.guest.mirrors?.run(signal, () => corosync.quorate()) ?? Promise.resolve(),
       every(SLEEP_MS, "sleep", () => sleep.check()),
       every(TICK_MS, "shutdown", async () => {
         await shutdown.reconcile(this.#lrm?.ended === true);
@@ -162,25 +164,25 @@ export class NodeAgent {
       every(PRECHECKS_MS, "prechecks", () => prechecks.reconcile()),
       every(TICK_MS, "keeper", () => keeper.keep()),
       every(TICK_MS, "caches", async () => caches.catchUp()),
-      every(TICK_MS, "ledger", () => this.#parts.ledger.save()),
+      every(TICK_MS, "ledger", () => ledger.save()),
       every(TICK_MS, "witnesses", async () => this.#lrm?.verifyObjects(corosync.quorum)),
       every(TICK_MS, "fencing", async () => fencing.reconcile()),
       every(TICK_MS, "guests", () => this.#observeGuests()),
-      every(RESUME_MS, "paused-guests", () => resumeHeldGuests(this.#parts.drivers, this.#log)),
+      every(RESUME_MS, "paused-guests", () => resumeHeldGuests(drivers, log)),
       every(LOAD_MS, "upkeep", () => drivers.upkeep()),
       every(TICK_MS, "health", async () => caches.continues() && health.check(guests.settledHere())),
-      every(STATUS_MS, "media", () => media.reconcile(this.#parts, signal)),
+      every(STATUS_MS, "media", () => media.reconcile(this.#parts.guest, signal)),
       every(LOAD_MS, "machines", () => machines.observe()),
       every(STATUS_MS, "hardware", async () => caches.continues() && owner.keepHardware(caches.guests())),
       every(LOAD_MS, "load", () => this.#measureLoad()),
       every(STATUS_MS, "status", () => report.write(bootId)),
       every(TICK_MS, "replication", async () => corosync.quorate() && replication.tick(signal)),
-      every(SYNC_MS, "synchronous", async () => this.#parts.sync?.tick(signal)),
-      every(TICK_MS, "volume-moves", () => this.#parts.volumeMoves.tick(corosync.quorate(), signal)),
+      every(SYNC_MS, "synchronous", async () => this.#parts.guest.sync?.tick(signal)),
+      every(TICK_MS, "volume-moves", () => this.#parts.guest.volumeMoves.tick(corosync.quorate(), signal)),
       every(TICK_MS, "recovery-points", async () => corosync.quorate() && recoveryPoints.reconcile(signal)),
       every(TICK_MS, "locks", async () => caches.continues() && lockStatus.report()),
-      every(TICK_MS, "inventory", () => this.#parts.inventory.reconcile()),
-      every(LOAD_MS, "storage-trials", async () => void this.#parts.trials?.reconcile(whileUp)),
+      every(TICK_MS, "inventory", () => this.#parts.guest.inventory.reconcile()),
+      every(LOAD_MS, "storage-trials", async () => void this.#parts.guest.trials?.reconcile(whileUp)),
       every(TICK_MS, "lineage", async () => {
         const isStopped = (name: string) => caches.record(name)?.state === "Stopped";
         if (caches.continues() && caches.readable) await owner.keepLineage(caches.guests(), isStopped);
@@ -190,23 +192,21 @@ export class NodeAgent {
   }
 
   #makeLrm(bootId: string): NodeLrm {
-    const { events, caches, corosync, keeper, owner, guests, report } = this.#parts;
-    const { clock, node } = this.#options;
-    return new NodeLrm({
-      ...this.#options,
-      log: this.#log,
+    const { clock, caches } = this.#context;
+    const { corosync, keeper, ledger, shutdown } = this.#parts.host;
+    const { guests, moves, owner, sync } = this.#parts.guest;
+    const { membership, report } = this.#parts.cluster;
+    return new NodeLrm(this.#context, {
       bootId,
-      events,
-      caches,
       keeper,
-      ledger: this.#parts.ledger,
-      sync: this.#parts.sync,
+      ledger,
+      sync,
       owner,
       guests,
-      moves: this.#parts.moves,
+      moves,
       observe: () => {
         this.#aliveAt = clock.elapsedMs();
-        return readInputs({ ...this.#parts, node });
+        return readInputs(this.#context, { corosync, keeper, guests, moves, shutdown, membership });
       },
       members: () => otherMembers(corosync.quorum, caches.nodes()),
       corosyncAnswers: () => corosync.quorum?.state === "Running",
@@ -216,11 +216,11 @@ export class NodeAgent {
 
   /** Publishes the node's status, then reads the Cluster afresh. @returns the cluster's watchdog timeout in seconds */
   async #announceWatchdog(): Promise<number | undefined> {
-    const { client, host, namespace } = this.#options;
-    const name = this.#parts.caches.cluster()?.metadata.name;
-    if (name === undefined || this.#parts.caches.self() === undefined)
+    const { client, host, namespace } = this.#context;
+    const name = this.#context.caches.cluster()?.metadata.name;
+    if (name === undefined || this.#context.caches.self() === undefined)
       throw new QuorateError("ClusterNotFound", "the objects of this host's cluster are not known yet");
-    await this.#parts.report.write(await host.bootId());
+    await this.#parts.cluster.report.write(await host.bootId());
     const cluster = await client.get(CLUSTERS, { namespace, name });
     return cluster?.status?.config?.watchdogTimeoutSeconds;
   }
@@ -229,20 +229,21 @@ export class NodeAgent {
   async #observeFirst(signal: AbortSignal): Promise<void> {
     while (!signal.aborted) {
       try {
-        await this.#parts.guests.observe();
+        await this.#parts.guest.guests.observe();
         return;
       } catch (error) {
-        this.#log.error(
+        this.#context.log.error(
           { reason: classify(error).reason },
           `cannot list the guests that run on this host: ${classify(error).message}`,
         );
-        await this.#options.clock.sleep(TICK_MS, signal).catch(() => undefined);
+        await this.#context.clock.sleep(TICK_MS, signal).catch(() => undefined);
       }
     }
   }
 
   async #measureLoad(): Promise<void> {
-    const { caches, guests, history, load } = this.#parts;
+    const { caches } = this.#context;
+    const { guests, history, load } = this.#parts.guest;
     const isFresh = guests.isFresh();
     const running = caches.guests().filter(({ metadata }) => guests.running(metadata.name, isFresh) === true);
     const reading = await load.measure(running);
@@ -251,14 +252,16 @@ export class NodeAgent {
   }
 
   async #observeGuests(): Promise<void> {
-    const now = this.#options.clock.elapsedMs();
-    const isBound = this.#parts.caches.guests().some(({ status }) => status?.nodeName === this.#options.node);
-    if (!isBound && this.#parts.guests.here().length === 0 && now - this.#guestsObservedAt < EMPTY_MS) return;
+    const { node, clock, caches } = this.#context;
+    const { guests, owner } = this.#parts.guest;
+    const now = clock.elapsedMs();
+    const isBound = caches.guests().some(({ status }) => status?.nodeName === node);
+    if (!isBound && guests.here().length === 0 && now - this.#guestsObservedAt < EMPTY_MS) return;
     this.#guestsObservedAt = now;
-    await this.#parts.guests.observe();
-    await this.#parts.guests.report();
-    if (!this.#parts.caches.continues()) return;
-    await this.#parts.owner.recognise(this.#parts.caches.guests(), this.#parts.guests.here());
-    await this.#parts.owner.forgetTakeOvers();
+    await guests.observe();
+    await guests.report();
+    if (!caches.continues()) return;
+    await owner.recognise(caches.guests(), guests.here());
+    await owner.forgetTakeOvers();
   }
 }

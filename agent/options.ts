@@ -15,5 +15,5 @@ export interface NodeAgentOptions {
   readonly accelerator: "Auto" | "KVM" | "TCG";
   readonly release: Release;
   /** Source of jitter in [0, 1), so that agents do not all relist at once. Defaults to `Math.random`. */
-  readonly random?: () => number;
+  readonly random?: (() => number) | undefined;
 }

@@ -10,6 +10,7 @@ import { type ControlPlane, startControlPlane, whyNoControlPlane } from "../lib/
 import { timePasses, until } from "../lib/kube/testing/until.ts";
 import { GuestWatch } from "./guests/drivers/guest-watch.ts";
 import { GuestRecords, type Guests } from "./guests/drivers/index.ts";
+import { IDLE_COLLABORATORS } from "./guests/drivers/testing/idle-collaborators.ts";
 import { LeaseFile, NodeLease, StartGate } from "./ha/lrm/index.ts";
 import { FakeHost } from "./host/testing/fake-host.ts";
 
@@ -107,18 +108,17 @@ describe("a start on a real API server", { skip }, () => {
     const before = await gate.confirm("web", "u1");
     await own.beat(says('{"web":""}'));
     const now = await gate.confirm("web", "u1", before);
-    const watch = new GuestWatch({
-      node: "n1",
-      namespace,
-      client,
-      clock: systemClock,
-      log: pino({ level: "silent" }),
-      drivers: { conflict: () => undefined } as unknown as Guests,
-      memory: new GuestRecords(host, namespace),
-      guests: () => [],
-      renewedAt: () => undefined,
-      onChange: () => undefined,
-    });
+    const watch = new GuestWatch(
+      { node: "n1", namespace, client, clock: systemClock, log: pino({ level: "silent" }) },
+      {
+        ...IDLE_COLLABORATORS,
+        drivers: { conflict: () => undefined } as unknown as Guests,
+        memory: new GuestRecords(host, namespace),
+        guests: () => [],
+        renewedAt: () => undefined,
+        onChange: () => undefined,
+      },
+    );
     await watch.intend(now);
     const written = await client.get(GUESTS, { namespace, name: "web" });
     assert.equal(written?.status?.lastNodeName, "n1");

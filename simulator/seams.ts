@@ -1,11 +1,11 @@
 /** The places where a planted defect can change what a part of the simulated cluster reads or writes. */
+
+import type { NodeCaches } from "../agent/caches.ts";
 import type { Host } from "../agent/host/index.ts";
+import type { HostParts, LrmHooks } from "../agent/host-parts.ts";
 import type { KeeperTransport, QuorumState } from "../agent/keeper/index.ts";
-import type { NodeParts, PartsOptions } from "../agent/node-parts.ts";
 import type { ReplicationTarget } from "../agent/replication/jobs/index.ts";
 import type { KubeApi, KubeObject, ObjectKey, ResourceType, WatchEvent } from "../lib/kube/index.ts";
-
-type NodeCaches = NodeParts["caches"];
 
 export interface Seams {
   /** Wraps the controllers' API client. */
@@ -15,13 +15,13 @@ export interface Seams {
   /** Wraps the API client of a node's agent. */
   readonly agent?: (client: KubeApi, node: string) => KubeApi;
   /** Changes the options from which an agent builds the parts that start guests. */
-  readonly starts?: (options: PartsOptions, caches: NodeCaches) => PartsOptions;
+  readonly starts?: (lrm: LrmHooks, caches: NodeCaches) => LrmHooks;
   /** Wraps a replication target of the agent on `source`. */
   readonly target?: (target: ReplicationTarget, source: string) => ReplicationTarget;
   /** Wraps an agent's access to its host's files and commands. */
   readonly host?: (host: Host) => Host;
   /** Patches the methods of an agent's ledger. */
-  readonly ledger?: (ledger: NodeParts["ledger"]) => void;
+  readonly ledger?: (ledger: HostParts["ledger"]) => void;
   /** Wraps an agent's connection to its keeper. */
   readonly keeperLine?: (line: KeeperTransport) => KeeperTransport;
   /** Changes the quorum state that a keeper reads from corosync. */

@@ -1,6 +1,7 @@
 /** Simulates the agents' status writes: guest states, load, replication runs, and lookups of new guests. */
 import { GuestRecords, Guests, GuestWatch, NodeLoad } from "../../agent/guests/drivers/index.ts";
 import { FakeDriver } from "../../agent/guests/drivers/testing/fake-driver.ts";
+import { IDLE_COLLABORATORS } from "../../agent/guests/drivers/testing/idle-collaborators.ts";
 import type { Host } from "../../agent/host/index.ts";
 import { jobRunnerWithFakes } from "../../agent/replication/jobs/testing/fake-jobs.ts";
 import { agentManager, CLUSTER_NODES, type ClusterNodeStatus, GUESTS, REPLICATION_JOBS } from "../../crds/index.ts";
@@ -56,36 +57,39 @@ function startAgent(node: string): void {
   const loads = new Map<string, { cpu: Wandering; memory: Wandering }>();
   const host = { cpu: new Wandering(LOAD_MS * 8, 0.1), memory: new Wandering(64 * 1024 ** 2, 0.01) };
   const own = () => guests.list(namespace).filter(({ status }) => status?.nodeName === node);
-  const load = new NodeLoad({
-    namespace,
-    clock: systemClock,
-    host: { readFile: async (path: string) => Buffer.from(ofKernel(path, host)) } as unknown as Host,
-    drivers: {
-      loads: async (running) =>
-        new Map(
-          running.map(({ name }) => {
-            const known = loads.get(name) ?? {
-              cpu: new Wandering(LOAD_MS * (0.05 + Math.random()), 0.3),
-              memory: new Wandering(1024 ** 3, 0.01),
-            };
-            loads.set(name, known);
-            return [name, { cpuMilliseconds: known.cpu.sum(), memoryBytes: known.memory.next() }];
-          }),
-        ),
+  const load = new NodeLoad(
+    {
+      namespace,
+      clock: systemClock,
+      host: { readFile: async (path: string) => Buffer.from(ofKernel(path, host)) } as unknown as Host,
     },
-  });
-  const watch = new GuestWatch({
-    node,
-    namespace,
-    client,
-    clock: systemClock,
-    log,
-    drivers,
-    memory: new GuestRecords({ readFile: async () => undefined } as unknown as Host, namespace),
-    guests: () => guests.list(namespace),
-    renewedAt: () => undefined,
-    onChange: () => undefined,
-  });
+    {
+      drivers: {
+        loads: async (running) =>
+          new Map(
+            running.map(({ name }) => {
+              const known = loads.get(name) ?? {
+                cpu: new Wandering(LOAD_MS * (0.05 + Math.random()), 0.3),
+                memory: new Wandering(1024 ** 3, 0.01),
+              };
+              loads.set(name, known);
+              return [name, { cpuMilliseconds: known.cpu.sum(), memoryBytes: known.memory.next() }];
+            }),
+          ),
+      },
+    },
+  );
+  const watch = new GuestWatch(
+    { node, namespace, client, clock: systemClock, log },
+    {
+      ...IDLE_COLLABORATORS,
+      drivers,
+      memory: new GuestRecords({ readFile: async () => undefined } as unknown as Host, namespace),
+      guests: () => guests.list(namespace),
+      renewedAt: () => undefined,
+      onChange: () => undefined,
+    },
+  );
   const runner = jobRunnerWithFakes({
     node,
     namespace,

@@ -138,13 +138,11 @@ describe("backups through the API", { skip: whyNoControlPlane() ?? btrfsMissing(
         whileStopped: (_guest: string, _restore: object, work: () => Promise<void>) => work(),
       },
     };
-    const sets = new ConsistentSets({
-      ...parts,
+    const sets = new ConsistentSets(parts, {
       storage: (name) => parts.storages.of(name),
       snapshotMutex: (vmid) => SnapshotMutex.of(host, vmid),
     });
-    const snapshots = nodeSnapshots({
-      ...parts,
+    const snapshots = nodeSnapshots(parts, {
       sets,
       guests: {
         listed: () => new Map(),
@@ -155,7 +153,7 @@ describe("backups through the API", { skip: whyNoControlPlane() ?? btrfsMissing(
     });
     const script = `#!/bin/sh\nexec ${await resticBinary()} "$@" $(cat /run/limit 2>/dev/null)\n`;
     await host.writeFileAtomic("/run/restic", script, { mode: 0o755 });
-    const agent: NodeBackups = new NodeBackups({ ...parts, sets, restic: "/run/restic" });
+    const agent: NodeBackups = new NodeBackups(parts, { sets, restic: "/run/restic" });
     const key = { namespace, name: nodeLeaseName(node) };
     let lease = await createLease(client, key, { holder: `${node}/boot-1`, durationSeconds: 10 });
     const renew = async () => {

@@ -7,14 +7,14 @@ import type { Disks } from "./disks.ts";
  * is allowed only if its expiry was announced before such a step.
  */
 export function ageingPoints(
-  options: ConstructorParameters<typeof RecoveryPoints>[0],
+  [context, collaborators]: ConstructorParameters<typeof RecoveryPoints>,
   disks: Disks,
 ): Pick<RecoveryPoints, "close" | "reconcile"> {
-  const { clock, events } = options;
+  const { clock, events } = context;
   const announced: RecoveryPoint[] = [];
   let agedMs = 0;
-  const points = new RecoveryPoints({
-    ...options,
+  const aged: typeof context = {
+    ...context,
     clock: {
       elapsedMs: () => clock.elapsedMs() + agedMs,
       wallMs: () => clock.wallMs() + agedMs,
@@ -26,7 +26,8 @@ export function ageingPoints(
         events.event(event);
       },
     },
-  });
+  };
+  const points = new RecoveryPoints(aged, collaborators);
   return {
     close: () => points.close(),
     reconcile: (signal) => {

@@ -1,12 +1,10 @@
+import { NodeCaches } from "../../agent/caches.ts";
+import type { Collaborators, NodeContext } from "../../agent/context.ts";
+import { type GuestParts, guestParts } from "../../agent/guest-parts.ts";
 import type { GuestWatch } from "../../agent/guests/drivers/index.ts";
-import {
-  type GuestParts,
-  guestParts,
-  type HostParts,
-  type NodeParts,
-  nodeParts,
-  type PartsOptions,
-} from "../../agent/node-parts.ts";
+import { hostParts, type LrmHooks, nodeContext } from "../../agent/host-parts.ts";
+import { clusterParts, type NodeParts } from "../../agent/node-parts.ts";
+import type { NodeAgentOptions } from "../../agent/options.ts";
 import { NodeReplication, type NodeReplicationOptions, type Transport } from "../../agent/replication/jobs/index.ts";
 import type { PeerNetwork } from "../../agent/replication/mirrors/index.ts";
 import type { Guest, NodeUsage } from "../../crds/index.ts";
@@ -55,15 +53,9 @@ const nothing = async () => undefined;
 /**
  * The shipped parts of the agent, with simulated drivers of guests and storages, and a simulated network for copies.
  */
-export function agentParts(options: PartsOptions, simulated: SimulatedGuests): NodeParts {
-  const { starts = (given: PartsOptions) => given } = simulated.seams;
-  return nodeParts(options, (given, host) => simulatedParts(starts(given, host.caches), host, simulated));
-}
-
-function simulatedParts(options: PartsOptions, host: HostParts, simulated: SimulatedGuests): GuestParts {
+export function agentParts(options: NodeAgentOptions, hooks: LrmHooks, simulated: SimulatedGuests): NodeParts {
   const { node, namespace } = options;
   const { disks, agent } = simulated;
-  simulated.seams.ledger?.(host.ledger);
   const access = new PoolAccess(disks.pool(node), agent, simulated.files);
   const step = (name: MoveStep, vmid: number) => disks.reached(name, disks.writerOf(vmid, node)?.name, node);
   const driverOf = ({ storage }: Pool) => new MemoryStorage(access.on(storage), ({ vmid }) => step("retire", vmid));
@@ -71,24 +63,36 @@ function simulatedParts(options: PartsOptions, host: HostParts, simulated: Simul
   const { target = (given) => given } = simulated.seams;
   const network = disks.transfers.of(access);
   const transport: Transport = { ...network, connect: (...peer) => target(network.connect(...peer), node) };
-  const { consoles: _, ...parts } = guestParts(
-    {
-      ...options,
-      storageDrivers: { ZFS: (_, { name }) => storages.get(name) as MemoryStorage },
+  const caches = new NodeCaches(options, hooks.onChange, hooks.onGuestChange);
+  const context = nodeContext(options, caches, { ZFS: (_, { name }) => storages.get(name) as MemoryStorage });
+  const host = hostParts(context, options, hooks);
+  const lrm = simulated.seams.starts?.(hooks, caches) ?? hooks;
+  simulated.seams.ledger?.(host.ledger);
+  const shipped = guestParts({
+    context,
+    options,
+    lrm,
+    host,
+    substitutes: {
       copier: new MemoryCopier(access, step),
       guestDrivers: (["Service", "QEMU"] as const).map(
         (name) => new GuestUnits({ ...simulated, node, namespace }, name),
       ),
       peers: simulated.peers?.(access),
-      mechanics: (given) => new MemoryMechanics(given, simulated, access),
+      mechanics: (_, given) => new MemoryMechanics({ ...context, ...given }, simulated, access),
       syncMechanics: (given) => memorySync({ ...given, disks, agent, access, machine: simulated.machine }),
-      points: (given) => ageingPoints(given, disks),
-      replication: (given) => new SimulatedReplication({ ...given, transport }, simulated),
+      points: (...given) => ageingPoints(given, disks),
+      replication: (_, given) => new SimulatedReplication(context, { ...given, transport }, simulated),
     },
-    host,
-  );
+  });
+  const guest = withoutRealHost(shipped, simulated);
+  return { context, host, guest, cluster: clusterParts(context, options, host, guest) };
+}
+
+function withoutRealHost({ consoles: _, ...parts }: GuestParts, simulated: SimulatedGuests): GuestParts {
   return {
     ...parts,
+    trials: undefined,
     // Replace the parts that would access the real machine.
     machines: { observe: async () => MACHINES, offer: simulated.hasProtection ? MACHINES : undefined },
     media: { reconcile: nothing, close: nothing },
@@ -102,7 +106,7 @@ function simulatedParts(options: PartsOptions, host: HostParts, simulated: Simul
     // The health check is needed only to change the volumes of running guests.
     ...(!simulated.hasProtection && { health: { check: () => undefined } }),
     // Without volumes, omit replication and its watches to save time.
-    ...(disks.writers.size === 0 && {
+    ...(simulated.disks.writers.size === 0 && {
       replication: { tick: () => undefined, serve: nothing, close: nothing, endpoint: undefined },
       sync: undefined,
       recoveryPoints: { reconcile: nothing, close: nothing },
@@ -115,9 +119,9 @@ class SimulatedReplication extends NodeReplication {
   readonly #node: string;
   readonly #simulated: SimulatedGuests;
 
-  constructor(options: NodeReplicationOptions, simulated: SimulatedGuests) {
-    super(options);
-    this.#node = options.node;
+  constructor(context: NodeContext, collaborators: Collaborators<NodeReplicationOptions>, simulated: SimulatedGuests) {
+    super(context, collaborators);
+    this.#node = context.node;
     this.#simulated = simulated;
   }
 

@@ -215,8 +215,8 @@ export class SimulatedNode {
         release: RELEASE,
         random: () => random.between(0, 1),
       },
-      (options) => {
-        const parts = agentParts(options, {
+      (options, lrm) => {
+        const parts = agentParts(options, lrm, {
           guests,
           disks: this.#parts.disks,
           files: this.disk,
@@ -229,7 +229,7 @@ export class SimulatedNode {
           peers: this.#parts.peers,
           seams,
         });
-        started.forget = () => void parts.caches.stop();
+        started.forget = () => void parts.context.caches.stop();
         return parts;
       },
     );

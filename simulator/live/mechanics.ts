@@ -30,7 +30,7 @@ import type { Guests } from "../guests.ts";
 import type { Process } from "../process.ts";
 import type { Peer, Step } from "./migrations.ts";
 
-type Options = ConstructorParameters<typeof HostMechanics>[0];
+type Options = ConstructorParameters<typeof HostMechanics>[0] & ConstructorParameters<typeof HostMechanics>[1];
 
 interface SimulatedGuests {
   readonly agent: Process;

@@ -1,5 +1,5 @@
 import type { Clock } from "../../../lib/clock.ts";
-import type { Logger } from "../../../lib/log.ts";
+import type { NodeContext } from "../../context.ts";
 import type { Host } from "../../host/index.ts";
 import { CorosyncSource } from "./corosync-source.ts";
 import { membershipReport } from "./membership-report.ts";
@@ -23,7 +23,7 @@ export class CorosyncObserver {
   #status: CorosyncStatus | undefined;
   #statusAt = Number.NEGATIVE_INFINITY;
 
-  constructor({ host, clock, log, onChange }: { host: Host; clock: Clock; log: Logger; onChange: () => void }) {
+  constructor({ host, clock, log }: NodeContext, { onChange }: { readonly onChange: () => void }) {
     this.#host = host;
     this.#clock = clock;
     this.#source = new CorosyncSource(host, clock);

@@ -1,20 +1,13 @@
 import { X509Certificate } from "node:crypto";
 import { AGENT_SIGNER } from "../../../crds/index.ts";
-import type { Clock } from "../../../lib/clock.ts";
 import { QuorateError } from "../../../lib/errors.ts";
 import { CERTIFICATE_SIGNING_REQUESTS, CONFIG_MAPS, type KubeApi } from "../../../lib/kube/index.ts";
-import type { Logger } from "../../../lib/log.ts";
-import type { Host } from "../../host/index.ts";
+import type { NodeContext } from "../../context.ts";
 import type { TlsIdentity } from "../../peer/index.ts";
 import { PATHS, record, StateFile, text } from "../../runtime/index.ts";
 
-export interface IdentityOptions {
+export interface IdentityOptions extends Pick<NodeContext, "node" | "namespace" | "host" | "clock" | "log"> {
   readonly client: KubeApi;
-  readonly host: Host;
-  readonly clock: Clock;
-  readonly log: Logger;
-  readonly node: string;
-  readonly namespace: string;
 }
 
 const SIGN_WITHIN_MS = 20_000;

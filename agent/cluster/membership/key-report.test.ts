@@ -10,7 +10,7 @@ test("the key is reported by its fingerprint, and encrypted for a recipient that
   using host = new FakeHost();
   let recipient: string | undefined;
   const log = pino({ level: "silent" });
-  const report = new KeyReport({ host, log, namespace: "lab", recipient: () => recipient, revision: () => 3 });
+  const report = new KeyReport({ host, log, namespace: "lab" }, { recipient: () => recipient, revision: () => 3 });
   assert.deepEqual(await report.observe(), {});
 
   const key = Buffer.alloc(256, 7);

@@ -1,16 +1,13 @@
 import type { CorosyncStatus } from "../../../crds/index.ts";
 import { fingerprintOf, sealKey } from "../../../lib/corosync/key/index.ts";
 import { classify } from "../../../lib/errors.ts";
-import type { Logger } from "../../../lib/log.ts";
-import type { Host } from "../../host/index.ts";
+import type { Collaborators, ContextOf, NodeContext } from "../../context.ts";
 import { AUTHKEY_PATH } from "../corosync/index.ts";
 
 /** The fields of `ClusterNode.status.corosync` that describe the host's corosync key. */
 export type KeyStatus = Pick<CorosyncStatus, "keyFingerprint" | "keyRevision" | "sealedKey">;
 
-export interface KeyReportOptions {
-  readonly host: Host;
-  readonly log: Logger;
+export interface KeyReportOptions extends Pick<NodeContext, "host" | "log"> {
   /** The cluster's namespace. */
   readonly namespace: string;
   /** `Cluster.status.keyRecipient`: set while the controllers have lost the key. */
@@ -25,8 +22,8 @@ export class KeyReport {
   /** The cached encrypted key. Encryption is randomized, so repeating it would change the status each time. */
   #sealed: { readonly of: string; readonly text: string } | undefined;
 
-  constructor(options: KeyReportOptions) {
-    this.#options = options;
+  constructor(context: ContextOf<KeyReportOptions>, collaborators: Collaborators<KeyReportOptions>) {
+    this.#options = { ...context, ...collaborators };
   }
 
   async observe(): Promise<KeyStatus> {

@@ -43,19 +43,17 @@ test("while a key is rotated, a member replaces the file, reloads nothing, and r
   const client = { get: async () => ({ metadata: {}, data: entries }) } as unknown as KubeApi;
   const clock = new ManualClock();
   const log = pino({ level: "silent" });
-  const membership = new Membership({
-    node: "n1",
-    host,
-    clock,
-    log,
-    caches,
-    corosync,
-    keeper: {} as KeeperSupervisor,
-    guests: {} as GuestWatch,
-    key: new CorosyncKey({ client, clock, namespace: "lab" }),
-  });
+  const membership = new Membership(
+    { node: "n1", host, clock, log, caches },
+    {
+      corosync,
+      keeper: {} as KeeperSupervisor,
+      guests: {} as GuestWatch,
+      key: new CorosyncKey({ client, clock, namespace: "lab" }),
+    },
+  );
   const revision = () => membership.keyRevision;
-  const report = new KeyReport({ host, log, namespace: "lab", recipient: () => undefined, revision });
+  const report = new KeyReport({ host, log, namespace: "lab" }, { recipient: () => undefined, revision });
   assert.deepEqual(await report.observe(), { keyFingerprint: oldPrint });
 
   await membership.follow();

@@ -1,23 +1,15 @@
 import { type ConfigLoad, decidedOf } from "../../../crds/index.ts";
-import type { Clock } from "../../../lib/clock.ts";
 import { QuorateError } from "../../../lib/errors.ts";
-import type { Logger } from "../../../lib/log.ts";
-import type { NodeCaches } from "../../caches.ts";
+import type { Collaborators, ContextOf, NodeContext } from "../../context.ts";
 import type { GuestWatch } from "../../guests/drivers/index.ts";
 import type { KeeperSupervisor } from "../../ha/watchdog/index.ts";
-import type { Host } from "../../host/index.ts";
 import { Recheck } from "../../runtime/index.ts";
 import type { CorosyncObserver } from "../corosync/index.ts";
 import type { CorosyncKey } from "./corosync-key.ts";
 import { followConfig, readPublished } from "./follow-config.ts";
 import { mustLeave } from "./leave.ts";
 
-export interface MembershipOptions {
-  readonly node: string;
-  readonly host: Host;
-  readonly clock: Clock;
-  readonly log: Logger;
-  readonly caches: NodeCaches;
+export interface MembershipOptions extends Pick<NodeContext, "node" | "host" | "clock" | "log" | "caches"> {
   readonly corosync: CorosyncObserver;
   readonly keeper: KeeperSupervisor;
   readonly guests: GuestWatch;
@@ -38,9 +30,9 @@ export class Membership {
   #keyRevision: number | undefined;
   readonly #loaded: Recheck;
 
-  constructor(options: MembershipOptions) {
-    this.#options = options;
-    this.#loaded = new Recheck(options.clock, FILES_MS);
+  constructor(context: ContextOf<MembershipOptions>, collaborators: Collaborators<MembershipOptions>) {
+    this.#options = { ...context, ...collaborators };
+    this.#loaded = new Recheck(context.clock, FILES_MS);
   }
 
   /** The result of applying the newest configuration. */

@@ -31,17 +31,15 @@ function of(given: {
   const status = { quorum: { state: given.running ? "Running" : "Stopped" }, ...running };
   const corosync = { status } as unknown as CorosyncObserver;
   let told = 0;
-  const prechecks = new Prechecks({
-    node: "n1",
-    namespace: "lab",
-    host,
-    clock: new ManualClock(),
-    caches,
-    corosync,
-    guests: { remaining: async () => given.remaining ?? [] },
-    addresses: () => [],
-    onChange: async () => void told++,
-  });
+  const prechecks = new Prechecks(
+    { node: "n1", namespace: "lab", host, clock: new ManualClock(), caches },
+    {
+      corosync,
+      guests: { remaining: async () => given.remaining ?? [] },
+      addresses: () => [],
+      onChange: async () => void told++,
+    },
+  );
   return { prechecks, told: () => told, [Symbol.dispose]: () => host[Symbol.dispose]() };
 }
 const failing = ({ results }: Prechecks) => results?.filter(({ passed }) => !passed).map(({ name }) => name);

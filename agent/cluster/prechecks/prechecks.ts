@@ -1,11 +1,9 @@
 import { isDeepStrictEqual } from "node:util";
 import { type ClusterNode, decidedOf, isLeaving, type Precheck } from "../../../crds/index.ts";
-import type { Clock } from "../../../lib/clock.ts";
 import type { ConfigMap } from "../../../lib/kube/index.ts";
 import { hostClock } from "../../../lib/remote-clock.ts";
-import type { NodeCaches } from "../../caches.ts";
+import type { Collaborators, ContextOf, NodeContext } from "../../context.ts";
 import type { Guests } from "../../guests/drivers/index.ts";
-import type { Host } from "../../host/index.ts";
 import { Recheck } from "../../runtime/index.ts";
 import { CONF_PATH, type CorosyncObserver, readVersion } from "../corosync/index.ts";
 import { type HostFacts, hostChecks } from "./host-checks.ts";
@@ -13,12 +11,7 @@ import { networkChecks, notTestedYet } from "./network-checks.ts";
 import { pathsOf } from "./paths.ts";
 import { type PathContact, Probes } from "./probes.ts";
 
-export interface PrechecksOptions {
-  readonly node: string;
-  readonly namespace: string;
-  readonly host: Host;
-  readonly clock: Clock;
-  readonly caches: NodeCaches;
+export interface PrechecksOptions extends Pick<NodeContext, "node" | "namespace" | "host" | "clock" | "caches"> {
   readonly corosync: CorosyncObserver;
   readonly guests: Pick<Guests, "remaining">;
   readonly addresses: () => readonly { readonly address: string }[];
@@ -41,9 +34,9 @@ export class Prechecks {
   #ofHost: readonly Precheck[] = [];
   #found: readonly Precheck[] | undefined;
 
-  constructor(options: PrechecksOptions) {
-    const { clock, host } = options;
-    this.#options = options;
+  constructor(context: ContextOf<PrechecksOptions>, collaborators: Collaborators<PrechecksOptions>) {
+    const { clock, host } = context;
+    this.#options = { ...context, ...collaborators };
     this.#probes = new Probes(hostClock(clock), (ends) => host.openPort(ends));
     this.#host = new Recheck(clock, HOST_MS);
   }

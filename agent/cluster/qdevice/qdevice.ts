@@ -1,20 +1,16 @@
 import type { Cluster, Guest } from "../../../crds/index.ts";
-import type { Clock } from "../../../lib/clock.ts";
 import { classify } from "../../../lib/errors.ts";
 import type { ConfigMap, KubeApi } from "../../../lib/kube/index.ts";
-import type { Logger } from "../../../lib/log.ts";
-import { type Host, installDropIn, restartUnit, startUnit, stopUnit, unitState } from "../../host/index.ts";
+import type { Collaborators, ContextOf, NodeContext } from "../../context.ts";
+import { installDropIn, restartUnit, startUnit, stopUnit, unitState } from "../../host/index.ts";
 import { Recheck } from "../../runtime/index.ts";
 import { CONF_PATH, hasForeignConf, QDEVICE_UNIT } from "../corosync/index.ts";
 import { ensureDatabase } from "./certificate-database.ts";
 import { readCredentials } from "./credentials.ts";
 import { guestAt } from "./guest-at.ts";
 
-export interface QDeviceOptions {
-  readonly host: Host;
+export interface QDeviceOptions extends Pick<NodeContext, "host" | "clock" | "log"> {
   readonly client: Pick<KubeApi, "get">;
-  readonly clock: Clock;
-  readonly log: Logger;
   readonly cluster: () => Cluster | undefined;
   readonly guests: () => readonly Guest[];
   /** The corosync ConfigMap that the membership controller published. */
@@ -48,9 +44,9 @@ export class QDevice {
   #server: string | undefined;
   #state: QDeviceState | undefined;
 
-  constructor(options: QDeviceOptions) {
-    this.#options = options;
-    this.#found = new Recheck(options.clock, POLL_MS);
+  constructor(context: ContextOf<QDeviceOptions>, collaborators: Collaborators<QDeviceOptions>) {
+    this.#options = { ...context, ...collaborators };
+    this.#found = new Recheck(context.clock, POLL_MS);
   }
 
   /** The service's state. Undefined if the Cluster has no QDevice, or its server has not been checked yet. */

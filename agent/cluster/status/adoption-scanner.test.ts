@@ -31,26 +31,25 @@ describe("a host's report on a cluster whose objects are gone", () => {
     running = [];
     storages = { tank: [] };
     listings = 0;
-    found = new AdoptionScanner({
-      namespace: "lab",
-      host,
-      clock,
-      log,
-      cluster: () => ({ spec: { storages: Object.keys(storages).map((name) => ({ name })) } }) as unknown as Cluster,
-      storage: (name) => {
-        const listed = storages[name];
-        // As for a storage that the Cluster gives to other nodes only.
-        if (listed === undefined || listed === "elsewhere") return undefined;
-        const list = async () => {
-          listings += 1;
-          if (typeof listed === "string")
-            throw new QuorateError({ class: "environment", reason: listed }, `storage ${name}`);
-          return listed;
-        };
-        return { shared: name === "nfs", list } as unknown as StorageDriver;
+    found = new AdoptionScanner(
+      { namespace: "lab", host, clock, log },
+      {
+        cluster: () => ({ spec: { storages: Object.keys(storages).map((name) => ({ name })) } }) as unknown as Cluster,
+        storage: (name) => {
+          const listed = storages[name];
+          // As for a storage that the Cluster gives to other nodes only.
+          if (listed === undefined || listed === "elsewhere") return undefined;
+          const list = async () => {
+            listings += 1;
+            if (typeof listed === "string")
+              throw new QuorateError({ class: "environment", reason: listed }, `storage ${name}`);
+            return listed;
+          };
+          return { shared: name === "nfs", list } as unknown as StorageDriver;
+        },
+        here: () => running,
       },
-      here: () => running,
-    });
+    );
   });
   afterEach(() => host[Symbol.dispose]());
 

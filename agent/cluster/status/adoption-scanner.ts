@@ -9,23 +9,17 @@ import {
   type Guest,
   type SoughtOnHost,
 } from "../../../crds/index.ts";
-import type { Clock } from "../../../lib/clock.ts";
 import { classify } from "../../../lib/errors.ts";
 import { rfc3339 } from "../../../lib/kube/index.ts";
-import type { Logger } from "../../../lib/log.ts";
+import type { Collaborators, ContextOf, NodeContext } from "../../context.ts";
 import { readGuestRecords } from "../../guests/drivers/index.ts";
 import { alignChosenCopies } from "../../guests/owner/index.ts";
-import type { Host } from "../../host/index.ts";
 import { epochOn } from "../../replication/jobs/index.ts";
 import type { StorageDriver, VolumeState } from "../../storage/drivers/index.ts";
 import { diskReports } from "../../storage/inventory/index.ts";
 import { AUTHKEY_PATH, CONF_PATH } from "../corosync/index.ts";
 
-export interface FoundOptions {
-  readonly namespace: string;
-  readonly host: Host;
-  readonly clock: Clock;
-  readonly log: Logger;
+export interface FoundOptions extends Pick<NodeContext, "namespace" | "host" | "clock" | "log"> {
   readonly cluster: () => Cluster | undefined;
   readonly storage: (name: string) => StorageDriver | undefined;
   /** Guests of this cluster that have a process on this host. */
@@ -49,8 +43,8 @@ export class AdoptionScanner {
   /** Caches each reported disk's run number and data age, until the next listing. */
   readonly #lineages = new WeakMap<FoundDisk, Partial<FoundDisk>>();
 
-  constructor(options: FoundOptions) {
-    this.#options = options;
+  constructor(context: ContextOf<FoundOptions>, collaborators: Collaborators<FoundOptions>) {
+    this.#options = { ...context, ...collaborators };
   }
 
   /** Reports the host's corosync configuration, guests and disks. Throws rather than return a partial result. */

@@ -54,28 +54,41 @@ describe("a node reports", { skip }, () => {
     const reset = new ResetWatch(host);
     await reset.read();
     const self = await client.get(CLUSTER_NODES, key);
-    const news = new NodeEvents({ events, reset, self: () => self });
-    const report = new NodeReport({
-      node: "n1",
-      namespace,
-      client,
-      clock: systemClock,
-      log,
-      mode: "SystemdUnit",
-      release: "1",
-      caches: { self: () => self, nodes: () => [], continues: () => true, guests: () => [], cluster: () => undefined },
-      corosync: { refresh: async () => undefined, status: undefined } as unknown as CorosyncObserver,
-      keeper: { status: undefined, longestTimeoutSeconds: undefined } as unknown as KeeperSupervisor,
-      lastLoad: () => undefined,
-      key: async () => ({}),
-      guestsHere: () => [],
-      transfer: () => undefined,
-      usage: () => undefined,
-      confinement: () => undefined,
-      qdevice: () => undefined,
-      found: {} as AdoptionScanner,
-      onWritten: (before, now) => news.tell(before, now),
-    });
+    const news = new NodeEvents({ events }, { reset, self: () => self });
+    const report = new NodeReport(
+      {
+        node: "n1",
+        namespace,
+        client,
+        clock: systemClock,
+        log,
+        caches: {
+          self: () => self,
+          nodes: () => [],
+          continues: () => true,
+          guests: () => [],
+          cluster: () => undefined,
+        },
+      },
+      {
+        storageFacts: () => undefined,
+        machines: () => undefined,
+        containers: () => undefined,
+        mode: "SystemdUnit",
+        release: "1",
+        corosync: { refresh: async () => undefined, status: undefined } as unknown as CorosyncObserver,
+        keeper: { status: undefined, longestTimeoutSeconds: undefined } as unknown as KeeperSupervisor,
+        lastLoad: () => undefined,
+        key: async () => ({}),
+        guestsHere: () => [],
+        transfer: () => undefined,
+        usage: () => undefined,
+        confinement: () => undefined,
+        qdevice: () => undefined,
+        found: {} as AdoptionScanner,
+        onWritten: (before, now) => news.tell(before, now),
+      },
+    );
     await report.write(bootId);
     await report.write(bootId);
     await events.stop();

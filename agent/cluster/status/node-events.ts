@@ -1,5 +1,6 @@
 import type { ClusterNode, ClusterNodeStatus } from "../../../crds/index.ts";
 import type { EventRecorder } from "../../../lib/kube/index.ts";
+import type { Collaborators, ContextOf } from "../../context.ts";
 import type { ResetWatch } from "./reset-watch.ts";
 
 export interface NodeEventsOptions {
@@ -16,8 +17,8 @@ export interface NodeEventsOptions {
 export class NodeEvents {
   readonly #options: NodeEventsOptions;
 
-  constructor(options: NodeEventsOptions) {
-    this.#options = options;
+  constructor(context: ContextOf<NodeEventsOptions>, collaborators: Collaborators<NodeEventsOptions>) {
+    this.#options = { ...context, ...collaborators };
   }
 
   tell(before: ClusterNodeStatus | undefined, now: ClusterNodeStatus): void {

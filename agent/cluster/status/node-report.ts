@@ -3,6 +3,7 @@ import { CLUSTER_NODES, type ClusterNodeStatus, type ConfigLoad } from "../../..
 import { classify } from "../../../lib/errors.ts";
 import { rfc3339 } from "../../../lib/kube/index.ts";
 import type { NodeCaches } from "../../caches.ts";
+import type { Collaborators, ContextOf, NodeContext } from "../../context.ts";
 import type { ReportedMode } from "../../ha/lrm/step/index.ts";
 import type { KeeperSupervisor } from "../../ha/watchdog/index.ts";
 import type { Hardware } from "../../host/index.ts";
@@ -15,8 +16,8 @@ import type { AdoptionScanner } from "./adoption-scanner.ts";
 import { setLinkMetrics } from "./link-metrics.ts";
 import { hostAddresses, hostCapacity, type NodeFacts, nodeStatus } from "./node-status.ts";
 
-export interface NodeReportOptions
-  extends Pick<NodeAgentOptions, "node" | "namespace" | "client" | "clock" | "log" | "mode"> {
+export interface NodeReportOptions extends Pick<NodeContext, "node" | "namespace" | "client" | "clock" | "log"> {
+  readonly mode: NodeAgentOptions["mode"];
   readonly release: string;
   readonly caches: Pick<NodeCaches, "self" | "nodes" | "continues" | "guests" | "cluster">;
   readonly corosync: CorosyncObserver;
@@ -27,13 +28,13 @@ export interface NodeReportOptions
   readonly transfer: () => NodeFacts["transfer"];
   readonly usage: () => NodeFacts["usage"];
   readonly confinement: () => NodeFacts["confinement"];
-  readonly storages?: () => NodeFacts["storages"];
-  readonly machines?: () => NodeFacts["machines"];
-  readonly containers?: () => NodeFacts["containers"];
+  readonly storageFacts: () => NodeFacts["storages"];
+  readonly machines: () => NodeFacts["machines"];
+  readonly containers: () => NodeFacts["containers"];
   readonly found: AdoptionScanner;
   readonly qdevice: () => NodeFacts["qdevice"];
   /** Overrides the addresses and capacity that are read from the kernel. */
-  readonly hardware?: Hardware;
+  readonly hardware: Hardware | undefined;
   /** Called after the status was written, with the new status and the one before. */
   readonly onWritten: (before: ClusterNodeStatus | undefined, now: ClusterNodeStatus) => void;
 }
@@ -53,7 +54,8 @@ export class NodeReport {
   #writing: Promise<void> = Promise.resolve();
   #capacity: { readonly at: number; readonly is: NodeFacts["capacity"] } | undefined;
 
-  constructor(options: NodeReportOptions) {
+  constructor(context: ContextOf<NodeReportOptions>, collaborators: Collaborators<NodeReportOptions>) {
+    const options = { ...context, ...collaborators };
     this.#options = options;
     this.#hardware = options.hardware ?? { addresses: hostAddresses, capacity: hostCapacity };
   }
@@ -137,7 +139,7 @@ export class NodeReport {
       bootId,
       corosync: corosync.status,
       lastLoad: lastLoad(),
-      storages: this.#options.storages?.(),
+      storages: this.#options.storageFacts(),
       names: new Map(
         caches
           .nodes()
@@ -168,8 +170,8 @@ export class NodeReport {
       capacity: this.#capacityNow(),
       usage: usage(),
       confinement: confinement(),
-      machines: this.#options.machines?.(),
-      containers: this.#options.containers?.(),
+      machines: this.#options.machines(),
+      containers: this.#options.containers(),
       qdevice: qdevice(),
       ...this.#answers?.(),
       signIn: client.clientCertificate && signInBy(client.clientCertificate, clock.wallMs()),

@@ -87,15 +87,10 @@ describe("datasets that are named and snapshotted as Proxmox VE does it", anyZfs
   it("are reported with the time of their newest snapshot", async () => {
     const foundOn = async ({ machine: { host }, storage }) => {
       const cluster = () => ({ spec: { storages: [{ name: "tank" }] } });
-      const found = new AdoptionScanner({
-        namespace: "lab",
-        host,
-        clock: systemClock,
-        log,
-        cluster,
-        storage: () => storage,
-        here: () => [],
-      });
+      const found = new AdoptionScanner(
+        { namespace: "lab", host, clock: systemClock, log },
+        { cluster, storage: () => storage, here: () => [] },
+      );
       return (await found.searchFor([guestWith()])).disks[0];
     };
     const [source, replica] = [await foundOn(lab.n1), await foundOn(lab.n2)];

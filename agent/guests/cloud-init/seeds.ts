@@ -1,7 +1,7 @@
 import { type Guest, type GuestUserData, hadDisks, overriddenFields } from "../../../crds/index.ts";
 import { classify } from "../../../lib/errors.ts";
 import { CONFIG_MAPS, type EventRecorder, type KubeApi, SECRETS } from "../../../lib/kube/index.ts";
-import type { Host } from "../../host/index.ts";
+import type { NodeContext } from "../../context.ts";
 import { PATHS } from "../../runtime/index.ts";
 import { guestId, StartRefused } from "../drivers/index.ts";
 import { floppyOf } from "./floppy.ts";
@@ -11,9 +11,7 @@ import { type SeedInputs, seedFiles } from "./seed-files.ts";
 const SEEDS = PATHS.seeds;
 const FIELDS = ["password", "userData", "networkData"] as const;
 
-export interface SeedsOptions {
-  readonly namespace: string;
-  readonly host: Host;
+export interface SeedsOptions extends Pick<NodeContext, "namespace" | "host"> {
   readonly client: Pick<KubeApi, "get">;
   readonly events: Pick<EventRecorder, "event">;
 }

@@ -1,7 +1,5 @@
 import { KEYS_NAMESPACE } from "../../../crds/index.ts";
-import type { NodeCaches } from "../../caches.ts";
-import type { NodeAgentOptions } from "../../options.ts";
-import type { Storages } from "../../storage/drivers/index.ts";
+import type { NodeContext } from "../../context.ts";
 import type { Inventory } from "../../storage/inventory/index.ts";
 import { type Guests, guestProcess } from "../drivers/index.ts";
 import type { Images } from "../images/index.ts";
@@ -9,18 +7,16 @@ import { type NodeHistory, Pools } from "../usage/index.ts";
 import { ConsoleSessions } from "./sessions.ts";
 
 interface Parts {
-  readonly caches: NodeCaches;
   readonly drivers: Guests;
   readonly images: Images;
   readonly history: NodeHistory;
   readonly inventory: Inventory;
-  readonly storages: Storages;
 }
 
 /** Wires this node's console sessions to the drivers, images and usage history. */
 export function nodeConsoles(
-  { client, clock, log, namespace, node, random }: NodeAgentOptions,
-  { caches, drivers, images, history, inventory, storages }: Parts,
+  { client, clock, log, namespace, node, random, caches, storages }: NodeContext,
+  { drivers, images, history, inventory }: Parts,
 ): ConsoleSessions {
   const pools = new Pools({
     clock,

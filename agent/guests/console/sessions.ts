@@ -7,8 +7,9 @@ import {
   SESSION_LIMIT_MS,
 } from "../../../crds/index.ts";
 import { classify, QuorateError } from "../../../lib/errors.ts";
-import { EventRecorder, execute, type KubeClient, remove, rfc3339, type WatchCache } from "../../../lib/kube/index.ts";
+import { EventRecorder, execute, remove, rfc3339, type WatchCache } from "../../../lib/kube/index.ts";
 import type { Logger } from "../../../lib/log.ts";
+import type { NodeContext } from "../../context.ts";
 import { type WatchParts, watchOf, writeStatus } from "../../runtime/index.ts";
 import { closed, Targets, type TargetsOptions } from "./targets.ts";
 
@@ -16,9 +17,10 @@ const MAX_SESSIONS = 64;
 /** How long a user has to read the last answer. */
 const LINGER_MS = 30_000;
 
-export interface ConsoleSessionsOptions extends Omit<TargetsOptions, "events">, Pick<WatchParts, "random"> {
-  readonly client: KubeClient;
-  readonly log: Logger;
+export interface ConsoleSessionsOptions
+  extends Omit<TargetsOptions, "events">,
+    Pick<WatchParts, "random">,
+    Pick<NodeContext, "client" | "log"> {
   /** Where Quorate is installed. Undefined while the cluster's configuration is not published. */
   readonly relayNamespace: () => string | undefined;
 }

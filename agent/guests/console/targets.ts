@@ -1,10 +1,10 @@
 import { type Duplex, Readable } from "node:stream";
 import { newInLog, readBytes, readMessage, sendMessage } from "../../../controllers/relay/index.ts";
 import { API_VERSION, type ConsoleSession, type Guest } from "../../../crds/index.ts";
-import type { Clock } from "../../../lib/clock.ts";
 import { QuorateError } from "../../../lib/errors.ts";
 import type { EventInput, EventRecorder } from "../../../lib/kube/index.ts";
 import type { Logger } from "../../../lib/log.ts";
+import type { NodeContext } from "../../context.ts";
 import type { ConsoleAccess } from "../drivers/index.ts";
 import { serveUsage, type UsageSources } from "../usage/index.ts";
 import { serveExec } from "./exec.ts";
@@ -25,10 +25,7 @@ const OPENED = {
   Exec: "a command",
 };
 
-export interface TargetsOptions {
-  readonly node: string;
-  readonly namespace: string;
-  readonly clock: Clock;
+export interface TargetsOptions extends Pick<NodeContext, "node" | "namespace" | "clock"> {
   readonly events: Pick<EventRecorder, "event">;
   readonly guest: (name: string) => Guest | undefined;
   /** Undefined if the guest's driver has no console. */

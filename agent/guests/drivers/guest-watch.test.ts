@@ -11,6 +11,7 @@ import { GuestRecords, writeGuestRecord } from "./guest-records.ts";
 import { GuestWatch } from "./guest-watch.ts";
 import { Guests } from "./guests.ts";
 import { ServiceDriver } from "./service/index.ts";
+import { IDLE_COLLABORATORS } from "./testing/idle-collaborators.ts";
 
 const guest = (name: string, nodeName = "n1"): Guest => ({
   apiVersion: "quorate.dev/v1alpha1",
@@ -86,18 +87,17 @@ function watch(
   clock: Clock = systemClock,
 ): GuestWatch {
   host.guests = guests;
-  return new GuestWatch({
-    node: "n1",
-    namespace: "lab",
-    client,
-    clock,
-    log: pino({ level: "silent" }),
-    drivers: host.drivers,
-    memory: new GuestRecords(host.host, "lab"),
-    guests: () => guests,
-    renewedAt,
-    onChange: () => undefined,
-  });
+  return new GuestWatch(
+    { node: "n1", namespace: "lab", client, clock, log: pino({ level: "silent" }) },
+    {
+      ...IDLE_COLLABORATORS,
+      drivers: host.drivers,
+      memory: new GuestRecords(host.host, "lab"),
+      guests: () => guests,
+      renewedAt,
+      onChange: () => undefined,
+    },
+  );
 }
 
 describe("observing the guests of a host", () => {
@@ -412,15 +412,15 @@ it("reports a hung machine as stopped only when its kill has cleaned up", async 
     status = { state: "Stopped" };
     return cleanup.promise;
   };
-  const watcher = new GuestWatch({
-    node: "n1",
-    namespace: "lab",
-    clock,
-    log: pino({ level: "silent" }),
-    drivers: { here: async () => new Map([["web1", status]]), stop },
-    guests: () => [{ metadata: { name: "web1" }, spec: { machine: { driver: "QEMU" } }, status: { nodeName: "n1" } }],
-    onChange: () => {},
-  });
+  const watcher = new GuestWatch(
+    { node: "n1", namespace: "lab", clock, log: pino({ level: "silent" }) },
+    {
+      ...IDLE_COLLABORATORS,
+      drivers: { here: async () => new Map([["web1", status]]), stop },
+      guests: () => [{ metadata: { name: "web1" }, spec: { machine: { driver: "QEMU" } }, status: { nodeName: "n1" } }],
+      onChange: () => {},
+    },
+  );
   for (let second = 0; second <= 190; second += 5) await clock.advance(5_000).then(() => watcher.observe());
   assert.equal(status.state, "Stopped");
   assert.notEqual(watcher.running("web1"), false);

@@ -14,11 +14,10 @@ import {
   STABLE_AFTER_MS,
   volumesOf,
 } from "../../../crds/index.ts";
-import type { Clock } from "../../../lib/clock.ts";
 import { classify, QuorateError } from "../../../lib/errors.ts";
-import { isEarlierVersion, type KubeClient, rfc3339 } from "../../../lib/kube/index.ts";
-import type { Logger } from "../../../lib/log.ts";
+import { isEarlierVersion, rfc3339 } from "../../../lib/kube/index.ts";
 import { hostClock } from "../../../lib/remote-clock.ts";
+import type { Collaborators, ContextOf, NodeContext } from "../../context.ts";
 import { KeyedMutex, patchStatus, sharedCall, writeStatus } from "../../runtime/index.ts";
 import { beginsHalt, guestFindings, newFault } from "./conditions.ts";
 import { guestProcess } from "./definition.ts";
@@ -31,35 +30,30 @@ import { PendingStarts } from "./pending-starts.ts";
 import { StartRefused } from "./start-refused.ts";
 import { CRASH_LOOP } from "./unit-faults.ts";
 
-export interface GuestWatchOptions {
-  readonly node: string;
-  readonly namespace: string;
-  readonly client: KubeClient;
-  readonly clock: Clock;
-  readonly log: Logger;
+export interface GuestWatchOptions extends Pick<NodeContext, "node" | "namespace" | "client" | "clock" | "log"> {
   readonly drivers: Guests;
   readonly memory: GuestRecords;
-  readonly health?: Pick<GuestHealth, "of" | "startEnded" | "startProblem">;
+  readonly health: Pick<GuestHealth, "of" | "startEnded" | "startProblem">;
   readonly guests: () => readonly Guest[];
   /** When this node's Lease was last renewed, on the clock's elapsedMs. Undefined while it is not held. */
   readonly renewedAt: () => number | undefined;
   /** Called when a guest on this host appears, disappears or changes state. */
   readonly onChange: () => void;
   /** The highest run number (count of starts) recorded on the guest's local disks. Default: 0. */
-  readonly runOnDisks?: (guest: Guest) => number;
+  readonly runOnDisks: (guest: Guest) => number;
   /**
    * A migrating guest (`has`) gets no new run number here, because the migration has reserved it. While `isUnsettled`,
    * the local process does not indicate the guest's state.
    */
-  readonly migrations?: { has(guest: string): boolean; isUnsettled(guest: string): boolean };
+  readonly migrations: { has(guest: string): boolean; isUnsettled(guest: string): boolean };
   /** Why a hung guest must not be killed. By default, every hung guest of this node is. */
-  readonly whySpared?: (guest: Guest) => string | undefined;
+  readonly whySpared: (guest: Guest) => string | undefined;
   /** Whether HA is about to start the guest, or keeps it running. Default: false. */
-  readonly isToStart?: (guest: string) => boolean;
+  readonly isToStart: (guest: string) => boolean;
   /** Supplies the status fields and conditions of volume moves. */
-  readonly moveReports?: { of(guest: Guest): Pick<GuestStatus, "volumeMoves"> & { readonly findings: Finding[] } };
+  readonly moveReports: { of(guest: Guest): Pick<GuestStatus, "volumeMoves"> & { readonly findings: Finding[] } };
   /** Called when a guest has a new fault. */
-  readonly onFault?: (guest: Guest, fault: GuestFault) => void;
+  readonly onFault: (guest: Guest, fault: GuestFault) => void;
 }
 
 /** Guest states from an older poll of the host count as unknown. */
@@ -94,8 +88,8 @@ export class GuestWatch {
   readonly #reporting = new KeyedMutex();
   readonly #observe = sharedCall(() => this.#ask());
 
-  constructor(options: GuestWatchOptions) {
-    this.#options = options;
+  constructor(context: ContextOf<GuestWatchOptions>, collaborators: Collaborators<GuestWatchOptions>) {
+    this.#options = { ...context, ...collaborators };
   }
 
   /** Whether the guest runs here; "unknown" if no recent poll of the host has succeeded. */
@@ -215,10 +209,10 @@ export class GuestWatch {
 
   #nextRun(guest: Guest): number {
     const { name } = guest.metadata;
-    if (this.#options.migrations?.has(name))
+    if (this.#options.migrations.has(name))
       throw new QuorateError("Locked", `Guest "${name}" is in a live migration; try again when that has ended`);
     const { run, reservedRun = 0 } = guest.status ?? {};
-    return Math.max(run?.number ?? 0, reservedRun, this.#options.runOnDisks?.(guest) ?? 0) + 1;
+    return Math.max(run?.number ?? 0, reservedRun, this.#options.runOnDisks(guest)) + 1;
   }
 
   /**
@@ -228,9 +222,9 @@ export class GuestWatch {
   #run(guest: Guest, running: boolean, startedAt: string | undefined): Pick<GuestStatus, "run"> {
     const { node, runOnDisks } = this.#options;
     const { run, lastNodeName, startTime, state, volumes = [] } = guest.status ?? {};
-    const isCounted = volumes.length > 0 && !this.#options.migrations?.has(guest.metadata.name);
+    const isCounted = volumes.length > 0 && !this.#options.migrations.has(guest.metadata.name);
     if (!isCounted || (!running && lastNodeName !== node)) return run === undefined ? {} : { run };
-    const onDisks = runOnDisks?.(guest) ?? 0;
+    const onDisks = runOnDisks(guest);
     // The status was restored from a backup. A new run number would outrank newer disks on another node.
     if (!running && run !== undefined && onDisks > run.number) return { run };
     const number = currentRun(guest) ?? 0;
@@ -291,8 +285,8 @@ export class GuestWatch {
       guests().find((each) => each.metadata.name === name && each.status?.nodeName === node);
     const { states, overdue } = this.#hangs.observe(told, now, (name) => {
       const guest = own(name);
-      const spared = guest === undefined ? "it belongs to another node" : whySpared?.(guest);
-      return { spared, isMigrating: migrations?.has(name) === true };
+      const spared = guest === undefined ? "it belongs to another node" : whySpared(guest);
+      return { spared, isMigrating: migrations.has(name) };
     });
     for (const name of overdue) {
       const guest = own(name);
@@ -330,7 +324,7 @@ export class GuestWatch {
       this.#written.delete(name);
       this.#pending.forget(name);
       this.#hangs.forget(name);
-      this.#options.health?.startEnded(name);
+      this.#options.health.startEnded(name);
     }
   }
 
@@ -350,14 +344,14 @@ export class GuestWatch {
   async #report(guest: Guest): Promise<void> {
     const { clock, log, migrations, isToStart } = this.#options;
     const { name } = guest.metadata;
-    if (migrations?.isUnsettled(name)) return;
+    if (migrations.isUnsettled(name)) return;
     const status = await this.#status(guest, this.#states.get(name), rfc3339(clock.wallMs()));
     const text = JSON.stringify(status);
     // A condition that the controllers have overridden gets a new transition time in every report.
     const comparable = findCondition(guest, "Ready")?.reason === NOT_CONFIRMED ? withoutTransitionTimes : String;
     const isWritten = comparable(this.#written.get(name)) === comparable(text) && guest.status?.state !== undefined;
     if (isWritten && !this.#wasWithdrawn(guest)) return;
-    if (isToStart?.(name) && this.#pending.defers(guest, status, clock.elapsedMs())) return;
+    if (isToStart(name) && this.#pending.defers(guest, status, clock.elapsedMs())) return;
     try {
       // The resourceVersion precondition ensures that a start is counted once, despite concurrent writers.
       const isCounted = status.run?.number !== guest.status?.run?.number;
@@ -365,7 +359,7 @@ export class GuestWatch {
       this.#written.set(name, text);
       this.#pending.forget(name);
       const fault = newFault(guest, status);
-      if (fault !== undefined) this.#options.onFault?.(guest, fault);
+      if (fault !== undefined) this.#options.onFault(guest, fault);
     } catch (error) {
       log.warn({ guest: name, reason: classify(error).reason }, `Guest.status not written: ${classify(error).message}`);
     }
@@ -397,8 +391,8 @@ export class GuestWatch {
       message: told?.message,
       fault: told?.fault ?? (running && isPaused ? PAUSED : undefined),
       conflict: drivers.conflict(guest),
-      startProblem: health?.startProblem(name),
-      ...(running ? health?.of(guest) : {}),
+      startProblem: health.startProblem(name),
+      ...(running ? health.of(guest) : {}),
     };
     // Each node has its own field manager, so an earlier node's addresses must be overwritten, not omitted.
     const known = facts.details?.addresses ?? (state === "Stopped" ? [] : (guest.status?.addresses ?? []));
@@ -406,7 +400,7 @@ export class GuestWatch {
     // A volume that was added to the spec enters the status only once it has a disk.
     const complete = await this.#options.memory.complete(guest, running);
     const { volumes = [], hardware } = complete.status ?? {};
-    const { findings = [], ...moves } = this.#options.moveReports?.of(complete) ?? {};
+    const { findings, ...moves } = this.#options.moveReports.of(complete);
     return {
       observedGeneration: generation,
       kind: guest.spec.machine !== undefined ? "Machine" : guest.spec.container !== undefined ? "Container" : "Service",

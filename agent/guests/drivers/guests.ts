@@ -32,7 +32,7 @@ export interface GuestsOptions extends DriversOptions {
    */
   readonly image?: (name: string, kind: "Disk" | "Archive") => Promise<string>;
   /** Overrides the built-in drivers. */
-  readonly drivers?: readonly GuestDriver[];
+  readonly drivers?: readonly GuestDriver[] | undefined;
 }
 
 /** All guests of this host. Each call goes to the guest's driver. Other code never needs to know the driver. */

@@ -15,13 +15,16 @@ const guestWith = (spec = {}, status = {}, name = "web1") => ({
   status: { vmid: 100, ...status },
 });
 const healthOf = (clock, reconcile) =>
-  new GuestHealth({
-    namespace: "lab",
-    clock,
-    log: console,
-    drivers: { reconcile },
-    memory: { complete: async (guest) => guest },
-  });
+  new GuestHealth(
+    { namespace: "lab", clock, log: console },
+    {
+      volumes: { change: async () => undefined },
+      keepsDevices: async () => false,
+      isKeptRunning: () => true,
+      drivers: { reconcile },
+      memory: { complete: async (guest) => guest },
+    },
+  );
 const fine = { pendingChanges: [], addresses: ["127.0.0.1"] };
 
 test("a guest serves from its first good probe until too many in a row have failed", async () => {

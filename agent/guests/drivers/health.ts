@@ -1,8 +1,7 @@
 import { connect } from "node:net";
 import { findCondition, type Guest, type GuestReadinessProbe, NODE_CHANGED } from "../../../crds/index.ts";
-import type { Clock } from "../../../lib/clock.ts";
 import { classify } from "../../../lib/errors.ts";
-import type { Logger } from "../../../lib/log.ts";
+import type { Collaborators, ContextOf, NodeContext } from "../../context.ts";
 import { guestDefinition } from "./definition.ts";
 import { failedChange } from "./device-faults.ts";
 import type { GuestDetails, GuestFault, VolumeChanges } from "./driver.ts";
@@ -17,18 +16,15 @@ const REFUSAL_MS = 20_000;
 /** Start refusals that may need a person's action. The others are transient, and are not shown. */
 const SHOWN_REFUSAL = /^(Image|Source|Restoring|CloudInit|MirrorMissing|WaitsForPeer|StaleEpoch|HostsNotHeard)/;
 
-export interface GuestHealthOptions {
-  readonly namespace: string;
-  readonly clock: Clock;
-  readonly log: Logger;
+export interface GuestHealthOptions extends Pick<NodeContext, "namespace" | "clock" | "log"> {
   readonly drivers: Pick<Guests, "reconcile">;
   readonly memory: Pick<GuestRecords, "complete" | "hardware">;
-  /** Hot-plugs volumes; see `HotVolumes.change`. If absent, volumes are not changed. */
-  readonly volumes?: { change(guest: string, changes: VolumeChanges): Promise<GuestFault | undefined> };
+  /** Hot-plugs volumes; see `HotVolumes.change`. */
+  readonly volumes: { change(guest: string, changes: VolumeChanges): Promise<GuestFault | undefined> };
   /** See `GuestRecords.keepsDevices`. Default: false. */
-  readonly keepsDevices?: (guest: Guest) => Promise<boolean>;
+  readonly keepsDevices: (guest: Guest) => Promise<boolean>;
   /** Whether HA restarts the guest when it exits. Default: true. */
-  readonly isKeptRunning?: (guest: string) => boolean;
+  readonly isKeptRunning: (guest: string) => boolean;
 }
 
 /** The results of reconciling and probing a running guest. */
@@ -57,8 +53,8 @@ export class GuestHealth {
   readonly #runs = new Map<string, Run>();
   readonly #startProblems = new Map<string, GuestFault & { readonly until: number }>();
 
-  constructor(options: GuestHealthOptions) {
-    this.#options = options;
+  constructor(context: ContextOf<GuestHealthOptions>, collaborators: Collaborators<GuestHealthOptions>) {
+    this.#options = { ...context, ...collaborators };
   }
 
   /**
@@ -129,9 +125,9 @@ export class GuestHealth {
   async #check(guest: Guest, run: Run): Promise<void> {
     const { clock, drivers, memory, namespace } = this.#options;
     const probe = guest.spec.readinessProbe;
-    const resetsFailed = this.#options.isKeptRunning?.(guest.metadata.name) === false;
+    const resetsFailed = !this.#options.isKeptRunning(guest.metadata.name);
     const definition = guestDefinition(await memory.complete(guest, true), namespace);
-    const keepsDevices = (await this.#options.keepsDevices?.(guest)) === true;
+    const keepsDevices = await this.#options.keepsDevices(guest);
     const details = await drivers.reconcile(definition, { resetsFailed, keepsDevices });
     run.details = details;
     const { hardware, volumes } = details;
@@ -149,7 +145,7 @@ export class GuestHealth {
     if (run.isChangingVolumes) return;
     run.isChangingVolumes = true;
     run.volumeObstacle = await this.#options.volumes
-      ?.change(guest, changes)
+      .change(guest, changes)
       .catch((error: unknown) => failedChange("its volumes", "are not changed", error));
     run.isChangingVolumes = false;
   }

@@ -50,15 +50,15 @@ class Loaded implements Disposable {
   readonly host = new FakeHost();
   readonly clock = new ManualClock();
   readonly used = new Map<string, number>();
-  readonly load = new NodeLoad({
-    namespace: "lab",
-    host: this.host,
-    clock: this.clock,
-    drivers: {
-      loads: async (guests) =>
-        new Map(guests.map(({ name }) => [name, { cpuMilliseconds: this.used.get(name) ?? 0, memoryBytes: MIB }])),
+  readonly load = new NodeLoad(
+    { namespace: "lab", host: this.host, clock: this.clock },
+    {
+      drivers: {
+        loads: async (guests) =>
+          new Map(guests.map(({ name }) => [name, { cpuMilliseconds: this.used.get(name) ?? 0, memoryBytes: MIB }])),
+      },
     },
-  });
+  );
 
   /** Ten seconds in which each guest uses so many millicores. @returns when the load that is shown was measured */
   async observe(millicores: Record<string, number>): Promise<string | undefined> {

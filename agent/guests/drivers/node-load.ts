@@ -1,6 +1,6 @@
 import type { Guest, NodeUsage } from "../../../crds/index.ts";
-import type { Clock } from "../../../lib/clock.ts";
 import { counter, gauge, rfc3339 } from "../../../lib/kube/index.ts";
+import type { Collaborators, ContextOf, NodeContext } from "../../context.ts";
 import { type Host, type HostMemoryUse, memoryUse } from "../../host/index.ts";
 import { guestProcess } from "./definition.ts";
 import type { Guests } from "./guests.ts";
@@ -77,10 +77,7 @@ function differs(shown: Partial<Load> | undefined, now: Partial<Load>): boolean 
   });
 }
 
-export interface NodeLoadOptions {
-  readonly namespace: string;
-  readonly host: Host;
-  readonly clock: Clock;
+export interface NodeLoadOptions extends Pick<NodeContext, "namespace" | "host" | "clock"> {
   readonly drivers: Pick<Guests, "loads">;
 }
 
@@ -93,8 +90,8 @@ export class NodeLoad {
   #rest: MovingAverage | undefined;
   #shown: { readonly usage: NodeUsage; readonly at: number } | undefined;
 
-  constructor(options: NodeLoadOptions) {
-    this.#options = options;
+  constructor(context: ContextOf<NodeLoadOptions>, collaborators: Collaborators<NodeLoadOptions>) {
+    this.#options = { ...context, ...collaborators };
   }
 
   /** The load to publish, which ignores small changes. Undefined until it has been measured. */

@@ -18,14 +18,15 @@ describe("a host that slept", () => {
     boottime += ms + asleepMs;
   };
   const watch = () =>
-    new SleepWatch({
-      clock: { elapsedMs: () => boottime, wallMs: () => boottime, sleep: async () => {} },
-      awakeMs: () => awake,
-      hold: new UnitFreezer(host, "lab"),
-      units: async () => ["quorate-guest-lab.web1.service", "db.service"],
-      renewedAt: () => renewedAt,
-      log,
-    });
+    new SleepWatch(
+      { clock: { elapsedMs: () => boottime, wallMs: () => boottime, sleep: async () => {} }, log },
+      {
+        awakeMs: () => awake,
+        hold: new UnitFreezer(host, "lab"),
+        units: async () => ["quorate-guest-lab.web1.service", "db.service"],
+        renewedAt: () => renewedAt,
+      },
+    );
   beforeEach((t) => {
     host = new FakeHost().on(["systemctl", "--no-ask-password"], "");
     boottime = 50_000;

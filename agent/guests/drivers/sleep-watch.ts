@@ -1,9 +1,7 @@
-import type { Clock } from "../../../lib/clock.ts";
-import type { Logger } from "../../../lib/log.ts";
+import type { Collaborators, ContextOf, NodeContext } from "../../context.ts";
 import type { UnitFreezer } from "./hold.ts";
 
-export interface SleepWatchOptions {
-  readonly clock: Clock;
+export interface SleepWatchOptions extends Pick<NodeContext, "clock" | "log"> {
   /** Milliseconds that this host was awake (CLOCK_MONOTONIC), from some fixed point. */
   readonly awakeMs: () => number;
   readonly hold: Pick<UnitFreezer, "hold" | "release" | "held">;
@@ -11,7 +9,6 @@ export interface SleepWatchOptions {
   readonly units: () => Promise<readonly string[]>;
   /** When the newest successful renewal of the node's Lease was sent. Undefined before the first. */
   readonly renewedAt: () => number | undefined;
-  readonly log: Logger;
 }
 
 /** The host was suspended if elapsed time gains this much on awake time. Otherwise they differ only by rounding. */
@@ -27,8 +24,8 @@ export class SleepWatch {
   #heldAt: number | undefined;
   #isHeld = false;
 
-  constructor(options: SleepWatchOptions) {
-    this.#options = options;
+  constructor(context: ContextOf<SleepWatchOptions>, collaborators: Collaborators<SleepWatchOptions>) {
+    this.#options = { ...context, ...collaborators };
   }
 
   /** Detects a suspend of the host, and freezes or thaws its guests. @throws QuorateError NotHeld, NotReleased */

@@ -67,7 +67,14 @@ describe("images, with the chart's roles, curl and qemu-img", { skip }, () => {
     const start = async (node: string) => {
       await admin.apply(CLUSTER_NODES, { metadata: { namespace, name: node }, spec: {} }, { fieldManager: "test" });
       const [{ host, stop }, client] = await Promise.all([privateHost(), agentClient(controlPlane, namespace, node)]);
-      return { host, stop, images: new Images({ node, namespace, host, client, clock, log, guests: () => guests }) };
+      return {
+        host,
+        stop,
+        images: new Images(
+          { node, namespace, host, client, clock, log },
+          { hasObjects: () => true, guests: () => guests },
+        ),
+      };
     };
     [n1, n2] = [await start("n1"), await start("n2")];
     controller = await runController(imagesController(), {

@@ -1,11 +1,9 @@
 import type { Readable } from "node:stream";
 import { isDeepStrictEqual } from "node:util";
 import { GUEST_IMAGES, type Guest, type GuestImage, type GuestImageNode } from "../../../crds/index.ts";
-import type { Clock } from "../../../lib/clock.ts";
 import { classify, QuorateError } from "../../../lib/errors.ts";
 import type { KubeApi, WatchCache } from "../../../lib/kube/index.ts";
-import type { Logger } from "../../../lib/log.ts";
-import type { Host } from "../../host/index.ts";
+import type { Collaborators, ContextOf, NodeContext } from "../../context.ts";
 import { watchOf, writeStatus } from "../../runtime/index.ts";
 import { IMAGES, StartRefused } from "../drivers/index.ts";
 import { findFile, keyPrefixOf } from "./image-folder.ts";
@@ -24,17 +22,12 @@ const PROGRESS_EVERY_MS = 5_000;
 const DOWNLOADING: Progress = { state: "Downloading", message: "the download begins" };
 const CONVERTING: Progress = { state: "Converting", message: "it is being converted" };
 
-export interface ImagesOptions {
-  readonly node: string;
-  readonly namespace: string;
-  readonly host: Host;
+export interface ImagesOptions extends Pick<NodeContext, "node" | "namespace" | "host" | "clock" | "log"> {
   readonly client: KubeApi;
-  readonly clock: Clock;
-  readonly log: Logger;
   /** All guests of the cluster. */
   readonly guests: () => readonly Guest[];
   /** Whether the Kubernetes objects belong to the cluster that this host runs. Default: true. */
-  readonly hasObjects?: () => boolean;
+  readonly hasObjects: () => boolean;
 }
 
 type State = Omit<GuestImageNode, "name" | "observedGeneration">;
@@ -55,10 +48,10 @@ export class Images {
   readonly #digests = new Map<string, string>();
   #unusedSince = new Map<string, number>();
 
-  constructor(options: ImagesOptions) {
-    const { clock, host, log } = options;
-    this.#options = options;
-    this.#cache = watchOf(options, GUEST_IMAGES);
+  constructor(context: ContextOf<ImagesOptions>, collaborators: Collaborators<ImagesOptions>) {
+    const { clock, host, log } = context;
+    this.#options = { ...context, ...collaborators };
+    this.#cache = watchOf(context, GUEST_IMAGES);
     this.#store = new ImageStore(host);
     this.#imports = new Imports(host, clock, this.#store);
     this.#jobs = new Jobs(clock, log);
@@ -102,7 +95,7 @@ export class Images {
     const stored = await this.#store.list();
     const states = images.map((image) => this.#stateOf(image, stored.get(keyOf(image)), needed));
     // Remove nothing while the objects are lost: they may be restored, and an upload cannot be fetched again.
-    if (this.#options.hasObjects?.() === false) this.#unusedSince.clear();
+    if (!this.#options.hasObjects()) this.#unusedSince.clear();
     else await this.#sweep(images, [...stored.keys()]);
     await Promise.all(images.map((image, at) => this.#report(image, states[at], signal)));
   }

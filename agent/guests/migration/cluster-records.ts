@@ -15,14 +15,14 @@ import {
 import { QuorateError } from "../../../lib/errors.ts";
 import { LEASES, leaseHolder } from "../../../lib/kube/index.ts";
 import type { NodeCaches } from "../../caches.ts";
-import type { NodeAgentOptions } from "../../options.ts";
+import type { Collaborators, ContextOf, NodeContext } from "../../context.ts";
 import { patchStatus } from "../../runtime/index.ts";
 import type { GuestWatch } from "../drivers/index.ts";
 import type { Records } from "./parts.ts";
 import type { Limits, Move } from "./types.ts";
 
 export interface ClusterRecordsOptions
-  extends Pick<NodeAgentOptions, "node" | "namespace" | "client" | "clock">,
+  extends Pick<NodeContext, "node" | "namespace" | "client" | "clock">,
     Pick<Records, "announce"> {
   readonly guests: Pick<GuestWatch, "observe" | "running" | "prepareArrival">;
   readonly caches: Pick<NodeCaches, "continues" | "guest">;
@@ -37,7 +37,11 @@ export interface ClusterRecordsOptions
 const DOWNTIME_MS = 100;
 const ARMING_MS = 10_000;
 
-export function clusterRecords(options: ClusterRecordsOptions): Records {
+export function clusterRecords(
+  context: ContextOf<ClusterRecordsOptions>,
+  collaborators: Collaborators<ClusterRecordsOptions>,
+): Records {
+  const options = { ...context, ...collaborators };
   const { namespace, client, caches, announce, guests } = options;
   return {
     announce,

@@ -1,5 +1,6 @@
 import type { MoveReport, MoveReports } from "../../../crds/index.ts";
 import { classify, QuorateError } from "../../../lib/errors.ts";
+import type { Collaborators, ContextOf } from "../../context.ts";
 import type { GuestLocks } from "../../runtime/index.ts";
 import { StartRefused } from "../drivers/index.ts";
 import type { MigrationMark } from "./marks.ts";
@@ -26,8 +27,9 @@ export class LiveMoves {
   #signal: AbortSignal | undefined;
   #loaded: Promise<void> | undefined;
 
-  constructor({ locks, ...options }: LiveMovesOptions) {
-    const { marks } = options;
+  constructor(context: ContextOf<LiveMovesOptions>, collaborators: Collaborators<LiveMovesOptions>) {
+    const options = { ...context, ...collaborators };
+    const { locks, marks } = options;
     marks.subscribe((mark) => {
       if (mark !== undefined) void this.#retryUntilFinished(mark);
       locks.refresh();

@@ -1,7 +1,6 @@
 /** What both ends of a live migration need of their agent and of the cluster. */
 import type { Guest, MoveReports } from "../../../crds/index.ts";
-import type { Clock } from "../../../lib/clock.ts";
-import type { Logger } from "../../../lib/log.ts";
+import type { NodeContext } from "../../context.ts";
 import type { MigrationMark, MigrationMarks } from "./marks.ts";
 import type { Limits, Mechanics, Move } from "./types.ts";
 
@@ -29,11 +28,7 @@ export interface Records {
   admit(move: Move): Promise<Guest>;
 }
 
-export interface MoveParts {
-  readonly node: string;
-  readonly namespace: string;
-  readonly clock: Clock;
-  readonly log: Logger;
+export interface MoveParts extends Pick<NodeContext, "node" | "namespace" | "clock" | "log"> {
   readonly marks: MigrationMarks;
   readonly mechanics: Mechanics;
   readonly records: Records;

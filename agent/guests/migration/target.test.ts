@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { FakeHost } from "../../host/testing/fake-host.ts";
 import { GuestRecords, GuestWatch, readGuestRecords } from "../drivers/index.ts";
+import { IDLE_COLLABORATORS } from "../drivers/testing/idle-collaborators.ts";
 import { clusterRecords } from "./cluster-records.ts";
 import { Target } from "./target.ts";
 
@@ -9,7 +10,10 @@ const guestWith = (...volumes) => ({ metadata: { name: "web", uid: "u" }, spec: 
 
 function prepare(memory, guest) {
   const nothing = async () => {};
-  const records = clusterRecords({ guests: new GuestWatch({ memory }), announce: nothing });
+  const records = clusterRecords(
+    {},
+    { guests: new GuestWatch({}, { ...IDLE_COLLABORATORS, memory }), announce: nothing },
+  );
   const target = new Target({
     marks: { get: () => undefined, set: nothing, stuck: new WeakSet() },
     mechanics: { addressesOf: () => [], receive: nothing },

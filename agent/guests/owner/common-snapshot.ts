@@ -1,7 +1,6 @@
 /** Restores consistency after an interrupted replication run has left a guest's volumes at different snapshots. */
 import { type FoundDisk, type Guest, rankOf, volumesOf } from "../../../crds/index.ts";
-import type { Clock } from "../../../lib/clock.ts";
-import type { Logger } from "../../../lib/log.ts";
+import type { NodeContext } from "../../context.ts";
 import { newestCompleteSet } from "../../replication/jobs/index.ts";
 import {
   discardDuplicates,
@@ -12,10 +11,7 @@ import {
   type VolumeState,
 } from "../../storage/drivers/index.ts";
 
-interface Parts {
-  readonly clock: Clock;
-  readonly log: Logger;
-}
+type Parts = Pick<NodeContext, "clock" | "log">;
 
 /** Rolls back the copies that are newer than the common snapshot. Their newer data become recovery points. */
 export async function rollBackCopies(

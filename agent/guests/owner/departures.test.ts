@@ -11,7 +11,7 @@ function node() {
   const record = { nodeName: "n1", targetNodeName: "n2", command: { uid: "move" } };
   const clock = new ManualClock();
   const [locks, slots] = [new GuestLocks(clock), new TransferSlots(() => 1)];
-  const departures = new Departures({ node: "n1", clock, locks, slots, record: () => record });
+  const departures = new Departures({ node: "n1", clock, locks }, { slots, record: () => record });
   return { clock, record, locks, slots, departures, mirrors: () => !locks.whyBusy("web1", { operation: "Mirror" }) };
 }
 

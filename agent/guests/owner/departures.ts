@@ -1,6 +1,6 @@
 import type { HAResource } from "../../../crds/index.ts";
-import type { Clock } from "../../../lib/clock.ts";
-import type { GuestLock, GuestLocks, LockRequest, TransferSlots } from "../../runtime/index.ts";
+import type { Collaborators, ContextOf, NodeContext } from "../../context.ts";
+import type { GuestLock, LockRequest, TransferSlots } from "../../runtime/index.ts";
 
 /** Longest wait for a transfer slot. Other transfers may hold theirs for hours, which must not block a drain. */
 const SLOT_WITHIN_MS = 30_000;
@@ -15,10 +15,7 @@ interface WriteTracking {
   readonly stop: () => Promise<void>;
 }
 
-export interface DeparturesOptions {
-  readonly node: string;
-  readonly clock: Clock;
-  readonly locks: GuestLocks;
+export interface DeparturesOptions extends Pick<NodeContext, "node" | "clock" | "locks"> {
   readonly slots: TransferSlots;
   /** The CRM's record of a guest. */
   readonly record: (guest: string) => HAResource["status"];
@@ -30,7 +27,8 @@ export class Departures {
   /** By guest: the uid of the move command whose final sync is complete, before the CRM's record shows it. */
   readonly #completed = new Map<string, string | undefined>();
 
-  constructor(options: DeparturesOptions) {
+  constructor(context: ContextOf<DeparturesOptions>, collaborators: Collaborators<DeparturesOptions>) {
+    const options = { ...context, ...collaborators };
     const { node, locks, record } = options;
     this.#options = options;
     locks.addState((guest) => {

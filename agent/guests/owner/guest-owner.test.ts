@@ -9,7 +9,7 @@ import { FakeHost } from "../../host/testing/fake-host.ts";
 import { snapshotFixture } from "../../storage/drivers/testing/snapshot-fixture.ts";
 import type { Guests } from "../drivers/index.ts";
 import { StartRefused } from "../drivers/index.ts";
-import type { StartPermit } from "./guest-owner.ts";
+import type { StartPermit } from "./start-checks.ts";
 import { OwnerWithFakeDisks } from "./testing/owner.ts";
 
 const quiet = Object.assign(processLog("test"), { level: "silent" });

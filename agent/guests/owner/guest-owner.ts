@@ -5,21 +5,30 @@ import {
   type GuestHardware,
   isNewestOn,
   newVolumes,
-  type VmidTwins,
-  vmidNotUnique,
 } from "../../../crds/index.ts";
 import { classify, QuorateError } from "../../../lib/errors.ts";
 import { ConflictError, TaskRunner } from "../../../lib/kube/index.ts";
+import type { Collaborators, ContextOf } from "../../context.ts";
+import type { NodeReplication } from "../../replication/jobs/index.ts";
 import type { GuestVolume } from "../../storage/drivers/index.ts";
-import { activateVolumes, type Guests, guestDefinition, type Media, StartRefused, vmidOf } from "../drivers/index.ts";
+import {
+  activateVolumes,
+  type GuestHealth,
+  type Guests,
+  guestDefinition,
+  StartRefused,
+  vmidOf,
+} from "../drivers/index.ts";
 import { adoptionFingerprint, reassignAdoptedDisks } from "./adopted-disks.ts";
 import type { Departures } from "./departures.ts";
 import { stampRun, unstamped } from "./lineage.ts";
+import type { GuestMedia } from "./media.ts";
+import type { StartChecks, StartPermit } from "./start-checks.ts";
 import { activateAll, prepareDisks, type StartDisksOptions, takeOver } from "./start-disks.ts";
 import { CHANGING, knownGuest, runsHere, type StoppedGuestsOptions } from "./stopped-guests.ts";
 import { isAfterLastRun, readTakeOver, removeTakeOver, takenOver } from "./take-over.ts";
 import { withoutUnusedGaps } from "./unused-volumes.ts";
-import { dataHere, type LocalInventory, requireChosen } from "./wrong-data.ts";
+import { dataHere, type LocalInventory } from "./wrong-data.ts";
 
 /** Backoff for writing an adopted Guest's new uid to its disks. Short, because copies refuse transfers until then. */
 const REASSIGN_BACKOFF = { baseMs: 2_000, maxMs: 15_000 };
@@ -27,48 +36,14 @@ const REASSIGN_BACKOFF = { baseMs: 2_000, maxMs: 15_000 };
 export interface GuestOwnerOptions extends StartDisksOptions, StoppedGuestsOptions {
   readonly drivers: Pick<Guests, "canPause" | "provision" | "start" | "states" | "stop">;
   readonly departures: Departures;
-  /** Without an inventory, a start does not verify its data, and disks are taken over only by a start. */
-  readonly inventory?: LocalInventory;
-  /** @throws StartRefused while the guest's disks are being filled or restored */
-  readonly requireDisks?: (guest: Guest) => Promise<void>;
-  /** Provides the guest's CDs and seed disk. @throws StartRefused while one is not ready */
-  readonly media?: (guest: Guest, signal: AbortSignal) => Promise<Media>;
-  /** Called after a start or a stop. `error` is set if the start failed. */
-  readonly onOutcome?: (name: string, error?: unknown) => void;
-  /** Whether the current Cluster object owns this host. A restored one needs confirmation first. Defaults to true. */
-  readonly isAdopted?: () => boolean;
-  /** Finds other Guests with the same vmid. */
-  readonly twinsOf?: (name: string) => VmidTwins | undefined;
-  /** Ends all transfers that still write to this guest's volumes on this host. */
-  readonly abortReceives: (vmid: number) => Promise<void>;
-  /** Makes a synchronous copy on this host the guest's disks, if there is one. */
-  readonly promote?: (name: string) => Promise<void>;
-  /** Brings the target's copies of the guest's volumes up to date. */
-  readonly sendVolumes: (guest: Guest, target: string, signal: AbortSignal) => Promise<void>;
-  /** Sends the remaining changes to each reachable node that has a copy. Never throws. */
-  readonly finalSync: (guest: Guest, signal: AbortSignal) => Promise<void>;
+  readonly inventory: LocalInventory;
+  readonly media: Pick<GuestMedia, "of">;
+  readonly health: Pick<GuestHealth, "startEnded">;
+  readonly replication: Pick<NodeReplication, "abortReceives" | "finalSync" | "sendVolumes">;
+  /** `promote` turns a synchronous copy on this host, if there is one, into the guest's disks. */
+  readonly sync: { promote(name: string): Promise<void> };
+  readonly checks: StartChecks;
   readonly permit: () => StartPermit;
-}
-
-/** The checks and announcements that precede each start. They throw StartRefused if the guest may not start. */
-export interface StartPermit {
-  /**
-   * Confirms with quorum reads that the command still allows this node to start the guest.
-   * @param before the result of an earlier call in this start
-   * @param assumed used instead of reading the Guest. Safe only if `intend` follows.
-   * @returns the current Guest
-   */
-  confirm(guest: string, command: string, before?: Guest, assumed?: Guest): Promise<Guest>;
-  /** Adds the guest to this node's Lease. */
-  announce(guest: string, signal: AbortSignal): Promise<void>;
-  /**
-   * Writes into Guest.status that the guest runs here, since when and with which volumes. Fails if the Guest object has
-   * changed.
-   * @returns the number of the run
-   */
-  intend(guest: Guest): Promise<number | undefined>;
-  /** Called when the start has succeeded or failed. Afterwards the guest's observed state is reported again. */
-  ended(guest: string): void;
 }
 
 /**
@@ -81,9 +56,9 @@ export class GuestOwner {
   /** The result of `adoptionFingerprint` for each revision of a Guest. */
   readonly #fingerprints = new WeakMap<Guest, string>();
 
-  constructor(options: GuestOwnerOptions) {
-    this.#options = options;
-    this.#adoptions = new TaskRunner({ name: "adopted-disks", clock: options.clock, backoff: () => REASSIGN_BACKOFF });
+  constructor(context: ContextOf<GuestOwnerOptions>, collaborators: Collaborators<GuestOwnerOptions>) {
+    this.#options = { ...context, ...collaborators };
+    this.#adoptions = new TaskRunner({ name: "adopted-disks", clock: context.clock, backoff: () => REASSIGN_BACKOFF });
   }
 
   /**
@@ -100,9 +75,9 @@ export class GuestOwner {
     });
     try {
       await this.#start(name, command, signal, chosen);
-      this.#options.onOutcome?.(name);
+      this.#options.health.startEnded(name);
     } catch (error) {
-      this.#options.onOutcome?.(name, error);
+      this.#options.health.startEnded(name, error);
       throw error;
     }
   }
@@ -114,20 +89,20 @@ export class GuestOwner {
   }
 
   async #start(name: string, command: string, signal: AbortSignal, chosen: ChosenData | undefined): Promise<void> {
-    const { host, namespace, memory, storages, drivers, inventory } = this.#options;
+    const { host, namespace, memory, storages, drivers, checks } = this.#options;
     const permit = this.#options.permit();
-    this.#requireAdopted(name);
+    checks.beforeRead(name);
     const guest = await permit.confirm(name, command);
     if (await runsHere(drivers, guestDefinition(guest, namespace))) return;
-    this.#requireOwnVmid(name);
+    checks.beforeRecords(name);
     const known = await memory.complete(guest, false);
-    await this.#options.requireDisks?.(known);
-    const media = (await this.#options.media?.(known, signal)) ?? {};
+    await checks.beforeDisks(known);
+    const media = await this.#options.media.of(known, signal);
     const storage = (of: string) => storages.of(of);
-    await this.#options.abortReceives(vmidOf(guest));
+    await this.#options.replication.abortReceives(vmidOf(guest));
     await reassignAdoptedDisks(known, storage);
-    const data = chosen && { verify: async () => inventory && requireChosen(known, chosen, inventory, storages) };
-    await this.#options.promote?.(name).catch(async (error: unknown) => {
+    const data = chosen && { verify: () => checks.beforeTakeOver(known, chosen) };
+    await this.#options.sync.promote(name).catch(async (error: unknown) => {
       // A storage that is full or has failed refuses the start, and the guest is placed again.
       if (data && classify(error).reason === "NoSpace") throw new QuorateError("WrongData", classify(error).message);
       await data?.verify();
@@ -151,8 +126,7 @@ export class GuestOwner {
         throw error;
       });
       await stampRun(storages.localVolumes(this.#options.guest(name) ?? known), run, this.#options);
-      this.#requireAdopted(name);
-      this.#requireOwnVmid(name);
+      checks.beforeLaunch(name);
     };
     try {
       await permit.announce(name, signal);
@@ -168,10 +142,10 @@ export class GuestOwner {
   /** Resolves when the guest has verifiably stopped and the final sync to its reachable copies has ended. */
   async stop(name: string, options: { timeoutSeconds?: number }, signal: AbortSignal): Promise<void> {
     await this.#end(name, options, signal);
-    const { node, guest: guestOf, finalSync } = this.#options;
+    const { node, guest: guestOf, replication } = this.#options;
     const guest = guestOf(name);
     const isNewest = guest?.status?.nodeName === node && guest.status.lastNodeName === node;
-    if (isNewest && this.#newestHere(guest).length > 0) await finalSync(guest, signal);
+    if (isNewest && this.#newestHere(guest).length > 0) await replication.finalSync(guest, signal);
   }
 
   async #end(name: string, options: { timeoutSeconds?: number }, signal: AbortSignal): Promise<void> {
@@ -184,7 +158,7 @@ export class GuestOwner {
     }
     const definition = guestDefinition(guest, this.#options.namespace);
     await this.#options.drivers.stop(definition, { timeoutSeconds: options.timeoutSeconds ?? 60, signal });
-    this.#options.onOutcome?.(name);
+    this.#options.health.startEnded(name);
   }
 
   /**
@@ -200,7 +174,7 @@ export class GuestOwner {
     signal: AbortSignal,
     beforeStop?: () => Promise<void>,
   ): Promise<void> {
-    const { node, namespace, departures, drivers, sendVolumes, locks } = this.#options;
+    const { node, namespace, departures, drivers, replication, locks } = this.#options;
     // Wait for a restore or promotion to end: its lock would make `#settle` fail.
     if (locks.isHeld(name, "Restore", "Promotion"))
       (await locks.acquire(name, { operation: "MigrationTransfer", name: `to ${target}` }, signal)).release();
@@ -216,7 +190,9 @@ export class GuestOwner {
     // If the guest can't be paused, snapshots of several volumes may show different moments while it runs. So it is
     // stopped first.
     const sendsRunning = this.#newestHere(guest).length === 1 || drivers.canPause(guestDefinition(guest, namespace));
-    const bulk = sendsRunning ? (stop: AbortSignal) => sendVolumes(this.#owned(name), target, stop) : undefined;
+    const bulk = sendsRunning
+      ? (stop: AbortSignal) => replication.sendVolumes(this.#owned(name), target, stop)
+      : undefined;
     using cutover = await departures.begin(name, target, signal, bulk);
     this.#owned(name);
     signal.throwIfAborted();
@@ -224,7 +200,7 @@ export class GuestOwner {
     await departures.shareDuringShutdown(cutover, target, () => this.#end(name, {}, signal));
     // A volume may have moved to another storage before the lock was granted.
     const stopped = this.#owned(name);
-    await sendVolumes(stopped, target, signal);
+    await replication.sendVolumes(stopped, target, signal);
     await this.#release(stopped, this.#newestHere(stopped));
     departures.complete(name);
   }
@@ -245,7 +221,7 @@ export class GuestOwner {
     const { node, inventory, locks, guest: latest } = this.#options;
     for (const { metadata, status } of guests) {
       const guest = status?.nodeName === node ? latest(metadata.name) : undefined;
-      if (guest === undefined || inventory === undefined) continue;
+      if (guest === undefined) continue;
       if (locks.whyBusy(metadata.name, { operation: "Lineage" }) !== undefined) continue;
       const disks = inventory.disksOf(guest);
       const hasFinal = disks.some(
@@ -263,15 +239,15 @@ export class GuestOwner {
   async #settle(guest: Guest): Promise<void> {
     const { node, host, namespace, inventory, holds, locks, storages } = this.#options;
     const { name } = guest.metadata;
-    if (inventory === undefined || holds === undefined || storages.localVolumes(guest).length === 0) return;
+    if (storages.localVolumes(guest).length === 0) return;
     using _lock = await locks.acquire(name, { operation: "Lineage" });
     if (guest.status?.lastNodeName === node) {
       const behind = unstamped(guest, inventory.disksOf(guest), this.#options);
       await stampRun(behind, currentRun(guest), this.#options);
       if (behind.length > 0) await inventory.flush();
     } else if ((await dataHere(guest, inventory)).is === "Newest" && currentRun(guest) !== undefined) {
-      await this.#options.abortReceives(vmidOf(guest));
-      await this.#options.promote?.(name);
+      await this.#options.replication.abortReceives(vmidOf(guest));
+      await this.#options.sync.promote(name);
       // Check again: promoting the synchronous copy has reread its record.
       if (guest.status?.synchronous && (await dataHere(guest, inventory)).is !== "Newest") return;
       const present = await withoutUnusedGaps(guest, this.#options);
@@ -343,24 +319,6 @@ export class GuestOwner {
   /** Stores the virtual hardware of all these guests on this host, wherever they run. */
   async keepHardware(guests: readonly Guest[]): Promise<void> {
     for (const guest of guests) if (guest.status?.hardware) await this.#options.memory.hardware.keep(guest);
-  }
-
-  #requireAdopted(name: string): void {
-    if (this.#options.isAdopted?.() !== false) return;
-    throw new StartRefused(
-      "NotAdopted",
-      `Guest "${name}" is not started: its Cluster object has not taken over what the hosts run; see its condition Adopted, and kubectl quorate adopt`,
-    );
-  }
-
-  /**
-   * If several Guests have the same vmid, only the oldest one starts. Disks are named after the vmid, so the others
-   * would use its disks.
-   */
-  #requireOwnVmid(name: string): void {
-    const twins = this.#options.twinsOf?.(name);
-    if (twins === undefined || twins.oldest === name) return;
-    throw new StartRefused("VmidNotUnique", vmidNotUnique(name, twins));
   }
 
   #owned(name: string): Guest {

@@ -35,18 +35,19 @@ async function add({ storageName = "tank", storage = {}, entry = [], holder = ""
   };
   const [locks, memory] = [new GuestLocks(clock), new GuestRecords(host, "lab")];
   using _lock = holder ? locks.tryAcquire("web1", { operation: holder }) : undefined;
-  const { reason, message } = await new HotVolumes({
-    host,
-    clock,
-    locks,
-    memory,
-    storages,
-    node: "n1",
-    namespace: "lab",
-    log: pino({ enabled: false }),
-    drivers: { provision },
-    caches: { guest: () => guest, record: () => undefined, jobs: () => [job], cluster },
-  }).change("web1", { attached: ["root"], add: ["data"], remove: [] });
+  const { reason, message } = await new HotVolumes(
+    {
+      host,
+      clock,
+      locks,
+      storages,
+      node: "n1",
+      namespace: "lab",
+      log: pino({ enabled: false }),
+      caches: { guest: () => guest, record: () => undefined, jobs: () => [job], cluster },
+    },
+    { memory, drivers: { provision } },
+  ).change("web1", { attached: ["root"], add: ["data"], remove: [] });
   assert.deepEqual((await memory.complete(guest, true)).status.volumes, guest.status.volumes);
   return { obstacle: `${reason}: ${message}`, done };
 }
@@ -81,17 +82,18 @@ function running(host, entry = {}, releases = true) {
   const memory = new GuestRecords(host, "lab");
   const state = { guest: undefined, cluster: {} };
   const locks = new GuestLocks(clock);
-  const volumes = new HotVolumes({
-    host,
-    clock,
-    memory,
-    locks,
-    node: "n1",
-    namespace: "lab",
-    storages: { of: () => undefined, replicatedVolumes: () => [] },
-    drivers: { hotPlug: () => ({ detach: async (_, volume) => releases && detached.push(volume) }) },
-    caches: { guest: () => state.guest, record: () => undefined, cluster: () => state.cluster },
-  });
+  const volumes = new HotVolumes(
+    {
+      host,
+      clock,
+      locks,
+      node: "n1",
+      namespace: "lab",
+      storages: { of: () => undefined, replicatedVolumes: () => [] },
+      caches: { guest: () => state.guest, record: () => undefined, cluster: () => state.cluster },
+    },
+    { memory, drivers: { hotPlug: () => ({ detach: async (_, volume) => releases && detached.push(volume) }) } },
+  );
   let recorded = [{ name: "root" }, { name: "data", ...entry }];
   /** Reconciles twice, and updates the status from the host's record in between. */
   const change = async (generation, names) => {

@@ -21,6 +21,7 @@ import {
   volumesOf,
 } from "../../../crds/index.ts";
 import { QuorateError } from "../../../lib/errors.ts";
+import type { Collaborators, ContextOf } from "../../context.ts";
 import { copyOnTarget, targetOf } from "../../replication/jobs/index.ts";
 import type { GuestLocks } from "../../runtime/index.ts";
 import type { Storages } from "../../storage/drivers/index.ts";
@@ -64,8 +65,8 @@ export class HotVolumes {
   /** The last incomplete volume change of each guest. */
   readonly #stuck = new Map<string, { readonly state: string; readonly until: number; readonly fault: GuestFault }>();
 
-  constructor(options: HotVolumesOptions) {
-    this.#options = options;
+  constructor(context: ContextOf<HotVolumesOptions>, collaborators: Collaborators<HotVolumesOptions>) {
+    this.#options = { ...context, ...collaborators };
   }
 
   /** Advances the volume changes of a running guest. Called every few seconds. @returns why a change is pending */

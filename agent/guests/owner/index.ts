@@ -5,8 +5,9 @@
 
 export { alignChosenCopies } from "./common-snapshot.ts";
 export { Departures } from "./departures.ts";
-export { GuestOwner, type StartPermit } from "./guest-owner.ts";
+export { GuestOwner } from "./guest-owner.ts";
 export { HotVolumes } from "./hot-volumes.ts";
 export { turnIntoCopy } from "./lineage.ts";
 export { GuestMedia } from "./media.ts";
+export { StartChecks, type StartPermit } from "./start-checks.ts";
 export { runsHere, type StoppedGuests, stoppedGuests } from "./stopped-guests.ts";

@@ -4,7 +4,6 @@ import { pino } from "pino";
 import type { Guest } from "../../../crds/index.ts";
 import { systemClock } from "../../../lib/clock.ts";
 import { FakeHost } from "../../host/testing/fake-host.ts";
-import type { GuestOwnerOptions } from "./guest-owner.ts";
 import { OwnerWithFakeDisks } from "./testing/owner.ts";
 
 /** The owner on n2 of a stopped guest that is bound there. */
@@ -25,7 +24,7 @@ function owner(host: FakeHost, lastNodeName: string, states = async () => [{ sta
     guest: () => guest,
     holds: async (_: Guest, changes: boolean) => runs.push(changes),
   };
-  return { guest, runs, made: new OwnerWithFakeDisks(options as unknown as GuestOwnerOptions) };
+  return { guest, runs, made: new OwnerWithFakeDisks(options as never) };
 }
 
 test("a change of a stopped guest's disks begins a run only where its newest data are", async () => {

@@ -1,7 +1,7 @@
 /** Records on a guest's own disks which run they belong to. */
 import { currentRun, type DiskReport, type Guest, isNewestOn } from "../../../crds/index.ts";
-import type { Clock } from "../../../lib/clock.ts";
 import { QuorateError } from "../../../lib/errors.ts";
+import type { NodeContext } from "../../context.ts";
 import { mapSettled } from "../../runtime/index.ts";
 import {
   type GuestVolume,
@@ -13,9 +13,7 @@ import {
   type VolumeState,
 } from "../../storage/drivers/index.ts";
 
-interface Parts {
-  readonly clock: Clock;
-  readonly node: string;
+interface Parts extends Pick<NodeContext, "node" | "clock"> {
   readonly storages: Pick<Storages, "of" | "localVolumes">;
 }
 

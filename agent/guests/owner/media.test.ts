@@ -3,6 +3,7 @@ import { test } from "node:test";
 import { systemClock } from "../../../lib/clock.ts";
 import { QuorateError } from "../../../lib/errors.ts";
 import { GuestWatch, StartRefused } from "../drivers/index.ts";
+import { IDLE_COLLABORATORS } from "../drivers/testing/idle-collaborators.ts";
 import { GuestMedia } from "./media.ts";
 
 const signal = new AbortController().signal;
@@ -14,12 +15,13 @@ const guest = (status = {}) => ({
 const ranOn = (lastNodeName) => guest({ lastNodeName, hardware: { devices: [{ name: "cd/cd" }] } });
 
 function mediaWith(resolve, said = []) {
-  return new GuestMedia({
-    node: "n1",
-    images: { resolve, reconcile: async () => {} },
-    seeds: { make: async () => "/seed", remove: async (name) => said.push(`removed ${name}`) },
-    events: { event: ({ reason }) => said.push(reason) },
-  });
+  return new GuestMedia(
+    { node: "n1", events: { event: ({ reason }) => said.push(reason) } },
+    {
+      images: { resolve, reconcile: async () => {} },
+      seeds: { make: async () => "/seed", remove: async (name) => said.push(`removed ${name}`) },
+    },
+  );
 }
 
 test("a CD keeps a guest waiting before its first run with it, and never after a failover", async () => {
@@ -38,12 +40,10 @@ test("a seed stays while its guest starts, runs or arrives, and goes once after 
   const media = mediaWith(async () => "/cd.iso", said);
   assert.deepEqual(await media.of(guest(), signal), { cds: { cd: "/cd.iso" }, seed: "/seed" });
   let [busy, incoming, processes] = [["web1"], [], []];
-  const guests = new GuestWatch({
-    clock: systemClock,
-    guests: () => [],
-    drivers: { here: async () => new Map(processes) },
-    onChange: () => {},
-  });
+  const guests = new GuestWatch(
+    { clock: systemClock },
+    { ...IDLE_COLLABORATORS, guests: () => [], drivers: { here: async () => new Map(processes) }, onChange: () => {} },
+  );
   const removed = async () => {
     await media.reconcile({ guests, owner: { busy: () => busy }, moves: { incoming: () => incoming } }, signal);
     return said;

@@ -1,6 +1,7 @@
 import type { Guest, GuestCDDrive } from "../../../crds/index.ts";
 import { classify } from "../../../lib/errors.ts";
 import type { EventRecorder } from "../../../lib/kube/index.ts";
+import type { Collaborators, ContextOf } from "../../context.ts";
 import type { Seeds } from "../cloud-init/index.ts";
 import { type GuestWatch, type Media, StartRefused } from "../drivers/index.ts";
 import type { Images } from "../images/index.ts";
@@ -27,8 +28,8 @@ export class GuestMedia {
   /** Guests that may have a seed disk on this host. Seeds may hold secrets, so they are removed when a guest stops. */
   readonly #seeded = new Set<string>();
 
-  constructor(parts: MediaParts) {
-    this.#parts = parts;
+  constructor(context: ContextOf<MediaParts>, collaborators: Collaborators<MediaParts>) {
+    this.#parts = { ...context, ...collaborators };
   }
 
   get seeds(): MediaParts["seeds"] {

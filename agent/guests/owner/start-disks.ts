@@ -11,10 +11,8 @@ import {
   stateVolumes,
   volumesOf,
 } from "../../../crds/index.ts";
-import type { Clock } from "../../../lib/clock.ts";
 import { QuorateError } from "../../../lib/errors.ts";
-import type { Logger } from "../../../lib/log.ts";
-import type { Host } from "../../host/index.ts";
+import type { NodeContext } from "../../context.ts";
 import { newestCompleteSet, recoverHandover } from "../../replication/jobs/index.ts";
 import { mapSettled } from "../../runtime/index.ts";
 import type { GuestVolume, Storages, VolumeState } from "../../storage/drivers/index.ts";
@@ -24,12 +22,7 @@ import { turnIntoCopy } from "./lineage.ts";
 import { isTakenOver, markReplaced, readTakeOver, takeOverOf, writeTakeOver } from "./take-over.ts";
 import { withoutUnusedGaps } from "./unused-volumes.ts";
 
-export interface StartDisksOptions {
-  readonly clock: Clock;
-  readonly log: Logger;
-  readonly host: Host;
-  readonly node: string;
-  readonly namespace: string;
+export interface StartDisksOptions extends Pick<NodeContext, "node" | "namespace" | "host" | "clock" | "log"> {
   readonly drivers: Pick<Guests, "provision">;
   readonly storages: Pick<Storages, "of" | "localVolumes">;
 }

@@ -1,6 +1,7 @@
 import { type Guest, isNewestOn } from "../../../crds/index.ts";
 import { QuorateError } from "../../../lib/errors.ts";
 import { ConflictError } from "../../../lib/kube/index.ts";
+import type { Collaborators, ContextOf } from "../../context.ts";
 import type { GuestLocks, Holder } from "../../runtime/index.ts";
 import {
   type GuestDefinition,
@@ -17,7 +18,7 @@ export interface StoppedGuestsOptions extends Omit<StartDisksOptions, "drivers">
   readonly locks: GuestLocks;
   readonly memory: GuestRecords;
   /** See `GuestWatch.holds`. */
-  readonly holds?: (guest: Guest, changes: boolean) => Promise<number | undefined>;
+  readonly holds: (guest: Guest, changes: boolean) => Promise<number | undefined>;
   readonly guest: (name: string) => Guest | undefined;
 }
 
@@ -45,7 +46,11 @@ export interface StoppedGuests {
   ) => Promise<void>;
 }
 
-export function stoppedGuests(options: StoppedGuestsOptions): StoppedGuests {
+export function stoppedGuests(
+  context: ContextOf<StoppedGuestsOptions>,
+  collaborators: Collaborators<StoppedGuestsOptions>,
+): StoppedGuests {
+  const options = { ...context, ...collaborators };
   const { node, namespace, drivers, locks, memory, storages } = options;
   const requireStopped = async (name: string) => {
     if (!(await runsHere(drivers, guestDefinition(knownGuest(options, name), namespace)))) return;
@@ -59,7 +64,7 @@ export function stoppedGuests(options: StoppedGuestsOptions): StoppedGuests {
     // On any other node, a new run number would make stale disks rank as the newest.
     if (guest.status?.nodeName !== node || guest.status.lastNodeName !== node) return;
     const volumes = storages.localVolumes(guest).filter(({ volume }) => isNewestOn(node, guest, volume));
-    await stampRun(volumes, await options.holds?.(guest, true), options);
+    await stampRun(volumes, await options.holds(guest, true), options);
   };
   return {
     isAtRest: async (guest) => {

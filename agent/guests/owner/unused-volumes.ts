@@ -1,11 +1,9 @@
 import { type Guest, isNewestOn, placedSpec, unusedVolumes } from "../../../crds/index.ts";
-import type { Clock } from "../../../lib/clock.ts";
+import type { NodeContext } from "../../context.ts";
 import { newestCompleteSet } from "../../replication/jobs/index.ts";
 import type { GuestVolume, Storages, VolumeState } from "../../storage/drivers/index.ts";
 
-interface Parts {
-  readonly node: string;
-  readonly clock: Clock;
+interface Parts extends Pick<NodeContext, "node" | "clock"> {
   readonly storages: Pick<Storages, "of" | "localVolumes">;
 }
 

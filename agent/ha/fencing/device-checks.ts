@@ -1,14 +1,11 @@
 import { type ClusterNode, type FenceDevice, type FenceDeviceCheck, nodeLeaseName } from "../../../crds/index.ts";
-import type { Clock } from "../../../lib/clock.ts";
 import { classify } from "../../../lib/errors.ts";
 import { gauge, type KubeApi, LEASES } from "../../../lib/kube/index.ts";
+import type { NodeContext } from "../../context.ts";
 import type { DeviceOpener } from "./open-devices.ts";
 
-export interface DeviceChecksOptions {
-  readonly node: string;
-  readonly namespace: string;
+export interface DeviceChecksOptions extends Pick<NodeContext, "node" | "namespace" | "clock"> {
   readonly client: Pick<KubeApi, "get">;
-  readonly clock: Clock;
   readonly devices: Pick<DeviceOpener, "open">;
   readonly nodes: () => readonly ClusterNode[];
   readonly quorate: () => boolean;

@@ -5,20 +5,15 @@ import {
   type FenceOrder,
   nodeLeaseName,
 } from "../../../crds/index.ts";
-import type { Clock } from "../../../lib/clock.ts";
 import { classify, QuorateError } from "../../../lib/errors.ts";
 import { type KubeApi, LEASES, leaseTerm } from "../../../lib/kube/index.ts";
-import type { Logger } from "../../../lib/log.ts";
+import type { NodeContext } from "../../context.ts";
 import type { DeviceOpener } from "./open-devices.ts";
 import { switchOff } from "./switch-off.ts";
 
-export interface FenceWorkOptions {
-  readonly node: string;
-  readonly namespace: string;
+export interface FenceWorkOptions extends Pick<NodeContext, "node" | "namespace" | "clock" | "log"> {
   readonly devices: Pick<DeviceOpener, "open">;
   readonly client: Pick<KubeApi, "get">;
-  readonly clock: Clock;
-  readonly log: Logger;
   /** All ClusterNodes, from the cache. */
   readonly nodes: () => readonly ClusterNode[];
   /** Whether the local corosync has recently reported quorum. */

@@ -1,14 +1,18 @@
 import type { ClusterNodeStatus } from "../../../crds/index.ts";
+import type { Collaborators, ContextOf, NodeContext } from "../../context.ts";
 import { DeviceChecks } from "./device-checks.ts";
 import { FenceWork, type FenceWorkOptions } from "./fence-work.ts";
 import { DeviceOpener } from "./open-devices.ts";
+
+type FencingOptions = Omit<FenceWorkOptions, "devices"> & Pick<NodeContext, "host">;
 
 /** Executes fence orders against other hosts, and polls their fence devices. */
 export class Fencing {
   readonly #work: FenceWork;
   readonly #checks: DeviceChecks;
 
-  constructor(options: Omit<FenceWorkOptions, "devices"> & ConstructorParameters<typeof DeviceOpener>[0]) {
+  constructor(context: ContextOf<FencingOptions>, collaborators: Collaborators<FencingOptions>) {
+    const options = { ...context, ...collaborators };
     const devices = new DeviceOpener(options);
     this.#work = new FenceWork({ ...options, devices });
     this.#checks = new DeviceChecks({ ...options, devices });

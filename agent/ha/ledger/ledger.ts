@@ -16,12 +16,12 @@ import {
 import { classify } from "../../../lib/errors.ts";
 import type { Lease } from "../../../lib/kube/index.ts";
 import type { NodeCaches } from "../../caches.ts";
-import type { NodeAgentOptions } from "../../options.ts";
+import type { NodeContext } from "../../context.ts";
 import { sharedCall } from "../../runtime/index.ts";
 import { published, withMirror, withRun } from "./entries.ts";
 import { readLedger, type StoredLedger, writeLedger } from "./file.ts";
 
-interface LedgerOptions extends Pick<NodeAgentOptions, "namespace" | "host" | "clock" | "log"> {
+interface LedgerOptions extends Pick<NodeContext, "namespace" | "host" | "clock" | "log"> {
   readonly caches: Pick<NodeCaches, "guests">;
 }
 

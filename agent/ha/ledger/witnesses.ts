@@ -1,6 +1,6 @@
 import { type ClusterNode, HOST_OFF_ANNOTATION } from "../../../crds/index.ts";
-import type { Clock } from "../../../lib/clock.ts";
 import type { NodeCaches } from "../../caches.ts";
+import type { NodeContext } from "../../context.ts";
 import type { Ledger } from "./ledger.ts";
 
 /** What the Lease of another node shows. */
@@ -15,10 +15,8 @@ export interface WitnessReport {
   readonly ringId: string | undefined;
 }
 
-interface WitnessesOptions {
-  readonly node: string;
+interface WitnessesOptions extends Pick<NodeContext, "node" | "clock"> {
   readonly bootId: string;
-  readonly clock: Clock;
   readonly ledger: Pick<Ledger, "verification" | "setVerification">;
   readonly caches: Pick<NodeCaches, "cluster" | "nodes">;
   /** The other nodes that this host's corosync has as members. */

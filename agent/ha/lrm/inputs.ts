@@ -9,9 +9,9 @@ import {
   STORE_WENT_BACK,
   wantsMaintenance,
 } from "../../../crds/index.ts";
-import type { NodeCaches } from "../../caches.ts";
 import type { CorosyncObserver, Quorum } from "../../cluster/corosync/index.ts";
 import type { Membership } from "../../cluster/membership/index.ts";
+import type { NodeContext } from "../../context.ts";
 import type { GuestWatch } from "../../guests/drivers/index.ts";
 import type { LiveMoves } from "../../guests/migration/index.ts";
 import type { ShutdownWatch } from "../shutdown/index.ts";
@@ -20,8 +20,6 @@ import { boundHere, commanded, guestsHere } from "./guests.ts";
 import type { LrmInputs } from "./lrm.ts";
 
 export interface LrmInputSources {
-  readonly node: string;
-  readonly caches: NodeCaches;
   readonly corosync: CorosyncObserver;
   readonly keeper: KeeperSupervisor;
   readonly guests: GuestWatch;
@@ -31,8 +29,8 @@ export interface LrmInputSources {
 }
 
 /** Collects the input of the LRM step from the other parts of the agent. Does no I/O. */
-export function readInputs(parts: LrmInputSources): LrmInputs {
-  const { node, caches, corosync, keeper, guests, moves, shutdown, membership } = parts;
+export function readInputs({ node, caches }: NodeContext, parts: LrmInputSources): LrmInputs {
+  const { corosync, keeper, guests, moves, shutdown, membership } = parts;
   const cluster = caches.cluster();
   const self = caches.self();
   const { status: watchdog } = keeper;
@@ -73,7 +71,7 @@ export function readInputs(parts: LrmInputSources): LrmInputs {
       (armed.reason === DISARM_AGREED || armed.reason === DISARMED),
     maintenance: wantsMaintenance(self),
     hasLeft: membership.hasLeft,
-    isolation: isolationOf(parts),
+    isolation: isolationOf(caches, parts),
     ...shutdown.view(cluster?.spec.ha.shutdownPolicy),
   };
 }
@@ -82,7 +80,7 @@ export function readInputs(parts: LrmInputSources): LrmInputs {
  * The effective isolation policy. An armed keeper that ignores the Lease resets a host without quorum, regardless of
  * the Cluster. If the Cluster is deleted or not yet adopted, no node could take over, so the host keeps running.
  */
-function isolationOf({ caches, keeper, membership }: LrmInputSources): IsolationPolicy {
+function isolationOf(caches: NodeContext["caches"], { keeper, membership }: LrmInputSources): IsolationPolicy {
   const needsQuorum = keeper.status?.armed === true && keeper.status.leaseMaxAgeMs === undefined;
   if (needsQuorum || keeper.status === undefined || membership.hasLeft) return "Reset";
   return caches.cluster()?.spec.ha.isolation ?? "RunOn";

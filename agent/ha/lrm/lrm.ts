@@ -12,10 +12,9 @@ import {
   reportWithoutAge,
   silencesIn,
 } from "../../../crds/index.ts";
-import type { Clock } from "../../../lib/clock.ts";
 import { classify, QuorateError } from "../../../lib/errors.ts";
 import type { EventInput } from "../../../lib/kube/index.ts";
-import type { Logger } from "../../../lib/log.ts";
+import type { NodeContext } from "../../context.ts";
 import type { BootFile } from "./boot-file.ts";
 import type { Beat, NodeLease } from "./node-lease.ts";
 import { ShutdownEnd, type StartBarring } from "./shutdown-end.ts";
@@ -62,10 +61,7 @@ export interface LrmInputs {
   readonly shutdown?: LrmView["shutdown"];
 }
 
-export interface LrmOptions {
-  readonly node: string;
-  readonly clock: Clock;
-  readonly log: Logger;
+export interface LrmOptions extends Pick<NodeContext, "node" | "clock" | "log"> {
   readonly lease: NodeLease;
   readonly work: WorkTable;
   readonly bootOrder: Pick<BootFile, "read" | "keep">;

@@ -24,6 +24,7 @@ import {
   rfc3339,
   takeLease,
 } from "../../../lib/kube/index.ts";
+import type { NodeContext } from "../../context.ts";
 import type { Ledger } from "../ledger/index.ts";
 import { judgeLease, type LeaseHistory, type LeaseSeen, type LeaseVerdict } from "./step/index.ts";
 
@@ -41,10 +42,8 @@ export interface Beat {
   readonly vacated?: readonly string[] | undefined;
 }
 
-export interface NodeLeaseOptions {
+export interface NodeLeaseOptions extends Pick<NodeContext, "node" | "namespace" | "clock"> {
   readonly client: Pick<KubeApi, "get" | "create" | "replace">;
-  readonly namespace: string;
-  readonly node: string;
   /** Identifies this boot of the host as the holder. A restarted agent is the same holder, a rebooted host is not. */
   readonly bootId: string;
   readonly leaseSeconds: number;
@@ -53,7 +52,6 @@ export interface NodeLeaseOptions {
    * duration of any node, which is safe because the CRM takes an armed host's Lease only after its reset.
    */
   readonly renewalGoodMs: () => number;
-  readonly clock: Clock;
   /** The host's persistent record, which reveals an etcd restore even after a reboot. */
   readonly ledger: Pick<Ledger, "annotations" | "observeLease" | "setVerification">;
   /** Stores this boot's Lease history on the host. */

@@ -7,14 +7,11 @@ import {
   STORE_WENT_BACK,
 } from "../../../crds/index.ts";
 import { classify } from "../../../lib/errors.ts";
-import { type EventRecorder, rfc3339 } from "../../../lib/kube/index.ts";
-import type { NodeCaches } from "../../caches.ts";
+import { rfc3339 } from "../../../lib/kube/index.ts";
 import type { Quorum } from "../../cluster/corosync/index.ts";
-import type { GuestWatch } from "../../guests/drivers/index.ts";
+import type { Collaborators, ContextOf, NodeContext } from "../../context.ts";
 import { StartBar, StartRefused } from "../../guests/drivers/index.ts";
-import type { LiveMoves } from "../../guests/migration/index.ts";
-import type { GuestOwner, StartPermit } from "../../guests/owner/index.ts";
-import type { NodeAgentOptions } from "../../options.ts";
+import type { StartPermit } from "../../guests/owner/index.ts";
 import { patchStatus, sharedCall, writeStatus } from "../../runtime/index.ts";
 import { type Ledger, Witnesses } from "../ledger/index.ts";
 import type { KeeperSupervisor } from "../watchdog/index.ts";
@@ -24,7 +21,7 @@ import { commanded, knownResults } from "./guests.ts";
 import { LeaseFile } from "./lease-file.ts";
 import { type CommandResult, Lrm, type LrmInputs, type LrmOptions } from "./lrm.ts";
 import { NodeLease } from "./node-lease.ts";
-import { type OperationsParts, operationsOf } from "./operations.ts";
+import { GuestOperations, type OperationsParts } from "./operations.ts";
 import { OthersQuorum } from "./others-quorum.ts";
 import { SelfShutdowns } from "./self-shutdowns.ts";
 import { StartGate } from "./start-gate.ts";
@@ -34,16 +31,11 @@ import { StraySupervisor } from "./stray-supervisor.ts";
 import { WorkTable } from "./work.ts";
 
 export interface NodeLrmOptions
-  extends Pick<NodeAgentOptions, "node" | "namespace" | "host" | "client" | "clock" | "log"> {
+  extends OperationsParts,
+    Pick<NodeContext, "node" | "namespace" | "host" | "client" | "clock" | "log" | "caches" | "events"> {
   readonly bootId: string;
-  readonly events: EventRecorder;
-  readonly caches: NodeCaches;
   readonly keeper: KeeperSupervisor;
   readonly ledger: Ledger;
-  readonly owner: GuestOwner;
-  readonly guests: GuestWatch;
-  readonly moves?: LiveMoves | undefined;
-  readonly sync?: OperationsParts["sync"];
   readonly observe: () => LrmInputs;
   /** The other nodes that this host's corosync has as members. */
   readonly members: () => readonly string[];
@@ -70,11 +62,12 @@ export class NodeLrm {
   #last: LrmInputs | undefined;
 
   /** Call this when the caches are filled: earlier results are read from them. */
-  constructor(options: NodeLrmOptions) {
+  constructor(context: ContextOf<NodeLrmOptions>, collaborators: Collaborators<NodeLrmOptions>) {
+    const options = { ...context, ...collaborators };
     const { client, clock, node, namespace, log, caches, keeper, guests, moves, observe, onMode } = options;
     this.#options = options;
     this.#shutdowns = new SelfShutdowns(options.host, node);
-    this.#work = new WorkTable(operationsOf(options, this.#shutdowns), clock, log, (hasStarted) => {
+    this.#work = new WorkTable(new GuestOperations(options, this.#shutdowns), clock, log, (hasStarted) => {
       const poke = () => this.poke();
       // A start has queried the host already.
       if (hasStarted) poke();
@@ -114,7 +107,7 @@ export class NodeLrm {
       isReplaced: (isNewLoss) => others.continuesWithoutThisHost(isNewLoss),
       endStrays: (found, expire) =>
         strays.reconcile(
-          found.filter((name) => !moves?.has(name)),
+          found.filter((name) => !moves.has(name)),
           expire,
         ),
       keeper,

@@ -1,5 +1,5 @@
 /** Connects the LRM's work with the owner of the guests, and with live migration. */
-import { GUEST_SHUT_DOWN, isOnDemand, resultMessage } from "../../../crds/index.ts";
+import { type ChosenData, GUEST_SHUT_DOWN, isOnDemand, resultMessage } from "../../../crds/index.ts";
 import { QuorateError } from "../../../lib/errors.ts";
 import type { NodeCaches } from "../../caches.ts";
 import type { GuestWatch } from "../../guests/drivers/index.ts";
@@ -7,60 +7,82 @@ import type { LiveMoves } from "../../guests/migration/index.ts";
 import type { GuestOwner } from "../../guests/owner/index.ts";
 import type { NodeSync } from "../../replication/sync/index.ts";
 import type { SelfShutdowns } from "./self-shutdowns.ts";
-import type { GuestOperations } from "./work.ts";
 
 export interface OperationsParts {
   readonly caches: NodeCaches;
   readonly owner: GuestOwner;
   readonly guests: GuestWatch;
-  readonly moves?: LiveMoves | undefined;
-  readonly sync?: Pick<NodeSync, "beforeMove"> | undefined;
+  readonly moves: LiveMoves;
+  readonly sync: Pick<NodeSync, "beforeMove"> | undefined;
 }
 
-/** The LRM's guest operations. An unresolved live migration on this host blocks its guest's starts and moves. */
-export function operationsOf(parts: OperationsParts, shutdowns: SelfShutdowns): GuestOperations {
-  const { owner, moves, guests, caches } = parts;
-  const runsOnDemand = (guest: string) =>
-    caches.resource(guest) === undefined && isOnDemand(caches.guest(guest)?.spec.runStrategy ?? "Unset");
-  const hasShutDown = async (guest: string) => {
-    if (!shutdowns.ranIntoMove(guest)) return false;
-    await guests.observe().catch(() => undefined);
-    return guests.running(guest) === false;
-  };
+/**
+ * The LRM's operations on the guests of this host. Each one resolves when its result has been checked. No guest is
+ * started or moved while its live migration is unsettled here.
+ */
+export class GuestOperations {
+  readonly #parts: OperationsParts;
+  readonly #shutdowns: SelfShutdowns;
 
-  const move: GuestOperations["move"] = async (guest, target, mode, signal) => {
+  constructor(parts: OperationsParts, shutdowns: SelfShutdowns) {
+    this.#parts = parts;
+    this.#shutdowns = shutdowns;
+  }
+
+  /** See `GuestOwner.start`. */
+  async start(guest: string, uid: string, signal: AbortSignal, chosen?: ChosenData): Promise<void> {
+    const { owner, moves, guests } = this.#parts;
+    moves.requireStartable(guest);
+    // A move that is cancelled ends with a command to start.
+    const staysOff = this.#runsOnDemand(guest) && (await this.#hasShutDown(guest));
+    this.#shutdowns.forget(guest);
+    if (staysOff) throw shutDown(guest);
+    await owner.start(guest, uid, signal, chosen);
+    // If this fails, the periodic report publishes the state.
+    await guests.reportNow(guest).catch(() => undefined);
+  }
+
+  stop(guest: string, options: { timeoutSeconds?: number }, signal: AbortSignal): Promise<void> {
+    return this.#parts.owner.stop(guest, options, signal);
+  }
+
+  handOver(guest: string, signal: AbortSignal): Promise<void> {
+    return this.#parts.owner.handOver(guest, signal);
+  }
+
+  /** @returns a message for the command's result, once the guest is gone from this host */
+  move(guest: string, target: string, mode: "live" | "restart", signal: AbortSignal): Promise<string | undefined> {
+    return this.#move(guest, target, mode, signal).catch(async (error: unknown) => {
+      throw (await this.#hasShutDown(guest)) ? shutDown(guest) : error;
+    });
+  }
+
+  async #move(guest: string, target: string, mode: "live" | "restart", signal: AbortSignal) {
+    const { owner, moves, guests, caches, sync } = this.#parts;
     const { command } = caches.record(guest) ?? {};
-    await moves?.settled(guest, signal);
-    await parts.sync?.beforeMove(guest, signal);
-    if (mode === "live" && moves && command && guests.running(guest) !== false) {
+    await moves.settled(guest, signal);
+    await sync?.beforeMove(guest, signal);
+    if (mode === "live" && command && guests.running(guest) !== false) {
       await moves.send(guest, target, command, signal);
       return undefined;
     }
-    if (mode === "live" && runsOnDemand(guest) && (await hasShutDown(guest))) throw shutDown(guest);
+    if (mode === "live" && this.#runsOnDemand(guest) && (await this.#hasShutDown(guest))) throw shutDown(guest);
     await owner.move(guest, target, mode, signal, async () => {
-      if (!(await hasShutDown(guest))) await shutdowns.stopping(guest);
+      if (!(await this.#hasShutDown(guest))) await this.#shutdowns.stopping(guest);
     });
-    return shutdowns.ranIntoMove(guest) ? resultMessage(shutDown(guest)) : undefined;
-  };
+    return this.#shutdowns.ranIntoMove(guest) ? resultMessage(shutDown(guest)) : undefined;
+  }
 
-  return {
-    start: async (guest, ...how) => {
-      moves?.requireStartable(guest);
-      // A move that is cancelled ends with a command to start.
-      const staysOff = runsOnDemand(guest) && (await hasShutDown(guest));
-      shutdowns.forget(guest);
-      if (staysOff) throw shutDown(guest);
-      await owner.start(guest, ...how);
-      // If this fails, the periodic report publishes the state.
-      await guests.reportNow(guest).catch(() => undefined);
-    },
-    stop: (...asked) => owner.stop(...asked),
-    handOver: (...asked) => owner.handOver(...asked),
-    move: (guest, ...how) =>
-      move(guest, ...how).catch(async (error: unknown) => {
-        throw (await hasShutDown(guest)) ? shutDown(guest) : error;
-      }),
-  };
+  #runsOnDemand(guest: string): boolean {
+    const { caches } = this.#parts;
+    return caches.resource(guest) === undefined && isOnDemand(caches.guest(guest)?.spec.runStrategy ?? "Unset");
+  }
+
+  async #hasShutDown(guest: string): Promise<boolean> {
+    if (!this.#shutdowns.ranIntoMove(guest)) return false;
+    await this.#parts.guests.observe().catch(() => undefined);
+    return this.#parts.guests.running(guest) === false;
+  }
 }
 
 function shutDown(guest: string): QuorateError {

@@ -5,15 +5,12 @@ import {
   nodeOfLease,
   parseNodeMembership,
 } from "../../../crds/index.ts";
-import type { Clock } from "../../../lib/clock.ts";
 import { type KubeApi, LEASES, type Lease, leaseHolder } from "../../../lib/kube/index.ts";
+import type { NodeContext } from "../../context.ts";
 import { isReplaced, observePeers, type PeerMembership, type Replacement } from "./step/index.ts";
 
-export interface OthersQuorumOptions {
+export interface OthersQuorumOptions extends Pick<NodeContext, "node" | "namespace" | "clock"> {
   readonly client: Pick<KubeApi, "list">;
-  readonly namespace: string;
-  readonly node: string;
-  readonly clock: Clock;
   /** Whether this host's corosync responds. */
   readonly answers: () => boolean;
 }

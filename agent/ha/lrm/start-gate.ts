@@ -12,9 +12,9 @@ import {
   startHold,
   theCluster,
 } from "../../../crds/index.ts";
-import type { Clock } from "../../../lib/clock.ts";
 import { classify, QuorateError } from "../../../lib/errors.ts";
 import type { KubeApi } from "../../../lib/kube/index.ts";
+import type { NodeContext } from "../../context.ts";
 import { StartRefused } from "../../guests/drivers/index.ts";
 import { sharedCall } from "../../runtime/index.ts";
 import type { Ledger, Witnesses } from "../ledger/index.ts";
@@ -23,14 +23,11 @@ import type { NodeLease } from "./node-lease.ts";
 import { type NodeLeaseFact, readNodeLeases } from "./node-leases.ts";
 import { type GuestFact, type LeaseFact, mayStart } from "./step/index.ts";
 
-export interface StartGateOptions {
+export interface StartGateOptions extends Pick<NodeContext, "node" | "namespace" | "clock"> {
   readonly client: Pick<KubeApi, "get" | "list">;
-  readonly namespace: string;
-  readonly node: string;
   readonly lease: Pick<NodeLease, "own" | "isHeld">;
   readonly ledger: Pick<Ledger, "isAheadOf">;
   readonly witnesses: Pick<Witnesses, "expire" | "forget" | "isVerified" | "verify">;
-  readonly clock: Clock;
   /** The other nodes that this host's corosync has as members. */
   readonly members: () => readonly string[];
   /** The Lease duration: how long a renewal keeps the watchdog of a host outside the membership petted. */

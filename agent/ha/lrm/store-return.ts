@@ -1,15 +1,11 @@
 import { formatBeat } from "../../../crds/index.ts";
-import type { Clock } from "../../../lib/clock.ts";
 import type { KubeApi } from "../../../lib/kube/index.ts";
-import type { Logger } from "../../../lib/log.ts";
+import type { NodeContext } from "../../context.ts";
 import { readNodeLeases } from "./node-leases.ts";
 import { type ReturnFacts, returnWaitsFor } from "./step/index.ts";
 
-export interface StoreReturnOptions {
+export interface StoreReturnOptions extends Pick<NodeContext, "namespace" | "clock" | "log"> {
   readonly client: Pick<KubeApi, "list">;
-  readonly namespace: string;
-  readonly clock: Clock;
-  readonly log: Logger;
   /** The other nodes that this host's corosync has as members. */
   readonly members: () => readonly string[];
   /** Discards what was read before the restore, so that the ledger is compared with the restored Guests. */

@@ -1,13 +1,9 @@
 import type { HAResource } from "../../../crds/index.ts";
-import type { Clock } from "../../../lib/clock.ts";
 import { classify } from "../../../lib/errors.ts";
-import type { Logger } from "../../../lib/log.ts";
+import type { NodeContext } from "../../context.ts";
 import { runsForCertainOn } from "./step/index.ts";
 
-export interface StraySupervisorOptions {
-  readonly node: string;
-  readonly clock: Clock;
-  readonly log: Logger;
+export interface StraySupervisorOptions extends Pick<NodeContext, "node" | "clock" | "log"> {
   /** Reads the guest's HAResource with a quorum read. */
   readonly read: (guest: string) => Promise<HAResource | undefined>;
   /** Reads this node's Lease with a quorum read. True if it exists and shows no etcd restore. */

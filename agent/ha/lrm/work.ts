@@ -4,21 +4,8 @@ import { classify } from "../../../lib/errors.ts";
 import { ConflictError } from "../../../lib/kube/index.ts";
 import type { Logger } from "../../../lib/log.ts";
 import { StartRefused } from "../../guests/drivers/index.ts";
+import type { GuestOperations } from "./operations.ts";
 import type { LrmWork, Outcome } from "./step/index.ts";
-
-/**
- * The operations of the LRM on guests of this host. Each one resolves when its result has been checked. After a move,
- * the guest is gone from here.
- */
-export interface GuestOperations {
-  /** @param uid the start command's uid. @throws StartRefused if the guest may not start yet */
-  start(guest: string, uid: string, signal: AbortSignal, chosen?: ChosenData): Promise<void>;
-  stop(guest: string, options: { timeoutSeconds?: number }, signal: AbortSignal): Promise<void>;
-  /** Kills the guest, then makes a final sync to its reachable copies. */
-  handOver(guest: string, signal: AbortSignal): Promise<void>;
-  /** @returns a message for the result */
-  move(guest: string, target: string, mode: "live" | "restart", signal: AbortSignal): Promise<string | undefined>;
-}
 
 /** Transient problems (an object not seen yet, a lock) are retried for this long. Then the work has failed. */
 const TRY_FOR_MS = 30_000;

@@ -1,14 +1,9 @@
-import type { Clock } from "../../../lib/clock.ts";
 import { classify } from "../../../lib/errors.ts";
-import type { Logger } from "../../../lib/log.ts";
-import type { Host } from "../../host/index.ts";
+import type { NodeContext } from "../../context.ts";
 import { shutdownKind } from "./kind.ts";
 import { readShutdownAnswer, type ShutdownAnswer, writeShutdownRequest } from "./request.ts";
 
-export interface EndHostParts {
-  readonly host: Host;
-  readonly clock: Clock;
-  readonly log: Logger;
+export interface EndHostParts extends Pick<NodeContext, "host" | "clock" | "log"> {
   readonly guests: {
     /** All guests that may have a process on this host, under HA or not. Throws if that cannot be determined. */
     running(): Promise<readonly string[]>;

@@ -21,15 +21,17 @@ async function outcome({
   here = [] as string[],
 }) {
   const done: string[] = [];
-  const parts = {
+  const context = {
     host: { run: async (command: string, args: string[]) => done.push([command, ...args].join(" ")) },
     clock: { wallMs: () => Date.parse(NOW) + 3_000 },
     caches: { self: () => self, nodes: () => [self, other], readable: true },
-    corosync: { quorate: () => true, quorum: { state: "Running", votes: { total: votes, needed: 2 } } },
-    guests: { here: () => here },
     events: { event: ({ type, note }: { type: string; note: string }) => type === "Warning" && done.push(note) },
   };
-  const reboots = new Reboots(parts as never, "boot-n1");
+  const collaborators = {
+    corosync: { quorate: () => true, quorum: { state: "Running", votes: { total: votes, needed: 2 } } },
+    guests: { here: () => here },
+  };
+  const reboots = new Reboots(context as never, collaborators as never, "boot-n1");
   for (let pass = 0; pass < 3; pass += 1) await reboots.reconcile();
   return done.join("\n");
 }

@@ -1,14 +1,11 @@
 import { type ClusterNode, rebootRequestedAt, wantsMaintenance, whyQuorumNeeds } from "../../../crds/index.ts";
-import type { Clock } from "../../../lib/clock.ts";
 import { classify } from "../../../lib/errors.ts";
 import type { EventRecorder } from "../../../lib/kube/index.ts";
 import type { NodeCaches } from "../../caches.ts";
 import type { CorosyncObserver } from "../../cluster/corosync/index.ts";
-import type { Host } from "../../host/index.ts";
+import type { Collaborators, ContextOf, NodeContext } from "../../context.ts";
 
-export interface RebootParts {
-  readonly host: Host;
-  readonly clock: Clock;
+export interface RebootParts extends Pick<NodeContext, "host" | "clock"> {
   readonly caches: Pick<NodeCaches, "self" | "nodes" | "readable">;
   readonly corosync: Pick<CorosyncObserver, "quorum" | "quorate">;
   readonly guests: { here(): readonly string[] };
@@ -25,8 +22,8 @@ export class Reboots {
   /** The time of the request that was carried out or refused. */
   #answered: number | undefined;
 
-  constructor(parts: RebootParts, bootId: string) {
-    this.#parts = parts;
+  constructor(context: ContextOf<RebootParts>, collaborators: Collaborators<RebootParts>, bootId: string) {
+    this.#parts = { ...context, ...collaborators };
     this.#bootId = bootId;
   }
 

@@ -10,14 +10,14 @@ const ANSWER = "/run/quorate/shutdown/answer.json";
 
 function watch(host: FakeHost) {
   let requests = 0;
-  const made = new ShutdownWatch({
-    host,
-    clock: systemClock,
-    log: pino({ level: "silent" }),
-    onRequest: () => {
-      requests += 1;
+  const made = new ShutdownWatch(
+    { host, clock: systemClock, log: pino({ level: "silent" }) },
+    {
+      onRequest: () => {
+        requests += 1;
+      },
     },
-  });
+  );
   return { made, requests: () => requests };
 }
 const answer = async (host: FakeHost) => JSON.parse(String(await host.readFile(ANSWER)));

@@ -1,15 +1,10 @@
-import type { Clock } from "../../../lib/clock.ts";
-import type { Logger } from "../../../lib/log.ts";
-import type { Host } from "../../host/index.ts";
+import type { Collaborators, ContextOf, NodeContext } from "../../context.ts";
 import type { LrmView, ShutdownPolicy } from "../lrm/step/index.ts";
 import { hasShutdownEnded, installShutdownUnit, restartShutdownUnit } from "./install.ts";
 import { isStopping } from "./kind.ts";
 import { answerShutdown, readShutdownRequest, type ShutdownRequest } from "./request.ts";
 
-export interface ShutdownWatchOptions {
-  readonly host: Host;
-  readonly clock: Clock;
-  readonly log: Logger;
+export interface ShutdownWatchOptions extends Pick<NodeContext, "host" | "clock" | "log"> {
   /** Called when a shutdown begins, so that the agent reconciles at once. */
   readonly onRequest: () => void;
 }
@@ -29,8 +24,8 @@ export class ShutdownWatch {
   #beat = 0;
   #unitCheckedAt = Number.NEGATIVE_INFINITY;
 
-  constructor(options: ShutdownWatchOptions) {
-    this.#options = options;
+  constructor(context: ContextOf<ShutdownWatchOptions>, collaborators: Collaborators<ShutdownWatchOptions>) {
+    this.#options = { ...context, ...collaborators };
   }
 
   get requested(): boolean {

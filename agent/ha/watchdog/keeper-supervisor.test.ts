@@ -55,21 +55,20 @@ describe("the keeper of a node", () => {
   const key = { read: async () => undefined } as unknown as CorosyncKey;
   const corosync = { status: undefined, quorum: { state: "Stopped" } } as unknown as CorosyncObserver;
   const supervisor = (more: Partial<KeeperSupervisorOptions> = {}): KeeperSupervisor => {
-    const made = new KeeperSupervisor({
-      host,
-      clock,
-      log,
-      release: { folder: host.path("/dev"), version: "1", node: "bin/node", script: "s.mjs" },
-      caches,
-      corosync,
-      goesDown: () => false,
-      announce: async () => {
-        announced.push(made.longestTimeoutSeconds);
-        return allowed;
+    const made = new KeeperSupervisor(
+      { host, clock, log, caches },
+      {
+        release: { folder: host.path("/dev"), version: "1", node: "bin/node", script: "s.mjs" },
+        corosync,
+        goesDown: () => false,
+        announce: async () => {
+          announced.push(made.longestTimeoutSeconds);
+          return allowed;
+        },
+        onChange: () => {},
+        ...more,
       },
-      onChange: () => {},
-      ...more,
-    });
+    );
     return made;
   };
   const listen = async () => {
@@ -309,7 +308,10 @@ describe("the keeper of a node", () => {
       observed = here;
     };
     const guests = { observe, here: () => observed } as unknown as GuestWatch;
-    return { keeper, made: new Membership({ node: "n1", host, clock, log, caches, corosync, keeper, guests, key }) };
+    return {
+      keeper,
+      made: new Membership({ node: "n1", host, clock, log, caches }, { corosync, keeper, guests, key }),
+    };
   };
 
   it("is removed from a host that left the cluster, once its watchdog is closed", async () => {
@@ -432,15 +434,15 @@ it("notifies the keeper of a quorum override's end, and clears it only when coro
   const spec: Record<string, object | undefined> = { ha: {}, quorumOverride: { expirationTime } };
   const status = { observedGeneration: 2, config: { expectedVotes: 5, overrideRisk: { version: 7 } } };
   const running = { configVersion: 7 };
-  const supervisor = new KeeperSupervisor({
-    host: Object.assign(files, { keeper }),
-    clock: { elapsedMs: () => 0, wallMs: () => 20_000 },
-    caches: { cluster: () => ({ metadata: { generation: 2 }, spec, status }) },
-    corosync: { status: { running } },
-    log,
-    goesDown: () => false,
-    onChange: () => {},
-  } as unknown as KeeperSupervisorOptions);
+  const supervisor = new KeeperSupervisor(
+    {
+      host: Object.assign(files, { keeper }),
+      clock: { elapsedMs: () => 0, wallMs: () => 20_000 },
+      caches: { cluster: () => ({ metadata: { generation: 2 }, spec, status }) },
+      log,
+    } as never,
+    { corosync: { status: { running } }, goesDown: () => false, onChange: () => {} } as never,
+  );
   await supervisor.keep();
   await supervisor.keep();
   assert.deepEqual(limit, { expirationTime, endsAtMs: 40_500, neededVotes: 3 });

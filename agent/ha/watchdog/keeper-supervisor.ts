@@ -1,9 +1,7 @@
-import type { Clock } from "../../../lib/clock.ts";
 import { classify, QuorateError } from "../../../lib/errors.ts";
-import type { Logger } from "../../../lib/log.ts";
-import type { NodeCaches } from "../../caches.ts";
 import type { CorosyncObserver } from "../../cluster/corosync/index.ts";
-import type { Host, Release } from "../../host/index.ts";
+import type { Collaborators, ContextOf, NodeContext } from "../../context.ts";
+import type { Release } from "../../host/index.ts";
 import { CONFIG_PATH, KeeperClient, type KeeperStatus, questionLimitMs, SOCKET_PATH } from "../../keeper/index.ts";
 import { Recheck } from "../../runtime/index.ts";
 import { removeShutdownUnit } from "../shutdown/index.ts";
@@ -12,12 +10,8 @@ import { allowSleep, forbidSleep } from "./sleep-targets.ts";
 import { watchdogHolder } from "./watchdog-holder.ts";
 import { ensureWatchdogDevice } from "./watchdog-module.ts";
 
-export interface KeeperSupervisorOptions {
-  readonly host: Host;
-  readonly clock: Clock;
-  readonly log: Logger;
+export interface KeeperSupervisorOptions extends Pick<NodeContext, "host" | "clock" | "log" | "caches"> {
   readonly release: Release;
-  readonly caches: NodeCaches;
   readonly corosync: CorosyncObserver;
   /** Whether the host is shutting down, in which case the keeper is not installed or updated. */
   readonly goesDown: () => boolean;
@@ -70,10 +64,10 @@ export class KeeperSupervisor {
   #sleepForbidden: boolean | undefined;
   readonly #installed: Recheck;
 
-  constructor(options: KeeperSupervisorOptions) {
-    this.#options = options;
-    this.#installed = new Recheck(options.clock, INSTALLED_MS);
-    this.#client = new KeeperClient(options.host.keeper ?? options.host.path(SOCKET_PATH), {
+  constructor(context: ContextOf<KeeperSupervisorOptions>, collaborators: Collaborators<KeeperSupervisorOptions>) {
+    this.#options = { ...context, ...collaborators };
+    this.#installed = new Recheck(context.clock, INSTALLED_MS);
+    this.#client = new KeeperClient(context.host.keeper ?? context.host.path(SOCKET_PATH), {
       timeoutMs: 3_000,
       keeps: true,
     });

@@ -185,7 +185,7 @@ class History {
 
 function setsOn({ machine: { host }, storage }: TestNode): ConsistentSets {
   const snapshotMutex = (vmid: number) => SnapshotMutex.of(host, vmid);
-  return new ConsistentSets({ host, clock: systemClock, storage: () => storage, snapshotMutex });
+  return new ConsistentSets({ host, clock: systemClock }, { storage: () => storage, snapshotMutex });
 }
 
 /** @returns the path of the disk */

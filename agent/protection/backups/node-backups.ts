@@ -20,6 +20,7 @@ import {
   type WatchCache,
   WorkQueue,
 } from "../../../lib/kube/index.ts";
+import type { Collaborators, ContextOf } from "../../context.ts";
 import { KeyedMutex, patchStatus, watchOf } from "../../runtime/index.ts";
 import type { BackupChoice, VolumeOrder } from "../snapshots/index.ts";
 import { closeLeftSnapshots, releaseSnapshots, takeSnapshot, upload } from "./backup-work.ts";
@@ -67,14 +68,14 @@ export class NodeBackups {
   #signal: AbortSignal | undefined;
   #prepared: Promise<void> | undefined;
 
-  constructor(parts: BackupParts) {
+  constructor(context: ContextOf<BackupParts>, collaborators: Collaborators<BackupParts>) {
     const cache = <T extends KubeObject>(type: ResourceType<T>, selector = {}) =>
-      watchOf(parts, type, { onChange: () => this.#reconcile(), ...selector });
-    this.#parts = parts;
+      watchOf(context, type, { onChange: () => this.#reconcile(), ...selector });
+    this.#parts = { ...context, ...collaborators };
     this.#queue = new WorkQueue({
       name: "backups",
-      clock: parts.clock,
-      log: parts.log,
+      clock: context.clock,
+      log: context.log,
       concurrency: Infinity,
       transfersData: true,
       retry: { transient: BACKOFF, environment: BACKOFF, user: BACKOFF, bug: BACKOFF },

@@ -8,19 +8,19 @@ import {
   type Guest,
 } from "../../../crds/index.ts";
 import { rfc3339 } from "../../../lib/kube/index.ts";
+import type { NodeContext } from "../../context.ts";
 import { type Guests, guestDefinition } from "../../guests/drivers/index.ts";
 import { runReconciler, writeStatus } from "../../runtime/index.ts";
-import type { SnapshotParts } from "../snapshots/index.ts";
 
 const POLL_MS = 500;
 
-export interface DrillParts extends Pick<SnapshotParts, "caches" | "client" | "clock" | "log" | "namespace" | "node"> {
-  readonly drivers: Pick<Guests, "console">;
-}
-
 /** Sets a condition on a clone once the text appears. Clone names are unique, so no earlier drill's log can match. */
-export function watchDrills(parts: DrillParts, signal: AbortSignal): Promise<void> {
-  const { caches, clock, drivers, namespace, node } = parts;
+export function watchDrills(
+  context: NodeContext,
+  drivers: Pick<Guests, "console">,
+  signal: AbortSignal,
+): Promise<void> {
+  const { caches, clock, namespace, node } = context;
   const awaited = (guest: Guest) =>
     guest.status?.nodeName === node && guest.status.state === "Running" && !findCondition(guest, CONSOLE_PRINTED)
       ? guest.metadata.annotations?.[CONSOLE_TEXT_ANNOTATION]
@@ -41,8 +41,8 @@ export function watchDrills(parts: DrillParts, signal: AbortSignal): Promise<voi
       message: "the text has appeared",
     } as const;
     const conditions = [conditionOf(finding, [], guest.metadata.generation, rfc3339(clock.wallMs()))];
-    await writeStatus(parts, GUESTS, guest, { conditions }, { manager: "/drill" });
+    await writeStatus(context, GUESTS, guest, { conditions }, { manager: "/drill" });
     return undefined;
   };
-  return runReconciler(parts, { name: "drills", fingerprints, reconcile }, signal);
+  return runReconciler(context, { name: "drills", fingerprints, reconcile }, signal);
 }

@@ -84,7 +84,10 @@ describe("a moved volume", { skip: btrfsMissing() }, () => {
       stopped: { isAtRest: async () => true, whileStopped: (_guest, _holder, work) => work() },
     };
     running = new GuestSnapshots(parts).run(signal);
-    points = new RecoveryPoints({ ...parts, events: { event: () => {} }, news: () => passes });
+    points = new RecoveryPoints(
+      { ...parts, events: { event: () => {} } },
+      { hasNoRecoveryPoints: () => false, standbys: () => [], retainedMs: () => 0, news: () => passes },
+    );
     await site.write(0);
     atSnapshot = digest();
     await site.create(GUEST_SNAPSHOTS, "before", { spec: { guestName: "web" } });

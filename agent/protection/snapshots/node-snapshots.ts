@@ -1,10 +1,14 @@
+import type { Collaborators, ContextOf } from "../../context.ts";
 import { GuestSnapshots } from "./guest-snapshots.ts";
 import type { SnapshotParts } from "./parts.ts";
 import { GuestSources, type GuestSourcesOptions } from "./sources.ts";
 import { VolumeSources, type VolumeSourcesOptions } from "./volume-sources.ts";
 
+type Options = SnapshotParts & GuestSourcesOptions & VolumeSourcesOptions;
+
 /** Creates a node's reconcilers for GuestSnapshots, and for guests and volumes that have a `source`. */
-export function nodeSnapshots(options: SnapshotParts & GuestSourcesOptions & VolumeSourcesOptions) {
+export function nodeSnapshots(context: ContextOf<Options>, collaborators: Collaborators<Options>) {
+  const options = { ...context, ...collaborators };
   const sources = new GuestSources(options);
   const volumes = new VolumeSources(options);
   const snapshots = new GuestSnapshots(options);

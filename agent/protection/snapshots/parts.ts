@@ -1,13 +1,13 @@
 import type { Guest, ReplicationJob } from "../../../crds/index.ts";
+import type { NodeContext } from "../../context.ts";
 import type { Guests } from "../../guests/drivers/index.ts";
-import type { NodeAgentOptions } from "../../options.ts";
-import type { GuestLocks, Holder } from "../../runtime/index.ts";
+import type { Holder } from "../../runtime/index.ts";
 import type { Storages } from "../../storage/drivers/index.ts";
 import type { ConsistentSets } from "./sets.ts";
 
 /** The dependencies of the snapshot, restore and source reconcilers. */
 export interface SnapshotParts
-  extends Pick<NodeAgentOptions, "node" | "namespace" | "host" | "client" | "clock" | "log" | "random"> {
+  extends Pick<NodeContext, "node" | "namespace" | "host" | "client" | "clock" | "log" | "random" | "locks"> {
   readonly caches: {
     guest(name: string): Guest | undefined;
     guests(): readonly Guest[];
@@ -19,7 +19,6 @@ export interface SnapshotParts
   readonly storages: Pick<Storages, "of" | "localVolumes">;
   readonly sets: ConsistentSets;
   readonly drivers: Pick<Guests, "quiesce">;
-  readonly locks: GuestLocks;
   /** Replicates a stopped guest's disks, which would otherwise wait for the next scheduled run. Never throws. */
   readonly finalSync: (guest: Guest, signal: AbortSignal) => Promise<void>;
   /** See `StoppedGuests`. */

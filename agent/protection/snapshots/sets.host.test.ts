@@ -29,12 +29,10 @@ describe("a user's snapshot sets", anyStorage, () => {
   let lab: TwoNodes;
   const taken: { name: string; sums: string[] }[] = [];
   const setsOn = ({ machine: { host }, storage }: TestNode) =>
-    new ConsistentSets({
-      host,
-      clock: systemClock,
-      storage: () => storage,
-      snapshotMutex: (vmid) => SnapshotMutex.of(host, vmid),
-    });
+    new ConsistentSets(
+      { host, clock: systemClock },
+      { storage: () => storage, snapshotMutex: (vmid) => SnapshotMutex.of(host, vmid) },
+    );
   const sums = async (node: TestNode) => [await checksum(node, root), await checksum(node, data)];
   const run = (from: TestNode, to: TestNode, skipsUnchanged = false) =>
     replicate(

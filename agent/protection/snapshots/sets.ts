@@ -2,9 +2,8 @@
  * The snapshots of users, backups and mirrors. Replication sends them to every copy, and removes them there once the
  * guest's own disks lack them. It removes a user's snapshot only if the GuestSnapshot was deleted.
  */
-import type { Clock } from "../../../lib/clock.ts";
 import { classify, QuorateError } from "../../../lib/errors.ts";
-import type { Host } from "../../host/index.ts";
+import type { Collaborators, ContextOf, NodeContext } from "../../context.ts";
 import {
   ANY_NODE,
   type GuestVolume,
@@ -23,9 +22,7 @@ import {
 import { type SetOrder, type Taken, takeSet } from "./consistent-set.ts";
 import { journalFile, type RestoreJournal, readJournal, writeJournal } from "./restore-journal.ts";
 
-export interface ConsistentSetsOptions {
-  readonly host: Host;
-  readonly clock: Clock;
+export interface ConsistentSetsOptions extends Pick<NodeContext, "host" | "clock"> {
   readonly storage: (name: string) => StorageDriver | undefined;
   /** Returns the guest's snapshot mutex, which its replication runs also use. */
   readonly snapshotMutex: (vmid: number) => {
@@ -55,8 +52,8 @@ export class ConsistentSets {
   restores = 0;
   readonly #options: ConsistentSetsOptions;
 
-  constructor(options: ConsistentSetsOptions) {
-    this.#options = options;
+  constructor(context: ContextOf<ConsistentSetsOptions>, collaborators: Collaborators<ConsistentSetsOptions>) {
+    this.#options = { ...context, ...collaborators };
   }
 
   /** Takes and holds a snapshot of the guest's own disks. The caller has locked the guest against moves. */

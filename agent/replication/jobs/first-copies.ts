@@ -3,19 +3,15 @@
  * runs skip the volume meanwhile. Nothing writes to it, so the first regular run that includes it is short.
  */
 import { type Guest, pendingVolumes, type ReplicationJob } from "../../../crds/index.ts";
-import type { Clock } from "../../../lib/clock.ts";
 import { QuorateError } from "../../../lib/errors.ts";
 import { TaskRunner } from "../../../lib/kube/index.ts";
-import type { Logger } from "../../../lib/log.ts";
-import type { GuestLocks, TransferSlots } from "../../runtime/index.ts";
+import type { NodeContext } from "../../context.ts";
+import type { TransferSlots } from "../../runtime/index.ts";
 import type { GuestVolume } from "../../storage/drivers/index.ts";
 import { copyOnTarget, targetOf } from "./job-status.ts";
 import type { ReplicationResult } from "./request.ts";
 
-interface Options {
-  readonly clock: Clock;
-  readonly log: Logger;
-  readonly locks: GuestLocks;
+interface Options extends Pick<NodeContext, "clock" | "log" | "locks"> {
   readonly slots: TransferSlots;
 }
 

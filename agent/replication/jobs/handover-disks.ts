@@ -1,6 +1,5 @@
-import type { Clock } from "../../../lib/clock.ts";
 import { classify, QuorateError } from "../../../lib/errors.ts";
-import type { Logger } from "../../../lib/log.ts";
+import type { NodeContext } from "../../context.ts";
 import type { Host } from "../../host/index.ts";
 import { count, list, PATHS, record, StateFile, text } from "../../runtime/index.ts";
 import type { Storages, VolumeRef } from "../../storage/drivers/index.ts";
@@ -17,10 +16,7 @@ export interface HandoverRecord {
   readonly isBegun?: true;
 }
 
-interface Parts {
-  readonly host: Host;
-  readonly clock: Clock;
-  readonly log: Logger;
+interface Parts extends Pick<NodeContext, "host" | "clock" | "log"> {
   readonly storages: Pick<Storages, "of">;
 }
 

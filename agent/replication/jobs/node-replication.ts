@@ -9,14 +9,13 @@ import {
 } from "../../../crds/index.ts";
 import { QuorateError } from "../../../lib/errors.ts";
 import type { WatchCache } from "../../../lib/kube/index.ts";
-import type { NodeCaches } from "../../caches.ts";
 import { Identity } from "../../cluster/identity/index.ts";
+import type { Collaborators, ContextOf, NodeContext } from "../../context.ts";
 import { type Guests, type GuestWatch, guestDefinition, vmidOf } from "../../guests/drivers/index.ts";
 import type { Ledger } from "../../ha/ledger/index.ts";
-import type { NodeAgentOptions } from "../../options.ts";
 import type { ChannelHandler } from "../../peer/index.ts";
-import { type GuestLocks, type TransferSlots, watchOf } from "../../runtime/index.ts";
-import { jobVmid, type Storages } from "../../storage/drivers/index.ts";
+import { type TransferSlots, watchOf } from "../../runtime/index.ts";
+import { jobVmid } from "../../storage/drivers/index.ts";
 import { transferAddresses } from "./addresses.ts";
 import { Bandwidth } from "./bandwidth.ts";
 import { JobRunner } from "./job-runner.ts";
@@ -28,16 +27,12 @@ import { startTransferServer, TransferClient, type TransferPeer } from "./transf
 import type { Transport } from "./transport.ts";
 import { withoutPause } from "./without-pause.ts";
 
-export interface NodeReplicationOptions
-  extends Pick<NodeAgentOptions, "random" | "node" | "namespace" | "host" | "client" | "clock" | "log"> {
-  readonly caches: NodeCaches;
+export interface NodeReplicationOptions extends NodeContext {
   readonly ledger: Pick<Ledger, "knowsLaterRun">;
-  readonly storages: Storages;
   readonly drivers: Guests;
   readonly guests: GuestWatch;
   /** See `ReplicationParts.isAtRest`. */
   readonly isAtRest: (guest: Guest) => Promise<boolean>;
-  readonly locks: GuestLocks;
   readonly slots: TransferSlots;
   /** See `ServedVolumes.report`. */
   readonly report: () => Promise<void>;
@@ -79,7 +74,8 @@ export class NodeReplication {
   readonly #sparedUntil = new Map<string, number>();
   readonly #reception: Reception;
 
-  constructor(options: NodeReplicationOptions) {
+  constructor(context: ContextOf<NodeReplicationOptions>, collaborators: Collaborators<NodeReplicationOptions>) {
+    const options = { ...context, ...collaborators };
     const { client, host, clock, log, node, namespace, caches, storages } = options;
     this.#options = options;
     this.#transport = options.transport ?? {

@@ -1,9 +1,8 @@
-import type { NodeCaches } from "../../caches.ts";
+import type { NodeContext } from "../../context.ts";
 import type { Ledger } from "../../ha/ledger/index.ts";
-import type { NodeAgentOptions } from "../../options.ts";
 import { type ChannelHandler, DEFAULT_PORT, type TlsIdentity } from "../../peer/index.ts";
 import { KeyedMutex } from "../../runtime/index.ts";
-import type { Storages, VolumeRef } from "../../storage/drivers/index.ts";
+import type { VolumeRef } from "../../storage/drivers/index.ts";
 import type { Bandwidth } from "./bandwidth.ts";
 import type { ReverseReplication } from "./reverse-replication.ts";
 import { Admission, type TransferServer, type Verdict } from "./transfer/index.ts";
@@ -24,10 +23,8 @@ export interface MirroredGuests {
   abortReceives(vmid: number): Promise<void>;
 }
 
-interface ReceptionOptions extends Pick<NodeAgentOptions, "node" | "host" | "clock" | "log"> {
-  readonly caches: NodeCaches;
+interface ReceptionOptions extends Pick<NodeContext, "node" | "host" | "clock" | "log" | "caches" | "storages"> {
   readonly ledger: Pick<Ledger, "knowsLaterRun">;
-  readonly storages: Storages;
   readonly transport: Transport;
   readonly bandwidth: Bandwidth;
   readonly reverseReplication: ReverseReplication;

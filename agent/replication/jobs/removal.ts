@@ -1,10 +1,9 @@
 import { isDeepStrictEqual } from "node:util";
 import { type Cluster, findCondition, type Guest, hadMoves, type ReplicationJob } from "../../../crds/index.ts";
-import type { Clock } from "../../../lib/clock.ts";
 import { classify, QuorateError } from "../../../lib/errors.ts";
 import { rfc3339 } from "../../../lib/kube/index.ts";
-import type { Logger } from "../../../lib/log.ts";
-import { type GuestLock, type GuestLocks, MIGRATION, type TransferSlots } from "../../runtime/index.ts";
+import type { NodeContext } from "../../context.ts";
+import { type GuestLock, MIGRATION, type TransferSlots } from "../../runtime/index.ts";
 import {
   type GuestVolume,
   inspectVolumes,
@@ -35,11 +34,7 @@ const REMOVE_AGAIN_MS = 30_000;
 /** A removal that waits for the guest's lock blocks new runs, so it waits only briefly. */
 const LOCK_WITHIN_MS = 5_000;
 
-export interface RemovalOptions {
-  readonly node: string;
-  readonly namespace: string;
-  readonly clock: Clock;
-  readonly log: Logger;
+export interface RemovalOptions extends Pick<NodeContext, "node" | "namespace" | "clock" | "log" | "locks"> {
   readonly jobs: () => readonly ReplicationJob[];
   readonly guest: (name: string) => Guest | undefined;
   readonly cluster: () => Cluster | undefined;
@@ -49,7 +44,6 @@ export interface RemovalOptions {
   readonly volumes: (guest: Guest) => readonly GuestVolume[];
   readonly storage: (name: string) => StorageDriver | undefined;
   readonly parts: (target: string, guest: Guest) => Promise<{ readonly target: ReplicationTarget }>;
-  readonly locks: GuestLocks;
   readonly slots: TransferSlots;
 }
 

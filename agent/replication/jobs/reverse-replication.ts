@@ -1,10 +1,8 @@
 import { basename } from "node:path";
 import type { Guest } from "../../../crds/index.ts";
-import type { Clock } from "../../../lib/clock.ts";
 import { classify } from "../../../lib/errors.ts";
 import { rfc3339 } from "../../../lib/kube/index.ts";
-import type { Logger } from "../../../lib/log.ts";
-import type { Host } from "../../host/index.ts";
+import type { NodeContext } from "../../context.ts";
 import { KeyedMutex } from "../../runtime/index.ts";
 import {
   isUserId,
@@ -41,10 +39,7 @@ interface Pending extends Expected {
   lastRun: number;
 }
 
-interface RunsBackOptions {
-  readonly host: Host;
-  readonly clock: Clock;
-  readonly log: Logger;
+interface RunsBackOptions extends Pick<NodeContext, "host" | "clock" | "log"> {
   readonly storages: Pick<Storages, "of">;
   readonly guest: (name: string) => Guest | undefined;
   /** Lists the on-disk names of the recovery points with `expiry: Never`. */

@@ -14,6 +14,7 @@ import {
 import { QuorateError } from "../../../lib/errors.ts";
 import type { WatchCache } from "../../../lib/kube/index.ts";
 import { withoutRevoked } from "../../../lib/trust-roots.ts";
+import type { Collaborators, ContextOf } from "../../context.ts";
 import { StartRefused } from "../../guests/drivers/index.ts";
 import type { TlsIdentity } from "../../peer/index.ts";
 import { loop, watchOf } from "../../runtime/index.ts";
@@ -54,7 +55,8 @@ export class NodeMirrors {
   #mayAct = () => false;
   #isWoken = false;
 
-  constructor(options: MirrorOptions, network?: PeerNetwork) {
+  constructor(context: ContextOf<MirrorOptions>, collaborators: Collaborators<MirrorOptions>, network?: PeerNetwork) {
+    const options = { ...context, ...collaborators };
     const { namespace, caches, replication } = options;
     const log = options.log.child({ part: "mirrors" });
     const wake = () => this.#wake();

@@ -1,20 +1,19 @@
 import type { ClusterPeer, Guest, GuestMirror } from "../../../crds/index.ts";
 import type { NodeCaches } from "../../caches.ts";
+import type { NodeContext } from "../../context.ts";
 import type { Guests } from "../../guests/drivers/index.ts";
 import type { Ledger } from "../../ha/ledger/index.ts";
-import type { NodeAgentOptions } from "../../options.ts";
-import type { GuestLocks, TransferSlots } from "../../runtime/index.ts";
+import type { TransferSlots } from "../../runtime/index.ts";
 import type { Storages } from "../../storage/drivers/index.ts";
 import type { NodeReplication } from "../jobs/index.ts";
 
 export interface MirrorOptions
-  extends Pick<NodeAgentOptions, "node" | "namespace" | "host" | "client" | "clock" | "log" | "random"> {
+  extends Pick<NodeContext, "node" | "namespace" | "host" | "client" | "clock" | "log" | "random" | "locks"> {
   readonly caches: Pick<NodeCaches, "claimant" | "cluster" | "continues" | "guest" | "guests" | "self" | "subscribe">;
   readonly ledger: Pick<Ledger, "withoutSpentReleases">;
   readonly storages: Pick<Storages, "of" | "localVolumes" | "replicatedVolumes">;
   readonly drivers: Pick<Guests, "stop">;
   readonly replication: NodeReplication;
-  readonly locks: GuestLocks;
   readonly shutdown: { readonly requested: boolean };
   readonly slots: TransferSlots;
   /** Whether the guest has no process here, and is not being started. */

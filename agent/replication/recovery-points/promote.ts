@@ -1,11 +1,11 @@
 import { GUESTS, type Guest, HA_RESOURCES, implicitResource, nodeOfDisk } from "../../../crds/index.ts";
 import { QuorateError } from "../../../lib/errors.ts";
+import type { NodeContext } from "../../context.ts";
 import type { StoppedGuests } from "../../guests/owner/index.ts";
-import type { NodeAgentOptions } from "../../options.ts";
 import type { Storages } from "../../storage/drivers/index.ts";
 import { type Point, storageOfVolume } from "./point.ts";
 
-export interface PromoteParts extends Pick<NodeAgentOptions, "node" | "namespace" | "client" | "clock"> {
+export interface PromoteParts extends Pick<NodeContext, "node" | "namespace" | "client" | "clock"> {
   readonly storages: Pick<Storages, "of">;
   readonly stopped: Pick<StoppedGuests, "whileStopped">;
   /** Runs the final sync to the copies and the peer site. Never throws. */

@@ -85,30 +85,37 @@ describe("RecoveryPoints", { skip: whyNoControlPlane() ?? btrfsMissing() }, () =
     const self = await admin.get(CLUSTER_NODES, { namespace, name: "n1" });
     storage = openStorage(machine.host, { name: "tank", type: "Btrfs", path: "/run/tank" });
     ({ path: disk } = await storage.ensureVolume(root, { sizeBytes: 2 ** 21, guest: guests[0]?.metadata.uid ?? "" }));
-    points = new RecoveryPoints({
-      node: "n1",
-      namespace,
-      clock,
-      host: machine.host,
-      log: pino({ level: "warn" }),
-      news: () => "",
-      client: await agentClient(controlPlane, namespace, "n1"),
-      events: { event: (input) => void told.push(input.reason) },
-      caches: {
-        cluster: () => cluster,
-        self: () => self,
-        guests: () => guests,
-        jobs: () => [],
-        continues: () => true,
-        readable: true,
+    points = new RecoveryPoints(
+      {
+        node: "n1",
+        namespace,
+        clock,
+        host: machine.host,
+        log: pino({ level: "warn" }),
+        client: await agentClient(controlPlane, namespace, "n1"),
+        events: { event: (input) => void told.push(input.reason) },
+        caches: {
+          cluster: () => cluster,
+          self: () => self,
+          guests: () => guests,
+          jobs: () => [],
+          continues: () => true,
+          readable: true,
+        },
+        storages: { of: () => storage },
       },
-      storages: { of: () => storage },
-      finalSync: async () => void sent.push(await read(disk)),
-      stopped: {
-        whileStopped: (_guest, _name, work) =>
-          runs ? Promise.reject(new QuorateError("NotStopped", "it runs")) : work(),
+      {
+        hasNoRecoveryPoints: () => false,
+        standbys: () => [],
+        retainedMs: () => 0,
+        news: () => "",
+        finalSync: async () => void sent.push(await read(disk)),
+        stopped: {
+          whileStopped: (_guest, _name, work) =>
+            runs ? Promise.reject(new QuorateError("NotStopped", "it runs")) : work(),
+        },
       },
-    });
+    );
   });
   after(async () => {
     await points?.close();

@@ -17,9 +17,8 @@ import {
   remove,
   type WatchCache,
 } from "../../../lib/kube/index.ts";
-import type { Logger } from "../../../lib/log.ts";
 import type { NodeCaches } from "../../caches.ts";
-import type { Host } from "../../host/index.ts";
+import type { Collaborators, ContextOf, NodeContext } from "../../context.ts";
 import { PATHS, Recheck, watchOf, writeStatus } from "../../runtime/index.ts";
 import { compare } from "./compare.ts";
 import { type Excess, endByAge, inExcess, NOTICE_MS } from "./expiry.ts";
@@ -40,19 +39,17 @@ import {
 } from "./point.ts";
 import { type PromoteParts, promote } from "./promote.ts";
 
-export interface RecoveryPointsOptions extends PromoteParts {
-  readonly host: Host;
-  readonly log: Logger;
+export interface RecoveryPointsOptions extends PromoteParts, Pick<NodeContext, "host" | "log"> {
   readonly events: Pick<EventRecorder, "event">;
   readonly caches: Pick<NodeCaches, "cluster" | "continues" | "guests" | "jobs" | "readable" | "self">;
   /** Returns a value that changes whenever a recovery point may have been created. */
   readonly news: () => unknown;
   /** Whether a storage is known to have no recovery points, so that the periodic check can skip it. */
-  readonly hasNoRecoveryPoints?: (storage: string) => boolean;
+  readonly hasNoRecoveryPoints: (storage: string) => boolean;
   /** The guest uids on the volumes of this site's standby copies. Default: none. */
-  readonly standbys?: () => readonly string[];
+  readonly standbys: () => readonly string[];
   /** The minimum retention of a mirrored guest's recovery points. Default: 0. */
-  readonly retainedMs?: (vmid: number) => number;
+  readonly retainedMs: (vmid: number) => number;
 }
 
 const EVERY_MS = 600_000;
@@ -84,10 +81,10 @@ export class RecoveryPoints {
   #checked: string | undefined;
   #retryAt = Number.POSITIVE_INFINITY;
 
-  constructor(options: RecoveryPointsOptions) {
-    this.#options = options;
-    this.#again = new Recheck(options.clock, EVERY_MS);
-    this.#watched = watchOf(options, RECOVERY_POINTS);
+  constructor(context: ContextOf<RecoveryPointsOptions>, collaborators: Collaborators<RecoveryPointsOptions>) {
+    this.#options = { ...context, ...collaborators };
+    this.#again = new Recheck(context.clock, EVERY_MS);
+    this.#watched = watchOf(context, RECOVERY_POINTS);
   }
 
   /**
@@ -108,7 +105,7 @@ export class RecoveryPoints {
       spec.storages,
       spec.recoveryPoints,
       news(),
-      this.#options.standbys?.(),
+      this.#options.standbys(),
     ]);
     if (!caches.readable || (!this.#again.isDue(what) && clock.elapsedMs() < this.#retryAt)) return;
     const isIdle = what === this.#checked && requests.length + asked.length === 0;
@@ -118,7 +115,7 @@ export class RecoveryPoints {
     for (const { name } of spec.storages ?? []) {
       try {
         const storage = storages.of(name);
-        if (storage?.recoveryPoints === undefined || (isIdle && this.#options.hasNoRecoveryPoints?.(name))) continue;
+        if (storage?.recoveryPoints === undefined || (isIdle && this.#options.hasNoRecoveryPoints(name))) continue;
         for (const inspection of asked) await showCopies(storage as DriverWithRecoveryPoints, inspection);
         await this.#reconcileStorage(storage as DriverWithRecoveryPoints, self, spec.recoveryPoints, signal);
       } catch (error) {
@@ -178,8 +175,8 @@ export class RecoveryPoints {
       if (!isPinned) await host.removeFile(pinOf(found));
       else if (!wasPinned) await host.writeFileAtomic(pinOf(found), "", { mode: 0o600 });
       const hasVolume = volumes.some(({ id }) => isDeepStrictEqual(id, stored.volume)) || (await this.#hasMoved(found));
-      const isOfStandby = this.#options.standbys?.().includes(stored.guest ?? "") === true;
-      const retainedMs = this.#options.retainedMs?.(stored.volume.vmid) ?? 0;
+      const isOfStandby = this.#options.standbys().includes(stored.guest ?? "");
+      const retainedMs = this.#options.retainedMs(stored.volume.vmid);
       const isRetained = retainedMs > 0 && this.#options.clock.wallMs() < stored.keptAt + retainedMs;
       const readerName = this.#readers().get(object.metadata.name);
       points.push({ ...found, object, isPinned, hasVolume, isOfStandby, isRetained, readerName });

@@ -1,7 +1,7 @@
 /** The target's persistent state for its clones, and how its DiskInventory reports them. */
 import { type DiskReport, type Guest, syncInForce } from "../../../crds/index.ts";
 import { rfc3339 } from "../../../lib/kube/index.ts";
-import type { NodeAgentOptions } from "../../options.ts";
+import type { NodeContext } from "../../context.ts";
 import { boolean, list, number, PATHS, record, StateFile, text } from "../../runtime/index.ts";
 import {
   type JobId,
@@ -92,11 +92,11 @@ export function unconfirmedStamp({ askedWallMs, doubt }: SyncCopy, newest: Stamp
 export class SyncCopies {
   /** By guest: when a promotion last lacked space, on the clock's elapsedMs. No guest can start from those copies. */
   readonly noSpaceAt = new Map<string, number>();
-  readonly #options: Pick<NodeAgentOptions, "host" | "namespace">;
+  readonly #options: Pick<NodeContext, "host" | "namespace">;
   #all = new Map<string, SyncCopy>();
   #loaded: Promise<void> | undefined;
 
-  constructor(options: Pick<NodeAgentOptions, "host" | "namespace">) {
+  constructor(options: Pick<NodeContext, "host" | "namespace">) {
     this.#options = options;
   }
 

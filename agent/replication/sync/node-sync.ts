@@ -1,6 +1,7 @@
 import { syncInForce } from "../../../crds/index.ts";
 import { classify, QuorateError } from "../../../lib/errors.ts";
 import { ConflictError } from "../../../lib/kube/index.ts";
+import type { Collaborators, ContextOf } from "../../context.ts";
 import type { VolumeRef } from "../../storage/drivers/index.ts";
 import { READ_EVERY_MS, type SyncCopy } from "./copies.ts";
 import { hostMechanics } from "./host-mechanics.ts";
@@ -26,7 +27,8 @@ export class NodeSync {
   #knowsSessions = false;
   #hasNews = true;
 
-  constructor(parts: SyncParts, mechanicsOf = hostMechanics) {
+  constructor(context: ContextOf<SyncParts>, collaborators: Collaborators<SyncParts>, mechanicsOf = hostMechanics) {
+    const parts = { ...context, ...collaborators };
     this.#parts = parts;
     this.#mechanics = mechanicsOf(parts);
     this.#target = new Target(parts, this.#mechanics.target);

@@ -1,22 +1,17 @@
 import { type Guest, pendingVolumes, stateVolumes, syncJobOf } from "../../../crds/index.ts";
-import type { NodeCaches } from "../../caches.ts";
 import type { CorosyncObserver } from "../../cluster/corosync/index.ts";
+import type { NodeContext } from "../../context.ts";
 import type { Guests, GuestWatch } from "../../guests/drivers/index.ts";
-import type { NodeAgentOptions } from "../../options.ts";
-import type { GuestLocks } from "../../runtime/index.ts";
-import type { GuestVolume, Storages } from "../../storage/drivers/index.ts";
+import type { GuestVolume } from "../../storage/drivers/index.ts";
 import { copyOnTarget, type NodeReplication } from "../jobs/index.ts";
 import type { SyncCopies } from "./copies.ts";
 import type { Session, SyncExport, SyncSource, SyncTarget } from "./mechanics/index.ts";
 
-export interface SyncParts extends Pick<NodeAgentOptions, "node" | "namespace" | "host" | "client" | "clock" | "log"> {
-  readonly caches: NodeCaches;
+export interface SyncParts extends NodeContext {
   readonly corosync: Pick<CorosyncObserver, "quorate" | "quorum" | "quorumAgeMs">;
   readonly drivers: Guests;
   readonly guests: GuestWatch;
-  readonly locks: GuestLocks;
   readonly replication: NodeReplication;
-  readonly storages: Storages;
   readonly syncCopies: SyncCopies;
   /** Writes the DiskInventory. */
   readonly report: () => Promise<void>;

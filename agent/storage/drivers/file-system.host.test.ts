@@ -186,12 +186,10 @@ describe("a replicated file system", anyStorage, () => {
     return succeeded(await replicate({ ...request, source: from.name, target: to.name }, lab.parts(from, to)));
   };
   const setsOn = ({ machine: { host }, storage }: TestNode) =>
-    new ConsistentSets({
-      host,
-      clock: systemClock,
-      storage: () => storage,
-      snapshotMutex: (vmid) => SnapshotMutex.of(host, vmid),
-    });
+    new ConsistentSets(
+      { host, clock: systemClock },
+      { storage: () => storage, snapshotMutex: (vmid) => SnapshotMutex.of(host, vmid) },
+    );
   const newest = async (node: TestNode) => (await node.storage.inspect([volume]))[0]?.versions.at(-1) ?? assert.fail();
   const CHANGES = `rm bin/sudo etc/link; mv srv/data srv/moved; cp --reflink=auto srv/moved etc/c..d; ln -s ../srv etc/link
     mknod dev/zero c 1 5; chown 100007 bin/ping; echo new >new; ln -f etc/a..b srv/sparse`;

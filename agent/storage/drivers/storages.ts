@@ -21,7 +21,7 @@ export interface StoragesOptions {
   readonly cluster: () => Cluster | undefined;
   readonly interruptReaders?: InterruptReaders;
   /** Replaces the built-in storage drivers. */
-  readonly drivers?: Readonly<Record<string, OpenStorage>>;
+  readonly drivers?: Readonly<Record<string, OpenStorage>> | undefined;
 }
 
 /** Provides the drivers for the Cluster's storages that are configured on this node. */

@@ -16,22 +16,17 @@ import {
 } from "../../../crds/index.ts";
 import { classify, QuorateError } from "../../../lib/errors.ts";
 import { gauge, rfc3339, type WatchCache } from "../../../lib/kube/index.ts";
-import type { NodeCaches } from "../../caches.ts";
-import type { NodeAgentOptions } from "../../options.ts";
+import type { Collaborators, ContextOf, NodeContext } from "../../context.ts";
 import { readHandover } from "../../replication/jobs/index.ts";
 import type { SyncCopies } from "../../replication/sync/index.ts";
-import { type GuestLocks, KeyedMutex, watchOf, writeStatus } from "../../runtime/index.ts";
-import type { StorageChange, Storages } from "../drivers/index.ts";
+import { KeyedMutex, watchOf, writeStatus } from "../../runtime/index.ts";
+import type { StorageChange } from "../drivers/index.ts";
 import { diskReports, missingDisks, withHandover } from "./disk-reports.ts";
 import { removeDisks } from "./removal.ts";
 import { StorageObserver } from "./storage-observer.ts";
 
-export interface InventoryOptions
-  extends Pick<NodeAgentOptions, "node" | "namespace" | "host" | "client" | "clock" | "log" | "random"> {
-  readonly caches: NodeCaches;
-  readonly storages: Storages;
-  readonly locks: GuestLocks;
-  readonly syncCopies?: Pick<SyncCopies, "shownIn">;
+export interface InventoryOptions extends NodeContext {
+  readonly syncCopies: Pick<SyncCopies, "shownIn">;
   /** The number of other members in this host's corosync membership. */
   readonly members: () => number;
   /** Whether a guest with this vmid may have a process or synchronous clones on this host. */
@@ -71,11 +66,11 @@ export class Inventory {
   #restoredAt: string | undefined;
   #disks: readonly DiskReport[] = [];
 
-  constructor(options: InventoryOptions) {
-    const { node, storages } = options;
-    this.#options = options;
+  constructor(context: ContextOf<InventoryOptions>, collaborators: Collaborators<InventoryOptions>) {
+    const { node, storages } = context;
+    this.#options = { ...context, ...collaborators };
     const fieldSelector = `metadata.name=${node}`;
-    this.#object = watchOf(options, DISK_INVENTORIES, { name: "agent-inventory", fieldSelector });
+    this.#object = watchOf(context, DISK_INVENTORIES, { name: "agent-inventory", fieldSelector });
     storages.onChange((change) => this.#changed(change));
   }
 
@@ -253,7 +248,7 @@ export class Inventory {
     for (const [vmid, all] of Map.groupBy(held, ({ state }) => state.id.vmid)) {
       const guest = byVmid.get(vmid);
       const plain = diskReports(all, guest, guest && this.#options.locks.isHeld(guest.metadata.name, "Standby"));
-      const reports = (guest && (await this.#options.syncCopies?.shownIn(plain, guest))) ?? plain;
+      const reports = (guest && (await this.#options.syncCopies.shownIn(plain, guest))) ?? plain;
       const hasRecoveryPoint = recoveryPoints.some((point) => point.vmid === vmid);
       // Ignore a damaged handover record here. Starting the guest reports it.
       const handover = hasRecoveryPoint

@@ -1,13 +1,10 @@
 /** Destroys the guest data that an administrator has listed in `DiskInventory.spec.remove`. */
 import type { DiskRemoval, DiskReport } from "../../../crds/index.ts";
-import type { Logger } from "../../../lib/log.ts";
 import type { NodeCaches } from "../../caches.ts";
-import type { Storages } from "../drivers/index.ts";
+import type { NodeContext } from "../../context.ts";
 
-interface RemovalParts {
+interface RemovalParts extends Pick<NodeContext, "log" | "storages"> {
   readonly caches: Pick<NodeCaches, "guests" | "readable">;
-  readonly storages: Storages;
-  readonly log: Logger;
   /** Whether a guest with this vmid may have a process or synchronous clones on this host. */
   readonly isInUse: (vmid: number) => Promise<boolean>;
   /** Removes the host's records of the guest, so that its name can be used again. */

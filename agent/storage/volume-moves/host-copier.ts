@@ -1,5 +1,6 @@
 import type { Clock } from "../../../lib/clock.ts";
 import { classify, NO_SPACE, QuorateError } from "../../../lib/errors.ts";
+import type { NodeContext } from "../../context.ts";
 import { type Disk, diskAt } from "../../guests/drivers/index.ts";
 import { flushDisk, type Host, writeDifferences } from "../../host/index.ts";
 import {
@@ -22,9 +23,7 @@ const READER = "move";
 const SECTOR_BYTES = 512;
 const [DESTROY_TRIES, DESTROY_PAUSE_MS] = [10, 500];
 
-interface CopierParts {
-  readonly host: Host;
-  readonly clock: Clock;
+interface CopierParts extends Pick<NodeContext, "host" | "clock"> {
   readonly storages: Pick<Storages, "of">;
 }
 

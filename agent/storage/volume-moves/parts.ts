@@ -1,16 +1,17 @@
 import type { Guest } from "../../../crds/index.ts";
 import { QuorateError } from "../../../lib/errors.ts";
 import type { NodeCaches } from "../../caches.ts";
+import type { NodeContext } from "../../context.ts";
 import type { GuestRecords, Guests, GuestWatch } from "../../guests/drivers/index.ts";
-import type { NodeAgentOptions } from "../../options.ts";
 import type { NodeReplication } from "../../replication/jobs/index.ts";
-import type { GuestLocks, TransferSlots } from "../../runtime/index.ts";
+import type { TransferSlots } from "../../runtime/index.ts";
 import type { StorageDriver, Storages, VolumeRef } from "../drivers/index.ts";
 import type { Inventory } from "../inventory/index.ts";
 import type { DiskCopier } from "./disk-copier.ts";
 import type { MoveReports } from "./reports.ts";
 
-export interface MoveParts extends Pick<NodeAgentOptions, "node" | "namespace" | "host" | "client" | "clock" | "log"> {
+export interface MoveParts
+  extends Pick<NodeContext, "node" | "namespace" | "host" | "client" | "clock" | "log" | "locks"> {
   readonly caches: Pick<
     NodeCaches,
     "cluster" | "continues" | "guest" | "guests" | "jobs" | "nodes" | "readable" | "record"
@@ -20,7 +21,6 @@ export interface MoveParts extends Pick<NodeAgentOptions, "node" | "namespace" |
   readonly guests: Pick<GuestWatch, "latest" | "reportNow" | "running">;
   readonly memory: GuestRecords;
   readonly inventory: Pick<Inventory, "disksOf">;
-  readonly locks: GuestLocks;
   readonly slots: TransferSlots;
   readonly replication: Pick<NodeReplication, "sendMoved">;
   readonly copier: DiskCopier;

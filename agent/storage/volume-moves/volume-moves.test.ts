@@ -14,7 +14,7 @@ test("a damaged journal holds only its guest, until the file is removed", async 
   const locks = new GuestLocks(clock);
   const caches = { guest: (name) => ({ metadata: { name }, status: { nodeName: "n1" } }) };
   const moveReports = new MoveReports(clock);
-  const moves = new VolumeMoves({ host, namespace: "ns", node: "n1", clock, locks, caches, moveReports });
+  const moves = new VolumeMoves({ host, namespace: "ns", node: "n1", clock, locks, caches }, { moveReports });
   const whyNoStart = (guest) => locks.whyBusy(guest, { operation: "Start" });
   await moves.begin();
   assert.match(whyNoStart("web1"), /ns.web1.json is damaged.*then remove the file/);

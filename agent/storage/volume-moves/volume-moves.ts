@@ -2,6 +2,7 @@ import { isDeepStrictEqual } from "node:util";
 import { findCondition, type Guest, STORE_WENT_BACK, volumeMoves } from "../../../crds/index.ts";
 import { classify, QuorateError } from "../../../lib/errors.ts";
 import { TaskRunner } from "../../../lib/kube/index.ts";
+import type { Collaborators, ContextOf } from "../../context.ts";
 import { guestDefinition } from "../../guests/drivers/index.ts";
 import { runsHere } from "../../guests/owner/index.ts";
 import type { GuestLock } from "../../runtime/index.ts";
@@ -31,14 +32,14 @@ export class VolumeMoves {
   readonly #attempts = new Map<string, Attempt>();
   #begun: Promise<void> | undefined;
 
-  constructor(parts: MoveParts) {
-    const { host, namespace, node, clock, caches, locks, log } = parts;
+  constructor(context: ContextOf<MoveParts>, collaborators: Collaborators<MoveParts>) {
+    const { host, namespace, node, clock, caches, locks, log } = context;
     const onEnd = (guest: string, { error, abort }: { error?: Error; abort: AbortController }) => {
       if (error !== undefined && !abort.signal.aborted) log.warn({ guest }, `storage move: ${error.message}`);
       locks.refresh();
     };
     const backoff = ({ reason }: { reason: string }) => (CHEAP.includes(reason) ? OTHERWISE : AFTER_COPY);
-    this.#parts = parts;
+    this.#parts = { ...context, ...collaborators };
     this.#journals = new Journals(host, namespace);
     const onMoveEnd: typeof onEnd = (guest, task) => {
       // A machine that ends right after the switch keeps its old disks, so the same move may be due again.

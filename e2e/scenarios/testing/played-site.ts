@@ -6,11 +6,13 @@ import { randomUUID } from "node:crypto";
 import { once } from "node:events";
 import { type AddressInfo, connect, createServer, type Socket } from "node:net";
 import { NodeCaches } from "../../../agent/caches.ts";
+import { guestParts } from "../../../agent/guest-parts.ts";
 import type { GuestProcess, Suspects } from "../../../agent/guests/drivers/driver.ts";
 import { FakeDriver } from "../../../agent/guests/drivers/testing/fake-driver.ts";
 import { Ledger } from "../../../agent/ha/ledger/index.ts";
-import { NodeAgent } from "../../../agent/node-agent.ts";
-import { guestParts, type HostParts, type NodeParts, type PartsOptions } from "../../../agent/node-parts.ts";
+import { type HostParts, type LrmHooks, nodeContext } from "../../../agent/host-parts.ts";
+import { NodeAgent, type NodeAgentOptions } from "../../../agent/node-agent.ts";
+import type { NodeParts } from "../../../agent/node-parts.ts";
 import type { StorageDriver } from "../../../agent/storage/drivers/index.ts";
 import type { StorageHost } from "../../../agent/storage/drivers/testing/index.ts";
 import { openStorage } from "../../../agent/storage/drivers/testing/open-storage.ts";
@@ -32,14 +34,7 @@ import {
   MIRROR_PORT,
 } from "../../../crds/index.ts";
 import { systemClock as clock } from "../../../lib/clock.ts";
-import {
-  CONFIG_MAPS,
-  EventRecorder,
-  type KubeApi,
-  KubeClient,
-  type KubeObject,
-  type ResourceType,
-} from "../../../lib/kube/index.ts";
+import { CONFIG_MAPS, type KubeApi, KubeClient, type KubeObject, type ResourceType } from "../../../lib/kube/index.ts";
 import type { ControlPlane } from "../../../lib/kube/testing/control-plane/index.ts";
 import { processLog } from "../../../lib/log.ts";
 import { waitFor } from "../../lab/index.ts";
@@ -123,7 +118,7 @@ export class PlayedHost {
       release: { folder: "/nowhere", version: "test", node: "node", script: "main.js" },
     };
     const end = new AbortController();
-    this.#agent = { end, done: new NodeAgent(options, (given) => this.#parts(given)).run(end.signal) };
+    this.#agent = { end, done: new NodeAgent(options, (...args) => this.#parts(...args)).run(end.signal) };
     await until(`${this.name} to receive`, async () => {
       const socket = connect({ host: this.address, port: TRANSFER_PORT });
       return once(socket, "connect").then(() => socket.destroy());
@@ -142,17 +137,17 @@ export class PlayedHost {
     return (await this.machine.host.run("sh", ["-ec", line], { timeoutMs: 120_000 })).stdout.trim();
   }
 
-  #parts(options: PartsOptions): NodeParts {
-    const { client, log, node, onChange } = options;
+  #parts(options: NodeAgentOptions, lrm: LrmHooks): NodeParts {
+    const { node } = options;
+    const { onChange } = lrm;
     const caches = Object.assign(new LoopbackCaches(options, onChange, onChange), { prefix: this.#site.prefix });
     const idOf = (name: string) => caches.node(name)?.status?.nodeId ?? 0;
     const members = () => this.#site.hosts.filter(({ isOn }) => isOn).map(({ name }) => idOf(name));
     const ring = () => ({ ringId: `1.${members().join("")}`, quorate: true, nodeId: idOf(node) });
     const idle = { observe: nothing, reconcile: nothing, check: nothing, follow: nothing, close: () => {} };
+    const context = nodeContext(options, caches);
     const host = {
-      caches,
-      ledger: new Ledger({ ...options, caches }),
-      events: new EventRecorder({ client, controller: "quorate.dev/agent", instance: node, clock, log }),
+      ledger: new Ledger(context),
       corosync: {
         start: () => {},
         stop: nothing,
@@ -166,25 +161,19 @@ export class PlayedHost {
       shutdown: { ...idle, begun: new AbortController().signal, keepUnit: nothing, view: () => ({}) },
       reset: { read: nothing },
       qdevice: idle,
+    } as unknown as HostParts;
+    const cluster = {
       membership: idle,
       fencing: idle,
       prechecks: idle,
       report: { write: nothing, setLrmState: () => {} },
     };
-    const { consoles: _, ...guests } = guestParts(
-      { ...options, guestDrivers: [this.guests, this.containers] },
-      host as unknown as HostParts,
-    );
+    const substitutes = { guestDrivers: [this.guests, this.containers] };
+    const { consoles: _, ...shipped } = guestParts({ context, options, lrm, host, substitutes });
     // Stub the parts that would inspect this machine.
     const blind = { machines: idle, media: idle, sleep: idle, health: { check: nothing }, load: { measure: nothing } };
-    return {
-      ...host,
-      ...guests,
-      ...blind,
-      history: undefined,
-      sync: undefined,
-      trials: undefined,
-    } as unknown as NodeParts;
+    const guest = { ...shipped, ...blind, history: undefined, sync: undefined, trials: undefined };
+    return { context, host, guest, cluster } as unknown as NodeParts;
   }
 }
 

@@ -186,35 +186,19 @@ async function agentOn(machine, { node, nodes, cluster, guest, identity }) {
     return self.mechanics.resume(move, () => (self.resumedAt = clock.elapsedMs()));
   };
   const locks = new GuestLocks(clock);
-  const parts = {
-    departures: new Departures({
-      node,
-      clock: departureClock,
-      locks,
-      slots: new TransferSlots(() => 1),
-      record: () => undefined,
-    }),
-    node,
-    namespace: "lab",
-    host,
-    clock,
-    log,
-    guest,
-    storages,
-    drivers,
-    machines,
-    media,
-    replication,
-    inventory,
-  };
+  const context = { node, namespace: "lab", host, clock, log, storages };
+  const slots = new TransferSlots(() => 1);
+  const departures = new Departures({ node, clock: departureClock, locks }, { slots, record: () => undefined });
+  const parts = { departures, guest, drivers, machines, media, replication, inventory };
   const self = {
+    ...context,
     ...parts,
     storage,
     run,
     port: server.port,
-    mechanics: new HostMechanics(parts),
+    mechanics: new HostMechanics(context, parts),
     /** As after a restart of the agent. */
-    laterMechanics: () => new HostMechanics(parts),
+    laterMechanics: () => new HostMechanics(context, parts),
     sh: async (line, input?) => (await host.run("sh", ["-ec", line], { timeoutMs: 120_000, input })).stdout.trim(),
     close: async () => {
       drivers.close();

@@ -1,5 +1,6 @@
 import type { Guest } from "../../../../crds/index.ts";
 import { classify, QuorateError } from "../../../../lib/errors.ts";
+import type { Collaborators, ContextOf } from "../../../context.ts";
 import type { Channel } from "../../../peer/index.ts";
 import { KeyedMutex, mapSettled } from "../../../runtime/index.ts";
 import { stampOfRun, stampOfSalvaged, type VolumeRef } from "../../../storage/drivers/index.ts";
@@ -29,8 +30,8 @@ export class HostMechanics implements Mechanics {
   readonly #awaited = new Map<string, string>();
   readonly #mutex = new KeyedMutex();
 
-  constructor(options: LiveParts) {
-    this.#options = options;
+  constructor(context: ContextOf<LiveParts>, collaborators: Collaborators<LiveParts>) {
+    this.#options = { ...context, ...collaborators };
   }
 
   serve(answer: Answer): void {

@@ -1,8 +1,7 @@
 import { type Guest, placedVolumes } from "../../../../crds/index.ts";
-import type { Clock } from "../../../../lib/clock.ts";
 import { QuorateError } from "../../../../lib/errors.ts";
-import type { Logger } from "../../../../lib/log.ts";
-import { flushDisk, type Host } from "../../../host/index.ts";
+import type { NodeContext } from "../../../context.ts";
+import { flushDisk } from "../../../host/index.ts";
 import type { NodeReplication } from "../../../replication/jobs/index.ts";
 import type { IncomingCopies, StorageDriver, Storages, VolumeRef } from "../../../storage/drivers/index.ts";
 import type { Inventory } from "../../../storage/inventory/index.ts";
@@ -12,12 +11,7 @@ import type { Departures, GuestMedia } from "../../owner/index.ts";
 const FLUSH_EVERY_MS = 500;
 
 /** What both ends of a migration need of their node. */
-export interface LiveParts {
-  readonly node: string;
-  readonly namespace: string;
-  readonly host: Host;
-  readonly clock: Clock;
-  readonly log: Logger;
+export interface LiveParts extends Pick<NodeContext, "node" | "namespace" | "host" | "clock" | "log"> {
   readonly guest: (name: string) => Guest | undefined;
   readonly storages: Pick<Storages, "of" | "localVolumes">;
   readonly inventory: Pick<Inventory, "flush">;

@@ -1,10 +1,23 @@
+import type { NodeContext } from "../../../context.ts";
 import { GuestLocks, TransferSlots } from "../../../runtime/index.ts";
 import type { StorageDriver } from "../../../storage/drivers/index.ts";
 import { FakeStorages } from "../../../storage/drivers/testing/fake-storages.ts";
 import { GuestRecords } from "../../drivers/index.ts";
 import { Departures } from "../departures.ts";
 import { GuestOwner, type GuestOwnerOptions } from "../guest-owner.ts";
+import { StartChecks } from "../start-checks.ts";
 import { type StoppedGuests, stoppedGuests } from "../stopped-guests.ts";
+
+type Options = Pick<
+  GuestOwnerOptions,
+  "node" | "namespace" | "host" | "clock" | "log" | "drivers" | "guest" | "permit"
+> &
+  GuestOwnerOptions["replication"] &
+  Partial<Pick<GuestOwnerOptions, "holds"> & Pick<NodeContext["caches"], "twinsOf">>;
+
+const nothing = async () => undefined;
+/** An inventory that lists no disks. */
+const inventory = { disksOf: () => [], dataOf: async () => ({ is: "NoCopy" }) as never, flush: nothing };
 
 /** Fake storages whose `activate` and `grow` succeed, unless the test overrides them. */
 class UsableStorages extends FakeStorages {
@@ -21,26 +34,28 @@ export class OwnerWithFakeDisks extends GuestOwner {
   readonly locks: GuestLocks;
   readonly stopped: StoppedGuests;
 
-  constructor(options: Omit<GuestOwnerOptions, "departures" | "locks" | "memory" | "storages">) {
-    const { clock, host, namespace, node } = options;
-    const locks = new GuestLocks(clock);
-    const departures = new Departures({
-      node,
-      clock,
-      locks,
-      slots: new TransferSlots(() => 4),
-      record: () => undefined,
+  constructor(options: Options) {
+    const { clock, host, log, namespace, node, drivers, guest, permit } = options;
+    const { twinsOf = () => undefined, holds = nothing } = options;
+    const [locks, storages] = [new GuestLocks(clock), new UsableStorages()];
+    const context = { node, namespace, host, clock, log, locks, storages, caches: { continues: () => true, twinsOf } };
+    const memory = new GuestRecords(host, namespace);
+    super(context, {
+      drivers,
+      guest,
+      holds,
+      inventory,
+      memory,
+      permit,
+      checks: new StartChecks(context, { sources: { requireDisks: nothing }, mirrors: undefined, inventory }),
+      departures: new Departures(context, { slots: new TransferSlots(() => 4), record: () => undefined }),
+      health: { startEnded: () => {} },
+      media: { of: async () => ({}) },
+      replication: options,
+      sync: { promote: nothing },
     });
-    const all = {
-      ...options,
-      locks,
-      departures,
-      memory: new GuestRecords(host, namespace),
-      storages: new UsableStorages(),
-    };
-    super(all);
-    this.storages = all.storages;
+    this.storages = storages;
     this.locks = locks;
-    this.stopped = stoppedGuests(all);
+    this.stopped = stoppedGuests(context, { drivers, guest, holds, memory });
   }
 }

@@ -212,7 +212,7 @@ async function partsOf(site: Site): Promise<BackupParts> {
     log,
     storages,
     restic: await resticBinary(),
-    sets: new ConsistentSets({ host, clock, storage: (name) => storages.of(name), snapshotMutex }),
+    sets: new ConsistentSets({ host, clock }, { storage: (name) => storages.of(name), snapshotMutex }),
     caches: {
       cluster,
       continues: () => true,

@@ -1,9 +1,8 @@
 import type { X509Certificate } from "node:crypto";
 import { connect, createSecureContext, createServer, type SecureContext, type TLSSocket } from "node:tls";
 import { MIRROR_PORT } from "../../../../crds/index.ts";
-import type { Clock } from "../../../../lib/clock.ts";
 import { QuorateError } from "../../../../lib/errors.ts";
-import type { Logger } from "../../../../lib/log.ts";
+import type { NodeContext } from "../../../context.ts";
 import {
   Connection,
   Listeners,
@@ -25,9 +24,7 @@ export interface Secured {
   readonly connection: Connection;
 }
 
-export interface GateOptions {
-  readonly clock: Clock;
-  readonly log: Logger;
+export interface GateOptions extends Pick<NodeContext, "clock" | "log"> {
   /** Defaults to `MIRROR_PORT`. */
   readonly port?: number | undefined;
   readonly accept: (secured: Secured) => void;

@@ -1,12 +1,10 @@
 import { QuorateError } from "../../../../lib/errors.ts";
+import type { NodeContext } from "../../../context.ts";
 import type { Guests } from "../../../guests/drivers/index.ts";
-import type { Host } from "../../../host/index.ts";
 import { inspectVolumes, type Storages, type VolumeRef, type VolumeState } from "../../../storage/drivers/index.ts";
 
 /** Dependencies of the source and the target. */
-export interface SyncParts {
-  readonly host: Host;
-  readonly namespace: string;
+export interface SyncParts extends Pick<NodeContext, "namespace" | "host"> {
   readonly storages: Pick<Storages, "of">;
   readonly drivers: Pick<Guests, "sync">;
 }

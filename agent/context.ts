@@ -1,0 +1,20 @@
+import type { EventRecorder } from "../lib/kube/index.ts";
+import type { NodeCaches } from "./caches.ts";
+import type { NodeAgentOptions } from "./options.ts";
+import type { GuestLocks } from "./runtime/index.ts";
+import type { Storages } from "./storage/drivers/index.ts";
+
+/** The identity and the services that all parts of an agent share. A part is `new Part(context, collaborators)`. */
+export interface NodeContext
+  extends Pick<NodeAgentOptions, "node" | "namespace" | "host" | "client" | "clock" | "log" | "random"> {
+  readonly caches: NodeCaches;
+  readonly events: EventRecorder;
+  readonly locks: GuestLocks;
+  readonly storages: Storages;
+}
+
+/** The dependencies of a part that the context provides. */
+export type ContextOf<Dependencies> = Pick<Dependencies, keyof Dependencies & keyof NodeContext>;
+
+/** The remaining dependencies of a part, which the wiring passes by name. */
+export type Collaborators<Dependencies> = Omit<Dependencies, keyof NodeContext>;

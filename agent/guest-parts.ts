@@ -1,0 +1,326 @@
+/** Builds the parts that run, move and protect guests. */
+import { EventEmitter } from "node:events";
+import type { Guest } from "../crds/index.ts";
+import type { NodeCaches } from "./caches.ts";
+import type { NodeContext } from "./context.ts";
+import { Seeds } from "./guests/cloud-init/index.ts";
+import { type ConsoleSessions, nodeConsoles } from "./guests/console/index.ts";
+import {
+  type GuestDriver,
+  GuestHealth,
+  GuestRecords,
+  Guests,
+  GuestWatch,
+  guestProcess,
+  MachineSupport,
+  NodeLoad,
+  readGuestRecords,
+  SleepWatch,
+  UnitFreezer,
+  whyHangIsSpared,
+} from "./guests/drivers/index.ts";
+import { Images } from "./guests/images/index.ts";
+import { clusterRecords, HostMechanics, LiveMoves, type Mechanics, MigrationMarks } from "./guests/migration/index.ts";
+import { Departures, GuestMedia, GuestOwner, HotVolumes, StartChecks, stoppedGuests } from "./guests/owner/index.ts";
+import { NodeHistory } from "./guests/usage/index.ts";
+import { otherMembers } from "./ha/lrm/index.ts";
+import { programOnHost } from "./ha/watchdog/index.ts";
+import type { HostParts, LrmHooks } from "./host-parts.ts";
+import type { NodeAgentOptions } from "./options.ts";
+import { NodeBackups } from "./protection/backups/index.ts";
+import { watchDrills } from "./protection/drills/index.ts";
+import { ConsistentSets, nodeSnapshots } from "./protection/snapshots/index.ts";
+import { NodeReplication, SnapshotMutex } from "./replication/jobs/index.ts";
+import { NodeMirrors, type PeerNetwork } from "./replication/mirrors/index.ts";
+import { RecoveryPoints } from "./replication/recovery-points/index.ts";
+import { NodeSync, SyncCopies, type SyncMechanics, type SyncParts } from "./replication/sync/index.ts";
+import { TransferSlots } from "./runtime/index.ts";
+import { StorageTrials } from "./storage/drivers/index.ts";
+import { Inventory } from "./storage/inventory/index.ts";
+import { type DiskCopier, HostCopier, MoveReports, VolumeMoves } from "./storage/volume-moves/index.ts";
+
+/** The parts that the agent's loops and reports use. A simulated host lacks the optional ones. */
+export interface GuestParts {
+  readonly trials?: StorageTrials | undefined;
+  readonly drivers: Pick<Guests, "close" | "confinement" | "containers" | "remaining" | "resumeForgotten" | "upkeep">;
+  readonly machines: Pick<MachineSupport, "observe" | "offer">;
+  readonly media: Pick<GuestMedia, "close" | "reconcile">;
+  readonly health: Pick<GuestHealth, "check">;
+  readonly consoles?: Pick<ConsoleSessions, "run">;
+  readonly snapshots: { run(signal: AbortSignal): Promise<void> };
+  readonly mirrors?: Pick<NodeMirrors, "run"> | undefined;
+  readonly load: Pick<NodeLoad, "measure" | "usage">;
+  readonly history?: Pick<NodeHistory, "record">;
+  readonly guests: GuestWatch;
+  readonly replication: Pick<NodeReplication, "close" | "endpoint" | "serve" | "tick">;
+  readonly owner: GuestOwner;
+  readonly moves: LiveMoves;
+  readonly sync?: Pick<NodeSync, "beforeMove" | "close" | "tick"> | undefined;
+  readonly volumeMoves: Pick<VolumeMoves, "begin" | "idle" | "tick">;
+  readonly inventory: Pick<Inventory, "close" | "reconcile" | "storages">;
+  readonly recoveryPoints: Pick<RecoveryPoints, "close" | "reconcile">;
+  readonly sleep: Pick<SleepWatch, "check">;
+}
+
+type Factory<Class extends new (...args: never) => unknown, Part> = (...args: ConstructorParameters<Class>) => Part;
+
+/** A simulated host's substitutes for the parts that use real processes, disks or sockets. */
+interface Substitutes {
+  readonly guestDrivers?: readonly GuestDriver[];
+  readonly points?: Factory<typeof RecoveryPoints, GuestParts["recoveryPoints"]>;
+  readonly replication?: Factory<typeof NodeReplication, NodeReplication>;
+  readonly peers?: PeerNetwork | undefined;
+  readonly copier?: DiskCopier;
+  readonly syncMechanics?: (parts: SyncParts) => SyncMechanics;
+  readonly mechanics?: Factory<typeof HostMechanics, Mechanics>;
+}
+
+interface Wiring {
+  readonly context: NodeContext;
+  readonly options: NodeAgentOptions;
+  readonly lrm: LrmHooks;
+  readonly host: HostParts;
+  readonly substitutes: Substitutes;
+}
+
+export function guestParts(wiring: Wiring): GuestParts {
+  const { context, options, lrm, substitutes } = wiring;
+  const { node, host, clock, log, caches } = context;
+  const driving = driverParts(wiring);
+  const { drivers, images, machines, media, memory, syncCopies } = driving;
+  const observers = observerParts(wiring, driving);
+  const { guests, health, history, inventory, load } = observers;
+  const consoles = nodeConsoles(context, { drivers, images, history, inventory });
+  const transfers = transferParts(wiring, driving, observers);
+  const { departures, finalSync, guest, holds, mirrors, replication, report, stopped } = transfers;
+  const snapshots = snapshotParts(wiring, driving, observers, transfers);
+  const { corosync } = wiring.host;
+  const sync = new NodeSync(
+    context,
+    { corosync, drivers, guests, replication, syncCopies, report },
+    substitutes.syncMechanics,
+  );
+  const checks = new StartChecks(context, { sources: snapshots.sources, mirrors, inventory });
+  const owner = new GuestOwner(context, {
+    checks,
+    permit: lrm.permit,
+    departures,
+    drivers,
+    guest,
+    health,
+    holds,
+    inventory,
+    media,
+    memory,
+    replication,
+    sync,
+  });
+  const moves = liveMoves(wiring, driving, observers, transfers);
+  const { points = (...args) => new RecoveryPoints(...args) } = substitutes;
+  const recoveryPoints = points(context, {
+    stopped,
+    finalSync,
+    // Recovery points are made when a copy is received, and when a guest starts from copies.
+    news: () => [replication.recoveryPointsCreated, snapshots.restores(), guests.here()],
+    hasNoRecoveryPoints: (storage) => inventory.hasNoRecoveryPoints(storage),
+    standbys: () => mirrors?.standbyUids() ?? [],
+    retainedMs: (vmid) => mirrors?.retainedMs(vmid) ?? 0,
+  });
+  return {
+    consoles,
+    drivers,
+    guests,
+    health,
+    history,
+    inventory,
+    load,
+    machines,
+    media,
+    mirrors,
+    moves,
+    owner,
+    recoveryPoints,
+    replication,
+    snapshots,
+    sync,
+    sleep: sleepWatch(wiring, drivers),
+    trials: new StorageTrials({ node, host, clock, log, release: options.release, cluster: () => caches.cluster() }),
+    volumeMoves: volumeMoves(wiring, driving, observers, transfers),
+  };
+}
+
+type DriverParts = ReturnType<typeof driverParts>;
+
+function driverParts({ context, options, substitutes }: Wiring) {
+  const { host, namespace, caches, storages } = context;
+  const machineEvents = new EventEmitter();
+  const machines = new MachineSupport({ host, accelerator: options.accelerator });
+  const images = new Images(context, { guests: () => caches.guests(), hasObjects: () => caches.continues() });
+  const media = new GuestMedia(context, { images, seeds: new Seeds(context) });
+  const drivers = new Guests({
+    host,
+    support: machines,
+    storage: (name) => storages.of(name),
+    image: (name, kind) => media.image(name, kind),
+    allowedToContainers: () => caches.cluster()?.spec.containers,
+    ownerOfUnit: (unit) => caches.guestOfUnit(unit),
+    otherNodes: () => caches.nodes().map(({ status }) => status?.machines),
+    onEvent: () => machineEvents.emit("change"),
+    drivers: substitutes.guestDrivers,
+  });
+  const memory = new GuestRecords(host, namespace);
+  return { machineEvents, machines, media, memory, drivers, images, syncCopies: new SyncCopies(context) };
+}
+
+const TO_START: ReadonlySet<string> = new Set(["Queued", "RequestStart", "Started", "Fence", "Recovery"]);
+
+/** With `rebalanceOnStart`, the CRM waits for a new guest's first status, so that must not wait for the start. */
+function startsWithoutReport(name: string, caches: NodeCaches): boolean {
+  const isAwaited = caches.cluster()?.spec.ha?.scheduler?.rebalanceOnStart && !caches.guest(name)?.status?.state;
+  return !isAwaited && TO_START.has(caches.record(name)?.state ?? "Queued");
+}
+
+type ObserverParts = ReturnType<typeof observerParts>;
+
+/** Builds the parts that observe the host's guests and disks. */
+function observerParts(wiring: Wiring, { drivers, machineEvents, memory, syncCopies }: DriverParts) {
+  const { context, lrm } = wiring;
+  const { node, namespace, host, clock, caches, events } = context;
+  const load = new NodeLoad(context, { drivers });
+  const isKeptRunning = (name: string) => caches.resource(name)?.spec.state === "Started";
+  const volumes = new HotVolumes(context, { drivers, memory });
+  const keepsDevices = (guest: Guest) => memory.keepsDevices(guest, caches.cluster());
+  const health = new GuestHealth(context, { drivers, memory, volumes, isKeptRunning, keepsDevices });
+  const inventory = new Inventory(context, {
+    syncCopies,
+    members: () => otherMembers(wiring.host.corosync.quorum, []).length,
+    forget: (removal) => memory.forget(removal),
+    isInUse: async (vmid) => {
+      if (await syncCopies.ofVmid(vmid)) return true;
+      const known = (await readGuestRecords(host, namespace)).filter((each) => each.vmid === vmid);
+      const here = known.length === 0 ? undefined : await drivers.here(caches.guests(), namespace, node);
+      return known.some(({ guest }) => (here?.get(guest)?.state ?? "Stopped") !== "Stopped");
+    },
+  });
+  const marks = new MigrationMarks(host, namespace);
+  const moveReports = new MoveReports(clock);
+  const guests = new GuestWatch(context, {
+    renewedAt: lrm.renewedAt,
+    onChange: lrm.onChange,
+    moveReports,
+    drivers,
+    memory,
+    health,
+    guests: () => caches.guests(),
+    migrations: marks,
+    isToStart: (name) => isKeptRunning(name) && startsWithoutReport(name, caches),
+    runOnDisks: (guest) => Math.max(0, ...inventory.disksOf(guest).map(({ run = 0 }) => run)),
+    whySpared: (guest) =>
+      whyHangIsSpared(guest, caches.cluster(), caches.resource(guest.metadata.name), inventory.storages),
+    onFault: (regarding, { reason, message: note }) =>
+      events.event({ regarding, type: "Warning", reason, action: "Watch", note }),
+  });
+  machineEvents.on("change", () => void guests.observe().catch(() => {}));
+  return { history: new NodeHistory(context), load, health, guests, inventory, marks, moveReports };
+}
+
+type TransferParts = ReturnType<typeof transferParts>;
+
+/** Builds the parts that send disks to other nodes and sites. */
+function transferParts(wiring: Wiring, { drivers, memory }: DriverParts, { guests, inventory }: ObserverParts) {
+  const { context, substitutes } = wiring;
+  const { caches } = context;
+  const { ledger, shutdown } = wiring.host;
+  const slots = new TransferSlots(() => caches.cluster()?.spec.replication.maxParallelRuns ?? Infinity);
+  const departures = new Departures(context, { slots, record: (name) => caches.record(name) });
+  const guest = (name: string) => {
+    const cached = caches.guest(name);
+    return cached && guests.latest(cached);
+  };
+  const holds: GuestWatch["holds"] = (...asked) => guests.holds(...asked);
+  const report = () => inventory.flush();
+  const stopped = stoppedGuests(context, { drivers, memory, guest, holds });
+  const { isAtRest } = stopped;
+  const { replication: newReplication = (...args) => new NodeReplication(...args), peers } = substitutes;
+  const replication = newReplication(context, { ledger, drivers, guests, slots, isAtRest, report });
+  const finalSync = (cached: Guest, signal: AbortSignal) => replication.finalSync(guests.latest(cached), signal);
+  // A simulated host has no sockets, so it has peers only with a simulated network.
+  const hasPeers = substitutes.replication === undefined || peers !== undefined;
+  const mirrors = hasPeers
+    ? new NodeMirrors(context, { ledger, drivers, replication, shutdown, slots, isAtRest, report }, peers)
+    : undefined;
+  return { departures, finalSync, guest, holds, mirrors, replication, report, slots, stopped };
+}
+
+function liveMoves(
+  { context, lrm, host: { corosync, keeper, shutdown }, substitutes }: Wiring,
+  { drivers, machines, media }: DriverParts,
+  { guests, inventory, marks }: ObserverParts,
+  { departures, replication }: TransferParts,
+): LiveMoves {
+  const { caches } = context;
+  const { mechanics: newMechanics = (...args) => new HostMechanics(...args) } = substitutes;
+  const guest = (name: string) => caches.guest(name);
+  const mechanics = newMechanics(context, { departures, drivers, guest, inventory, machines, media, replication });
+  const records = clusterRecords(context, {
+    guests,
+    announce: lrm.renewLeaseNow,
+    migration: (uid) => replication.migration(uid),
+    isArmed: () => keeper.isGuarding,
+    goesDown: () => shutdown.requested,
+    members: () => (corosync.quorate() ? otherMembers(corosync.quorum, caches.nodes()) : []),
+  });
+  return new LiveMoves(context, { marks, mechanics, records, onChange: lrm.onChange });
+}
+
+function volumeMoves(
+  { context, substitutes: { copier = new HostCopier(context) } }: Wiring,
+  { drivers, memory }: DriverParts,
+  { guests, inventory, moveReports }: ObserverParts,
+  { replication, slots }: TransferParts,
+): VolumeMoves {
+  const onRetired = replication.onRecoveryPoint;
+  const collaborators = { copier, drivers, guests, inventory, memory, moveReports, replication, slots, onRetired };
+  return new VolumeMoves(context, collaborators);
+}
+
+function sleepWatch({ context, lrm: { renewedAt } }: Wiring, drivers: Guests): SleepWatch {
+  const { host, namespace, caches } = context;
+  const processes = () => caches.guests().flatMap((guest) => guestProcess(guest, namespace) ?? []);
+  return new SleepWatch(context, {
+    renewedAt,
+    awakeMs: () => performance.now(),
+    hold: new UnitFreezer(host, namespace),
+    units: () => drivers.runningUnits(namespace, processes()),
+  });
+}
+
+function snapshotParts(
+  { context, options: { release }, host: { shutdown } }: Wiring,
+  { drivers }: DriverParts,
+  { guests }: ObserverParts,
+  { finalSync, stopped }: TransferParts,
+) {
+  const { host, storages } = context;
+  const sets = new ConsistentSets(context, {
+    storage: (name) => storages.of(name),
+    snapshotMutex: (vmid) => SnapshotMutex.of(host, vmid),
+  });
+  const restic = `${programOnHost(release)}/bin/restic`;
+  const backups = new NodeBackups(context, { drivers, finalSync, restic, sets, stopped });
+  const snapshots = nodeSnapshots(context, {
+    drivers,
+    finalSync,
+    guests,
+    sets,
+    stopped,
+    fromBackup: (...order) => backups.fill(...order),
+    volumeFromBackup: (order) => backups.fillVolume(order),
+  });
+  const run = async (signal: AbortSignal) => {
+    // A shutdown kills restic and unmounts shares. That must not count as a failure: the next agent resumes the work.
+    const whileUp = AbortSignal.any([signal, shutdown.begun]);
+    await Promise.all([snapshots.run(signal, whileUp), backups.run(whileUp), watchDrills(context, drivers, signal)]);
+  };
+  return { sources: snapshots.sources, run, restores: () => sets.restores + backups.restores };
+}

@@ -1,0 +1,10 @@
+/** Collaborators of a `GuestWatch` on a host without faults, migrations or stamped disks. */
+export const IDLE_COLLABORATORS = {
+  health: { of: () => ({}), startEnded: () => {}, startProblem: () => undefined },
+  migrations: { has: () => false, isUnsettled: () => false },
+  moveReports: { of: () => ({ findings: [] }) },
+  runOnDisks: () => 0,
+  whySpared: () => undefined,
+  isToStart: () => false,
+  onFault: () => {},
+};

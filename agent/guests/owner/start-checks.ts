@@ -1,0 +1,100 @@
+/**
+ * The checks of a guest's start, in the order in which `GuestOwner.start` runs them:
+ *
+ * 1. `StartChecks.beforeRead`: the Cluster object has adopted this host.
+ * 2. `StartPermit.confirm`: quorum reads show that the command is current, and that the guest is bound here.
+ * 3. `StartChecks.beforeRecords`: no older Guest has the same vmid.
+ * 4. `StartChecks.beforeDisks`: the disks are not being filled or restored, and this site may write to them.
+ * 5. `StartChecks.beforeTakeOver`: the disks hold the data that the command names.
+ * 6. `StartPermit.announce`, `confirm` and `intend`: the start is recorded, and check 2 still holds.
+ * 7. `StartChecks.beforeLaunch`: checks 1 and 3 still hold.
+ */
+import { type ChosenData, type Guest, vmidNotUnique } from "../../../crds/index.ts";
+import type { Collaborators, ContextOf, NodeContext } from "../../context.ts";
+import { StartRefused } from "../drivers/index.ts";
+import { type LocalInventory, requireChosen } from "./wrong-data.ts";
+
+/** The checks and announcements that precede each start. They throw StartRefused if the guest may not start. */
+export interface StartPermit {
+  /**
+   * Confirms with quorum reads that the command still allows this node to start the guest.
+   * @param before the result of an earlier call in this start
+   * @param assumed used instead of reading the Guest. Safe only if `intend` follows.
+   * @returns the current Guest
+   */
+  confirm(guest: string, command: string, before?: Guest, assumed?: Guest): Promise<Guest>;
+  /** Adds the guest to this node's Lease. */
+  announce(guest: string, signal: AbortSignal): Promise<void>;
+  /**
+   * Writes into Guest.status that the guest runs here, since when and with which volumes. Fails if the Guest object has
+   * changed.
+   * @returns the number of the run
+   */
+  intend(guest: Guest): Promise<number | undefined>;
+  /** Called when the start has succeeded or failed. Afterwards the guest's observed state is reported again. */
+  ended(guest: string): void;
+}
+
+interface DiskGuard {
+  /** @throws StartRefused while the guest must not use its disks */
+  requireDisks(guest: Guest): Promise<void>;
+}
+
+interface StartChecksOptions {
+  readonly caches: Pick<NodeContext["caches"], "continues" | "twinsOf">;
+  readonly storages: Pick<NodeContext["storages"], "of" | "localVolumes">;
+  readonly sources: DiskGuard;
+  /** Undefined only on a simulated host without a second site. */
+  readonly mirrors: DiskGuard | undefined;
+  readonly inventory: LocalInventory;
+}
+
+/** The checks of this host's state, one method for each stage of a start. A failed check throws. */
+export class StartChecks {
+  readonly #options: StartChecksOptions;
+
+  constructor(context: ContextOf<StartChecksOptions>, collaborators: Collaborators<StartChecksOptions>) {
+    this.#options = { ...context, ...collaborators };
+  }
+
+  beforeRead(name: string): void {
+    this.#requireAdopted(name);
+  }
+
+  beforeRecords(name: string): void {
+    this.#requireOwnVmid(name);
+  }
+
+  async beforeDisks(guest: Guest): Promise<void> {
+    await this.#options.sources.requireDisks(guest);
+    await this.#options.mirrors?.requireDisks(guest);
+  }
+
+  beforeTakeOver(guest: Guest, chosen: ChosenData): Promise<void> {
+    return requireChosen(guest, chosen, this.#options.inventory, this.#options.storages);
+  }
+
+  beforeLaunch(name: string): void {
+    this.#requireAdopted(name);
+    this.#requireOwnVmid(name);
+  }
+
+  /** A restored Cluster object adopts the hosts only after an administrator consents. */
+  #requireAdopted(name: string): void {
+    if (this.#options.caches.continues()) return;
+    throw new StartRefused(
+      "NotAdopted",
+      `Guest "${name}" is not started: its Cluster object has not taken over what the hosts run; see its condition Adopted, and kubectl quorate adopt`,
+    );
+  }
+
+  /**
+   * If several Guests have the same vmid, only the oldest one starts. Disks are named after the vmid, so the others
+   * would use its disks.
+   */
+  #requireOwnVmid(name: string): void {
+    const twins = this.#options.caches.twinsOf(name);
+    if (twins === undefined || twins.oldest === name) return;
+    throw new StartRefused("VmidNotUnique", vmidNotUnique(name, twins));
+  }
+}

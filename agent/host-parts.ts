@@ -1,0 +1,69 @@
+/** Builds the context, and the parts that manage the host itself. */
+import { EventRecorder } from "../lib/kube/index.ts";
+import type { NodeCaches } from "./caches.ts";
+import { CorosyncObserver } from "./cluster/corosync/index.ts";
+import { QDevice } from "./cluster/qdevice/index.ts";
+import { ResetWatch } from "./cluster/status/index.ts";
+import type { NodeContext } from "./context.ts";
+import type { StartPermit } from "./guests/owner/index.ts";
+import { Ledger } from "./ha/ledger/index.ts";
+import { ShutdownWatch } from "./ha/shutdown/index.ts";
+import { KeeperSupervisor } from "./ha/watchdog/index.ts";
+import type { NodeAgentOptions } from "./options.ts";
+import { GuestLocks } from "./runtime/index.ts";
+import { type OpenStorage, Storages } from "./storage/drivers/index.ts";
+
+/** Calls from the parts to the LRM, which is built after them. */
+export interface LrmHooks {
+  /** Wakes the LRM after a change. */
+  readonly onChange: () => void;
+  /** Replaces `onChange` where only the Guest or HAResource of this name has changed. */
+  readonly onGuestChange: (guest: string) => void;
+  /** Publishes the node's status. @returns the cluster's current watchdog timeout in seconds */
+  readonly announce: () => Promise<number | undefined>;
+  /** When this node's Lease was last renewed. */
+  readonly renewedAt: () => number | undefined;
+  readonly permit: () => StartPermit;
+  /** See `Lrm.renewLeaseNow`. */
+  readonly renewLeaseNow: (signal: AbortSignal) => Promise<void>;
+}
+
+/** @param storageDrivers replaces the real drivers on a simulated host */
+export function nodeContext(
+  { node, namespace, host, client, clock, log, random }: NodeAgentOptions,
+  caches: NodeCaches,
+  storageDrivers?: Readonly<Record<string, OpenStorage>>,
+): NodeContext {
+  const events = new EventRecorder({ client, controller: "quorate.dev/agent", instance: node, clock, log });
+  const locks = new GuestLocks(clock);
+  const storages = new Storages({
+    host,
+    node,
+    cluster: () => caches.cluster(),
+    interruptReaders: async (vmid) => {
+      const name = caches.guests().find(({ status }) => status?.vmid === vmid)?.metadata.name ?? "";
+      return locks.isHeld(name, "BackupUpload")
+        ? locks.acquire(name, { operation: "Rewind", timeoutMs: 60_000 })
+        : undefined;
+    },
+    drivers: storageDrivers,
+  });
+  return { node, namespace, host, client, clock, log, random, caches, events, locks, storages };
+}
+
+export type HostParts = ReturnType<typeof hostParts>;
+
+export function hostParts(context: NodeContext, { release }: NodeAgentOptions, { announce, onChange }: LrmHooks) {
+  const { host, caches } = context;
+  const reset = new ResetWatch(host);
+  const corosync = new CorosyncObserver(context, { onChange });
+  const shutdown = new ShutdownWatch(context, { onRequest: onChange });
+  const goesDown = () => shutdown.requested;
+  const keeper = new KeeperSupervisor(context, { release, corosync, goesDown, onChange, announce });
+  const qdevice = new QDevice(context, {
+    cluster: () => caches.cluster(),
+    guests: () => caches.guests(),
+    config: () => caches.corosyncConfig(),
+  });
+  return { reset, corosync, shutdown, keeper, qdevice, ledger: new Ledger(context) };
+}
