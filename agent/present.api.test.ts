@@ -148,7 +148,7 @@ describe("a start on a real API server", { skip }, () => {
       await timePasses(30, "renewals are of other moments");
       await own.beat(says("{}"));
     }
-    // As a restored store has it: the old content, whatever the number of its version.
+    // Imitate an etcd restore by recreating the Lease with its old content.
     await client.delete(LEASES, key);
     const { annotations = {} } = backup?.metadata ?? {};
     await client.create(LEASES, { metadata: { ...key, annotations }, spec: { ...backup?.spec } });

@@ -64,7 +64,7 @@ describe("the architecture rules", () => {
     assert.deepEqual(past, []);
   });
 
-  it("no circle of imports, of types neither", () => {
+  it("there are no import cycles, including type imports", () => {
     assert.deepEqual(circles(new Map(shipped.map(({ file, imports }) => [file, imports.map(({ of }) => of)]))), []);
   });
 
@@ -160,7 +160,7 @@ describe("the architecture rules", () => {
     assert.deepEqual(found, []);
   });
 
-  it("controllers know time and chance as what they are given", () => {
+  it("controllers use only the injected clock and randomness", () => {
     const own = /\b(Date\.now|new Date\(\)|Math\.random|setTimeout|setInterval|setImmediate|randomUUID|performance\.)/;
     const found = shippedIn("controllers").flatMap(({ file, text }) =>
       text.split("\n").flatMap((line, index) => (own.test(line) ? [`${file}:${index + 1} ${line.trim()}`] : [])),
@@ -187,7 +187,7 @@ describe("the architecture rules", () => {
     assert.deepEqual(found, []);
   });
 
-  it("what is shipped imports no double, no test and no lab", () => {
+  it("shipped code imports no test double, test or lab", () => {
     const found = shipped
       .filter(({ file }) => file !== "bin/main.ts")
       .flatMap(({ file, imports }) =>
@@ -233,7 +233,7 @@ describe("the architecture rules", () => {
     assert.deepEqual(found, ["lib/kube/write.ts"]);
   });
 
-  it("a reason of an error is listed once, so that it has one class, and is used", () => {
+  it("each error reason is listed once and is used", () => {
     const [table = ""] = /const REASONS = .*? as const/s.exec(readFileSync(join(root, "lib/errors.ts"), "utf8")) ?? [];
     const listed = [...table.matchAll(/"(\w+)"/g)].map(([, reason = ""]) => reason);
     const twice = listed.filter((reason, index) => listed.indexOf(reason) !== index);

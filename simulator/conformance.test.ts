@@ -64,7 +64,7 @@ for (const file of files) {
   });
 
   if (!LONG && !SAMPLE.includes(name)) continue;
-  test(`${file} ends as intended with the shipped parts, and nothing happens that must not`, async () => {
+  test(`${file} ends as intended with the shipped code, without a violation`, async () => {
     const events = await simulate(readScenario(path));
     assert.deepEqual(
       events.filter((event) => event.class === "violation"),

@@ -124,8 +124,7 @@ const HISTORIES: Readonly<Record<string, Shown>> = {
     by: "guest.runs-twice",
     until: 60,
   },
-  // The watchdog of a host can't be armed, where a guest ran on through a disarm. It can't be moved away either, and
-  // the host is cut.
+  // A guest keeps running through a disarm. Then its host cannot rearm, a move fails, and the host is cut off.
   "any-answer-guards": {
     steps: [
       [8, { op: "disarm", mode: "ignore" }],

@@ -68,7 +68,7 @@ test("a hidden loss is found although the controllers had just restarted", async
   assert.equal(events.find((event) => event.class === "violation")?.kind, "data.loss-not-shown");
 });
 
-test("an early step follows the failover, hits the host of its episode, and takes later steps along", async () => {
+test("an early step runs right after the failover on its episode's host, and advances later steps", async () => {
   const power = { op: "node.power", node: "$host", service: "s100", episode: 1 };
   const steps = { 20: [{ ...power, on: false }], 200: [{ ...power, on: true, early: true }], 203: [{ op: "delay" }] };
   const events = await play({}, steps, 205);

@@ -1,7 +1,4 @@
-/**
- * Hosts that join, with the shipped controllers and agents: the checks before it hold nobody up, and nothing is done to
- * a host that fails one.
- */
+/** Joining with the real controllers and agents: prechecks cause no delay, and a host that fails one is not changed. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { CLUSTER_NODES, type ClusterNode, COROSYNC_CONFIG } from "../crds/index.ts";
@@ -14,7 +11,7 @@ const NEW = "n4";
 const SWITCHED_ON = 10;
 const BEGIN_MS = Date.UTC(2026, 0, 1);
 
-/** Three members, and a host that is switched on later. @param change what is not as it should be by then */
+/** Simulates three members and a host that boots later. @param change injects a fault before that boot */
 async function play(change: (world: World) => unknown = () => undefined, isNew = false): Promise<World> {
   const member = { power: true, network: true };
   const nodes = { n1: member, n2: member, n3: member, [NEW]: { power: false, network: false, joined: false } };
@@ -47,12 +44,12 @@ function joined(world: World, name = NEW): string | number {
   return status === "True" ? (Date.parse(lastTransitionTime) - BEGIN_MS) / 1000 - SWITCHED_ON : message;
 }
 
-test("new hosts form a cluster as soon as the last of them is there", async () => {
+test("new hosts form a cluster as soon as the last one is up", async () => {
   const world = await play(undefined, true);
   for (const name of world.names) assert.ok(Number(joined(world, name)) <= 3, `${name}: ${joined(world, name)}`);
 });
 
-test("new hosts wait for one that is there and that none of them reaches", async () => {
+test("new hosts wait for a host that is up but unreachable", async () => {
   const world = await play(({ network }) => network.setHost(NEW, false), true);
   assert.match(`${joined(world, "n1")}`, /nothing from n4 arrives at UDP 5405 \(link 0\) of this host: open the port/);
   assert.equal(nodeOf(world, "n2")?.corosync?.running, false);

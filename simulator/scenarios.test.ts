@@ -9,7 +9,7 @@ import type { SimEvent } from "./recorder.ts";
 import { type Check, readScenario } from "./scenario.ts";
 import { simulateWithBound } from "./testing/thread.ts";
 
-/** By which corosync's answer in the last words may be old: the bound that is shown comes without it. */
+/** The maximum age of the corosync state in a host's last report, which the published bound excludes. */
 const ANSWER_AGE_MS = 500;
 
 /**

@@ -26,7 +26,7 @@ test("text from a scenario cannot break the picture", () => {
   assert.ok(svg.includes("a &#60;b&#62; &#38; &#34;c&#34;"));
 });
 
-test("labels at the same place stand on lines of their own", () => {
+test("overlapping labels are drawn on separate lines", () => {
   const input = (t: number, node: string): SimEvent => ({
     i: 0,
     t,
@@ -40,7 +40,7 @@ test("labels at the same place stand on lines of their own", () => {
   assert.equal(lines[0], lines[2]);
 });
 
-test("of thousands of guests those are drawn of which there is something to see", () => {
+test("with thousands of guests, only those with the most events are drawn", () => {
   const adopted = Array.from({ length: 1000 }, (_, i): SimEvent[] => [
     { i, t: 1, class: "decision", kind: "service.adopt", subject: `vm:${i}` },
     { i, t: 1, class: "decision", kind: "service.state", subject: `vm:${i}`, from: "RequestStart", to: "Started" },

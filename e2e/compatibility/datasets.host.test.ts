@@ -16,7 +16,7 @@ import { FIRST, LATEST, NUMBERED, RELEASED } from "./release.ts";
 const optionsOf = (properties) => Object.entries(properties).flatMap(([name, value]) => ["-o", `${name}=${value}`]);
 const stampOf = ({ "dev.quorate:stamp": text }) => text && JSON.parse(text);
 
-it("finds whose volume or copy each dataset is, and each snapshot's job and marks", {
+it("reads each dataset's owner and role, and each snapshot's job and marks", {
   skip: zfsFuseMissing(),
 }, async () => {
   await using node = await startZfsFuseHost({ poolBytes: 128 * 1024 * 1024 });

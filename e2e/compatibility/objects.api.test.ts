@@ -125,7 +125,7 @@ describe("objects of earlier releases", { skip: whyNoControlPlane() ?? false, ti
     assert.equal(stderr, "");
   });
 
-  it("lets nobody write to an unconverted object, so that no guest is started by half of its record", async () => {
+  it("rejects writes to an unconverted object, so that no guest starts from a partial record", async () => {
     const said = await refusal(
       'patch guest web1 -n lab --subresource=status --type=merge -p {"status":{"nodeName":"n1"}}',
     );

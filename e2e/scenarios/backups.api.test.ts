@@ -290,7 +290,7 @@ describe("backups through the API", { skip: whyNoControlPlane() ?? btrfsMissing(
     assert.match(await plugin("list", "--refresh"), /first +web +vault .*Completed/);
   });
 
-  it("are restored in place, and lock disks that are a mixture until a restore succeeds", async () => {
+  it("are restored in place, and keep partly restored disks locked until a restore succeeds", async () => {
     const obstacle = join(diskOf("data"), "../.disk.raw.partial");
     await sh(`mkdir ${obstacle}`);
     await assert.rejects(plugin("restore", "first", "--in-place"), /Failed/);

@@ -72,7 +72,7 @@ describe("hosts that boot", { skip }, () => {
     timeline.record();
   });
 
-  it("one alone starts nothing and says for whom it waits; an agent that is killed resumes the start order", async () => {
+  it("a single host starts nothing and names the hosts it waits for; a killed agent resumes the start order", async () => {
     const { lab, installed } = scene();
     await loseAllPower();
     await lab.host("n1").powerOn();
@@ -87,7 +87,7 @@ describe("hosts that boot", { skip }, () => {
     await installed.kubectl(["delete", "haresource/db", ...Object.keys(SERVICES).map((name) => `guest/${name}`)]);
   });
 
-  it("an override gives one alone its quorum, and is taken back by controllers that were away when it expired", async () => {
+  it("an override gives a single host quorum, and is removed even if the controllers were down at its expiry", async () => {
     const { lab, installed } = scene();
     const host = await hostOf(installed);
     const controllers = (replicas: number) =>

@@ -52,7 +52,7 @@ export function deletionScenarios(scene: () => Scene): void {
     });
   }
 
-  it("refuses to delete the namespace or the Cluster, and says the way", async () => {
+  it("refuses to delete the namespace or the Cluster, and explains how to allow it", async () => {
     for (const what of [
       ["namespace", "lab"],
       ["cluster", "lab", "-n", "lab"],
@@ -60,7 +60,7 @@ export function deletionScenarios(scene: () => Scene): void {
       await assert.rejects(lab.kubectl(["delete", ...what, "--timeout=20s"]), /quorate\.dev\/allow-deletion/);
   });
 
-  it("forced all the same: no host resets, guests run on, copies stay; applied again, one consent takes all up as it is", async () => {
+  it("a forced deletion resets no host and keeps guests and copies; one confirmation adopts them again", async () => {
     const before = await processesOf(lab);
     const ids = await allocated();
     await installed.replicate("db1.n1");
@@ -102,7 +102,7 @@ export function deletionScenarios(scene: () => Scene): void {
     assert.equal(ranTwice(lab, watch), undefined);
   });
 
-  it("all objects restored from a backup with new uids, from before a move: each guest is taken up where it runs now", async () => {
+  it("objects restored with new uids from before a move adopt each guest where it runs", async () => {
     const kinds = "clusters,clusternodes,guests,haresources,replicationjobs.quorate.dev";
     const backup = JSON.parse(await installed.kubectl(["get", kinds, "-o", "json"])) as {
       items: (Manifest & { apiVersion: string })[];

@@ -195,7 +195,7 @@ describe("guests of 10 GiB that always write, copied to two nodes each minute", 
     assert.ok(isSufficient(), JSON.stringify(counts));
   });
 
-  it("have copies that equal their last snapshots, bit for bit, and no heap of old ones", async () => {
+  it("have copies identical to their last snapshots, and accumulate no old snapshots", async () => {
     const { lab, installed } = scene();
     // Without agents nothing changes any more, however long the reading takes.
     await installed.uninstall();
@@ -212,7 +212,7 @@ describe("guests of 10 GiB that always write, copied to two nodes each minute", 
     }
   });
 
-  it("have touched no snapshot of a stranger", async () => {
+  it("leave foreign snapshots untouched", async () => {
     say(`${await withAllOn(() => strangers.requireUntouched())} snapshots of strangers are as they were`);
   });
 });

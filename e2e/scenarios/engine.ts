@@ -139,7 +139,7 @@ export function engineScenarios(scene: () => Scene): void {
     back.record();
   });
 
-  it("disarmed, it lets the network fail: no host resets, the guest runs on, and is guarded again after", async () => {
+  it("survives a network failure while disarmed without a reset or restart, and guards the guest again afterwards", async () => {
     const host = await untilRunsOn(undefined);
     const pid = await processOf(host);
     const disarming = new Timeline("disarm");

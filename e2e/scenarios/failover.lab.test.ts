@@ -108,7 +108,7 @@ describe("failover of a guest under HA", { skip: whyNoLab() ?? false }, () => {
     await installed.inGuest(to, "web1", "test ! -e /data/late && echo second > /data/note && sync", 90_000);
   });
 
-  it("has its host back: it goes home with all that it has, and what it wrote there last is kept", async () => {
+  it("fails back with all its data when its host returns, and keeps the unreplicated writes there", async () => {
     const home = lab.host("n1");
     const timeline = new Timeline("host back");
     await home.heal();

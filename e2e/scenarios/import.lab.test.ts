@@ -38,7 +38,7 @@ describe("hosts whose corosync was set up by hand", { skip }, () => {
     assert.deepEqual(await poll(), before);
   });
 
-  it("give their tuning up when they are told to", async () => {
+  it("drop their tuning on request", async () => {
     const { lab, installed } = scene();
     await installed.kubectl(["annotate", "cluster", "by-hand", "quorate.dev/corosync-tuning=no"]);
     for (const host of lab.hosts)

@@ -73,7 +73,7 @@ export function isolationScenarios(scene: () => Scene): void {
     );
   });
 
-  it(`the cluster's network is dead for ${WITHOUT_NETWORK_MS / 1000} s: no host resets, the guest runs on, all in order after`, async () => {
+  it(`a cluster network outage of ${WITHOUT_NETWORK_MS / 1000} s resets no host and stops no guest`, async () => {
     const host = await hostOf(installed);
     const pid = await processOf(host);
     for (const each of lab.hosts) await each.cut(CLUSTER_NETWORK);

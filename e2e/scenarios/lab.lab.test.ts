@@ -279,7 +279,7 @@ describe("three hosts", { skip }, () => {
     await first.untilStopped();
   });
 
-  test("a second lab does not meet the first", async () => {
+  test("a second lab is isolated from the first", async () => {
     const other = await labUp({ hosts: 1, name: "test-other", agent: "SystemdUnit" });
     try {
       assert.equal(await other.host("n1").output("hostname"), "n1");
@@ -292,7 +292,7 @@ describe("three hosts", { skip }, () => {
     assert.ok(findLab(NAME));
   });
 
-  test("a lab of a name that is up is refused", async () => {
+  test("a lab with the name of a running one is refused", async () => {
     await assert.rejects(labUp({ hosts: 1, name: NAME }), { class: "user", reason: "LabExists" });
   });
 

@@ -91,7 +91,7 @@ describe("a domain of libvirt", { skip: whyNoLab() ?? false }, () => {
     await installed.replicate(`${NAME}.n2`, PATIENCE_MS);
   });
 
-  it("tells its address and freezes its file systems, by its guest agent", async () => {
+  it("reports its address and freezes its file systems through its guest agent", async () => {
     const { installed } = scene();
     await until("its address", async () => (await installed.guest(NAME)).status?.addresses?.[0] === address);
     await installed.plugin("snapshot", "create", NAME, "first");

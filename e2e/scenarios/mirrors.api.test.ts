@@ -175,7 +175,7 @@ describe("mirrors between two sites", { skip: whyNoControlPlane() ?? anyStorage.
   });
   after(() => stack.disposeAsync());
 
-  it("send a guest whole once, under the standby's own vmid, and then differences", async () => {
+  it("send a guest in full once, under the standby's own vmid, and then incrementally", async () => {
     const { sent, vmid } = await status(east);
     assert.ok(sent?.full && (sent.bytes ?? 0) > 12 * MIB);
     assert.equal((await west.get(GUESTS, "local"))?.status?.vmid, vmid);
@@ -190,7 +190,7 @@ describe("mirrors between two sites", { skip: whyNoControlPlane() ?? anyStorage.
     await send(east);
   });
 
-  it("keep to the bandwidth, and send at each interval unasked", async () => {
+  it("respect the bandwidth limit, and run at each interval", async () => {
     await setMirror({ bandwidth: "1Mi" });
     await write(east, 3);
     const { bytes = 0, milliseconds = 0 } = await send(east);
@@ -206,7 +206,7 @@ describe("mirrors between two sites", { skip: whyNoControlPlane() ?? anyStorage.
     await send(east);
   });
 
-  it("go there and back as planned, with all data and only differences", async () => {
+  it("hand over and fail back with all data, using only incremental transfers", async () => {
     for (const [from, to] of [
       [east, west],
       [west, east],
@@ -230,7 +230,7 @@ describe("mirrors between two sites", { skip: whyNoControlPlane() ?? anyStorage.
     assert.deepEqual(await runOfCopy(), await runOfCopy());
   });
 
-  it("continue with a difference after a move", async () => {
+  it("continue incrementally after a move", async () => {
     if (runsAt(east)?.name === "n2") await move(east);
     await replicate(east);
     await write(east);
@@ -240,7 +240,7 @@ describe("mirrors between two sites", { skip: whyNoControlPlane() ?? anyStorage.
     assert.equal((await send(east)).full, false);
   });
 
-  it("continue with a difference after a failover to a copy that is older than the standby's", async () => {
+  it("continue incrementally after a failover to a copy that is older than the standby's", async () => {
     await replicate(east);
     const before = await digests(east);
     for (let run = 0; run < 3; run++) await write(east).then(() => send(east));
@@ -257,7 +257,7 @@ describe("mirrors between two sites", { skip: whyNoControlPlane() ?? anyStorage.
     assert.equal((await replicate(east))?.full, false);
   });
 
-  it("continue with a difference when the standby has lost the host that received", async () => {
+  it("continue incrementally when the standby has lost its receiving host", async () => {
     await send(east);
     const [first, second] = (await untilCopied(east, west)).nodeNames ?? [];
     await west.host(first).powerOff();
@@ -268,7 +268,7 @@ describe("mirrors between two sites", { skip: whyNoControlPlane() ?? anyStorage.
     await untilCopied(east, west);
   });
 
-  it("keep what a lost site wrote as RecoveryPoints, and go back with a difference", async () => {
+  it("keep a lost site's writes as RecoveryPoints, and fail back incrementally", async () => {
     await send(east);
     await untilCopied(east, west);
     const [mirrored, { epoch = 0 }, known] = [await digests(east), await status(east), await points(east)];
@@ -304,7 +304,7 @@ describe("mirrors between two sites", { skip: whyNoControlPlane() ?? anyStorage.
     assert.equal((await replicate(east))?.full, false);
   });
 
-  it("refuse a guest, a storage and a size that were not given, with nothing changed", async () => {
+  it("refuse a guest, storage or size that the peer does not accept, and change nothing", async () => {
     await send(east);
     await untilCopied(east, west);
     const refused = (name: string, why: RegExp) =>
@@ -397,7 +397,7 @@ describe("mirrors between two sites", { skip: whyNoControlPlane() ?? anyStorage.
     assert.ok(!names.some((name) => runsAt(east, name)));
   });
 
-  it("begin a volume that is not mirrored empty, also on the way back", async () => {
+  it("create an unmirrored volume empty, also at failback", async () => {
     const scratch = { name: "scratch", storageName: "tank", size: "4Mi", replicate: false, ifMissing: "CreateEmpty" };
     const volumes = [{ name: "root", storageName: "tank", size: "4Mi" }, scratch];
     const spec = { runStrategy: "Always", resources: { cpu: 1, memory: "96Mi" }, machine: { driver: "QEMU" }, volumes };

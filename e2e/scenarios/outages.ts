@@ -108,7 +108,7 @@ export function outageScenarios(scene: () => Scene): void {
     });
   }
 
-  it(`agent hung for ${AGENT_OUTAGE_MS / 1000} s: AgentReady says so, nothing moves, all in order after`, async () => {
+  it(`agent hung for ${AGENT_OUTAGE_MS / 1000} s: AgentReady reports it, no guest moves, and the node recovers`, async () => {
     await agentOutage(async (host, until) => {
       await host.freeze(AGENT);
       await waitFor(async () => (await agentReady(host)) === "False", 40_000, "AgentReady=False");
@@ -119,7 +119,7 @@ export function outageScenarios(scene: () => Scene): void {
   });
 
   // A kubelet waits longer before each restart. That means minutes of waiting, and the scenario above checks the same.
-  it(`agent killed again and again for ${AGENT_OUTAGE_MS / 1000} s: AgentReady says so, nothing moves, all in order after`, async () => {
+  it(`agent killed repeatedly for ${AGENT_OUTAGE_MS / 1000} s: AgentReady reports it, no guest moves, and the node recovers`, async () => {
     await agentOutage(async (host, until) => {
       let seen = false;
       while (systemClock.elapsedMs() < until) {
@@ -131,7 +131,7 @@ export function outageScenarios(scene: () => Scene): void {
     });
   });
 
-  it(`agent's pod deleted again and again for ${AGENT_OUTAGE_MS / 1000} s: nothing moves, all in order after`, async () => {
+  it(`agent's pod deleted repeatedly for ${AGENT_OUTAGE_MS / 1000} s: no guest moves, and the node recovers`, async () => {
     await agentOutage(async (host, until) => {
       let deleted = 0;
       while (systemClock.elapsedMs() < until) {
@@ -247,7 +247,7 @@ export function outageScenarios(scene: () => Scene): void {
     return items.reduce((sum, { count, series }) => sum + Math.max(1, series?.count ?? 0, count ?? 0), 0);
   }
 
-  it("keeper frozen where nobody starts it again: the host resets, its guest recovers", async () => {
+  it("keeper frozen and not restarted: the host resets, its guest recovers", async () => {
     await resets("keeper frozen", async (host) => {
       await host.run("mkdir", ["-p", KEEPER_DROP_IN]);
       await host.run("tee", [`${KEEPER_DROP_IN}/none.conf`], { input: "[Service]\nWatchdogSec=0\n" });
@@ -289,7 +289,7 @@ export function outageScenarios(scene: () => Scene): void {
     await resets("power lost", (host) => host.powerOff());
   });
 
-  it("cut off, and whoever leads the controllers killed when the proof is almost there: the next one recovers, once", async () => {
+  it("leader killed just before a fence completes: the next leader recovers the guest once", async () => {
     let killed = "";
     await resets("cut, leader killed", async (host) => {
       await host.cut();

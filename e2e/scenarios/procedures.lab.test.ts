@@ -11,7 +11,7 @@ import { Timeline } from "./timeline.ts";
 const skip = whyNoLab() ?? false;
 const FIRST = ["n1", "n2", "n3"];
 
-describe("procedures of membership come to their end", { skip }, () => {
+describe("membership procedures complete", { skip }, () => {
   const scene = sceneOf("procedures", (lab) => installSharedGuest(lab, undefined, { hosts: FIRST }), { hosts: 4 });
 
   function withKills(what: string, leastSteps: number, procedure: () => Promise<void>): void {

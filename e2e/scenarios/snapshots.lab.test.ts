@@ -94,7 +94,7 @@ describe("snapshots of a guest on ZFS and btrfs", { skip: whyNoLab() ?? false },
     await plugin("remove", "web3", "--confirm", "web3");
   });
 
-  it("survive a failover, and the older one is restored as the newest data, with a difference", async (t) => {
+  it("survive a failover, and the older one is restored and replicated incrementally", async (t) => {
     const { lab, installed } = scene();
     await typeInto(scene(), "web1", "echo third >/data/note; sync");
     await installed.replicate(JOB);
@@ -221,7 +221,7 @@ describe("snapshots of a guest on ZFS and btrfs", { skip: whyNoLab() ?? false },
     await Promise.all(["vm", "twin"].map(assertBoots));
   });
 
-  it("go with a guest that is removed", async (t) => {
+  it("are removed with their guest", async (t) => {
     const { installed } = scene();
     t.diagnostic(await plugin("remove", "web1", "--confirm", "web1"));
     for (const node of ["n1", "n2"]) assert.doesNotMatch(await onDisks(node), /vm-100-/);

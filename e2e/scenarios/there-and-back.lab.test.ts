@@ -113,7 +113,7 @@ describe("a guest on ZFS and btrfs that writes numbered records", { skip }, () =
     for (const [disk, { records }] of kept) assert.deepEqual(await recordsIn(lab.host("n2"), disk), records);
   });
 
-  it("shows its copy to a person, and is replicated meanwhile", async () => {
+  it("has a copy that can be inspected while replication continues", async () => {
     const { lab, installed } = scene();
     await installed.replicate(JOB);
     const said = await installed.plugin("replication", "inspect", JOB);
@@ -150,7 +150,7 @@ describe("a guest on ZFS and btrfs that writes numbered records", { skip }, () =
     console.log(await waitFor(frozen, 180_000, "a run after the guest agent has started", { intervalMs: 3_000 }));
   });
 
-  it("is replicated off corosync's link, over that when the other is dead, and in networks that are new", async () => {
+  it("is replicated outside corosync's link, falls back to that link, and uses newly added networks", async () => {
     const { lab, installed } = scene();
     const [from, to] = [lab.host("n2"), lab.host("n1")];
     const goesTo = async (address: string) => {
@@ -170,7 +170,7 @@ describe("a guest on ZFS and btrfs that writes numbered records", { skip }, () =
     await waitFor(() => goesTo("10.7.0.1").then(() => true), 60_000, "a run over the network for copies");
   });
 
-  it("moves in the clear and in another network, if its Migration says so", async () => {
+  it("moves unencrypted and over another network if its Migration requests that", async () => {
     const { lab, installed } = scene();
     const spec = { guestName: "web1", targetNodeName: "n1", type: "Insecure", network: "10.6.1.0/24" };
     await installed.apply({ kind: "Migration", metadata: { name: "plain" }, spec });

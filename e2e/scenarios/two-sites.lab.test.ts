@@ -110,7 +110,7 @@ describe("a guest that is mirrored to a second site", { skip: whyNoLab() ?? fals
     assert.equal(await west.installed.kubectl(["get", "guests", "-o", "name"]), "");
   });
 
-  it(`goes there and back ${ROUNDS} times, with every record, by differences`, async () => {
+  it(`is handed over and back ${ROUNDS} times incrementally, with every record`, async () => {
     for (let leg = 0; leg < 2 * ROUNDS; leg++) {
       const [from, to] = leg % 2 === 0 ? [east, west] : [west, east];
       const bytesBefore = await sentBytes();
@@ -209,7 +209,7 @@ describe("a guest that is mirrored to a second site", { skip: whyNoLab() ?? fals
       for (const each of dashboardQueries().filter(isOfMirrors)) assert.notDeepEqual(await query(each), [], each);
   });
 
-  it("starts without its GuestMirror by the command in its condition, which the next mirror spends", async () => {
+  it("starts without its GuestMirror after the confirmation in its condition, which the next mirror invalidates", async () => {
     const guest = () => east.installed.guest(GUEST);
     await sites.wan.cut();
     await east.site.powerOff();

@@ -112,7 +112,7 @@ describe("the fencing protocol, model-checked", () => {
     });
   }
 
-  it("never lets a boot act again that lost its Lease with the guest on it, though its watchdog does not fire and its agent forgets", async () => {
+  it("never lets a fenced boot with a guest act again, even if its watchdog fails and its agent restarts", async () => {
     assert.equal((await check({ FAULTS: 6, ...FORGETTING }, "never-twice")).errors, 0);
     const broken = await check({ FAULTS: 6, ...FORGETTING, BREAK_FORGET: true }, "never-twice");
     assert.match(broken.what, /assertion violated.*lostByA/);
@@ -201,7 +201,7 @@ describe("the fencing protocol, model-checked", () => {
       BREAK_ACT_ON_OLD_STORE: true,
     },
   } as Record<string, Record<string, number | true>>)) {
-    it(`finds the second guest when ${defect}`, async () => {
+    it(`finds a double run when ${defect}`, async () => {
       const verdict = await check(defines, "never-twice");
       assert.equal(verdict.errors, 1, "the defect was not found");
       assert.match(verdict.what, /assertion violated\s+!\(+guestA.*&&guestB/);

@@ -25,7 +25,7 @@ const DEFECTS = {
 };
 
 describe("a live migration, model-checked", () => {
-  it("runs the guest once, on its newest data, and leaves it paused for no API server", async () => {
+  it("runs the guest once, on its newest data, and never keeps it paused for the API server", async () => {
     const verdict = await search(model, `-DFAULTS=${LONG ? 10 : 3}`);
     assert.match(verdict, /errors: 0\n/);
     assert.ok(Number(/(\d+) states, stored/.exec(verdict)?.[1]) > 1000, verdict);

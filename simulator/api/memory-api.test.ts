@@ -8,10 +8,10 @@ import { apiConformance } from "./testing/api-conformance.ts";
 
 apiConformance("the API in memory", () => ({ api: new MemoryApi(new ManualClock()).client(), namespace: "lab" }));
 
-describe("the API in memory, as no real one can be made to be on command", () => {
+describe("fault injection in the in-memory API server", () => {
   const id = { namespace: "lab", name: "a" };
 
-  it("does not answer whose link is cut, and carries out what it cannot answer", async () => {
+  it("does not respond over a cut link, and executes a request whose response is lost", async () => {
     const clock = new ManualClock();
     const server = new MemoryApi(clock);
     const link = linkThat({ cut: true });
@@ -28,7 +28,7 @@ describe("the API in memory, as no real one can be made to be on command", () =>
     assert.ok(await server.client().get(CONFIG_MAPS, id));
   });
 
-  it("goes back to a backup: objects, versions, and watches that end", async () => {
+  it("restores objects and revisions from a backup, and ends watches", async () => {
     const clock = new ManualClock();
     const server = new MemoryApi(clock);
     const api = server.client();
@@ -48,7 +48,7 @@ describe("the API in memory, as no real one can be made to be on command", () =>
     assert.equal((await api.list(CONFIG_MAPS)).resourceVersion, made.metadata.resourceVersion);
   });
 
-  it("brings to a watch that lags what happened, later; and forgets what is long ago", async () => {
+  it("delays the events of a lagging watch, and compacts old ones", async () => {
     const clock = new ManualClock();
     const server = new MemoryApi(clock);
     const slow = server.client(linkThat({ watchLagMs: 3_000 }));

@@ -53,7 +53,7 @@ test("a volume waits for its copy, and a failover meanwhile creates it", async (
   assert.deepEqual(await play({ ...steps, ...later }, 130), ["failover node2", "disk-2 node2"]);
 });
 
-test("a shutdown sends the last difference to a copy that lacks the new volume", async () => {
+test("a shutdown sends the final sync to a copy that lacks the new volume", async () => {
   const steps = {
     40: [link("node2", { seconds: 900, only_full: true }), add],
     50: { op: "node.shutdown", node: "node1" },

@@ -22,7 +22,7 @@ import { KINDS, randomPlan } from "./swarm.ts";
 const FAULTS = LONG ? 1500 : 50;
 const SEED = 20260101;
 
-test(`what must hold does in ${FAULTS} random faults`, async () => {
+test(`all invariants hold through ${FAULTS} random faults`, async () => {
   const { found, totals } = await search({ seed: SEED, faults: FAULTS });
   assert.deepEqual(
     found.map(({ name, violation }) => `${name}: ${violation.text}`),
@@ -32,7 +32,7 @@ test(`what must hold does in ${FAULTS} random faults`, async () => {
   assert.ok(totals.exemptStarts < 0.05 * totals.starts);
 });
 
-/** With the seed whose first world shows it. */
+/** By defect: a seed whose first world exposes it. */
 const FOUND_AT_ONCE = LONG ? { "fence-on-api-outage": 4112, "fence-lost-agent": 1229 } : {};
 
 for (const [defect, seed] of Object.entries(FOUND_AT_ONCE)) {
@@ -50,7 +50,7 @@ test("a scenario has the same history each time", async () => {
   assert.deepEqual(await simulate(scenario), await simulate(scenario));
 });
 
-test("a world is the same for the same seed and another for another", () => {
+test("a random world is determined by its seed", () => {
   assert.deepEqual(randomPlan("disks", 1, 2), randomPlan("disks", 1, 2));
   assert.notDeepEqual(randomPlan("disks", 1, 2), randomPlan("disks", 2, 1));
   assert.notDeepEqual(randomPlan("disks", 1, 2), randomPlan("disks", 1, 3));
@@ -88,7 +88,7 @@ test("the players share the worlds, continue after a finding, and shrink only th
 });
 
 if (LONG)
-  test("the enumeration strikes after each write of a stop, and no rule fails", async () => {
+  test("a crash after any write of a stop violates no rule", async () => {
     const plans = (await crashPlans(play, 1, /^stop$/)).filter(([name]) => name.endsWith("source-agent"));
     assert.ok(plans.length > 5);
     for (const [name, plan] of plans) {
@@ -130,7 +130,7 @@ if (LONG)
     );
   });
 
-test("the command says what it found, writes it down and exits accordingly", () => {
+test("the command prints and saves a violation, and sets its exit code", () => {
   const out = mkdtempSync(join(tmpdir(), "quorate-search-"));
   const quorate = (...args: string[]) =>
     spawnSync(process.execPath, ["--disable-warning=ExperimentalWarning", "bin/main.ts", ...args], {

@@ -9,7 +9,7 @@ import { deleteJob, link, of, play, pool, power, service } from "./testing.ts";
 
 const want = (state) => ({ op: "service.want", service, state });
 const move = (target) => ({ op: "service.move", service, target, mode: "restart" });
-/** The others are snapshots, by default from the join. */
+/** Counts the recovery points made from clones. Those up to record `after` are snapshots, by default of the join. */
 const ofClones = (kept, after = 15) => kept.filter((record) => record > after).length;
 const up = { power: true, network: true };
 const third = {

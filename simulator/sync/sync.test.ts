@@ -17,7 +17,7 @@ test("a failover prefers the copy in sync, loses nothing, and the job joins agai
   assert.partialDeepStrictEqual(records.at(-1), { state: "InSync", node: "node3", target: "node1" });
 });
 
-test("a guest continues within 5 s of losing its target, and the next failover claims nothing", async () => {
+test("a guest continues within 5 s of losing its target, and the next failover is not reported as lossless", async () => {
   const { start, records, claims, kept } = await play({ 25: link(false), 35: power("node1") }, 65);
   assert.ok(records.find(({ reason }) => reason === "TargetFailed").t < 30);
   assert.ok(start[1] > 0);
@@ -121,7 +121,7 @@ if (LONG) {
     assert.deepEqual((await play({ 25: power("node1"), 70: power("node2") }, 110, five)).claims, [true, false]);
   });
 
-  test("a guest that is placed again after its target has refused claims nothing", async () => {
+  test("a failover is not reported as lossless after the synchronous target has refused the start", async () => {
     assert.deepEqual((await play({ 25: power("node1"), 30: pool("fill", "node2") }, 150, third)).claims, [false]);
   });
 
@@ -266,7 +266,7 @@ if (LONG) {
       40: others(power("", true)),
     },
   }))
-    test(`a record that is restored ${name}, with the source dead, claims nothing`, async () => {
+    test(`a record that is restored ${name}, with the source dead, causes no lossless claim`, async () => {
       const cut = [link(false), api(false, { nodes: ["node2"], controllers: false })];
       const { start } = await play(
         { 160: confirmOff, 24: cut, 25: { op: "store.backup" }, 35: power("node1"), ...steps },

@@ -34,7 +34,7 @@ describe("a host", () => {
     assert.match(refused[0]?.message ?? "", /serves the cluster in namespace "lab"\. .*delete ClusterNode "n1" there/);
   });
 
-  it("that was given to another cluster serves neither before that one has a ClusterNode for it", () => {
+  it("that is assigned to another cluster serves none until that cluster has a ClusterNode for it", () => {
     const { serves, refused } = assign({ given: "other" });
     assert.equal(serves, undefined);
     assert.match(
@@ -52,7 +52,7 @@ describe("a host", () => {
     assert.equal(assign({ namespaces: ["other"], given: "other", held: [] }).serves, "other");
   });
 
-  it("inherits nothing: without its label it is left alone when its ClusterNode is gone", () => {
+  it("without a label serves no other cluster after its ClusterNode is deleted", () => {
     assert.equal(assign({ namespaces: ["other"], held: ["lab"] }).serves, undefined);
   });
 });

@@ -24,7 +24,7 @@ function guest({
   } as unknown as Guest;
 }
 
-/** A storage that keeps whose its volumes say that they are, as a driver does. */
+/** A fake storage that records the owner's uid of each volume. */
 class Marks {
   readonly marks: Map<string, string>;
   asked = 0;
@@ -50,7 +50,7 @@ const give = (object: Guest, marks: Marks) =>
   reassignAdoptedDisks(object, (name) => (name === "tank" ? marks.driver : undefined));
 
 describe("disks after a Guest was adopted", () => {
-  it("are given to the new object where they name one that was this guest, however long ago", async () => {
+  it("get the new uid if they have any former uid of this guest", async () => {
     const marks = new Marks({ "100-root": "older", "100-data": "old" });
     const volumes: [string, string][] = [
       ["root", "tank"],
@@ -60,7 +60,7 @@ describe("disks after a Guest was adopted", () => {
     assert.deepEqual([...marks.marks.values()], ["new", "new"]);
   });
 
-  it("stay what they are where they name a stranger, say nothing, or are not there", async () => {
+  it("are unchanged if they have another guest's uid, have no uid, or are missing", async () => {
     const marks = new Marks({ "100-root": "stranger" });
     const volumes: [string, string][] = [
       ["root", "tank"],
@@ -78,7 +78,7 @@ describe("disks after a Guest was adopted", () => {
     assert.equal(marks.marks.get("100-root"), "first");
   });
 
-  it("of another id are not inspected, nor is anything where nothing was adopted", async () => {
+  it("are not inspected if they have another vmid, or if nothing was adopted", async () => {
     const marks = new Marks({ "100-root": "old" });
     assert.deepEqual(await give(guest({ vmid: 101 }), marks), []);
     assert.equal(marks.asked, 1);

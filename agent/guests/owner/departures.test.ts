@@ -56,7 +56,7 @@ for (const [name, runMs, holder, expected] of [
     assert.deepEqual(locks.guests(), []);
   });
 
-test("no snapshot is taken after the final sync, until the migration is taken back", async () => {
+test("no snapshot is taken after the final sync, unless the migration is cancelled", async () => {
   const { record, locks, departures, mirrors } = node();
   const cutover = await departures.begin("web1", "n2", signal, undefined);
   departures.complete("web1");

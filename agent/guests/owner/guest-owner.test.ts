@@ -14,7 +14,6 @@ import { OwnerWithFakeDisks } from "./testing/owner.ts";
 
 const quiet = Object.assign(processLog("test"), { level: "silent" });
 
-/** One dataset as `zfs get` of a host would show it: whose replica it is, if anybody's. */
 function owner(
   host: FakeHost,
   guest: Guest,
@@ -44,7 +43,7 @@ function owner(
   });
 }
 
-/** An API server that lets what is bound here start, and keeps nothing of it. */
+/** A permit that allows starts of a guest bound to the node, and records nothing. */
 function permitOf(guest: () => Guest, node = "n2"): StartPermit {
   return {
     confirm: async (name) => {
@@ -74,14 +73,14 @@ function guest(change: { nodeName?: string; lastOn?: string; startedAt?: string;
       nodeName: change.nodeName ?? "n2",
       vmid: 100,
       lastNodeName: change.lastOn ?? "n1",
-      // An agent of an earlier version does not say it.
+      // An older agent writes no startTime.
       ...(change.startedAt === "" ? {} : { startTime: change.startedAt ?? "2026-11-01T00:00:00Z" }),
       volumes: volumes.map((name) => ({ name })),
     },
   };
 }
 
-/** The storage of the owner, replaced by what it says of the one volume. */
+/** Gives the owner a fake storage with one volume in the given state. */
 function withVolume(
   made: OwnerWithFakeDisks,
   volume: { replicaOf?: string; snapshots: string[] },
@@ -125,7 +124,7 @@ describe("the owner of a guest", () => {
     assert.deepEqual(started, ["web1"]);
   });
 
-  it("never starts it from an old disk of its own that is older than what it wrote since", async () => {
+  it("never starts a guest from a stale disk that it left on this node", async () => {
     using host = new FakeHost();
     const started: string[] = [];
     const made = withVolume(owner(host, guest({}), started), { snapshots: [SNAPSHOT] });
@@ -133,7 +132,7 @@ describe("the owner of a guest", () => {
     assert.deepEqual(started, []);
   });
 
-  it("starts of two Guests with one vmid only the older, and touches nothing for the other", async () => {
+  it("starts only the older of two Guests with the same vmid, and changes nothing for the other", async () => {
     using host = new FakeHost();
     const started: string[] = [];
     let twins: VmidTwins | undefined = { vmid: 100, oldest: "db1", younger: ["web1"] };
@@ -204,7 +203,7 @@ describe("the owner of a guest", () => {
     assert.deepEqual(started, ["web1"]);
   });
 
-  it("sends nothing from a node on which the guest did not run last, when it moves on", async () => {
+  it("sends no data when moving a guest that last ran on another node", async () => {
     using host = new FakeHost();
     const made = owner(host, guest({ lastOn: "n1" }), [], async () => undefined);
     await withVolume(made, { snapshots: [SNAPSHOT] }).move("web1", "n3", "restart", abort);
@@ -221,7 +220,6 @@ describe("the owner of a guest", () => {
 });
 
 interface Disk {
-  /** The dataset's. */
   guid: string;
   replicaOf?: string;
   /** The uid of the Guest object whose volume it is. */
@@ -235,9 +233,9 @@ class Node {
   disks: Record<string, Disk> = {};
   startFails = false;
   readonly started: string[] = [];
-  /** The volumes that were taken back, what they had beyond that being kept. */
+  /** The volumes that were rolled back with a recovery point. */
   readonly takenBack: string[] = [];
-  /** What was being taken back when an agent died. */
+  /** Volumes whose rollback an agent crash interrupted. */
   brokenOff: Record<string, Disk> = {};
   readonly owner: OwnerWithFakeDisks;
 
@@ -289,7 +287,7 @@ class Node {
     });
   }
 
-  /** It has a copy of the only disk, takes it over, and the machine does not start the first time. */
+  /** Takes over a copy of the guest's only disk, and lets the first start fail. */
   async takeOverAndFailToStart(): Promise<void> {
     this.disks = { root: copy(run(1)) };
     this.startFails = true;
@@ -325,8 +323,8 @@ class Node {
 const run = (day: number) => `quorate-100-0-202611${String(day).padStart(2, "0")}T000000Z`;
 const copy = (...snapshots: string[]): Disk => ({ guid: "1", replicaOf: "100-0", snapshots });
 
-describe("the mark of a take-over", () => {
-  it("counts for the rest of the disks when the start failed between two of them", async () => {
+describe("a takeover marker", () => {
+  it("covers the remaining disks after a start failed between two of them", async () => {
     using host = new FakeHost();
     const node = new Node(host);
     node.object = guest({ volumes: ["root", "data"] });
@@ -342,7 +340,7 @@ describe("the mark of a take-over", () => {
     assert.deepEqual(node.started, ["web1"]);
   });
 
-  it("counts no more when the guest ran anywhere since, on the same node too", async () => {
+  it("is invalid once the guest has run again, even on the same node", async () => {
     using host = new FakeHost();
     const node = new Node(host);
     await node.takeOverAndFailToStart();
@@ -351,12 +349,12 @@ describe("the mark of a take-over", () => {
     await assert.rejects(node.start(), { reason: "StaleData" });
   });
 
-  it("is removed when the guest runs somewhere else, and when it is bound there and that cannot be told", async () => {
+  it("is removed when the guest has run elsewhere, or is bound elsewhere and may have", async () => {
     for (const [taken, seen, counts] of [
       [{}, {}, true],
       [{}, { lastOn: "n3" }, false],
       [{}, { startedAt: "2026-11-02T00:00:00Z" }, false],
-      // Tried on n3 in vain: what n2 took over is still what the guest wrote last.
+      // A failed start on n3 wrote nothing, so n2 still has the newest data.
       [{}, { nodeName: "n3" }, true],
       [{ startedAt: "" }, { startedAt: "", nodeName: "n3" }, false],
     ] as const) {
@@ -372,7 +370,7 @@ describe("the mark of a take-over", () => {
     }
   });
 
-  it("never starts from a mixture of two runs: copies that arrived since are checked again", async () => {
+  it("does not cover copies that arrived later, so two replication runs are never mixed", async () => {
     using host = new FakeHost();
     const node = new Node(host);
     node.object = guest({ volumes: ["root", "data"] });
@@ -385,7 +383,7 @@ describe("the mark of a take-over", () => {
     assert.deepEqual(node.takenBack, [`root@${run(5)}`]);
   });
 
-  it("does not count for another disk, nor for another guest of that name, nor when an earlier version made it", async () => {
+  it("is invalid for another disk, for another guest of the same name, or in an older format", async () => {
     const changes: ((node: Node, host: FakeHost) => void | Promise<void>)[] = [
       (node) => void Object.assign(node.disks.root ?? {}, { guid: "2" }),
       (node) => void Object.assign(node.object.metadata, { uid: "u2" }),
@@ -417,7 +415,7 @@ describe("a volume of another guest that had this vmid", () => {
     await node.start();
   });
 
-  it("is what a volume of an earlier version may be, which is taken for this guest's as it has data", async () => {
+  it("is accepted as this guest's if an earlier release created it without a uid", async () => {
     using host = new FakeHost();
     const node = new Node(host);
     node.disks = { root: copy(run(1)) };
@@ -426,8 +424,8 @@ describe("a volume of another guest that had this vmid", () => {
   });
 });
 
-describe("volumes of which some are ahead of the others", () => {
-  it("are left as they are while one is missing, or its storage is", async () => {
+describe("copies at different snapshots", () => {
+  it("are not rolled back while a volume or its storage is missing", async () => {
     using host = new FakeHost();
     const node = new Node(host);
     node.object = guest({ volumes: ["root", "data", "extra"] });
@@ -444,7 +442,7 @@ describe("volumes of which some are ahead of the others", () => {
     assert.deepEqual(node.started, ["web1"]);
   });
 
-  it("are all there when an agent died while it took one of them back", async () => {
+  it("are recovered after an agent crashed during a rollback", async () => {
     using host = new FakeHost();
     const node = new Node(host);
     node.object = guest({ volumes: ["root", "data"] });
@@ -455,11 +453,11 @@ describe("volumes of which some are ahead of the others", () => {
   });
 });
 
-/** The API server of a guest: it keeps what an agent announces, unless it is away by then. */
+/** A fake API server for one guest, which records announced starts while it is reachable. */
 class Announced {
   readonly said: string[] = [];
   refuses: "announce" | "intend" | undefined;
-  /** Of nodes that lack what the guest needs to run. */
+  /** The nodes on which the guest cannot start. */
   readonly unfit = new Set<string>();
   object: Guest;
 
@@ -528,7 +526,7 @@ describe("a start", () => {
     return { ...guest({}), metadata, status: { nodeName: "n1", vmid: 100 } };
   };
 
-  it("is confirmed before disks are touched, announced, confirmed again, written, and only then made", async () => {
+  it("is confirmed before disks are touched, then announced, reconfirmed and recorded before the launch", async () => {
     using host = new FakeHost();
     const guests = new Announced(guest({ lastOn: "n2" }));
     await withVolume(guests.owner("n2", host, []), { snapshots: [] }).start("web1", "u1", abort);
@@ -580,7 +578,7 @@ describe("a start", () => {
     }
   });
 
-  it("is not made when it can't be announced or written", async () => {
+  it("is refused if it cannot be announced or recorded", async () => {
     for (const refuses of ["announce", "intend"] as const) {
       using host = new FakeHost();
       const guests = new Announced(guest({ lastOn: "n2" }));
@@ -593,7 +591,7 @@ describe("a start", () => {
     }
   });
 
-  it("leaves its node's disk the newest even if the API server goes away with it: an older disk elsewhere is not started", async () => {
+  it("prevents a later start from an older disk elsewhere, even if the API server fails right after it", async () => {
     using n1 = new FakeHost();
     using n2 = new FakeHost();
     const log: string[] = [];
@@ -607,7 +605,7 @@ describe("a start", () => {
     assert.deepEqual(log, ["started on n2"]);
   });
 
-  it("that fails before there is a process leaves the newest disk where it is: its node is back, and the guest starts there", async () => {
+  it("that fails before the launch leaves the previous node's disk the newest", async () => {
     using n1 = new FakeHost();
     using n2 = new FakeHost();
     const log: string[] = [];
@@ -621,7 +619,7 @@ describe("a start", () => {
     assert.deepEqual(log, ["started on n1"]);
   });
 
-  it("makes no empty disk for a guest whose first node died before it could say that it ran", async () => {
+  it("creates no empty disk for a guest whose first node died before reporting it as running", async () => {
     using n1 = new FakeHost();
     using n2 = new FakeHost();
     const log: string[] = [];

@@ -27,14 +27,14 @@ function owner(host: FakeHost, lastNodeName: string, states = async () => [{ sta
   return { guest, runs, made: new OwnerWithFakeDisks(options as never) };
 }
 
-test("a change of a stopped guest's disks begins a run only where its newest data are", async () => {
+test("changing a stopped guest's disks increments its run number only on the node with its newest data", async () => {
   using host = new FakeHost();
   const [here, elsewhere] = [owner(host, "n2"), owner(host, "n1")];
   for (const { made } of [here, elsewhere]) await made.stopped.whileStopped("web1", { name: "monday" }, async () => {});
   assert.deepEqual([here.runs, elsewhere.runs], [[true], []]);
 });
 
-test("a guest is not at rest if work on it ends while the host is asked", async () => {
+test("a guest is not at rest if an operation on it ends during the query of its state", async () => {
   using host = new FakeHost();
   const { guest, made } = owner(host, "n2", async () => {
     start?.release();

@@ -35,7 +35,7 @@ test("a CD keeps a guest waiting before its first run with it, and never after a
   assert.deepEqual(said, ["ImageNotReady", "ImageMissing"]);
 });
 
-test("a seed stays while its guest starts, runs or arrives, and goes once after that", async () => {
+test("a seed disk is kept while its guest starts, runs or arrives, and is then removed once", async () => {
   const said = [];
   const media = mediaWith(async () => "/cd.iso", said);
   assert.deepEqual(await media.of(guest(), signal), { cds: { cd: "/cd.iso" }, seed: "/seed" });

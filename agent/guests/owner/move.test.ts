@@ -77,24 +77,24 @@ async function move(object: Guest, waited = () => {}): Promise<void> {
 }
 
 describe("a guest that moves", () => {
-  it("is stopped only when no run is in the way and its data is there; what it wrote since goes after", async () => {
+  it("is stopped only after replication runs have ended and its data are sent, and then gets a final sync", async () => {
     await move(guest("machine", ["root"]));
     assert.deepEqual(calls, ["send to n2", "stop", "final sync to n2", "deactivate"]);
   });
 
-  it("is not stopped when its data can't be brought there", async () => {
+  it("is not stopped if the transfer fails", async () => {
     fails = new QuorateError({ class: "user", reason: "TargetModified" }, "n2 has an old disk");
     await assert.rejects(move(guest("machine", ["root"])), { reason: "TargetModified" });
     assert.deepEqual(calls, ["send to n2"]);
   });
 
-  it("is not stopped when the move is taken back, even if its data is there", async () => {
+  it("is not stopped if the move is cancelled, even after the transfer", async () => {
     sent = () => takenBack.abort();
     await assert.rejects(move(guest("machine", ["root"])), { name: "AbortError" });
     assert.deepEqual(calls, ["send to n2"]);
   });
 
-  it("is not sent as it runs when it is a service with several volumes, which can't be paused", async () => {
+  it("is stopped before the transfer if it is a service with several volumes", async () => {
     await move(guest("service", ["root", "data"]));
     assert.deepEqual(calls.slice(0, 2), ["stop", "final sync to n2"]);
     calls = [];

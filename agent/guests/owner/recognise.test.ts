@@ -39,8 +39,8 @@ function owner(host: FakeHost, given: string[], clock = systemClock): OwnerWithF
   return made;
 }
 
-describe("what a host recognises of its guests", () => {
-  it("is remembered while it runs here and is bound here, and stays when it is gone", async () => {
+describe("a guest's identity on a host", () => {
+  it("is stored while the guest is bound and running here, and kept afterwards", async () => {
     using host = new FakeHost();
     const made = owner(host, []);
     await made.recognise([guest("web"), guest("stray", { node: "n2" }), guest("off")], ["web", "stray"]);
@@ -52,7 +52,7 @@ describe("what a host recognises of its guests", () => {
     assert.deepEqual(await readGuestRecords(host, "lab"), [{ ...web, uids: ["u2", "uid-web"] }]);
   });
 
-  it("is searched for on disks once for each object, also of a guest that runs elsewhere: its copies are here", async () => {
+  it("is updated on local disks once per Guest object, even if the guest runs elsewhere", async () => {
     using host = new FakeHost();
     const given: string[] = [];
     const made = owner(host, given);
@@ -63,7 +63,7 @@ describe("what a host recognises of its guests", () => {
     assert.deepEqual(given, ["u1 -> u2", "u2,u1 -> u3"]);
   });
 
-  it("is searched for again when the status names another storage, or a volume returns to the spec", async () => {
+  it("is updated again when the status names another storage, or a volume returns to the spec", async () => {
     using host = new FakeHost();
     const given = new Set();
     const made = owner(host, []);
@@ -75,7 +75,7 @@ describe("what a host recognises of its guests", () => {
     assert.deepEqual([...given], ["tank/root", "fast/root", "tank/data"]);
   });
 
-  it("is searched for again after a backoff on a missing storage, which holds up no other guest", async () => {
+  it("is retried with backoff on a missing storage, without blocking other guests", async () => {
     using host = new FakeHost();
     const given: string[] = [];
     let now = 0;

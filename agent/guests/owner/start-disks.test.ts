@@ -84,12 +84,12 @@ describe("a volume that is added to a guest that has run", () => {
     assert.deepEqual(await made({ volumes, status: ranThere, disks: { root: "Copy" } }), ["data"]);
   });
 
-  it("gets none while a disk is missing that the guest had", async () => {
+  it("gets no disk while one of the guest's existing disks is missing", async () => {
     for (const status of [ranHere, ranThere])
       await assert.rejects(made({ volumes, status, disks: {} }), { reason: "DataMissing" });
   });
 
-  it("is no new one after a start was announced with it: its data may be on the dead node alone", async () => {
+  it("is not created empty once a start was announced with it, because a lost node may have its data", async () => {
     const status = { lastNodeName: "n1", volumes: [{ name: "root" }, { name: "data" }] };
     await assert.rejects(made({ volumes, status, disks: { root: "Copy" } }), {
       reason: "DataMissing",
@@ -98,11 +98,11 @@ describe("a volume that is added to a guest that has run", () => {
     });
   });
 
-  it("is no new one where a copy of it is, whatever a status from a backup says", async () => {
+  it("is not created empty if it has a copy, even if a restored status lacks it", async () => {
     assert.deepEqual(await made({ volumes, status: ranThere, disks: { root: "Copy", data: "Copy" } }), []);
   });
 
-  it("is not known to be new when the status was lost, until a person says it", async () => {
+  it("needs an administrator's confirmation as new after the status was lost", async () => {
     const told = { volumes, status: { lastNodeName: "n2" }, disks: { root: "Own" } } as const;
     await assert.rejects(made({ ...told, annotation: "true" }), {
       reason: "DataMissing",
@@ -125,7 +125,7 @@ describe("a volume that was taken out of the spec and is added again", () => {
     });
   });
 
-  it("has no empty disk on a node to which the guest went without it, and its old one where that is", async () => {
+  it("is not created empty on another node, and keeps its disk on the original node", async () => {
     const status = { lastNodeName: "n2", volumes: [{ name: "root" }, { name: "old", lastNodeName: "n1" }] };
     await assert.rejects(made({ volumes, status, disks: { root: "Own" } }), {
       reason: "DataMissing",
@@ -145,7 +145,7 @@ describe("a volume that may begin empty", () => {
     return [await made({ volumes, status, disks, destroyed }), destroyed];
   };
 
-  it("does not prevent a failover, and replaces what an earlier stay has left", async () => {
+  it("does not prevent a failover, and replaces its stale disk", async () => {
     assert.deepEqual(await start("n1", { root: "Copy", swap: "Own" }), [["swap"], ["swap"]]);
   });
 

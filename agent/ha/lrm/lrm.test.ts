@@ -23,17 +23,14 @@ import { NodeLease } from "./node-lease.ts";
 import { DEFAULT_LRM_PARAMETERS, type LrmState } from "./step/index.ts";
 import { WorkTable } from "./work.ts";
 
-/**
- * One Lease on a server that can be away: writes are compare-and-swap, and one that the CRM holds is not the agent's to
- * write.
- */
+/** A fake API server with one Lease. Writes are compare-and-swap, and are refused while the CRM holds it. */
 class LeaseServer {
   away = false;
-  /** Its namespace is being deleted: nothing is made in it any more. */
+  /** The namespace is being deleted, so no object can be created. */
   ending = false;
   lease: Lease | undefined;
   readonly writtenAt: number[] = [];
-  /** Milliseconds of the boot that its agents have lived through. */
+  /** The uptime in milliseconds at which the last agent of this boot stopped. */
   ranUntil = 0;
   now = () => 0;
   #revision = 0;
@@ -95,10 +92,10 @@ class LeaseServer {
   }
 }
 
-/** Rounds are one virtual second each; `at` is what is around then. */
+/** Runs an LRM with one round per virtual second. `at` gives the inputs for each second. */
 async function live(seconds: number, at: (second: number) => Partial<LrmInputs>, parts: Parts): Promise<Lrm> {
   const stop = new AbortController();
-  // Another agent of the same boot goes on from where the last one ended.
+  // A new agent of the same boot continues the previous one's clock.
   const from = parts.server.ranUntil;
   let now = from;
   const clock: Clock = {
@@ -217,7 +214,7 @@ describe("the LRM of a host without quorum", () => {
   const isolated = { quorate: false, isolation: "GiveUp" } as const;
   const parts = (server: LeaseServer): Parts => ({ server, armed: () => true, disarm: () => {} });
 
-  it("renews the Lease that its boot holds each second, for its host lives by that; with Reset it renews nothing", async () => {
+  it("renews its own Lease every second, but not with the policy Reset", async () => {
     for (const [isolation, renewals] of [
       ["GiveUp", 10],
       ["RunOn", 10],
@@ -230,7 +227,7 @@ describe("the LRM of a host without quorum", () => {
     }
   });
 
-  it("renews none that an earlier boot holds: the others must be able to prove that its guests ended", async () => {
+  it("does not renew an earlier boot's Lease, so that the boot can be fenced", async () => {
     const server = new LeaseServer();
     await live(3, () => ({}), parts(server));
     const { lease } = server;
@@ -256,7 +253,7 @@ it("a renewal that waits for the keeper does not withdraw a start that is announ
 });
 
 describe("the LRM of a host that goes down", () => {
-  it("tries the last things again until they are done, and has not ended before", async () => {
+  it("retries the final shutdown actions, and exits only when they succeed", async () => {
     const server = new LeaseServer();
     const tried: number[] = [];
     let armed = true;
@@ -279,7 +276,7 @@ describe("the LRM of a host that goes down", () => {
     assert.equal(server2.lease?.spec?.holderIdentity ?? "", "");
   });
 
-  it("has ended a quarter of a minute later without them, where the API server stays away", async () => {
+  it("exits after 15 seconds if the API server stays unreachable", async () => {
     const server = new LeaseServer();
     const parts: Parts = { server, armed: () => false, disarm: () => {} };
     const at = (second: number) => {
@@ -337,7 +334,7 @@ describe("the LRM and its Lease", () => {
     assert.ok((expired[0] ?? 0) >= 40 && (expired[0] ?? 0) < 45, `${expired}`);
   });
 
-  it("takes no order from what it had read before the API server went away", async () => {
+  it("executes no command cached from before an API server outage", async () => {
     const server = new LeaseServer();
     const expired: number[] = [];
     await live(
@@ -351,7 +348,7 @@ describe("the LRM and its Lease", () => {
     assert.deepEqual(expired, []);
   });
 
-  it("holds on, under the same epoch, when somebody deletes the Lease of a healthy host", async () => {
+  it("recreates a healthy host's deleted Lease with the same epoch", async () => {
     const server = new LeaseServer();
     const expired: number[] = [];
     let deleted = false;
@@ -369,7 +366,7 @@ describe("the LRM and its Lease", () => {
     assert.equal(server.lease?.spec?.leaseTransitions, 1);
   });
 
-  it("holds a Lease that was deleted while it could not renew it under a later epoch, and ends nothing for that", async () => {
+  it("recreates a Lease deleted during a gap in renewals with a later epoch, and stops no guest", async () => {
     const server = new LeaseServer();
     const expired: number[] = [];
     let deleted = false;
@@ -388,7 +385,7 @@ describe("the LRM and its Lease", () => {
     assert.ok((server.lease?.spec?.leaseTransitions ?? 0) > 1, "under an epoch above the one it knew");
   });
 
-  it("sends several reports in a row when a proof that began with its current membership could complete", async () => {
+  it("renews rapidly when the fence delay after a membership change elapses", async () => {
     const server = new LeaseServer();
     const parts: Parts = { ...guarding(server, []), fenceDelayMs: 20_000 };
     await live(60, (second) => ({ membership: second < 10 ? "{}" : '{"ringId":"2"}' }), parts);
@@ -400,7 +397,7 @@ describe("the LRM and its Lease", () => {
     assert.ok(later.length <= 16, "and is as quiet as before afterwards");
   });
 
-  it("does the same when a peer has been silent for long enough", async () => {
+  it("renews rapidly when a peer's silence delay elapses", async () => {
     const server = new LeaseServer();
     const parts: Parts = { ...guarding(server, []), silenceDelayMs: 15_000 };
     const silent = (second: number) =>
@@ -412,7 +409,7 @@ describe("the LRM and its Lease", () => {
   });
 });
 
-describe("what an agent answers", () => {
+describe("a command result", () => {
   const reports = async (known: LrmState["done"], around: Partial<LrmInputs> = {}) => {
     const results: CommandResult[] = [];
     const parts: Parts = {
@@ -426,12 +423,12 @@ describe("what an agent answers", () => {
     return results;
   };
 
-  it("names its node and says that its watchdog is armed, once for a command", async () => {
+  it("is reported once, with the node and the armed watchdog", async () => {
     assert.deepEqual(await reports({}), [{ uid: "u1", outcome: "Ok", nodeName: "n1", armed: true }]);
     assert.deepEqual(await reports({ web: { uid: "u1", outcome: "Ok" } }), []);
   });
 
-  it("is said again of a command that an agent of an earlier version answered without its name", () => {
+  it("is reported again if an older agent omitted the node", () => {
     const resource = (result: object) =>
       ({
         metadata: { name: "web" },
@@ -443,7 +440,7 @@ describe("what an agent answers", () => {
   });
 });
 
-describe("how long a renewal is a licence", () => {
+describe("the validity of a Lease renewal", () => {
   it("follows the timings of the cluster while the agent runs", async () => {
     const server = new LeaseServer();
     let second = 0;
@@ -451,7 +448,7 @@ describe("how long a renewal is a licence", () => {
     const at = (now: number) => {
       second = now;
       server.away = now >= 4;
-      // One more guest each second: what is begun is seen by its answer.
+      // Add one guest per second, so that the results show when the LRM acted.
       return { guests: { [`g${now}`]: web } };
     };
     await live(30, at, {
@@ -467,8 +464,8 @@ describe("how long a renewal is a licence", () => {
   });
 });
 
-describe("the LRM and the age of what corosync said", () => {
-  it("says it as it is when the renewal is sent, and takes an older answer for no other membership", async () => {
+describe("the age of the membership report", () => {
+  it("is computed when the renewal is sent, and does not count as a membership change", async () => {
     const server = new LeaseServer();
     const ages: number[] = [];
     const parts: Parts = { server, armed: () => true, disarm: () => {} };
@@ -486,7 +483,7 @@ describe("the LRM and the age of what corosync said", () => {
   });
 });
 
-describe("the LRM and the present", () => {
+describe("the LRM and stale objects", () => {
   const armed = (server: LeaseServer, started: string[], expired: number[] = []): Parts => ({
     server,
     armed: () => true,
@@ -495,7 +492,7 @@ describe("the LRM and the present", () => {
     expired: (second) => expired.push(second),
   });
   const stopped = { ...web, running: false };
-  /** At the seconds at which something is to be done once. */
+  /** Runs each action once, at its second. */
   const once = (todo: Record<number, () => void>) => {
     const left = new Map(Object.entries(todo).map(([second, act]) => [Number(second), act]));
     return (second: number) => {
@@ -504,7 +501,7 @@ describe("the LRM and the present", () => {
     };
   };
 
-  it("says with every renewal what runs here and when it was said, before the first hold too", async () => {
+  it("reports its guests and a heartbeat in every renewal, even before acquiring the Lease", async () => {
     const server = new LeaseServer();
     const beats: number[] = [];
     await live(
@@ -528,7 +525,7 @@ describe("the LRM and the present", () => {
     );
   });
 
-  it("says at once that another guest has a process here", async () => {
+  it("reports a new guest process immediately", async () => {
     const server = new LeaseServer();
     let said = -1;
     await live(
@@ -542,7 +539,7 @@ describe("the LRM and the present", () => {
     assert.ok(said >= 5 && said <= 6, `${said}`);
   });
 
-  it("starts nothing by what was known before it got its Lease again: what is bound is read first", async () => {
+  it("relists the objects after reacquiring its Lease, before it starts any guest", async () => {
     const server = new LeaseServer();
     server.put({
       apiVersion: "coordination.k8s.io/v1",
@@ -553,8 +550,7 @@ describe("the LRM and the present", () => {
     const started: string[] = [];
     let known: Partial<LrmInputs> = { guests: { web: stopped } };
     let lists = 0;
-    // The CRM fenced the node, bound web elsewhere and gave the Lease back, of which the streams of this agent have
-    // brought nothing.
+    // The CRM fences the node, rebinds web and releases the Lease. The agent's watches miss all of it.
     const act = once({ 5: () => server.take(), 6: () => server.giveBack() });
     await live(
       20,
@@ -575,7 +571,7 @@ describe("the LRM and the present", () => {
     assert.deepEqual(started, []);
   });
 
-  it("begins when that read says that the guest is to run here", async () => {
+  it("starts a guest that the relist confirms for this node", async () => {
     const server = new LeaseServer();
     const started: string[] = [];
     await live(10, () => ({ guests: { web: stopped } }), armed(server, started));
@@ -586,7 +582,7 @@ describe("the LRM and the present", () => {
     assert.deepEqual(never, [], "a read that does not end lets nothing begin");
   });
 
-  it("ends nothing in a namespace that ends: a Lease that is gone and can't be made was taken by nobody", async () => {
+  it("stops no guest when a terminating namespace removes its Lease", async () => {
     const server = new LeaseServer();
     const [started, expired]: [string[], number[]] = [[], []];
     const act = once({
@@ -607,7 +603,7 @@ describe("the LRM and the present", () => {
     assert.deepEqual(started, [], "and nothing begins without it");
   });
 
-  it("knows after a restart that its boot was fenced, and never has the Lease again in it", async () => {
+  it("remembers across a restart that its boot was fenced, and never reacquires the Lease", async () => {
     using host = new FakeHost();
     const server = new LeaseServer();
     const [started, expired]: [string[], number[]] = [[], []];
@@ -626,7 +622,7 @@ describe("the LRM and the present", () => {
     assert.deepEqual(started, []);
   });
 
-  it("has its Lease again after a fence that found nothing running here", async () => {
+  it("reacquires its Lease after a fence during which no guest ran here", async () => {
     using host = new FakeHost();
     const server = new LeaseServer();
     const parts = { ...armed(server, []), host };
@@ -691,7 +687,7 @@ describe("the LRM and the present", () => {
     });
   }
 
-  it("waits on after a restart while the store has gone back", async () => {
+  it("keeps waiting after an etcd restore across an agent restart", async () => {
     using host = new FakeHost();
     const server = new LeaseServer();
     const started: string[] = [];
@@ -706,7 +702,7 @@ describe("the LRM and the present", () => {
     assert.notEqual(server.annotation(STORE_WENT_BACK_ANNOTATION), undefined);
   });
 
-  it("does nothing by what the controllers are still comparing with what runs", async () => {
+  it("does nothing while the controllers reconcile restored objects", async () => {
     const server = new LeaseServer();
     const started: string[] = [];
     await live(20, (second) => ({ storeWentBack: second < 10, guests: { web: stopped } }), armed(server, started));

@@ -67,7 +67,7 @@ const own = lease("n1", "n1/b1", '{"web":""}');
 const elsewhere = lease("other", "someone", "{");
 
 describe("the gate before a start", () => {
-  it("gives the Guest as it is", async () => {
+  it("returns the current Guest", async () => {
     assert.equal(await gate([own, elsewhere, lease("n2", "n2/b7", "{}")]).confirm("web", "u1"), guest);
   });
 
@@ -139,12 +139,12 @@ describe("the gate before a start", () => {
     await assert.rejects(opens.confirm("web", "u1"), { reason: "NotHeardYet", message: /^n2 has not renewed/ });
     leases[1] = { ...n2, metadata: { ...n2.metadata, annotations: beatOf("b7:7000") } };
     assert.equal(await opens.confirm("web", "u1"), guest);
-    // Its own renewals stood still for a while: what was heard before that does not count.
+    // After a gap in this agent's renewals, earlier renewals of other nodes do not count.
     await opens.begin();
     await assert.rejects(opens.confirm("web", "u1"), { reason: "NotHeardYet" });
     await clock.advance(30_000);
     assert.equal(await opens.confirm("web", "u1"), guest, "n2 is a member and its agent is away");
-    // In a store of before it joined, a member has no Lease at all: it has said nothing yet of what runs there.
+    // After a restore to before it joined, a member has no Lease, and so has not reported its guests.
     leases.splice(1, 1);
     await opens.begin();
     await assert.rejects(opens.confirm("web", "u1"), { reason: "NotHeardYet" });
@@ -182,7 +182,7 @@ describe("the gate before a start", () => {
     assert.equal(await opens.confirm("web", "u1"), guest);
   });
 
-  it("waits for the next renewal of a host that may live by its Lease, for as long as that is possible", async () => {
+  it("waits up to the Lease duration for the renewal of a host that may be isolated", async () => {
     const clock = new ManualClock();
     const leases = [own, lease("n3", "n3/b9", "{}")];
     const client = {
@@ -210,7 +210,7 @@ describe("the gate before a start", () => {
     assert.equal(await opens.confirm("web", "u1"), guest, "nobody holds that Lease");
   });
 
-  it("does not open when the present can't be read", async () => {
+  it("does not open when the objects cannot be read", async () => {
     const client = {
       list: async () => {
         throw new UnreachableError("ApiServerTimeout", 0, "no answer");
@@ -231,8 +231,8 @@ describe("the gate before a start", () => {
   });
 });
 
-describe("work that may not be done at present", () => {
-  it("ends at once and is no failure", async () => {
+describe("a temporarily refused start", () => {
+  it("ends immediately, and does not count as a failure", async () => {
     const clock = new ManualClock();
     const ended = Promise.withResolvers<void>();
     const start = async () => {
@@ -250,7 +250,7 @@ describe("work that may not be done at present", () => {
   });
 });
 
-describe("the care for strays", () => {
+describe("StraySupervisor", () => {
   const armed = { nodeName: "n2", result: { uid: "u1", outcome: "Ok", nodeName: "n2", armed: true } } as const;
 
   class Supervised {
@@ -283,13 +283,13 @@ describe("the care for strays", () => {
     }
   }
 
-  it("ends one that another node runs under an armed watchdog", async () => {
+  it("kills a guest that another node runs under an armed watchdog", async () => {
     const supervisor = await new Supervised().rounds(1);
     assert.deepEqual(supervisor.ended, ["web"]);
     assert.deepEqual(supervisor.told, ["web n2 ended"]);
   });
 
-  it("leaves alone one that may be the only one there is", async () => {
+  it("spares a process that may be the guest's only one", async () => {
     const supervisor = new Supervised();
     supervisor.status = { ...armed, result: { ...armed.result, armed: false } } as never;
     await supervisor.rounds(5);
@@ -299,7 +299,7 @@ describe("the care for strays", () => {
     assert.deepEqual([supervisor.ended, supervisor.told, supervisor.expired], [[], [], []]);
   });
 
-  it("leaves one that can't be ended to the watchdog, a minute later", async () => {
+  it("expires the watchdog after a minute if a duplicate cannot be killed", async () => {
     const supervisor = new Supervised();
     supervisor.fails = true;
     await supervisor.rounds(50);

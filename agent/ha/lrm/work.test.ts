@@ -5,7 +5,7 @@ import { ManualClock } from "../../../lib/kube/testing/index.ts";
 import { StartRefused } from "../../guests/drivers/index.ts";
 import { WorkTable } from "./work.ts";
 
-test("a move that is aborted ends as failed, and no other work does", async () => {
+test("an aborted move fails, and other operations are unaffected", async () => {
   const ends: (() => void)[] = [];
   const ended = () => new Promise<void>((resolve) => void ends.push(resolve));
   const untilAborted = (signal: AbortSignal) =>
@@ -34,7 +34,7 @@ test("a move that is aborted ends as failed, and no other work does", async () =
   work.stop();
 });
 
-test("a start that meets a Guest in the middle of its apply is refused as routine, which is no warning", async () => {
+test("a start during an update of its Guest is refused without a warning", async () => {
   const { promise, resolve } = Promise.withResolvers<void>();
   const refuse = () => Promise.reject(new StartRefused("GuestChanged", "it has changed"));
   const operations = { start: refuse, stop: refuse, handOver: refuse, move: refuse };

@@ -136,7 +136,7 @@ describe("a standby", anyStorage, () => {
     });
 
   if (underTest.isKernelZfs)
-    it("resumes a raw stream that was cut, whole or as a difference", async () => {
+    it("resumes an interrupted raw stream, full or incremental", async () => {
       for (const node of [lab.n1, lab.n2]) {
         await shell(node, "echo a passphrase >/root/guests.key");
         configure(node, { keyFile: "/root/guests.key" });

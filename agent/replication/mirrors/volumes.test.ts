@@ -16,7 +16,7 @@ function usable(wanted: number, ...copies: VolumeState[]): string | undefined {
   return set && [set.name, ...set.volumes.map(({ id }) => id.volume)].join(" ");
 }
 
-it("half of a first run is no copy", () => {
+it("an incomplete first run is not a usable copy", () => {
   assert.equal(usable(2, copy("root", { a: 2 })), undefined);
   const half = copy("root", { a: 2 });
   assert.equal(usable(2, { ...half, versions: half.versions.map(({ stamp: _, ...snapshot }) => snapshot) }), undefined);

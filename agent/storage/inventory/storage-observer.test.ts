@@ -70,7 +70,7 @@ test("a pool that hangs holds up no reader, and has failed after a minute", asyn
   assert.deepEqual(observer.report, { name: "tank", state: "Suspended" });
 });
 
-test("the time of a failure is since when the pool has answered with its present state", async () => {
+test("the failure time is when the pool first reported its current state", async () => {
   let state = "Missing";
   const { clock, observer, read } = pool({ health: async () => state });
   await read();

@@ -43,7 +43,7 @@ export function apiConformance(name: string, make: () => ApiUnderTest | Promise<
 type Make = () => ApiUnderTest | Promise<ApiUnderTest>;
 
 function objects(make: Make): void {
-  it("what is not there is undefined; what is made has a uid and a version, and is made once", async () => {
+  it("get returns undefined for a missing object; create assigns a uid and a version, and rejects duplicates", async () => {
     const { api, namespace } = await make();
     assert.equal(await api.get(CONFIG_MAPS, key(namespace, "a")), undefined);
     const made = await api.create(CONFIG_MAPS, { metadata: key(namespace, "a"), data: { x: "1" } });
@@ -52,7 +52,7 @@ function objects(make: Make): void {
     await assert.rejects(api.create(CONFIG_MAPS, { metadata: key(namespace, "a") }), { reason: "AlreadyExists" });
   });
 
-  it("a replacement is of the version that was read; one that changes nothing succeeds and keeps the version", async () => {
+  it("replace requires the current version, and keeps it if nothing changes", async () => {
     const { api, namespace } = await make();
     const first = await api.create(LEASES, { metadata: key(namespace, "l"), spec: { holderIdentity: "a" } });
     const second = await api.replace(LEASES, { ...first, spec: { holderIdentity: "b" } });
@@ -63,7 +63,7 @@ function objects(make: Make): void {
     assert.equal(same.metadata.uid, first.metadata.uid);
   });
 
-  it("a merge patch changes what it names, removes what is null, and may be of one version or object only", async () => {
+  it("a merge patch sets and removes fields, and checks resourceVersion and uid", async () => {
     const { api, namespace } = await make();
     const made = await api.create(CONFIG_MAPS, { metadata: key(namespace, "a"), data: { x: "1", y: "1" } });
     const how = { fieldManager: "test" };
@@ -77,7 +77,7 @@ function objects(make: Make): void {
     await assert.rejects(api.mergePatch(CONFIG_MAPS, key(namespace, "none"), { data: {} }, how), NotFoundError);
   });
 
-  it("a list is of its namespace, in order, with the version of the store; a selector by name or label takes some", async () => {
+  it("list returns a namespace's objects in order with a version, and filters by name or label", async () => {
     const { api, namespace } = await make();
     for (const name of ["b", "a"])
       await api.create(CONFIG_MAPS, { metadata: { ...key(namespace, name), labels: { of: name } } });
@@ -94,7 +94,7 @@ function objects(make: Make): void {
 }
 
 function status(make: Make): void {
-  it("the status is written apart from the rest, and only the rest counts generations", async () => {
+  it("the status is a separate subresource, and does not increment the generation", async () => {
     const { api, namespace } = await make();
     const id = key(namespace, "n1");
     const made = await api.create(CLUSTER_NODES, { metadata: id, spec: {}, status: { linksUp: "1/1" } } as never);
@@ -118,7 +118,7 @@ function status(make: Make): void {
 }
 
 function applies(make: Make): void {
-  it("who applies owns the fields: what it leaves out is removed, and what others have stays", async () => {
+  it("apply removes the manager's omitted fields, and keeps those of other managers", async () => {
     const { api, namespace } = await make();
     const id = key(namespace, "a");
     const one = { fieldManager: "one" };
@@ -130,7 +130,7 @@ function applies(make: Make): void {
     assert.equal(again.metadata.resourceVersion, now.metadata.resourceVersion);
   });
 
-  it("a status that is applied empty takes back one's own fields, and no others", async () => {
+  it("applying an empty status removes only the manager's own fields", async () => {
     const { api, namespace } = await make();
     const id = key(namespace, "n1");
     await api.create(CLUSTER_NODES, { metadata: id, spec: {} } as never);
@@ -141,7 +141,7 @@ function applies(make: Make): void {
     assert.deepEqual([now.status?.linksUp, now.status?.fence?.proofReasons], ["1/1", undefined]);
   });
 
-  it("a field of another is a conflict that names it, unless it is taken by force", async () => {
+  it("applying another manager's field reports a conflict, unless forced", async () => {
     const { api, namespace } = await make();
     const id = key(namespace, "a");
     await api.apply(CONFIG_MAPS, { metadata: id, data: { x: "1" } }, { fieldManager: "one" });
@@ -172,7 +172,7 @@ function applies(make: Make): void {
     assert.deepEqual(told(now), ["A False", "C False"]);
   });
 
-  it("an apply with a uid is of that very object, and makes none; of a status it makes none either", async () => {
+  it("apply with a uid requires that object, and applying a status never creates one", async () => {
     const { api, namespace } = await make();
     const id = key(namespace, "n1");
     const how = { fieldManager: "one", force: true };
@@ -183,7 +183,7 @@ function applies(make: Make): void {
     await assert.rejects(api.apply(CLUSTER_NODES, gone, how), { name: "InvalidError" });
   });
 
-  it("the uid of a status that is applied is not compared: it reaches an object that was recreated", async () => {
+  it("applying a status ignores the uid, and so reaches a recreated object", async () => {
     const { api, namespace } = await make();
     const id = key(namespace, "n1");
     const made = await api.create(CLUSTER_NODES, { metadata: id, spec: {} } as never);
@@ -197,7 +197,7 @@ function applies(make: Make): void {
 }
 
 function deletions(make: Make): void {
-  it("what is deleted is gone; what is not there is no error; a uid is compared", async () => {
+  it("delete removes an object, tolerates a missing one, and checks the uid", async () => {
     const { api, namespace } = await make();
     assert.equal(await api.delete(CONFIG_MAPS, key(namespace, "a")), false);
     const made = await api.create(CONFIG_MAPS, { metadata: key(namespace, "a") });
@@ -206,7 +206,7 @@ function deletions(make: Make): void {
     assert.equal(await api.get(CONFIG_MAPS, key(namespace, "a")), undefined);
   });
 
-  it("with a finalizer it is only marked, and gone when that is taken off", async () => {
+  it("an object with a finalizer is deleted only when the finalizer is removed", async () => {
     const { api, namespace } = await make();
     const id = key(namespace, "a");
     await api.create(CONFIG_MAPS, { metadata: { ...id, finalizers: ["quorate.dev/test"] } });
@@ -218,7 +218,7 @@ function deletions(make: Make): void {
 }
 
 function watches(make: Make): void {
-  it("a watch brings what happened after its place, in order, of what is selected", async () => {
+  it("a watch delivers the selected changes after its resourceVersion, in order", async () => {
     const { api, namespace } = await make();
     const { resourceVersion } = await api.list(CONFIG_MAPS, { namespace });
     const stop = new AbortController();

@@ -4,9 +4,9 @@ import { DEFAULT_LRM_PARAMETERS, initialLrmState, lrmStep } from "./lrm-step.ts"
 import type { BootGuest, DecidedState, LrmGuestView, LrmView, LrmWork, Outcome } from "./types.ts";
 
 interface Played extends Partial<Pick<BootGuest, "order" | "delay" | "onBoot">> {
-  /** Of its HAResource, at a second. */
+  /** The state of the guest's HAResource at each second. */
   readonly ha?: (second: number) => DecidedState;
-  /** Of each start, which takes a second. */
+  /** The outcome of each start, which takes a second. */
   readonly outcome?: Outcome;
   readonly comesAt?: number;
   readonly endsAt?: number;
@@ -82,7 +82,7 @@ describe("a host that has booted", () => {
     assert.deepEqual(starts, { dns: [0], db: [6], web: [37], mail: [37], last: [38] });
   });
 
-  it("goes by vmid where guests have a delay and no order", () => {
+  it("orders guests by vmid if they have a delay but no startOrder", () => {
     assert.deepEqual(boot({ b: { delay: 9_000 }, a: {} }), { b: [0], a: [10] });
   });
 

@@ -32,8 +32,8 @@ const serving: LrmState = { ...initialLrmState(), mode: "Lost", epoch: 3 };
 const effectsOf = (view: Partial<LrmView>, state = serving, now = 0) =>
   lrmStep(state, { ...cutOff, ...view }, now, DEFAULT_LRM_PARAMETERS).effects.filter(({ type }) => type !== "setMode");
 
-describe("a host without quorum that others have replaced", () => {
-  it("ends its guests once, and gives its Lease back when none is left, never before", () => {
+describe("an isolated host whose peers have quorum", () => {
+  it("stops each guest once, and releases its Lease only when none is left", () => {
     const first = lrmStep(serving, cutOff, 0, DEFAULT_LRM_PARAMETERS);
     assert.deepEqual(first.effects, [{ type: "handOver", guest: "web", uid: "u1" }]);
     const ending = { web: { uid: "u1", action: "stop" } } as const;
@@ -77,7 +77,7 @@ describe("a host without quorum that others have replaced", () => {
     );
   });
 
-  it("lets them run where nobody would start them elsewhere, or it can't know", () => {
+  it("keeps its guests running if no other node would start them, or if that is unknown", () => {
     const why: readonly Partial<LrmView>[] = [
       { replaced: false },
       { storeReadable: false },
@@ -110,7 +110,7 @@ describe("whether others have quorum without this host", () => {
       undefined,
     ) as Replacement;
 
-  it("is so when a peer that renews its Lease says so for a moment, after the time in which corosync may be back", () => {
+  it("is concluded from a live peer's sustained report, after corosync had time to recover", () => {
     assert.equal(isReplaced(heard(Array(9).fill([lacks])), true), true);
     assert.equal(isReplaced(heard(Array(8).fill([lacks])), true), false, "less than 4 s without quorum");
     assert.equal(isReplaced(heard(Array(9).fill([lacks])), false), false, "corosync may only be restarting");

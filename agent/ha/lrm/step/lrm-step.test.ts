@@ -38,7 +38,7 @@ test("an agent that holds its lease in a quorate partition with an armed watchdo
   assert.ok(types(step(active, view()).effects).includes("start"));
 });
 
-test("with more to start than it does at once, it begins with the guests of the highest priority", () => {
+test("guests with the highest priority start first when workers are scarce", () => {
   const guests = { a: guest(), b: guest({ priority: 5 }), c: guest({ priority: -1 }), d: guest({ priority: 5 }) };
   const few = { ...DEFAULT_LRM_PARAMETERS, maxWorkers: 3 };
   const { effects } = lrmStep(active, view({ guests }), 0, few);
@@ -89,7 +89,7 @@ test("a live migration that failed has left the guest here, whether it still run
   }
 });
 
-test("a move whose command no longer holds is aborted; its end is no answer, and then the new command is carried out", () => {
+test("a move whose command was replaced is aborted without a result, and the new command is executed", () => {
   const asked = (state: LrmState, given: Partial<LrmView>) => {
     const { state: next, effects } = step(state, view(given));
     const told = effects.flatMap((effect) => ("guest" in effect ? [effect] : []));
@@ -124,7 +124,7 @@ test("a host that has left its cluster releases its Lease, so that its agent can
   assert.deepEqual(told({ hasLeft: true, lease: free }), ["Idle"]);
 });
 
-test("an answer says whether the watchdog was armed; of a guest that is down it waits for it, for a while", () => {
+test("a result reports whether the watchdog was armed, and for a stopped guest waits briefly for arming", () => {
   const unarmed = { watchdog: { armed: false, expiring: false } };
   const report = (state: LrmState, given: LrmView, now = 0) =>
     lrmStep(state, given, now, DEFAULT_LRM_PARAMETERS).effects.find((effect) => effect.type === "report");
@@ -141,7 +141,7 @@ test("an answer says whether the watchdog was armed; of a guest that is down it 
   assert.deepEqual([late?.outcome, late?.armed], ["Ok", false]);
 });
 
-test("a start where the watchdog cannot be armed is refused after a while, with the reason, and never while it is merely not armed yet", () => {
+test("a start fails with the reason after arming has failed for a while, but not while arming is pending", () => {
   const { watchdogPatience } = DEFAULT_LRM_PARAMETERS;
   const unarmed = (problem?: string) =>
     view({ watchdog: { armed: false, expiring: false, ...(problem === undefined ? {} : { problem }) } });
@@ -254,7 +254,7 @@ function always(
   );
 }
 
-test("whatever it saw before, it starts and moves nothing without lease, quorum, fresh objects and an armed watchdog in the same view", () => {
+test("no start or move begins without Lease, quorum, fresh objects and an armed watchdog in the same view", () => {
   always((given, before, effects, after) => {
     if (!effects.some((effect) => effect.type === "start" || effect.type === "move")) return;
     assert.equal(given.lease.holder, "self");
@@ -301,7 +301,7 @@ test("the watchdog is closed only when no guest runs here, or they are frozen or
   });
 });
 
-test("a disarm closes the watchdog over a guest that runs and was abandoned, not over one that it answered for", () => {
+test("a disarm closes the watchdog while an unguarded guest runs, but not while a guarded one does", () => {
   const closes = (state: "Error" | "Started") => {
     const guests = { web: guest({ state, running: true }) };
     const told = step(active, view({ guests })).state;
@@ -326,7 +326,7 @@ test("a command is executed once for its uid", () => {
   assert.ok(!types(step(ended.state, stopping).effects).includes("stop"));
 });
 
-test("a start that may not be at present is no try of it, and is begun again in the next round", () => {
+test("a refused start does not count as an attempt, and is retried in the next round", () => {
   const begun = step(active, view());
   const refused = { web: { uid: "u1", action: "start", outcome: "TryAgain", message: "RunsElsewhere" } } as const;
   const ended = step(begun.state, view({ sameRound: true, work: refused }));
@@ -338,7 +338,7 @@ test("a start that may not be at present is no try of it, and is begun again in 
   assert.ok(types(step(ended.state, view()).effects).includes("start"));
 });
 
-test("nothing is begun by objects that were not read since the lease was acquired", () => {
+test("no operation starts until the objects are relisted after acquiring the Lease", () => {
   const moving = guest({ state: "Relocate", target: "n2", running: true });
   for (const guests of [{ web: guest() }, { web: moving }]) {
     const begun = types(step(active, view({ guests, unlisted: true })).effects);
@@ -349,7 +349,7 @@ test("nothing is begun by objects that were not read since the lease was acquire
   }
 });
 
-test("a lease that is gone, or older than it was, ends nothing and lets nothing begin", () => {
+test("a missing or restored Lease neither stops nor starts a guest", () => {
   fc.assert(
     fc.property(history, fc.boolean(), (views, gone) => {
       let state: LrmState = active;
@@ -370,7 +370,7 @@ test("a lease that is gone, or older than it was, ends nothing and lets nothing 
   );
 });
 
-test("a stray is reported, but not while HA has given the guest to no node: stopping it then would be wrong", () => {
+test("a stray guest is reported only once HA has assigned it to a node", () => {
   const { events } = step(active, view({ strays: ["moved", "new"], undecided: ["new"] }));
   assert.deepEqual(
     events.flatMap(({ kind, subject }) => (kind === "guest.stray" ? [subject] : [])),
@@ -378,7 +378,7 @@ test("a stray is reported, but not while HA has given the guest to no node: stop
   );
 });
 
-test("a boot that lost its lease never has it again: it expires while anything may run here, and starts nothing", () => {
+test("a boot that lost its Lease never reacquires it, starts nothing, and resets if a guest may run", () => {
   const lost = { holder: "none", epoch: 6, taken: true, lost: true } as const;
   const found = step(initialLrmState(), view({ lease: lost, guests: {}, strays: ["web"] }));
   assert.deepEqual(
@@ -393,7 +393,7 @@ test("a boot that lost its lease never has it again: it expires while anything m
   });
 });
 
-test("an agent that begins while its lease was taken and given back expires what runs here", () => {
+test("a new agent expires the watchdog if its Lease was taken and released while guests ran", () => {
   const taken = { holder: "none", epoch: 5, taken: true } as const;
   const found = step(initialLrmState(), view({ lease: taken, guests: {}, strays: ["web"] }));
   assert.ok(types(found.effects).includes("expireWatchdog"));
@@ -503,7 +503,7 @@ test("a guest that does not end keeps watchdog and lease: the host resets when i
   assert.ok(state.exited);
 });
 
-test("what was seen of a guest before its stop ended does not count", () => {
+test("a shutdown ignores a guest state that was observed before the stop finished", () => {
   const { all } = goDown((second, before) =>
     view({
       ...goesDown("power-off"),
@@ -513,7 +513,7 @@ test("what was seen of a guest before its stop ended does not count", () => {
   assert.deepEqual(ordered(all), ["stop", "disarmWatchdog", "releaseLease", "exit"]);
 });
 
-test("a guest in error, or one that belongs elsewhere, is no reason to leave a watchdog of a host without guests armed", () => {
+test("a guest in Error or on another node does not keep an empty host's watchdog armed", () => {
   const inError = goDown((_second, before) =>
     view({
       ...goesDown("reboot", "migrate"),
@@ -530,7 +530,7 @@ test("nothing is started on a host that goes down", () => {
   assert.ok(!all.includes("start"));
 });
 
-test("the order of a host that goes down holds for whatever it sees: lease and watchdog go only without guests, and nothing starts", () => {
+test("a host shutdown never starts a guest, and releases Lease and watchdog only when none runs", () => {
   const kinds = fc.constantFrom<"reboot" | "power-off">("reboot", "power-off");
   fc.assert(
     fc.property(fc.array(anyView, { minLength: 1, maxLength: 30, size: "max" }), kinds, (views, kind) => {
@@ -560,7 +560,7 @@ test("a guest that was to start elsewhere and runs here already is not stopped f
   assert.ok(types(told(false)).includes("move"));
 });
 
-test("a guest may be called as it likes: nothing that every object has is taken for something known of it", () => {
+test("a guest may be named like a property of Object.prototype", () => {
   const guests = { constructor: guest() } as unknown as LrmView["guests"];
   const begun = step(active, view({ guests }));
   assert.ok(types(begun.effects).includes("start"));

@@ -29,13 +29,13 @@ const refusal = (change: Partial<StartFacts>): string => {
   return verdict.allowed ? "allowed" : verdict.reason;
 };
 
-describe("a start on the present", () => {
-  it("is allowed when all is as its command says, and nobody else runs the guest", () => {
+describe("a start checked against current objects", () => {
+  it("is allowed if its command is current and no other node runs the guest", () => {
     assert.deepEqual(mayStart(facts()), { allowed: true });
     assert.equal(refusal({ leases: [lease("n1", { beat: { bootId: "b1", milliseconds: 6_000 } })] }), "allowed");
   });
 
-  it("with the host is for guests without an HAResource, and has all other checks", () => {
+  it("at boot is only for guests without an HAResource, and passes all other checks", () => {
     const stopped = { state: "Stopped", node: "n1", command: "u1" };
     const onBoot = { resource: { ...stopped, onBoot: true } };
     assert.equal(refusal(onBoot), "allowed");
@@ -73,7 +73,7 @@ describe("a start on the present", () => {
     assert.equal(refusal({ leases: [lease("n1"), silent] }), "allowed");
   });
 
-  it("is refused for a guest that is gone, bound elsewhere, or not what it was", () => {
+  it("is refused if the Guest was deleted, rebound or changed", () => {
     assert.equal(refusal({ object: undefined }), "GuestGone");
     assert.equal(refusal({ object: { ...object, nodeName: "n2" } }), "WrongNode");
     for (const change of [{ uid: "g2" }, { lastOn: "n3" }, { startedAt: "2026-11-02T00:00:00Z" }])
@@ -100,11 +100,11 @@ describe("a guest that runs here though it belongs elsewhere", () => {
     result: { uid: "u1", outcome: "Ok", nodeName: "n2", armed: true },
   };
 
-  it("runs there for certain once that node answered the command that is in force, under an armed watchdog", () => {
+  it("is a duplicate once the other node has confirmed the current command under an armed watchdog", () => {
     assert.equal(runsForCertainOn("n1", elsewhere), "n2");
   });
 
-  it("may be the only one there is in every other case", () => {
+  it("is not known to be a duplicate in any other case", () => {
     const result = { uid: "u1", outcome: "Ok", nodeName: "n2", armed: true };
     for (const change of [
       { state: "Recovery" },
@@ -138,7 +138,7 @@ describe("an agent after an etcd restore", () => {
     assert.equal(returnWaitsFor({ ...settled, sawTrue: false }), undefined, "it was restarted in between");
   });
 
-  it("waits for a member that is silent, for controllers that compare, and for controllers that do not know", () => {
+  it("waits for silent members, and until the controllers have detected and reconciled the restore", () => {
     assert.match(returnWaitsFor({ ...settled, beatsNow: settled.beatsThen }) ?? "", /n2/);
     assert.match(returnWaitsFor({ ...settled, members: ["n2", "n3"] }) ?? "", /n3/);
     const compares = { ...settled.condition, status: "True" };
@@ -147,8 +147,7 @@ describe("an agent after an etcd restore", () => {
     assert.match(returnWaitsFor({ ...settled, sawTrue: false, condition: old }) ?? "", /do not know/);
     const { condition: _condition, ...unsaid } = settled;
     assert.match(returnWaitsFor({ ...unsaid, sawTrue: false }) ?? "", /do not know/);
-    // Its clock is ahead, and its stream began again when all was settled: it waits until the controllers say it once
-    // more.
+    // An agent whose clock is ahead and whose watch missed the condition waits until the controllers set it again.
     const ahead = { ...settled, sawTrue: false, since: "2026-11-30T10:00:10Z" };
     assert.match(returnWaitsFor(ahead) ?? "", /do not know/);
   });

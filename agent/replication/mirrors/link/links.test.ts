@@ -69,7 +69,7 @@ it("a run waits for a link that is about to come up", async (t) => {
   connection.destroy();
 });
 
-it("an agent does not link with a host that another authority vouches for", async (t) => {
+it("an agent rejects a host whose certificate is from an untrusted CA", async (t) => {
   const [east, west, other] = await Promise.all([agent(t, "n1"), agent(t, "n1"), siteIdentity("n1")]);
   await east.keep({ west: [west.identity] });
   await west.keep({ east: [other] }, east.links);
@@ -77,7 +77,7 @@ it("an agent does not link with a host that another authority vouches for", asyn
   assert.deepEqual([east.links.of("west"), west.links.of("east")], [[], []]);
 });
 
-it("a root counts only if it is an authority of one other cluster", async () => {
+it("a trust root must be the CA of exactly one other cluster", async () => {
   const [own, shared] = await Promise.all([siteIdentity("n1"), siteIdentity("n1")]);
   const roots = { a: shared.ca, b: shared.ca, self: own.ca, leaf: shared.cert, text: "-----BEGIN CERTIFICATE-----" };
   const peers = Object.entries(roots).map(([name, root]) => ({ name, trustRoots: [root], addresses: [] }));
