@@ -3,26 +3,20 @@ import {
   BEAT_ANNOTATION,
   CLOSING_MS,
   type ClusterNode,
-  CRM_HOLDER,
   formatBeat,
-  type HAResource,
   HOST_OFF_ANNOTATION,
   type LeaseBeat,
-  MEMBERSHIP_ANNOTATION,
-  type NodeMembership,
-  nodeLeaseName,
   nodeOfLease,
   parseBeat,
-  parseNodeMembership,
   STORE_WENT_BACK_ANNOTATION,
 } from "../../crds/index.ts";
-import { type Lease, leaseEpoch, leaseHolder, leaseTerm } from "../../lib/kube/index.ts";
+import { type Lease, leaseTerm } from "../../lib/kube/index.ts";
 import type { VotesInForce } from "../votes-in-force.ts";
 import { type ConfirmedOff, fencingInForce, isStillOff, maySwitchOff } from "./device-proof.ts";
+import { type SampleInput, samplesOf, tokenOf } from "./lease-samples.ts";
 import { leaseOf } from "./objects.ts";
-import { onceForEach } from "./once-for-each.ts";
 import { RunTimes } from "./run-times.ts";
-import { guestsIn, vacatedIn } from "./running.ts";
+import { vacatedIn } from "./running.ts";
 import {
   BY_HAND,
   countedFrom,
@@ -33,19 +27,13 @@ import {
   type GateParameters,
   type GateQuestion,
   isProvenVacant,
-  type LeaseSample,
-  type MembershipReport,
   type MembershipView,
   type Milliseconds,
   observeLeases,
 } from "./step/index.ts";
 import type { NodeObservation } from "./view.ts";
 
-export interface ObserverInput {
-  readonly nodes: readonly ClusterNode[];
-  /** The HAResources. Guests without one do not affect a fence. */
-  readonly resources: readonly HAResource[];
-  readonly leases: readonly Lease[];
+export interface ObserverInput extends SampleInput {
   readonly quorumOverride: boolean;
   /**
    * Nodes whose hosts may still run a quorum override. They may be quorate alone for ever, and then no watchdog resets
@@ -349,88 +337,4 @@ function leastTotal({ byNode, leastTotal: known, qdeviceAtMost }: VotesInForce, 
   const reported = Math.max(0, ...Object.values(seen).map(({ report }) => report?.qdeviceVotes ?? 0));
   const nodes = Object.values(byNode).reduce((sum, votes) => sum + votes, 0);
   return Math.max(known, nodes + Math.min(qdeviceAtMost, reported));
-}
-
-interface Samples {
-  readonly nodes: string[];
-  readonly samples: LeaseSample[];
-}
-
-/** Cached for each list of Leases. The cache makes a new list with each change. */
-const sampled = new WeakMap<readonly Lease[], { readonly of: readonly ClusterNode[]; readonly is: Samples }>();
-
-/** Parses the Lease of each ClusterNode. The result is cached. */
-function samplesOf(input: ObserverInput): Samples {
-  const known = sampled.get(input.leases);
-  if (known?.of === input.nodes) return known.is;
-  const is = readSamples(input);
-  if (Object.isFrozen(input.leases)) sampled.set(input.leases, { of: input.nodes, is });
-  return is;
-}
-
-function readSamples({ nodes, leases, resources }: ObserverInput): Samples {
-  const byName = new Map(leases.map((lease) => [lease.metadata.name, lease]));
-  const ids = namesById(nodes);
-  const names = nodes.map(({ metadata }) => metadata.name);
-  return {
-    nodes: names,
-    samples: names.flatMap((node) => sample(node, byName.get(nodeLeaseName(node)), ids, resources) ?? []),
-  };
-}
-
-/** Corosync node ID -> node name, from the ClusterNodes' status. */
-function namesById(nodes: readonly ClusterNode[]): Map<number, string> {
-  return new Map(
-    nodes.flatMap(({ metadata: { name }, status }) =>
-      status?.nodeId === undefined ? [] : [[status.nodeId, name] as const],
-    ),
-  );
-}
-
-const reportIn = onceForEach(({ metadata }: Lease) =>
-  parseNodeMembership(metadata.annotations?.[MEMBERSHIP_ANNOTATION]),
-);
-
-function tokenOf(lease: Lease): string {
-  return `${leaseHolder(lease)} ${lease.spec?.renewTime ?? ""} ${leaseEpoch(lease)}`;
-}
-
-function sample(
-  node: string,
-  lease: Lease | undefined,
-  names: ReadonlyMap<number, string>,
-  resources: readonly HAResource[],
-): LeaseSample | undefined {
-  if (lease === undefined) return undefined;
-  const token = tokenOf(lease);
-  const report = reportIn(lease);
-  const name = leaseHolder(lease);
-  const holder = name === CRM_HOLDER ? "crm" : name === "" ? "none" : "agent";
-  const guests = guestsIn(lease);
-  const runsGuests = holder === "none" && resources.some(({ metadata }) => guests?.has(metadata.name) === true);
-  const beat = parseBeat(lease.metadata.annotations?.[BEAT_ANNOTATION]);
-  return { node, token, holder, runsGuests, beat, ...(report === undefined ? {} : { report: named(report, names) }) };
-}
-
-/** The age assumed for a membership report from an older agent that omits it. Such agents report nothing older. */
-const UNKNOWN_AGE_MS = 3_000;
-
-/**
- * Converts a membership report to node names. Prefers the names from the reporter's corosync, because a recreated
- * ClusterNode can have a different ID than its host. Sets `hasUnnamed` if a member cannot be identified.
- */
-function named(report: NodeMembership, names: ReadonlyMap<number, string>): MembershipReport {
-  const { ageMilliseconds = UNKNOWN_AGE_MS, ringId, quorate, qdeviceVotes, contactMilliseconds, silences } = report;
-  const members = (report.names ?? report.members.map((id) => names.get(id) ?? "")).filter((name) => name !== "");
-  return {
-    ringId,
-    quorate,
-    members,
-    ageMilliseconds,
-    ...(members.length === report.members.length ? {} : { hasUnnamed: true }),
-    ...(qdeviceVotes === undefined ? {} : { qdeviceVotes }),
-    ...(contactMilliseconds === undefined ? {} : { contactMilliseconds }),
-    ...(silences === undefined ? {} : { silences }),
-    ...(report.vacant && { vacant: report.vacant }),
-  };
 }

@@ -1,14 +1,13 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { fenceGate, type GateInput } from "./fence-gate.ts";
 import {
   currentMembership,
   type FenceObservations,
-  fenceGate,
-  type GateInput,
   type LeaseSample,
   type MembershipReport,
   observeLeases,
-} from "./fence-gate.ts";
+} from "./lease-observations.ts";
 import { deriveTimings } from "./timings.ts";
 
 const gate = { fenceDelay: 20_000, leaseDuration: 16_000, reportFreshness: 6000 };

@@ -3,8 +3,9 @@ import { test } from "node:test";
 import type { ClusterNode } from "../../../crds/index.ts";
 import { validate } from "../../../crds/testing/validate.ts";
 import { fc } from "../../../lib/testing/properties.ts";
-import { type FenceObservations, fenceGate, type LeaseSample, observeLeases } from "./fence-gate.ts";
+import { fenceGate } from "./fence-gate.ts";
 import { fenceProof, type GateQuestion, gateParameters, recordedQuestion } from "./fence-proof.ts";
+import { type FenceObservations, type LeaseSample, observeLeases } from "./lease-observations.ts";
 import { deriveTimings } from "./timings.ts";
 
 interface Course {

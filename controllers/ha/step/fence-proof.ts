@@ -10,16 +10,8 @@ import type {
   ProofReport,
   ProofTimings,
 } from "../../../crds/index.ts";
-import {
-  type FenceObservations,
-  type GateInput,
-  type GateParameters,
-  isProvenSilent,
-  missingFor,
-  REBOOTED,
-  silentFor,
-  totalVotes,
-} from "./fence-gate.ts";
+import { type GateInput, isProvenSilent, missingFor, REBOOTED, silentFor, totalVotes } from "./fence-gate.ts";
+import type { FenceObservations, GateParameters } from "./lease-observations.ts";
 import type { Timings } from "./timings.ts";
 import type { Milliseconds } from "./types.ts";
 

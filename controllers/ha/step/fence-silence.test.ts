@@ -1,13 +1,12 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { fenceGate, type GateInput } from "./fence-gate.ts";
 import {
   type FenceObservations,
-  fenceGate,
-  type GateInput,
   type LeaseSample,
   type MembershipReport,
   observeLeases,
-} from "./fence-gate.ts";
+} from "./lease-observations.ts";
 import { deriveTimings } from "./timings.ts";
 
 /** M never ends here, so that only silence can prove anything. */

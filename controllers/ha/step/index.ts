@@ -7,20 +7,7 @@ export { crmStep, DEFAULT_CRM_PARAMETERS, initialCrmState, rulesOf, worldOf } fr
 export { DROP_REASONS } from "./drop-reasons.ts";
 export { AFTER_FAILURE } from "./event-data.ts";
 export { haEvent } from "./events.ts";
-export {
-  BY_HAND,
-  countedFrom,
-  currentMembership,
-  type FenceObservations,
-  fenceGate,
-  type GateParameters,
-  type LeaseSample,
-  type MembershipReport,
-  type MembershipView,
-  observeLeases,
-  REBOOTED,
-  totalVotes,
-} from "./fence-gate.ts";
+export { BY_HAND, fenceGate, REBOOTED, totalVotes } from "./fence-gate.ts";
 export { type GivenOrder, nextFenceOrder } from "./fence-order.ts";
 export {
   type Attestation,
@@ -33,6 +20,16 @@ export {
   recordedQuestion,
   timingsOnRecord,
 } from "./fence-proof.ts";
+export {
+  countedFrom,
+  currentMembership,
+  type FenceObservations,
+  type GateParameters,
+  type LeaseSample,
+  type MembershipReport,
+  type MembershipView,
+  observeLeases,
+} from "./lease-observations.ts";
 export { tooOldForLive } from "./live-move.ts";
 export { type NodeVerdict, place } from "./placement.ts";
 export type { CrmPolicy } from "./policy.ts";

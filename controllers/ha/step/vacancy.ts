@@ -1,5 +1,5 @@
 /** The proof that a member has rebooted, and has had no agent since. */
-import type { FenceObservations, GateParameters } from "./fence-gate.ts";
+import type { FenceObservations, GateParameters } from "./lease-observations.ts";
 import type { Milliseconds } from "./types.ts";
 
 /**
