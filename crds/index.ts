@@ -76,7 +76,7 @@ export {
   USED_VMIDS_ANNOTATION,
 } from "./names.ts";
 export type { Applied, KubeObject, ObjectMeta, ResourceType, Written } from "./resource.ts";
-export { isActiveJob, isDuplicateJob, twinOf } from "./rules/active-job.ts";
+export { isActiveJob, isDuplicateJob, keepsCopy, twinOf } from "./rules/active-job.ts";
 export {
   ADOPT_ANNOTATION,
   ADOPTED,
@@ -128,11 +128,13 @@ export {
   isDetachedElsewhere,
   isNewestOn,
   isNewVolume,
+  isOnSharedStorage,
   isStateVolume,
   newVolumes,
   nodeOfDisk,
   pendingVolumes,
   placedVolumes,
+  requiredVolumes,
   stateVolumes,
   uidsOf,
   unfilledVolumes,
@@ -294,7 +296,8 @@ export {
 export { isInFuture } from "./rules/wrong-clock.ts";
 export { STABLE_AFTER_MS } from "./stable-run.ts";
 export * from "./types.ts";
-export { MANAGERS, undeclaredFields, WRITERS } from "./writers.ts";
+export { undeclaredFields } from "./undeclared-fields.ts";
+export { MANAGERS, WRITERS } from "./writers.ts";
 
 /** Group and version of every kind of the API. */
 export const API_VERSION = "quorate.dev/v1alpha1";

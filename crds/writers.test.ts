@@ -4,7 +4,8 @@ import { join } from "node:path";
 import { describe, it } from "node:test";
 import { loadAll } from "js-yaml";
 import { crdManifests, schemaOf } from "./manifests.ts";
-import { isWithin, MANAGERS, undeclaredFields, WRITERS } from "./writers.ts";
+import { isWithin, undeclaredFields } from "./undeclared-fields.ts";
+import { MANAGERS, WRITERS } from "./writers.ts";
 
 const root = join(import.meta.dirname, "..");
 const kinds = crdManifests().map(({ spec }) => spec.names);

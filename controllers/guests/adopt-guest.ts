@@ -33,7 +33,7 @@ export function adoptGuest(
   allDisks: readonly FoundOnNode<FoundDisk>[],
   missing: readonly FoundOnNode<string>[] = [],
 ): GuestAdoption | string | undefined {
-  const { metadata, spec, status } = guest;
+  const { metadata, spec } = guest;
   const { name, namespace = "", uid } = metadata;
   const chosen = chosenNodeOf(guest);
   // Disks created by other software carry no Guest UID. An imported guest gets them only after confirmation.
@@ -43,13 +43,9 @@ export function adoptGuest(
   const records = known.filter(({ what }) => what.name === name);
   const runsOn = records.filter(({ what }) => what.running).map(({ node }) => node);
   if (runsOn.length > 1) return `Guest "${name}" runs on ${runsOn.join(" and ")}; end one of them on its host`;
+  const isStopped = runsOn.length === 0;
   const remembered = new Set(records.flatMap(({ what }) => what.vmid ?? []));
-  const ofRunning = records.find(({ what }) => what.running)?.what.vmid;
-  // The disks carry this Guest's UID if only its status was lost, or the original's UID after an export.
-  const vmidOfUid = (named?: string) => disks.find(({ what }) => named !== undefined && what.uid === named)?.what.vmid;
-  const ofDisks = vmidOfUid(uid) ?? vmidOfUid(exportedUidOf(guest));
-  const [onlyOne = records.find(({ node }) => node === chosen)?.what.vmid] = remembered.size === 1 ? remembered : [];
-  const vmid = ofRunning ?? status?.vmid ?? spec.vmid ?? ofDisks ?? onlyOne;
+  const vmid = vmidOf(guest, records, disks);
   if (vmid === undefined && remembered.size > 1)
     return `Guest "${name}" had vmid ${records.map(({ node, what }) => `${what.vmid} on ${node}`).join(" and ")}; name the host with the right one: kubectl quorate adopt ${name} -n ${namespace} --node NODE`;
   if (spec.vmid !== undefined && vmid !== spec.vmid)
@@ -63,7 +59,7 @@ export function adoptGuest(
   const strangers = uids.filter((one) => one !== uid && one !== exportedUidOf(guest) && !rememberedUids.has(one));
   if (strangers.length > 0 && (rememberedUids.size > 0 || strangers.length > 1))
     return `Guest "${name}" would have vmid ${vmid}, and disks of that number on ${[...new Set(own.map(({ node }) => node))].join(", ")} are of another Guest (uid ${strangers.join(", ")}); apply it with its own spec.vmid, or delete it`;
-  if (runsOn.length === 0 && own.length === 0) {
+  if (isStopped && own.length === 0) {
     // The imported guest's disks were returned to their original software, so it counts as new.
     if (allDisks.some((disk) => isForeign(disk) && disk.what.vmid === vmid)) return undefined;
     if (records.length === 0 || (spec.volumes ?? []).length === 0) return undefined;
@@ -75,11 +71,11 @@ export function adoptGuest(
   if ("problem" in home) return [home.problem, whichStorage(guest, used, isExported) ?? []].flat().join(". ");
   const atHome = used.filter(({ node }) => node === home.node);
   const record = records.find(({ node, what }) => node === home.node && what.vmid === vmid)?.what;
-  const isRecorded = record !== undefined && (runsOn.length > 0 || isOfLastRun(record, atHome, [uid, ...uids]));
+  const isRecorded = record !== undefined && (!isStopped || isOfLastRun(record, atHome, [uid, ...uids]));
   const choice = isRecorded || chosen === home.node ? undefined : whichStorage(guest, atHome, isExported);
-  if (choice !== undefined && runsOn.length === 0)
+  if (choice !== undefined && isStopped)
     return `${choice}. To confirm: kubectl quorate adopt ${name} -n ${namespace} --node ${home.node}`;
-  const doubt = runsOn.length === 0 && chosen !== home.node ? missingStorageOf(guest, missing) : undefined;
+  const doubt = isStopped && chosen !== home.node ? missingStorageOf(guest, missing) : undefined;
   if (doubt !== undefined)
     return `Guest "${name}" is stopped, and ${home.node} has disks of it, but ${doubt}, and may have newer ones; import or mount it, correct its nodeNames in the Cluster, or continue without it: kubectl quorate adopt ${name} -n ${namespace} --node ${home.node}`;
   // Refuse a partial import: a start would adopt the remaining disks without the import's checks.
@@ -88,7 +84,7 @@ export function adoptGuest(
   const isNamed = ({ what }: FoundOnNode<FoundDisk>) =>
     spec.volumes?.some((volume) => volume.name === what.volume && volume.storageName === what.storageName);
   const left = allDisks.find((disk) => isForeign(disk) && disk.what.vmid === vmid && isNamed(disk) && !isOwn(disk));
-  if (left !== undefined && runsOn.length === 0)
+  if (left !== undefined && isStopped)
     return `${home.node} has ${[...new Set(own.map(({ what }) => `vm-${vmid}-${what.volume}`))].join(", ")} from an earlier import, which did not adopt vm-${vmid}-${left.what.volume}; rename those, or take their marks off (docs/how-to/back-to-proxmox.md)`;
   const volumes = isRecorded ? undefined : volumesOnDisks(guest, atHome);
   // A guest may run with disks that no host has listed yet.
@@ -132,4 +128,24 @@ export function bindingOf({ node, vmid, uids, run, volumes }: GuestAdoption): As
     ...(volumes && { volumes }),
     ...(run !== undefined && { lastNodeName: node, run: { number: run } }),
   };
+}
+
+/** The guest's vmid, from the most reliable source that has one. */
+function vmidOf(
+  guest: Guest,
+  records: readonly FoundOnNode<FoundGuest>[],
+  disks: readonly FoundOnNode<FoundDisk>[],
+): number | undefined {
+  const {
+    metadata: { uid },
+    spec,
+    status,
+  } = guest;
+  const ofRunning = records.find(({ what }) => what.running)?.what.vmid;
+  // The disks carry this Guest's UID if only its status was lost, or the original's UID after an export.
+  const vmidOfUid = (named?: string) => disks.find(({ what }) => named !== undefined && what.uid === named)?.what.vmid;
+  const ofDisks = vmidOfUid(uid) ?? vmidOfUid(exportedUidOf(guest));
+  const [first, ...others] = new Set(records.flatMap(({ what }) => what.vmid ?? []));
+  const ofRecords = others.length === 0 ? first : records.find(({ node }) => node === chosenNodeOf(guest))?.what.vmid;
+  return ofRunning ?? status?.vmid ?? spec.vmid ?? ofDisks ?? ofRecords;
 }

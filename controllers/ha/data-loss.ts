@@ -11,9 +11,10 @@ import {
   isActiveJob,
   isGuestOf,
   isHalted,
+  isOnSharedStorage,
   nodeOfDisk,
-  pendingVolumes,
   type ReplicationJob,
+  requiredVolumes,
   UNKNOWN_TIME,
   volumesOf,
 } from "../../crds/index.ts";
@@ -47,8 +48,7 @@ export function dataOf(
 ): Data {
   if ((guest.spec.volumes ?? []).length === 0) return {};
   const found = dataByNode(guest, nodes, { ...sources, jobs });
-  const isShared = ({ storageName }: GuestVolume) =>
-    sources.cluster.spec.storages?.some(({ name, shared }) => name === storageName && shared) === true;
+  const isShared = (volume: GuestVolume) => isOnSharedStorage(sources.cluster, volume);
   if (volumesOf(guest).every(isShared) && [...found.values()].every(({ is }) => is === "Newest")) return {};
   const wroteUntil = haltedAt(guest, sources.inventories);
   const { nodeName, lastNodeName: ranOn } = guest.status ?? {};
@@ -60,7 +60,7 @@ export function dataOf(
   const { maxDataAgeSeconds } = spec;
   const accepted = metadata.annotations?.[DATA_LOSS_ANNOTATION];
   if (accepted !== undefined && accepted === status?.command?.uid) return known;
-  const leftBehind = volumeLeftBehind(guest, isShared);
+  const leftBehind = volumeLeftBehind(guest, requiredVolumes(sources.cluster, guest));
   if (leftBehind !== undefined) return { ...known, leftBehind, oldestData: Infinity };
   if (maxDataAgeSeconds === undefined) return { ...known, ...limitByPeer(mirror, guest, jobs) };
   const node = ranOn ?? status?.nodeName ?? nodeName ?? "";
@@ -72,17 +72,10 @@ export function dataOf(
  * Finds a volume that was removed, then added again after the guest had moved. Only the old node has all volumes, and a
  * start there would roll the others back. Pending volumes are ignored, because no start needs them.
  */
-function volumeLeftBehind(guest: Guest, isShared: (volume: GuestVolume) => boolean): Data["leftBehind"] {
-  const pending = pendingVolumes(guest);
-  for (const volume of volumesOf(guest).filter(({ name }) => !pending.has(name))) {
-    const node = nodeOfDisk(guest, volume.name);
-    if (
-      node !== undefined &&
-      node !== guest.status?.lastNodeName &&
-      !isShared(volume) &&
-      volume.ifMissing !== "CreateEmpty"
-    )
-      return { volume: volume.name, node };
+function volumeLeftBehind(guest: Guest, required: readonly GuestVolume[]): Data["leftBehind"] {
+  for (const { name } of required) {
+    const node = nodeOfDisk(guest, name);
+    if (node !== undefined && node !== guest.status?.lastNodeName) return { volume: name, node };
   }
   return undefined;
 }

@@ -239,41 +239,50 @@ function lastFailover(
   wall: string,
   status: HAResourceStatus | undefined,
 ): Failover | undefined {
-  if (record.failover !== undefined && record.state !== "Fence" && record.node !== record.failover.from) {
-    const isJustRecovered = status?.state === "Recovery" && record.state !== "Recovery";
-    const same =
-      before?.sourceNodeName === record.failover.from &&
-      before.fenceTime === notes?.fenceTime &&
-      (notes?.fenceTime !== undefined || (status?.nodeName === record.node && !isJustRecovered));
-    // The time of the fence is derived from two clocks, so it can differ between two writes.
-    const isHandoverRecorded =
-      before?.sourceNodeName === record.failover.from &&
-      status?.nodeName !== record.failover.from &&
-      status?.state !== "Fence" &&
-      status?.state !== "Recovery";
-    if ((same || isHandoverRecorded) && before !== undefined) return withStart(before, record, status, wall);
-    return { sourceNodeName: record.failover.from, targetNodeName: record.node, ...(notes ?? {}) };
-  }
-  return before === undefined ? undefined : withStart(before, record, status, wall);
+  const source = record.failover?.from;
+  const hasLeftSource = source !== undefined && record.state !== "Fence" && record.node !== source;
+  if (hasLeftSource && !(before?.sourceNodeName === source && isRecorded(before, record, notes, status)))
+    return { sourceNodeName: source, targetNodeName: record.node, ...notes };
+  return before && withStart(before, record, status, wall);
 }
 
-/** The failover is over when the new owner has reported the guest started. */
-function withStart(
+/** Whether `failover` is the current one, and not an earlier failover from the same node. */
+function isRecorded(
   failover: Failover,
+  record: GuestRecord,
+  notes: FailoverNotes | undefined,
+  { state, nodeName }: HAResourceStatus = {},
+): boolean {
+  const isJustRecovered = state === "Recovery" && record.state !== "Recovery";
+  const isSameFence =
+    failover.fenceTime === notes?.fenceTime &&
+    (notes?.fenceTime !== undefined || (nodeName === record.node && !isJustRecovered));
+  // The time of the fence is derived from two clocks, so it can differ between two writes.
+  const showsNewNode = nodeName !== failover.sourceNodeName && state !== "Fence" && state !== "Recovery";
+  return isSameFence || showsNewNode;
+}
+
+/** Corrects the target and the loss of a failover whose planned start has failed, or was refused. */
+function corrected(failover: Failover, { node, state, command }: GuestRecord): Failover {
+  const { lossless, ageOfDataSeconds: _, ...lossy } = failover;
+  const isAtTarget = failover.targetNodeName === node && state !== "Recovery";
+  const startsFromOtherCopy = !isAtTarget && state === "Started" && command.data?.dataTime !== undefined;
+  if (startsFromOtherCopy) return { ...lossy, targetNodeName: node };
+  const hasNewest = isAtTarget && (state !== "Started" || command.data?.newest === true);
+  return lossless && !hasNewest ? lossy : failover;
+}
+
+/** Adds the start time, which ends the failover, once the new node has reported the guest started. */
+function withStart(
+  planned: Failover,
   record: GuestRecord,
   status: HAResourceStatus | undefined,
   wall: string,
 ): Failover {
-  if (failover.startTime !== undefined) return failover;
-  const isThere = failover.targetNodeName === record.node && record.state !== "Recovery";
-  const { lossless, ageOfDataSeconds: _, ...lossy } = failover;
-  // The start has failed there, and the guest starts from another node's copy.
-  if (!isThere && record.state === "Started" && record.command.data?.dataTime !== undefined)
-    return withStart({ ...lossy, targetNodeName: record.node }, record, status, wall);
-  // The node has refused to start without loss, or has failed before the start.
-  if (lossless && (!isThere || (record.state === "Started" && record.command.data?.newest !== true)))
-    return withStart(lossy, record, status, wall);
-  if (!isThere || record.state !== "Started" || answerOf(record, status?.result)?.outcome !== "Ok") return failover;
+  if (planned.startTime !== undefined) return planned;
+  const failover = corrected(planned, record);
+  const isStarting = failover.targetNodeName === record.node && record.state === "Started";
+  if (!isStarting || answerOf(record, status?.result)?.outcome !== "Ok") return failover;
   // A guest that was recovered while it was stopped has its data chosen only with its start.
   const ageMs = Date.parse(failover.cutTime ?? "") - Date.parse(record.command.data?.dataTime ?? "");
   return { ...(ageMs >= 0 && { ageOfDataSeconds: Math.round(ageMs / 1000) }), ...failover, startTime: wall };

@@ -62,17 +62,9 @@ export function holders(
 ): string[] {
   const { nodeNames: had = [], nodes: held = [], peer } = record.status ?? {};
   const { nodeNames: allowed, copies = 1 } = peerOf(site, record)?.spec.accept ?? {};
-  const storages = site.cluster.spec.storages?.filter(({ name }) =>
-    volumes.some(({ storageName }) => storageName === name),
+  const fitting = eligibleNodes(site, volumes, allowed).filter(
+    (name) => site.alive.includes(name) || (had.includes(name) && !isUrgent && !site.isLost(name)),
   );
-  const fitting = site.nodes
-    .filter((node) => !isLeaving(node))
-    .map(({ metadata }) => metadata.name)
-    .filter(
-      (name) =>
-        allowed?.includes(name) !== false && storages?.every(({ nodeNames }) => nodeNames?.includes(name) !== false),
-    )
-    .filter((name) => site.alive.includes(name) || (had.includes(name) && !isUrgent && !site.isLost(name)));
   const entryOf = (node: string) => held.find(({ name }) => name === node);
   const dataMs = (node: string) => Date.parse(entryOf(node)?.dataTime ?? "") || 0;
   const place = (node: string) => (had.includes(node) ? had.indexOf(node) : had.length);
@@ -100,4 +92,18 @@ export function holders(
     .slice(0, copies);
   for (const node of chosen) if (!had.includes(node)) load.set(node, (load.get(node) ?? 0) + 1);
   return chosen.length > 0 ? chosen : [...had];
+}
+
+/** The nodes that the peer may use, that have all storages of the volumes, and that stay in the cluster. */
+function eligibleNodes(site: Site, volumes: readonly MirroredVolume[], allowed?: readonly string[]): string[] {
+  const storages = site.cluster.spec.storages?.filter(({ name }) =>
+    volumes.some(({ storageName }) => storageName === name),
+  );
+  return site.nodes
+    .filter((node) => !isLeaving(node))
+    .map(({ metadata }) => metadata.name)
+    .filter(
+      (name) =>
+        allowed?.includes(name) !== false && storages?.every(({ nodeNames }) => nodeNames?.includes(name) !== false),
+    );
 }

@@ -2,8 +2,8 @@
 import {
   type ClusterNode,
   findCondition,
-  isDuplicateJob,
   isInFuture,
+  keepsCopy,
   type ReplicationJob,
   SHOWN_EVERY_SECONDS,
 } from "../../crds/index.ts";
@@ -20,9 +20,7 @@ export interface Copying {
 
 /** @param jobs all jobs of the guest */
 export function copyingOf(jobs: readonly ReplicationJob[], source: string, holders?: readonly string[]): Copying[] {
-  return jobs
-    .filter((job) => job.metadata.deletionTimestamp === undefined && !isDuplicateJob(job))
-    .map((job) => ({ job, source, target: targetOf(job, source, jobs, holders) }));
+  return jobs.filter(keepsCopy).map((job) => ({ job, source, target: targetOf(job, source, jobs, holders) }));
 }
 
 /** The time of the data in the copy. Undefined: there is no complete one. */

@@ -11,7 +11,12 @@ export function isDuplicateJob({ status }: ReplicationJob): boolean {
 
 /** The job keeps its copy up to date. */
 export function isActiveJob(job: ReplicationJob): boolean {
-  return !job.spec.suspend && job.metadata.deletionTimestamp === undefined && !isDuplicateJob(job);
+  return !job.spec.suspend && keepsCopy(job);
+}
+
+/** Whether the job counts as one of its guest's copies, even while it is suspended. */
+export function keepsCopy(job: ReplicationJob): boolean {
+  return job.metadata.deletionTimestamp === undefined && !isDuplicateJob(job);
 }
 
 /** The other job for the same guest and target. */

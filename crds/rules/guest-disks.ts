@@ -1,6 +1,6 @@
 /** Which volumes of a guest have disks, and where it last ran with them. */
 import { PROVISIONED_ANNOTATION } from "../names.ts";
-import type { Guest, GuestMachine, GuestVolume } from "../types.ts";
+import type { Cluster, Guest, GuestMachine, GuestVolume } from "../types.ts";
 
 /**
  * The names of the volumes that hold a machine's UEFI variables and the state of its TPM. As volumes, they are in each
@@ -145,4 +145,16 @@ export function nodeOfDisk({ status }: Guest, volume: string): string | undefine
 /** Whether this node has the newest data of the volume, as far as is known. */
 export function isNewestOn(node: string, guest: Guest, volume: string): boolean {
   return (nodeOfDisk(guest, volume) ?? node) === node;
+}
+
+export function isOnSharedStorage({ spec }: Pick<Cluster, "spec">, { storageName }: GuestVolume): boolean {
+  return spec.storages?.find(({ name }) => name === storageName)?.shared === true;
+}
+
+/** The volumes of which a node needs a disk or a copy before it can start the guest. */
+export function requiredVolumes(cluster: Pick<Cluster, "spec">, guest: Guest): GuestVolume[] {
+  const pending = pendingVolumes(guest);
+  return volumesOf(guest).filter(
+    (volume) => !isOnSharedStorage(cluster, volume) && !pending.has(volume.name) && volume.ifMissing !== "CreateEmpty",
+  );
 }

@@ -1,7 +1,7 @@
 /** Locates a guest's newest data, for placement, conditions, the plugin, removals and the agent's start check. Pure. */
 
 import type { ChosenData, Cluster, DiskInventory, DiskReport, Guest, GuestVolume, ReplicationJob } from "../types.ts";
-import { awaitsImport, isNewestOn, newVolumes, pendingVolumes, uidsOf, volumesOf } from "./guest-disks.ts";
+import { awaitsImport, isNewestOn, newVolumes, requiredVolumes, uidsOf, volumesOf } from "./guest-disks.ts";
 import { syncInForce } from "./sync.ts";
 import { isInFuture } from "./wrong-clock.ts";
 
@@ -62,7 +62,8 @@ export function dataByNode(guest: Guest, nodes: readonly string[], sources: Data
   const highest = Math.max(0, ...runs);
   // If the disks record a later run than the status does, the disks are authoritative.
   const unknownRun = highest > (guest.status?.run?.number ?? 0) ? highest : undefined;
-  const facts = { volumes: volumesOf(guest), fresh: newVolumes(guest), pending: pendingVolumes(guest), unknownRun };
+  const required = new Set(requiredVolumes(sources.cluster, guest).map(({ name }) => name));
+  const facts = { volumes: volumesOf(guest), fresh: newVolumes(guest), required, unknownRun };
   const found = new Map(nodes.map((node) => [node, dataOn(node, guest, sources, facts)]));
   // If any copy lacks a run number, rank all copies by timestamp instead.
   if ([...found.values()].some((data) => data.is === "Older" && data.chosen.run === undefined))
@@ -82,12 +83,12 @@ export function isChosenData(data: NodeData | undefined, chosen: ChosenData): bo
 interface GuestFacts {
   readonly volumes: readonly GuestVolume[];
   readonly fresh: ReadonlySet<string>;
-  readonly pending: ReadonlySet<string>;
+  readonly required: ReadonlySet<string>;
   readonly unknownRun: number | undefined;
 }
 
 function dataOn(node: string, guest: Guest, sources: DataSources, facts: GuestFacts): NodeData {
-  const { volumes, fresh, pending, unknownRun } = facts;
+  const { volumes, fresh, required, unknownRun } = facts;
   const report = sources.inventories.find(({ metadata }) => metadata.name === node)?.status;
   const held = report?.disks === undefined ? copiesOfJobs(node, guest, sources.jobs) : disksOf(guest, report.disks);
   const older: DiskReport[] = [];
@@ -101,7 +102,7 @@ function dataOn(node: string, guest: Guest, sources: DataSources, facts: GuestFa
       return { is: "NoStorage", volume };
     const state = report?.storages?.find((each) => each.name === storageName)?.state ?? "Available";
     if (state !== "Available") return { is: "StorageFailed", volume, ...(state === "Full" && { isFull: true }) };
-    if (storage.shared === true || fresh.has(name) || pending.has(name) || volume.ifMissing === "CreateEmpty") continue;
+    if (fresh.has(name) || !required.has(name)) continue;
     const disk = held.find((each) => each.volume === name && each.storageName === storageName);
     const isLast = isNewestOn(node, guest, name) && disk?.role !== "Missing";
     if (isLast && !isSuperseded(disk, unknownRun)) continue;

@@ -8,6 +8,7 @@ import {
   hadDisks,
   isCordoned,
   isLeaving,
+  isOnSharedStorage,
   type NodeData,
   placedVolumes,
   type ResolvedRule,
@@ -225,9 +226,7 @@ function dataOn(view: ClusterView, guest: Guest | undefined, node: string): stri
   const jobs = view.jobs.filter(({ spec }) => spec.guestName === guest.metadata.name);
   const data = dataByNode(guest, [node], { ...view, jobs, wallMs: view.nowMs }).get(node);
   if (newest === node) return data?.is === "Newest" ? "here" : "lost";
-  const storages = view.cluster.spec.storages ?? [];
-  if (volumes.every(({ storageName: storage }) => storages.find(({ name }) => name === storage)?.shared === true))
-    return "shared";
+  if (volumes.every((volume) => isOnSharedStorage(view.cluster, volume))) return "shared";
   if (data?.is === "Newest" && hadDisks(guest)) return "current";
   if (data?.is === "Older") return data.time === UNKNOWN_TIME ? "? old" : `${duration(view.nowMs - data.time)} old`;
   return jobs.some(({ spec, status }) => (status?.targetNodeName ?? spec.targetNodeName) === node)

@@ -5,6 +5,7 @@ import {
   type HAResource,
   implicitResource,
   isLeaving,
+  isOnSharedStorage,
   manualLockMessage,
   placedVolumes,
   wantsMaintenance,
@@ -279,9 +280,7 @@ function staysThoughBetter({ view, resource }: Case): string[] {
 /** Warns that the guest has no copy to fail over to, or that its copies are not being updated. */
 function dataNowhereElse({ view, guest }: Case): string[] {
   const volumes = guest === undefined ? [] : placedVolumes(guest);
-  const local = volumes.filter(({ storageName: storage }) => {
-    return view.cluster.spec.storages?.find(({ name }) => name === storage)?.shared !== true;
-  });
+  const local = volumes.filter((volume) => !isOnSharedStorage(view.cluster, volume));
   const newest = newestDataOn(guest);
   if (guest === undefined || newest === undefined || local.length === 0) return [];
   const jobs = view.jobs.filter(({ spec }) => spec.guestName === guest.metadata.name);

@@ -133,8 +133,8 @@ export class SyncCopies {
       if (role === "Copy" && this.noSpaceAt.has(copy.guest)) return { ...report, role: "Incomplete" };
       if (role !== "Copy" || final || !isCloned || copy.use === "RecoveryPoint") return report;
       if (copy.isConfirmed) return { ...report, syncId: copy.id };
-      const isHandoverRecorded = record?.id === copy.id && record.state === "InSync" && record.run === run;
-      return isHandoverRecorded ? { ...report, ...unconfirmedStamp(copy, { run, sequence, dataTime }) } : report;
+      const isRecorded = record?.id === copy.id && record.state === "InSync" && record.run === run;
+      return isRecorded ? { ...report, ...unconfirmedStamp(copy, { run, sequence, dataTime }) } : report;
     });
   }
 

@@ -7,6 +7,7 @@ import {
   HA_RESOURCES,
   type HAGroup,
   type HAResource,
+  isOnSharedStorage,
   POLICY_LABEL,
   placedVolumes,
   REPLICATION_JOBS,
@@ -203,8 +204,6 @@ async function lacksCopy(context: Context, guest: Guest): Promise<boolean> {
     findCluster(context.client, context.namespace),
     list(context, REPLICATION_JOBS),
   ]);
-  const isLocal = placedVolumes(guest).some(
-    ({ storageName }) => !cluster.spec.storages?.find(({ name }) => name === storageName)?.shared,
-  );
+  const isLocal = placedVolumes(guest).some((volume) => !isOnSharedStorage(cluster, volume));
   return isLocal && !jobs.some(({ spec }) => spec.guestName === guest.metadata.name);
 }
