@@ -71,7 +71,7 @@ async function handshake(link: Duplex, secured: Promise<TLSSocket>): Promise<Dup
 }
 
 async function linkOf(socket: WebSocket, signal: AbortSignal): Promise<Duplex> {
-  const { createWebSocketStream } = await import("ws");
+  const { createWebSocketStream } = await import("./socket-stream.ts");
   const link = createWebSocketStream(socket).on("error", () => {});
   link._write = (data: Buffer, _, done) => {
     for (let at = MESSAGE_BYTES; at < data.length + MESSAGE_BYTES; at += MESSAGE_BYTES)
