@@ -406,6 +406,10 @@ spec:
                       type: string
                       format: date-time
                       description: When it ended; absent while it runs.
+                    sourceNodeName:
+                      type: string
+                      maxLength: 253
+                      description: The node on which it failed. Another source retries at once.
                     outcome:
                       type: string
                       enum: [Succeeded, Failed, Interrupted]

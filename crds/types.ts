@@ -5709,6 +5709,10 @@ export interface ReplicationRun {
    */
   completionTime?: string;
   /**
+   * The node on which it failed. Another source retries at once.
+   */
+  sourceNodeName?: string;
+  /**
    * What came of it. Interrupted: the agent or host went away; it resumes where it can.
    */
   outcome?: "Succeeded" | "Failed" | "Interrupted";

@@ -163,6 +163,11 @@ describe("a failed job", () => {
       "False NoSpace: 2 runs in a row failed, the last with NoSpace: tank is full; it is tried again at 2026-11-21T00:10:00Z",
     );
   });
+  test("is retried within seconds if the guest has left the node on which it failed", () => {
+    const next = (sourceNodeName: string) =>
+      decide(job({ ...failed.status, lastRun: { ...failed.status?.lastRun, sourceNodeName } })).status.nextSyncTime;
+    assert.deepEqual([next("n1"), next("n2")], ["2026-11-21T00:10:00Z", "2026-11-21T00:00:05Z"]);
+  });
   test("waits for its target", () => {
     const nodes = [node("n1"), node("n2", false)];
     assert.equal(decide(failed, { nodes }).status.nextSyncTime, undefined);

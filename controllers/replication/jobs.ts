@@ -274,6 +274,7 @@ function scheduled(
       lastAttemptTime: isAhead ? Math.floor((view.wallMs - AHEAD_REQUEUE_MS) / 1000) : seconds(status?.lastAttemptTime),
       failCount,
       failure: status?.lastRun?.reason,
+      failedOn: status?.lastRun?.sourceNodeName,
       targetSince: seconds(agentReady(view, target)?.lastTransitionTime),
     },
     (name) => isOnline(view, name),

@@ -26,6 +26,8 @@ export interface Job {
   failCount: number;
   /** Why the last run failed. */
   failure?: string | undefined;
+  /** The source of that run. */
+  failedOn?: string | undefined;
   /** When the target's agent last became ready. */
   targetSince?: number;
 }
@@ -48,7 +50,10 @@ export function planJob(job: Job, online: (node: string) => boolean): Plan {
   if (job.target === job.guest.node) return { skip: "TargetIsSource" };
   if (job.failCount > 0) {
     const latest = job.lastAttemptTime + Math.max(SHOWN_EVERY_SECONDS, job.intervalSeconds ?? Infinity);
-    return online(job.target) ? { runAt: Math.min(retryAt(job), latest) } : { skip: "TargetOffline" };
+    // A failure on the previous source says nothing about this one, whose data may have no copy yet.
+    const hasMoved = (job.failedOn ?? job.guest.node) !== job.guest.node;
+    const runAt = hasMoved ? job.lastAttemptTime + QUICK_SECONDS : Math.min(retryAt(job), latest);
+    return online(job.target) ? { runAt } : { skip: "TargetOffline" };
   }
   if (job.intervalSeconds !== undefined) return { runAt: job.lastAttemptTime + job.intervalSeconds };
   const runAt = nextRun(job.schedule, job.lastAttemptTime, job.timeZone);

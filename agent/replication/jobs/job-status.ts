@@ -197,6 +197,7 @@ export function failed(
     lastRun: {
       startTime: rfc3339(times.startedMs),
       completionTime: finished,
+      ...defined({ sourceNodeName: job.status?.sourceNodeName }),
       outcome: "Failed",
       reason: failure.reason,
       message,
