@@ -147,6 +147,7 @@ function nodeView(name: string, input: ViewInput): NodeView {
     hardwareFencing: observed?.maySwitchOff === true,
     ...(observed?.guestsWait === true ? { guestsWait: true } : {}),
     ...(observed?.fenceTime === undefined ? {} : { fenceTime: observed.fenceTime }),
+    ...(lease === undefined && { joined: mayHaveJoined(node, objects) ? "Unknown" : "Never" }),
     ...watchdogProblem(node),
     ...(!objects.inventories.some(({ metadata }) => metadata.name === name) && { withoutInventory: true }),
     capacity: { cpu: node?.status?.capacity?.cpu ?? 0, memory: node?.status?.capacity?.memoryBytes ?? 0 },
@@ -156,6 +157,16 @@ function nodeView(name: string, input: ViewInput): NodeView {
           measured: { cpu: (node.status.usage.cpuMillicores ?? 0) / 1000, memory: node.status.usage.memoryBytes ?? 0 },
         }),
   };
+}
+
+/**
+ * A join changes the configuration. If a restore has erased it, the members report a later version than the Cluster,
+ * until `overrideRisk` records that versions were missed.
+ */
+function mayHaveJoined(node: ClusterNode | undefined, { cluster, nodes }: ClusterObjects): boolean {
+  const { version = 0, overrideRisk } = cluster.status?.config ?? {};
+  const isBehind = nodes.some(({ status }) => (status?.corosync?.configVersion ?? 0) > version);
+  return node?.status?.votes !== undefined || isBehind || overrideRisk?.version !== 0;
 }
 
 /** Whether the node is being removed from a cluster that remains. False if the Cluster or all nodes are deleted. */

@@ -21,3 +21,11 @@ describe("an etcd restore, model-checked", () => {
     it(`is unsafe with ${defect}`, async () =>
       assert.match(await search(model, `-DN=${hosts}`, `-D${defect}`), /assertion violated/));
 });
+
+if (LONG)
+  it("a join that a restore has erased is detected, and each rule is needed", async () => {
+    const join = resolve(import.meta.dirname, "../../controllers/ha/step/erased-join.pml");
+    assert.match(await search(join), /errors: 0\n/);
+    for (const defect of ["NO_VERSIONS", "NO_RECORD", "NO_REPORT"])
+      assert.match(await search(join, `-D${defect}`), /assertion violated/);
+  });

@@ -90,7 +90,9 @@ export class NodeReport {
     const status = nodeStatus(facts, before, self.metadata.generation ?? 0, rfc3339(clock.wallMs()));
     setLinkMetrics(this.#options.namespace, status.linkStatus);
     // If the status was lost on the server, at least the fields for fencing are written again.
-    const isThere = self.status?.watchdog?.longestTimeoutSeconds === status.watchdog?.longestTimeoutSeconds;
+    const isThere =
+      self.status?.watchdog?.longestTimeoutSeconds === status.watchdog?.longestTimeoutSeconds &&
+      self.status?.corosync?.configVersion === status.corosync?.configVersion;
     if (isThere && isDeepStrictEqual(status, this.#written)) return;
     await writeStatus({ client, node }, CLUSTER_NODES, self, status);
     this.#written = status;

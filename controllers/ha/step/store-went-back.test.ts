@@ -79,6 +79,16 @@ describe("after an etcd restore", () => {
     assert.equal(blind.state.storeWentBack?.since, 50_000, "nobody says who is away");
   });
 
+  test("a guest without HA may be on any absent node, except on one that never joined", () => {
+    const guests = { web: guest("n1", { withoutHa: "Always" }) };
+    const away = { member: false, agentAlive: false, lease: "none" } as const;
+    const reason = (more: Partial<NodeView>) =>
+      waitsFor({ guests, nodes: spoken(2000, { n3: { ...away, ...more } }) }, 1000 + M);
+    assert.match(reason({}) ?? "", /confirm-off n3$/);
+    assert.match(reason({ joined: "Unknown" }) ?? "", /delete its ClusterNode$/);
+    assert.equal(reason({ joined: "Never" }), undefined);
+  });
+
   test("a restored Lease held by the CRM is released, so that the member can report", () => {
     const result = step(
       waiting(record("Started", "n1")),

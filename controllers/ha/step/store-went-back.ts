@@ -86,10 +86,14 @@ function waitedForOf(name: string, since: Milliseconds, world: World): string | 
     return `node ${name} is not there, and is not proven off: guests may run on it`;
   if (node.lease === "agent" && !node.fence.proven)
     return `node ${name} is not there, and its Lease and the reports do not prove it off yet`;
+  if (node.joined === "Never") return undefined;
   const guest = unaccountedWithoutHa(world);
+  // A confirmation refers to the node's Lease.
+  const remedy =
+    node.joined === "Unknown" ? "delete its ClusterNode" : `confirm that: kubectl quorate confirm-off ${name}`;
   return (
     guest &&
-    `node ${name} is not there, and "${guest}", which no watchdog guards, may have moved to it after the backup. Bring the node back, or make sure that it is off and confirm that: kubectl quorate confirm-off ${name}`
+    `node ${name} is not there, and "${guest}", which no watchdog guards, may have moved to it after the backup. Bring the node back, or make sure that it is off and ${remedy}`
   );
 }
 

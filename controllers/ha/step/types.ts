@@ -249,6 +249,11 @@ export interface NodeView {
   readonly leftByMoves?: readonly string[];
   /** Why its watchdog cannot be armed, as its agent reports. Then its agent starts no guests. */
   readonly watchdogProblem?: string;
+  /**
+   * Set if the node has no Lease. `Never`: its host has not joined. `Unknown`: it may have joined in a configuration
+   * that a restore of etcd has erased.
+   */
+  readonly joined?: "Never" | "Unknown";
   /** The node's fence delay, if known: after an absence this long, its watchdog has reset it. */
   readonly fenceTime?: Milliseconds;
   readonly capacity: { readonly cpu: number; readonly memory: number };
