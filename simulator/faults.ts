@@ -80,9 +80,9 @@ const FAULTS: Readonly<Record<string, Fault>> = {
   "agent.thaw": (op, world) => world.host(node(op)).setAgentFrozen(false),
   /** Kills the keeper. systemd restarts it after `seconds` (default 1), unless `restart` is false. */
   "keeper.kill": (op, world) => {
-    const { keeper } = world.host(node(op));
+    const { keeper, power } = world.host(node(op));
     keeper.isBroken = op.restart === false;
-    if (keeper.isBroken) keeper.stop();
+    if (keeper.isBroken || !power) keeper.stop();
     else keeper.crash(Number(op.seconds ?? 1) * 1000);
   },
   "keeper.freeze": (op, world) => world.host(node(op)).keeper.setFrozen(true),

@@ -52,6 +52,7 @@ export class KeeperUnit {
   #answer: ((request: Request) => Promise<Reply>) | undefined;
   #isStored = false;
   #isFrozen = false;
+  #powerOffs = 0;
   /** The keeper's stored proof. It survives a keeper restart, but not a power loss. */
   #proof: Proof | undefined;
 
@@ -143,9 +144,9 @@ export class KeeperUnit {
   /** Kills the keeper, and restarts it after `afterMs` as systemd would. */
   crash(afterMs = RESTART_MS): void {
     this.stop();
-    const { id } = this.#parts.boot();
+    const powerOffs = this.#powerOffs;
     this.#parts.time.after(afterMs, () => {
-      if (this.#parts.boot().id === id) this.start();
+      if (this.#powerOffs === powerOffs) this.start();
     });
   }
 
@@ -159,6 +160,7 @@ export class KeeperUnit {
   /** The host is off. */
   powerOff(): void {
     this.stop();
+    this.#powerOffs += 1;
     this.#isStored = false;
     this.#proof = undefined;
   }
