@@ -175,6 +175,10 @@ export class Guests {
     return true;
   }
 
+  hasFailedToStop(id: string): boolean {
+    return this.#model(id).cannot_stop && this.failing.has(id);
+  }
+
   /** Whether a move away from the node succeeds; the caller stops or carries the guest. */
   move(id: string, node: string): boolean {
     const model = this.#model(id);

@@ -44,6 +44,9 @@ const LAST_DIFFERENCE_MS = 60_000;
 /** Time allowed from the end of the final sync until the Lease is released and taken. */
 const RELEASE_MS = 5_000;
 
+/** An isolated host lets its watchdog expire if a guest still runs after this time. */
+const UNSTOPPABLE_MS = 120_000;
+
 export interface WatchedWorld {
   readonly time: VirtualTime;
   readonly api: MemoryApi;
@@ -226,11 +229,22 @@ export class LateFence {
     return isHeldUp && host !== undefined && this.#speaks(host) && time.now < since + bound + LAST_DIFFERENCE_MS;
   }
 
+  /** The host lives by its Lease, and runs a guest that has failed to stop. Its reset begins another wait. */
+  #awaitsReset(node: string, { since, bound }: Wait): boolean {
+    const { api, guests, nodes, time } = this.#world;
+    const host = nodes.get(node);
+    const { config } = api.peek(CLUSTERS, { namespace: NAMESPACE, name: CLUSTER })?.status ?? {};
+    const due = since + bound + UNSTOPPABLE_MS + (config?.watchdogTimeoutSeconds ?? 0) * 1000;
+    const isStuck = [...guests.runningOn(node)].some((guest) => guests.hasFailedToStop(guest));
+    return isStuck && host !== undefined && this.#speaks(host) && time.now < due;
+  }
+
   #judge(node: string, wait: Wait): void {
     this.#compare();
     if (this.#waits.get(node) !== wait) return;
     const { api, time, judge } = this.#world;
-    if (this.#sendsLast(node, wait)) return void time.after(RESOLUTION, () => this.#judge(node, wait));
+    if (this.#sendsLast(node, wait) || this.#awaitsReset(node, wait))
+      return void time.after(RESOLUTION, () => this.#judge(node, wait));
     const waiting = api.all(HA_RESOURCES).filter(({ spec, status }) => {
       const waits = status?.nodeName === node && WAITING.has(status.state ?? "");
       return waits && spec.state === "Started";

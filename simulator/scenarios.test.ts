@@ -27,6 +27,8 @@ const VARIANTS = Object.values({
     (write) => `leader-dies-after-${write}`,
   ),
   "leader-dies-with-a-standby": ["leader-dies-while-waiting"],
+  "keeper-restarts": ["keeper-restarts-without-power"],
+  "ring-cut-api-reachable": ["ring-cut-guest-cannot-stop"],
   "never-joined": ["never-joined-votes-counted"],
   "quorum-override-ends": ["quorum-override-expires", "quorum-override-then-restart"],
   "host-frozen": ["host-frozen-briefly"],
