@@ -35,7 +35,7 @@ async function play(guests: Record<string, Played>, minutes: number) {
     return {
       name,
       used,
-      load: new NodeLoad({ namespace: "lab", host: { readFile }, clock, drivers: { loads } } as never),
+      load: new NodeLoad({ namespace: "lab", host: { readFile }, clock } as never, { drivers: { loads } } as never),
     };
   });
   const started = (on: string): GuestRecord => {

@@ -14,7 +14,7 @@ export interface Seams {
   readonly randomBytes?: () => (size: number) => Buffer;
   /** Wraps the API client of a node's agent. */
   readonly agent?: (client: KubeApi, node: string) => KubeApi;
-  /** Changes the options from which an agent builds the parts that start guests. */
+  /** Changes the LRM hooks with which an agent builds the parts that start guests. */
   readonly starts?: (lrm: LrmHooks, caches: NodeCaches) => LrmHooks;
   /** Wraps a replication target of the agent on `source`. */
   readonly target?: (target: ReplicationTarget, source: string) => ReplicationTarget;

@@ -39,16 +39,16 @@ export interface GuestWatchOptions extends Pick<NodeContext, "node" | "namespace
   readonly renewedAt: () => number | undefined;
   /** Called when a guest on this host appears, disappears or changes state. */
   readonly onChange: () => void;
-  /** The highest run number (count of starts) recorded on the guest's local disks. Default: 0. */
+  /** The highest run number (count of starts) recorded on the guest's local disks. */
   readonly runOnDisks: (guest: Guest) => number;
   /**
    * A migrating guest (`has`) gets no new run number here, because the migration has reserved it. While `isUnsettled`,
    * the local process does not indicate the guest's state.
    */
   readonly migrations: { has(guest: string): boolean; isUnsettled(guest: string): boolean };
-  /** Why a hung guest must not be killed. By default, every hung guest of this node is. */
+  /** Why a hung guest must not be killed. */
   readonly whySpared: (guest: Guest) => string | undefined;
-  /** Whether HA is about to start the guest, or keeps it running. Default: false. */
+  /** Whether HA is about to start the guest, or keeps it running. */
   readonly isToStart: (guest: string) => boolean;
   /** Supplies the status fields and conditions of volume moves. */
   readonly moveReports: { of(guest: Guest): Pick<GuestStatus, "volumeMoves"> & { readonly findings: Finding[] } };

@@ -21,9 +21,9 @@ export interface GuestHealthOptions extends Pick<NodeContext, "namespace" | "clo
   readonly memory: Pick<GuestRecords, "complete" | "hardware">;
   /** Hot-plugs volumes; see `HotVolumes.change`. */
   readonly volumes: { change(guest: string, changes: VolumeChanges): Promise<GuestFault | undefined> };
-  /** See `GuestRecords.keepsDevices`. Default: false. */
+  /** See `GuestRecords.keepsDevices`. */
   readonly keepsDevices: (guest: Guest) => Promise<boolean>;
-  /** Whether HA restarts the guest when it exits. Default: true. */
+  /** Whether HA restarts the guest when it exits. */
   readonly isKeptRunning: (guest: string) => boolean;
 }
 

@@ -26,7 +26,7 @@ export interface ImagesOptions extends Pick<NodeContext, "node" | "namespace" | 
   readonly client: KubeApi;
   /** All guests of the cluster. */
   readonly guests: () => readonly Guest[];
-  /** Whether the Kubernetes objects belong to the cluster that this host runs. Default: true. */
+  /** Whether the Kubernetes objects belong to the cluster that this host runs. */
   readonly hasObjects: () => boolean;
 }
 

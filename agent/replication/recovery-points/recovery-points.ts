@@ -46,9 +46,9 @@ export interface RecoveryPointsOptions extends PromoteParts, Pick<NodeContext, "
   readonly news: () => unknown;
   /** Whether a storage is known to have no recovery points, so that the periodic check can skip it. */
   readonly hasNoRecoveryPoints: (storage: string) => boolean;
-  /** The guest uids on the volumes of this site's standby copies. Default: none. */
+  /** The guest uids on the volumes of this site's standby copies. */
   readonly standbys: () => readonly string[];
-  /** The minimum retention of a mirrored guest's recovery points. Default: 0. */
+  /** The minimum retention of a mirrored guest's recovery points. */
   readonly retainedMs: (vmid: number) => number;
 }
 
