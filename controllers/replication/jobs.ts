@@ -280,10 +280,7 @@ function scheduled(
     (name) => isOnline(view, name),
   );
   const last = status?.lastRun;
-  const why =
-    failCount === 0
-      ? ""
-      : `${failCount} runs in a row failed, the last with ${last?.reason ?? "an error"}: ${last?.message ?? ""}`;
+  const why = `${failCount} runs in a row failed, the last with ${last?.reason ?? "an error"}: ${last?.message ?? ""}`;
   if ("skip" in plan) {
     const says: Record<SkipReason, string> = {
       Suspended: "spec.suspend is set; runs only by spec.runNow",
