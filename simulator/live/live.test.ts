@@ -91,7 +91,7 @@ test("a machine without HA moves live for a Migration, for maintenance and back,
   assert.deepEqual(violations(events), []);
   assert.equal(of(events, "data.start").length, 1);
   assert.deepEqual([places(events).length, places(events)[0], places(events)[2]], [3, "node2", "node2"]);
-  assert.deepEqual([final(events).running_on, final(events).node, final(events).recoveryPoints], ["node2", "node2", 0]);
+  assert.deepEqual([final(events).running_on, final(events).node, final(events).branches], ["node2", "node2", 0]);
   const [{ state, mode, progress, downtimeMilliseconds }] = ended(events);
   assert.deepEqual([state, mode, progress.bytes], ["Succeeded", "Live", 3 * 2 ** 20]);
   assert.ok(downtimeMilliseconds > 0);
@@ -196,7 +196,7 @@ const TWO_JOBS = { jobs: { node2: { interval: 5 }, node3: { interval: 5 } }, wri
 
 test("a job continues after a long memory phase, and leaves no recovery point", async () => {
   const events = await play({ 15: LONG_MEMORY, 69: { op: "delay" } }, { until: 70, guest: TWO_JOBS });
-  assert.deepEqual([violations(events), final(events).running_on, final(events).recoveryPoints], [[], "node2", 0]);
+  assert.deepEqual([violations(events), final(events).running_on, final(events).branches], [[], "node2", 0]);
 });
 
 test("a second migration that aborts the first reverse run leaves no recovery point", async () => {
@@ -211,7 +211,7 @@ test("a second migration that aborts the first reverse run leaves no recovery po
   };
   const jobs = { node2: { schedule: "daily" }, node3: { schedule: "daily" } };
   const events = await play(steps, { until: 70, guest: { jobs, writes_every: 1 } });
-  assert.deepEqual([violations(events), places(events), final(events).recoveryPoints], [[], ["node2", "node3"], 0]);
+  assert.deepEqual([violations(events), places(events), final(events).branches], [[], ["node2", "node3"], 0]);
 });
 
 for (const [node, at] of LONG
@@ -271,7 +271,7 @@ async function losesTarget(link) {
   assert.deepEqual(violations(events), []);
   assert.equal(final(events).running_on, "node1");
   assert.equal(of(events, "data.start").at(-1).record, of(events, "data.resume").at(-1).record);
-  return final(events).recoveryPoints;
+  return final(events).branches;
 }
 
 test("the source's last state serves a failover when the target is lost in the first reverse run", async () => {
@@ -288,7 +288,7 @@ if (LONG) {
     for (const writes_every of [1, 1000]) {
       const steps = { 15: move("node2"), 25: move("node1") };
       const events = await play(steps, { until: 40, guest: { ...JOB_BACK, writes_every } });
-      assert.deepEqual([violations(events), places(events), final(events).recoveryPoints], [[], ["node2", "node1"], 0]);
+      assert.deepEqual([violations(events), places(events), final(events).branches], [[], ["node2", "node1"], 0]);
     }
   });
 }
