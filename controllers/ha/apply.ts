@@ -102,7 +102,7 @@ async function applyOne(effect: CrmEffect, objects: ClusterObjects, context: App
 }
 
 async function take(
-  { node }: Extract<CrmEffect, { type: "takeLease" }>,
+  { node, remaining }: Extract<CrmEffect, { type: "takeLease" }>,
   objects: ClusterObjects,
   context: ApplyContext,
 ): Promise<void> {
@@ -113,7 +113,7 @@ async function take(
   const { confirmedBy, rebooted, reasons: why, proof } = await confirm(node, context);
   requireMayAct(context);
   // A compare-and-swap on the revision that the gate judged. If the agent has renewed since, the agent wins.
-  const annotations = { [GUESTS_ANNOTATION]: confirmedBy === undefined ? guestsWithoutHa(lease, objects) : "{}" };
+  const annotations = { [GUESTS_ANNOTATION]: confirmedBy === undefined ? survivors(lease, objects, remaining) : "{}" };
   const claim = { holder: CRM_HOLDER, durationSeconds: 3600, annotations };
   await takeLease(context.client, lease, claim, { clock: context.clock, signal: context.signal });
   context.fences.set(node, {
@@ -124,10 +124,12 @@ async function take(
   context.log.warn({ node, why }, "lease taken: the node is fenced");
 }
 
-/** The Lease's list of guests without HA. They may survive a timed fence, because the watchdog may be closed. */
-function guestsWithoutHa({ metadata }: Lease, { resources }: ClusterObjects): string {
+/** Guests that are not recovered may outlive a fence by time, because the host's watchdog may have been closed. */
+function survivors({ metadata }: Lease, { resources }: ClusterObjects, remaining: readonly string[]): string {
   const named = new Map(parseRunningGuests(metadata.annotations?.[GUESTS_ANNOTATION]));
-  for (const resource of resources) named.delete(resource.metadata.name);
+  for (const resource of resources)
+    if (resource.spec.state !== "Ignored" && !remaining.includes(resource.metadata.name))
+      named.delete(resource.metadata.name);
   return formatRunningGuests(named);
 }
 

@@ -137,6 +137,23 @@ describe("a forced Migration of a guest without HA", () => {
   });
 });
 
+describe("a fence by time", () => {
+  for (const state of ["Started", "Ignored"])
+    it(`leaves an unguarded guest in the Lease (${state})`, async () => {
+      const { world, lease, confirmOff } = await cluster();
+      await world.guest("db", "n1", { state: "Stopped" });
+      world.annotations.set("n1", { [GUESTS_ANNOTATION]: '{"db":"","web":""}' });
+      await world.pass(15);
+      world.membership(["n2", "n3"]);
+      await world.apply([{ kind: "HAResource", metadata: { name: "web" }, spec: { state } }]);
+      await world.pass(45);
+      const named = async () => (await lease()).metadata.annotations?.[GUESTS_ANNOTATION];
+      assert.equal(await named(), '{"web":""}');
+      await confirmOff();
+      if (state === "Started") assert.equal(await named(), "{}");
+    });
+});
+
 describe("a forced Migration of a guest under HA", () => {
   it("is the consent, and chooses the node", async () => {
     const { world, lose, force } = await cluster({ maxDataAgeSeconds: 60 });

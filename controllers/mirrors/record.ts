@@ -154,7 +154,7 @@ function factsOf(
       leases !== undefined &&
       isGated &&
       !isRestored(site) &&
-      (isOfAnother || isStoppedEverywhere(metadata.name, leases)),
+      (isOfAnother || isStoppedEverywhere(site, metadata.name, leases)),
     hasGuest: guest !== undefined,
     runs: guest?.status?.state === "Running",
     isUnreported: isAdopted && guest.status?.state === undefined,

@@ -8,6 +8,7 @@ import {
   GUESTS_ANNOTATION,
   type Guest,
   type GuestMirror,
+  HOST_OFF_ANNOTATION,
   isGuestOf,
   isSelected,
   type LeaseBeat,
@@ -18,7 +19,7 @@ import {
   parseRunningGuests,
   STORE_WENT_BACK,
 } from "../../crds/index.ts";
-import type { Lease } from "../../lib/kube/index.ts";
+import { type Lease, leaseHolder, leaseTerm } from "../../lib/kube/index.ts";
 import type { CacheSnapshot } from "../runtime/index.ts";
 
 export interface Site
@@ -67,11 +68,17 @@ export function beatsIn(leases: readonly Lease[]): LeaseBeat[] {
  * Whether no node has a process of the guest, or is about to start one.
  * @param leases from a consistent read made after starts were blocked
  */
-export function isStoppedEverywhere(guest: string, leases: readonly Lease[]): boolean {
-  return leases.every(({ metadata }) => {
-    const said = metadata.annotations?.[GUESTS_ANNOTATION];
-    return said === undefined || parseRunningGuests(said)?.has(guest) === false;
+export function isStoppedEverywhere(site: Site, guest: string, leases: readonly Lease[]): boolean {
+  return leases.every((lease) => {
+    const said = lease.metadata.annotations?.[GUESTS_ANNOTATION];
+    return said === undefined || parseRunningGuests(said)?.has(guest) === false || isConfirmedOff(site, lease);
   });
+}
+
+/** A confirmation that follows a fence by time may cause no second fence, so the Lease keeps its names. */
+function isConfirmedOff({ nodes }: Site, lease: Lease): boolean {
+  const node = nodes.find(({ metadata }) => metadata.name === nodeOfLease(lease.metadata.name));
+  return leaseHolder(lease) === "" && node?.metadata.annotations?.[HOST_OFF_ANNOTATION] === leaseTerm(lease);
 }
 
 /** Whether an etcd restore is still being reconciled, so that the objects cannot be trusted. */

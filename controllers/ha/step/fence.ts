@@ -61,16 +61,26 @@ function fenceNode(node: string, guests: readonly string[], view: NodeView, worl
     : [];
   if (view.lease === "crm") return [...begun, ...acknowledge(node, guests, world)];
   const isIdle = !isNew && guests.length === 0;
-  return [...begun, { events: isIdle ? [haEvent("fence.without-guests", node, {})] : [], effects: means(node, view) }];
+  return [
+    ...begun,
+    { events: isIdle ? [haEvent("fence.without-guests", node, {})] : [], effects: means(node, view, world) },
+  ];
 }
 
 /** How to fence the node: take its Lease as soon as that is allowed, else use its fence devices. */
-function means(node: string, { fence, hardwareFencing, guestsWait, lease }: NodeView): CrmEffect[] {
+function means(node: string, { fence, hardwareFencing, guestsWait, lease }: NodeView, world: World): CrmEffect[] {
   // With `guestsWait`, the agent keeps its Lease, so that its guests resume when the node returns. A released Lease
   // covers no guests, and can be taken.
   const isTaken = fence.proven && (guestsWait !== true || lease !== "agent");
-  if (isTaken) return [{ type: "takeLease", node }];
+  if (isTaken) return [{ type: "takeLease", node, remaining: remainingOn(node, world) }];
   return hardwareFencing ? [{ type: "fenceHardware", node }] : [];
+}
+
+function remainingOn(node: string, { guests }: World): string[] {
+  return guests.ids.filter((id) => {
+    const record = guests.get(id);
+    return record?.node === node && record.state !== "Fence" && record.state !== "Recovery";
+  });
 }
 
 function acknowledge(node: string, guests: readonly string[], world: World): AnyChange[] {

@@ -421,7 +421,12 @@ export type CrmEffect =
    * Compare-and-swap the node's Lease: holder the CRM, epoch + 1. Seen in a later view as `lease: "crm"`; step again at
    * once.
    */
-  | { readonly type: "takeLease"; readonly node: string }
+  | {
+      readonly type: "takeLease";
+      readonly node: string;
+      /** The node's guests that this fence does not recover. */
+      readonly remaining: readonly string[];
+    }
   /** Release a Lease that the CRM holds, so that the node's agent can reacquire it. */
   | { readonly type: "releaseLease"; readonly node: string }
   /** Use the fence devices of the node; their confirmation comes back through the gate. */
