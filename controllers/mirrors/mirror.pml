@@ -1,8 +1,8 @@
 /*
  * One mirrored guest at two sites (docs/internals/mirror-protocol.md, step.ts). Within a site, the guest runs once (fencing.pml). At any step a site
  * may lose power, or its store may be restored. Nothing has to happen, so a lost link or leader is any run in which they take no step. Promotions
- * are made and deleted at will. A person confirms that the peer is off only while it is. It may return as soon as the
- * confirmation has taken effect, and not before (RETURNS_EARLY): the code accepts one for minutes, and notices a return only over the link.
+ * are made and deleted at will. A person confirms that the peer is off only while it is. The peer may return at any time after
+ * the Promotion is stored. Nobody confirms the opposite at the peer while that Promotion is open.
  *
  * With OUTAGES, a site may lose only its API server while the link is up, and a person may take it for off. With LOSSES, a site that
  * was off may be rebuilt from manifests that do not mention the mirror. With DISPUTES, an unplanned promotion also meets a peer that answers,
@@ -11,7 +11,7 @@
  * Checked: the guest never runs at both sites. Without an unplanned promotion or a restore, it starts only with all that it wrote.
  *
  * Differences from the code: a restore ends the clearance at once. In the code it is detected before any start (ledger.pml), or the clearance
- * names only boots that have ended. The Leases name every process, which a fence by time breaks for an unguarded guest under HA.
+ * names only boots that have ended. A restore brings back no Promotion; the code refuses those that had begun or are ten minutes old.
  * `afterRestart: Start` is STARTS_AFTER_RESTART, and unsafe by choice.
  */
 #ifndef FAULTS
@@ -27,7 +27,8 @@ typedef Statement { mtype phase; byte epoch; bool request }
 typedef Site {
   mtype phase; byte epoch; bool request; bool cleared; bool sent;  /* the GuestMirror */
   Statement peer; bool fresh;
-  bool off; bool wasOff; bool noApi; bool noRecord; bool announced; bool allowed; bool runs;
+  bool confirmed;                        /* an unplanned Promotion is open */
+  bool off; bool noApi; bool noRecord; bool announced; bool allowed; bool runs;
   bool hasAll;                           /* its disks have all that was written */
   byte diskEpoch; bool ownDisks
 }
@@ -48,10 +49,11 @@ mtype savedPhase[2]; byte savedEpoch[2]; bool isSaved = false, wasRestored = fal
 #else
 #define peerAnswers (!other.off)
 #endif
-#ifdef RETURNS_EARLY
-#define isConfirmedOff (other.wasOff)
+#define isConfirmedOff ((other.off || other.noApi) && !peerAnswers && !other.confirmed)
+#ifdef CLEARS_WHILE_PROMOTED
+#define statedPhase other.phase
 #else
-#define isConfirmedOff ((other.off || other.noApi) && !peerAnswers)
+#define statedPhase (other.confirmed && !isPrimary(other.phase) -> 0 : other.phase)
 #endif
 #ifdef TRUSTS_MANIFESTS
 #define disksAllow true
@@ -69,7 +71,7 @@ mtype savedPhase[2]; byte savedEpoch[2]; bool isSaved = false, wasRestored = fal
 #define isFresh me.fresh
 #endif
 #define isTie (isPrimary(me.phase) && isPrimary(me.peer.phase) && me.peer.epoch == me.epoch)
-#define mustGiveWay (me.peer.epoch > me.epoch && (isPrimary(me.peer.phase) || isPrimary(me.phase) && isFresh))
+#define mustGiveWay (me.peer.epoch > me.epoch && (isPrimary(me.peer.phase) || isPrimary(me.phase) && isFresh && me.peer.phase != 0))
 #define decides (crm && !mustGiveWay)
 #define isAsked (isFresh && !isPrimary(me.peer.phase) && me.peer.request && me.peer.epoch == me.epoch && me.epoch < EPOCHS)
 #ifdef ANY_STANDBY_CLEARS
@@ -88,7 +90,7 @@ proctype cluster(bit i) {
 end:
   do
   /* The agents. An answer that is long on its way is one on which the controllers decide late. */
-  :: d_step { hasRecord(me) && hasRecord(other) -> me.peer.phase = other.phase; me.peer.epoch = other.epoch; me.peer.request = other.request; me.fresh = true }
+  :: d_step { hasRecord(me) && hasRecord(other) -> me.peer.phase = statedPhase; me.peer.epoch = other.epoch; me.peer.request = other.request; me.fresh = true }
   :: d_step { !me.off && !me.noApi && !me.announced && !me.runs && (me.phase == Active || me.noRecord) -> me.announced = true }
   :: d_step { me.announced && !me.allowed -> me.allowed = (me.noRecord -> disksAllow : me.phase == Active && me.cleared); me.announced = me.allowed }
   :: d_step { me.allowed -> assert(!other.runs); assert(me.hasAll || mayLose);
@@ -132,20 +134,19 @@ end:
 
   /* People. */
   :: d_step { crm && !isPrimary(me.phase) -> me.request = !me.request }
-  :: d_step { decides && isConfirmedOff && me.epoch < EPOCHS && (me.phase == Released || me.phase == Following) ->
+  :: d_step { crm && !isPrimary(me.phase) && isConfirmedOff -> me.confirmed = true }
+  :: d_step { me.confirmed -> me.confirmed = false }
+  :: d_step { decides && me.confirmed && me.epoch < EPOCHS && (me.phase == Released || me.phase == Following) ->
        become(Promoting, (me.peer.epoch > me.epoch -> me.peer.epoch : me.epoch + 1)); me.cleared = true; mayLose = true }
 #ifdef DISPUTES
   :: d_step { decides && me.epoch < EPOCHS && (me.phase == Released || me.phase == Following) ->
        become(Promoting, (me.peer.epoch > me.epoch -> me.peer.epoch : me.epoch + 1)); mayLose = true }
   :: d_step { decides && isTie && me.epoch < EPOCHS -> become(me.phase, me.epoch + 1); me.cleared = isConfirmedOff; mayLose = true }
 #endif
-  :: d_step { decides && other.off && isPrimary(me.phase) && !me.cleared && !isTie -> me.cleared = true; mayLose = true }
+  :: d_step { decides && (me.confirmed || other.off && !other.confirmed) && isPrimary(me.phase) && !me.cleared && !isTie -> me.cleared = true; mayLose = true }
 
   /* Faults. */
   :: d_step { !me.off && faults < FAULTS -> faults++; me.off = true; me.runs = false; me.announced = false; me.allowed = false; askAnew();
-#ifdef RETURNS_EARLY
-       me.wasOff = true;
-#endif
 #ifndef STARTS_AFTER_RESTART
        me.cleared = false
 #endif
@@ -162,7 +163,7 @@ end:
   :: d_step { !isSaved && !wasRestored -> isSaved = true; savedPhase[i] = me.phase; savedEpoch[i] = me.epoch }
   :: d_step { savedPhase[i] != 0 && faults < FAULTS -> faults++; wasRestored = true; mayLose = true; isSaved = false;
        me.phase = savedPhase[i]; me.epoch = savedEpoch[i]; savedPhase[i] = 0; savedEpoch[i] = 0;
-       me.request = false; me.sent = false; me.peer.phase = 0; me.peer.epoch = 0; me.peer.request = false; askAnew();
+       me.request = false; me.confirmed = false; me.sent = false; me.peer.phase = 0; me.peer.epoch = 0; me.peer.request = false; askAnew();
 #ifdef STARTS_AFTER_RESTORE
        me.cleared = true
 #else

@@ -99,7 +99,7 @@ function yieldToPeer({ phase, epoch }: RoleState, { peer, isFresh, hasGuest, end
       epoch: peer.epoch,
       handover: undefined,
     };
-  if (isStandby || !isFresh) return undefined;
+  if (isStandby || !isFresh || peer.phase === undefined) return undefined;
   // A standby only follows an epoch in which this site was the primary, so the local GuestMirror is outdated.
   if (peer.phase === "Following") return { phase: phase === "Promoting" ? phase : "Active", epoch: peer.epoch };
   return { phase: "Demoting", epoch: peer.epoch - 1, handover: undefined };

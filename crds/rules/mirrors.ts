@@ -9,6 +9,7 @@ import type {
   HAResourceSpec,
   MirroredVolume,
   PeerStatement,
+  Promotion,
   ReplicationJob,
 } from "../types.ts";
 import { uidsOf } from "./guest-disks.ts";
@@ -106,6 +107,16 @@ export function statementOf(mirror: GuestMirror, guest: Guest | undefined): Stat
     ...(settings && { settings }),
     ...(definition && { definition }),
   };
+}
+
+/** Whether an unplanned Promotion may still make this standby the primary. */
+export function awaitsUnplannedPromotion(mirror: GuestMirror, promotions: readonly Promotion[]): boolean {
+  const { name } = mirror.metadata;
+  const isWaiting = ({ spec, status }: Promotion) =>
+    status === undefined
+      ? (spec.guestNames?.includes(name) ?? spec.mirrorName === mirror.status?.mirrorName)
+      : status.guests?.some((guest) => guest.name === name && guest.phase === "Waiting");
+  return mirror.status?.role === "Standby" && promotions.some((one) => one.spec.type === "Unplanned" && isWaiting(one));
 }
 
 /** Whether the Guest belongs to the GuestMirror, instead of only sharing its name. */

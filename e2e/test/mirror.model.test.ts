@@ -23,7 +23,7 @@ const DEFECTS = {
   "the new primary does not ask its peer again": "-DRESTORES -DTAKES_UNASKED",
   "a peer without its API server counts as off": "-DOUTAGES -DONLY_STATEMENTS_COUNT",
   "a Guest without a record starts from mirrored disks": "-DLOSSES -DTRUSTS_MANIFESTS",
-  "the peer returns unnoticed before its confirmation takes effect": "-DRETURNS_EARLY",
+  "a standby with an open unplanned Promotion clears its peer": "-DCLEARS_WHILE_PROMOTED",
 };
 
 describe("a mirror, model-checked", () => {

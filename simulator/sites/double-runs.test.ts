@@ -52,6 +52,21 @@ describe("an unplanned promotion", () => {
         assert.equal(await outcomeOf(sites, promotion), "PeerIsUp");
         assert.deepEqual([sites.runsAt, sites.b.record(GUEST)?.status?.epoch], ["a", 1]);
       });
+
+  it("keeps a peer that returns before it takes effect from starting the guest", async () => {
+    using sites = await TwoSites.mirrored();
+    const { a, b, link } = sites;
+    a.powerOff();
+    for (const pod of b.pods) pod.kill();
+    const promotion = sites.promote(b, "Unplanned");
+    await sites.run(1);
+    a.powerOn();
+    await sites.run(40);
+    link.isUp = false;
+    for (const pod of b.pods) pod.start();
+    assert.equal(await outcomeOf(sites, promotion), "Completed");
+    assert.deepEqual([sites.runsAt, sites.violations], ["b", []]);
+  });
 });
 
 describe("a guest whose disks were mirrored", () => {

@@ -3,9 +3,11 @@ import { isDeepStrictEqual } from "node:util";
 import {
   acceptsGuest,
   agentManager,
+  awaitsUnplannedPromotion,
   GUEST_MIRRORS,
   type GuestMirror,
   type PeerStatement,
+  PROMOTIONS,
   type Statement,
   statementOf,
   uidsOf,
@@ -106,6 +108,8 @@ export class Exchange {
     const { client, namespace, caches, clock } = this.#parts;
     const asked = question(body, "question");
     const known = new Set(asked.known);
+    // Promotions are read first, so that one that takes effect between the reads is not missed.
+    const { items: promotions } = await client.list(PROMOTIONS, { namespace });
     const { items } = await client.list(GUEST_MIRRORS, { namespace });
     let bytes = 0;
     const guests = this.#ofPeer(items).map((mirror): GuestReport => {
@@ -113,6 +117,8 @@ export class Exchange {
       const about = { name: metadata.name, id: spec.id };
       const statement = statementOf(mirror, caches.guest(metadata.name));
       if (statement === undefined) return about;
+      // A standby's phase would let a primary that has just returned start the guest.
+      if (awaitsUnplannedPromotion(mirror, promotions)) delete statement.phase;
       const json = JSON.stringify([metadata.name, spec.id, statement]);
       const digest = createHash("sha256").update(json).digest("base64url");
       if (known.has(digest) || bytes > PAGE_BYTES) return { ...about, digest };

@@ -52,6 +52,10 @@ rules:
   - apiGroups: [quorate.dev]
     resources: [clusterpeers/status, guestmirrors/status]
     verbs: [patch]
+  # Listed before each answer to a peer, which must not start a guest that is being promoted here.
+  - apiGroups: [quorate.dev]
+    resources: [promotions]
+    verbs: [list]
   # One for each guest that a peer offers.
   - apiGroups: [quorate.dev]
     resources: [guestmirrors]
