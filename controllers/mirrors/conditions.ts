@@ -123,7 +123,7 @@ function transferProblem(site: Site, record: GuestMirror): Explanation | undefin
       "NotAtPeer",
       role === "Primary"
         ? `the peer has no record of it; is "${metadata.name}" in accept.guestNames of its ClusterPeer?`
-        : "the peer mirrors this guest no more, and may run it; delete this GuestMirror, or promote it unplanned once it is stopped there",
+        : "the peer mirrors this guest no more, and may run it; apply its Mirror there again, delete this GuestMirror, or promote it unplanned once it is stopped there",
     ];
   const old = site.alive.find((node) => !link.status?.nodes?.some(({ name }) => name === node));
   if (old !== undefined)

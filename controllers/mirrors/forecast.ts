@@ -10,7 +10,7 @@ import {
 } from "../../crds/index.ts";
 import { counted, listed } from "../counted.ts";
 import { inStartOrder } from "./order.ts";
-import { nodeWithCopy, preflight, startFrom, tooOld } from "./preflight.ts";
+import { nodeWithCopy, preflight, startFrom, tooOld, whyNoHandover } from "./preflight.ts";
 import { jobTargets } from "./protection.ts";
 import { isConnected, type Obstacle, peerOf, type Site } from "./site.ts";
 import { definitionOrWhy, haSpecHere, newGuest } from "./take-over.ts";
@@ -110,9 +110,7 @@ function forecast(
 function awayPeer(site: Site, record: GuestMirror): Obstacle | undefined {
   if (!isConnected(site, peerOf(site, record)))
     return { reason: "PeerNotConnected", message: "no agent reaches the peer; if it is off, try with --unplanned" };
-  return record.status?.peer?.role === undefined
-    ? { reason: "NotAtPeer", message: "the peer has no record of it; stop it there, and promote it unplanned" }
-    : undefined;
+  return whyNoHandover(record);
 }
 
 function lacks(site: Site, record: GuestMirror, definition: MirroredDefinition, node: string): string[] {

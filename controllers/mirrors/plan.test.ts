@@ -1,10 +1,19 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import type { ClusterPeer, Guest, GuestMirror, GuestSpec, Promotion } from "../../crds/index.ts";
+import {
+  type ClusterPeer,
+  GUESTS_ANNOTATION,
+  type Guest,
+  type GuestMirror,
+  type GuestSpec,
+  HOST_OFF_ANNOTATION,
+  nodeLeaseName,
+  type Promotion,
+} from "../../crds/index.ts";
 import { accepted, describe as definitionOf, merged } from "./definition.ts";
 import { advance, begin } from "./promotions.ts";
 import { contactRequest, nextStatus } from "./record.ts";
-import type { Site } from "./site.ts";
+import { isStoppedEverywhere, type Site } from "./site.ts";
 import { accept, holders } from "./standby.ts";
 import { giveVmids } from "./vmids.ts";
 
@@ -301,6 +310,15 @@ it("disks without an epoch prove that a guest was never mirrored only if the rec
   assert.equal(phaseOf("restored", { running: false }), "Active");
 });
 
+it("a guest in the Lease of a fenced node counts as stopped only after a current confirmation", () => {
+  const metadata = { name: nodeLeaseName("n1"), annotations: { [GUESTS_ANNOTATION]: '{"web":""}' } };
+  const isStopped = (term: string, holderIdentity = "") => {
+    const nodes = [{ metadata: { name: "n1", annotations: { [HOST_OFF_ANNOTATION]: term } } }];
+    return isStoppedEverywhere(site({ nodes }), "web", [{ metadata, spec: { holderIdentity, leaseTransitions: 2 } }]);
+  };
+  assert.deepEqual([isStopped("@2"), isStopped("@1"), isStopped("n1/a@2", "n1/a")], [true, false, false]);
+});
+
 describe("a Promotion", () => {
   const unplanned = { type: "Unplanned", confirmPeerIsOff: "east", acceptDataAgeSeconds: 60 };
   const nodes = [{ name: "n1", role: "Standby", epoch: 1, dataTime: NOW, volumeNames: ["root"] }];
@@ -326,6 +344,18 @@ describe("a Promotion", () => {
         waiting(later)?.promotionRequest?.volumes?.map(({ name }) => name),
         ["root"],
       );
+  });
+
+  it("fails if it is planned, and a current answer shows that the peer cannot hand the guest over", () => {
+    const peers = [{ ...peer(), status: { nodes: [{ name: "n1", connected: true }] } }];
+    const reasonFor = (statement: object, answers = contactRequest(site({}), 1, {})) => {
+      const one = copy({}, { peer: { definition: definitionOf(guest(), undefined), answers, ...statement } });
+      const planned = promotion({}, { startTime: NOW, guests: [{ name: "web", phase: "Waiting" }] });
+      return advance(site({ guestMirrors: [one], alive: ["n1"], peers }), planned)[0]?.entry.reason;
+    };
+    assert.equal(reasonFor({ epoch: 0 }), "NotAtPeer");
+    assert.equal(reasonFor({ epoch: 1, role: "Standby", phase: "Following" }), "NoPrimary");
+    assert.equal(reasonFor({ epoch: 0 }, "outdated"), "WaitsForPeer");
   });
 
   it("does not act on a confirmation that is ten minutes old", () => {

@@ -40,6 +40,18 @@ export function preflight(site: Site, record: GuestMirror, isPlanned: boolean): 
   return typeof start === "object" ? start : undefined;
 }
 
+/** Why the peer will not answer a planned promotion, however long that waits. */
+export function whyNoHandover({ status: { phase, peer } = {} }: GuestMirror): Obstacle | undefined {
+  if (peer?.role === undefined)
+    return {
+      reason: "NotAtPeer",
+      message: "the peer has no record of it; apply its Mirror there again, or stop it there and promote it unplanned",
+    };
+  return phase === "Following" && peer.phase === "Following"
+    ? { reason: "NoPrimary", message: "both sites are standbys; promote it unplanned at the site with the newer data" }
+    : undefined;
+}
+
 /** The online node whose copy becomes the guest's disks. */
 export function nodeWithCopy(
   site: Site,

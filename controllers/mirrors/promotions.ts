@@ -15,9 +15,10 @@ import {
 import { create, rfc3339 } from "../../lib/kube/index.ts";
 import { counted, listed } from "../counted.ts";
 import { inStartOrder, turnsOf } from "./order.ts";
-import { preflight } from "./preflight.ts";
+import { preflight, whyNoHandover } from "./preflight.ts";
 import { type Case, failed, now, PATIENCE_MS, type Progress } from "./progress.ts";
 import { jobWrites } from "./protection.ts";
+import { isFresh } from "./record.ts";
 import { guestOf, heldOf, isConnected, peerOf, type Site } from "./site.ts";
 import { isTie } from "./step.ts";
 import { definitionOrWhy, newGuest, preparation } from "./take-over.ts";
@@ -135,6 +136,8 @@ function request({ site, promotion, record, entry, turn }: Case): Progress {
   const isDue = turn.stopsAfter === undefined && phase === "Following" && peer?.role === "Primary";
   const obstacle = found && "reason" in found ? found : isDue ? preflight(site, record, true) : undefined;
   if (obstacle !== undefined) return { entry: failed(entry, obstacle.reason, obstacle.message) };
+  const impasse = isConnected(site, peerOf(site, record)) && isFresh(site, record, {}) && whyNoHandover(record);
+  if (impasse) return { entry: failed(entry, impasse.reason, impasse.message) };
   const promotionRequest = { request: promotion.metadata.uid ?? "", isCatchingUp: turn.stopsAfter !== undefined };
   if (promotionRequest.isCatchingUp && peer?.phase === "Active" && peer.caughtUp === promotionRequest.request)
     return {
