@@ -333,6 +333,7 @@ export class World implements Stage {
     if (op.op === "store.restore" && this.restore) this.dataRules.storeRestored();
     if (![administer, mishap, operateOnDisks, operateOnProtection].some((operate) => operate(op, this)))
       befall(op, this);
+    if (op.op === "store.restore") this.activity.storeRestored();
     this.dataRules.check();
   }
 

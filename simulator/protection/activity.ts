@@ -71,7 +71,7 @@ const OPEN: Readonly<Record<string, (object: never, world: Stage) => Asked>> = {
 export class Activity {
   readonly #world: Stage;
   /** By the kind and the name of the object. */
-  readonly #open = new Map<string, Operation>();
+  readonly #open = new Map<string, Operation & Pick<StoreWrite, "type">>();
   /**
    * Guests under HA whose requested state has changed, and has not been reached. The request lasts through a failover.
    */
@@ -94,7 +94,15 @@ export class Activity {
     if (was !== undefined && was.kind !== "migration")
       this.#world.env("operation.end", { subject: was.guest, operation: was.kind, name, ...outcomeOf(was, after) });
     if (kind === undefined) this.#open.delete(key);
-    else this.#open.set(key, { kind, guest, name, since: this.#world.time.now });
+    else this.#open.set(key, { type, kind, guest, name, since: this.#world.time.now });
+  }
+
+  /** A restore of etcd removes requests without a write. */
+  storeRestored(): void {
+    for (const [key, { type, name }] of this.#open) {
+      const object = this.#world.api.peek(type, { namespace: NAMESPACE, name });
+      if (object === undefined || !OPEN[type.kind]?.(object as never, this.#world)) this.#open.delete(key);
+    }
   }
 
   /** Operations that were asked for, and have neither succeeded nor failed. */

@@ -2,7 +2,7 @@
  * The operations of a scenario with two sites. Those of one cluster go to the site of their node, or to the primary of
  * their guest.
  */
-import { MIRRORS, PROMOTIONS, REPLICATION_JOBS } from "../../crds/index.ts";
+import { findCondition, GUESTS, MIRROR_ANNOTATION, MIRRORS, PROMOTIONS, REPLICATION_JOBS } from "../../crds/index.ts";
 import { QuorateError } from "../../lib/errors.ts";
 import { change, create, remove } from "../administration.ts";
 import { NAMESPACE } from "../cluster-objects.ts";
@@ -97,8 +97,9 @@ function runMirror(sites: Sites, guest: string): void {
 }
 
 /**
- * Repairs both sites and the link. Then administrators do what the manual asks of them: they run jobs and mirrors that
- * would wait for a retry, and promote a guest whose Promotion was deleted or has failed after the point of no return.
+ * Repairs both sites and the link. Then administrators do what the manual asks of them: they apply Mirrors that a
+ * restore has removed, run jobs and mirrors that would wait for a retry, and promote a guest that has no active primary.
+ * That promotion is unplanned only if the GuestMirror's condition asks for it.
  */
 function repair(op: Op, sites: Sites): void {
   const clusters = [...sites.clusters.values()];
@@ -110,9 +111,32 @@ function repair(op: Op, sites: Sites): void {
         change(cluster, REPLICATION_JOBS, metadata.name, { spec: { runNow: `${sites.time.now}` } });
   }
   for (const guest of mirroredGuests(sites)) {
+    if (hasLostMirror(sites, guest)) {
+      createMirror(sites, guest);
+      continue;
+    }
     runMirror(sites, guest);
     const isActive = clusters.some((cluster) => sites.record(cluster, guest)?.status?.phase === "Active");
     const isPromoted = clusters.flatMap(openPromotions).some(({ spec }) => spec.guestNames?.includes(guest));
-    if (!isActive && !isPromoted) promote(sites, sites.primaryOf(guest), [guest], false);
+    const cluster = sites.primaryOf(guest);
+    const { reason } = findCondition(sites.record(cluster, guest), "Ready") ?? {};
+    if (!isActive && !isPromoted) promote(sites, cluster, [guest], reason === "NoPrimary" || reason === "NotAtPeer");
+    if (needsStart(cluster, guest)) cluster.inject({ op: "service.want", service: guest, state: "started" });
   }
+}
+
+function hasLostMirror(sites: Sites, name: string): boolean {
+  const home = homeOf(sites, name);
+  const key = { namespace: NAMESPACE, name };
+  const isMarked = MIRROR_ANNOTATION in (home.api.peek(GUESTS, key)?.metadata.annotations ?? {});
+  return (
+    home.api.peek(MIRRORS, key) === undefined && (isMarked || sites.record(sites.peerOf(home), name) !== undefined)
+  );
+}
+
+/** A Manual guest stays off after a failure or a reboot of its host. Without either, a promotion must start it. */
+function needsStart({ scenario, guests, nodes, judge }: World, guest: string): boolean {
+  if (scenario.services[guest]?.run_strategy !== "Manual" || guests.nodesOf(guest).length > 0) return false;
+  const hasFailed = judge.ops.some(({ op, service }) => service === guest && /^guest\.(kill|panic)/.test(op));
+  return hasFailed || [...nodes.values()].some(({ boots }) => boots > 1);
 }
