@@ -17,7 +17,7 @@ import type { LiveMoves } from "../../guests/migration/index.ts";
 import type { ShutdownWatch } from "../shutdown/index.ts";
 import type { KeeperSupervisor } from "../watchdog/index.ts";
 import { boundHere, commanded, guestsHere } from "./guests.ts";
-import type { LrmInputs } from "./lrm.ts";
+import type { LrmInputs } from "./lrm-options.ts";
 
 export interface LrmInputSources {
   readonly corosync: CorosyncObserver;

@@ -1,0 +1,90 @@
+/** What the LRM needs from the rest of the agent. */
+
+import type { IsolationPolicy, RunningGuests } from "../../../crds/index.ts";
+import type { EventInput } from "../../../lib/kube/index.ts";
+import type { NodeContext } from "../../context.ts";
+import type { BootFile } from "./boot-file.ts";
+import type { NodeLease } from "./node-lease.ts";
+import type { StartBarring } from "./shutdown-end.ts";
+import type { LrmEvent, LrmParameters, LrmState, LrmView, Outcome, ReportedMode } from "./step/index.ts";
+import type { WorkTable } from "./work.ts";
+
+/** The inputs of an LRM step, other than the Lease and running operations. All are read at the same instant. */
+export interface LrmInputs {
+  /** This host's corosync has recently reported quorum. */
+  readonly quorate: boolean;
+  /** The membership report for the Lease. */
+  readonly membership: string;
+  /** Every guest of this cluster that has, or may have, a process on this host. */
+  readonly processes: RunningGuests;
+  /** The report of live migrations for the Lease. Absent: this host takes part in none. */
+  readonly moves?: string;
+  readonly receives?: boolean;
+  /** The controllers are reconciling the objects with the hosts after an etcd restore. No operation may start. */
+  readonly storeWentBack: boolean;
+  /** The watch caches are up to date. */
+  readonly storeReadable: boolean;
+  readonly watchdog: LrmView["watchdog"];
+  readonly guests: LrmView["guests"];
+  readonly bound?: LrmView["bound"];
+  /** HA guests that run here, but belong to another node and are not moving here. */
+  readonly strays: readonly string[];
+  readonly undecided?: LrmView["undecided"];
+  readonly disarmed: boolean;
+  readonly maintenance: boolean;
+  /** This host has left its cluster. */
+  readonly hasLeft?: boolean;
+  /** What this host does without quorum. Also `Reset` if its keeper does not accept Lease renewals in its place. */
+  readonly isolation: IsolationPolicy;
+  readonly shutdown?: LrmView["shutdown"];
+}
+
+export interface LrmOptions extends Pick<NodeContext, "node" | "clock" | "log"> {
+  readonly lease: NodeLease;
+  readonly work: WorkTable;
+  readonly bootOrder: Pick<BootFile, "read" | "keep">;
+  readonly startBar?: StartBarring;
+  readonly observe: () => Promise<LrmInputs>;
+  /** Reads all objects of guests with quorum, so that `observe` is up to date. */
+  readonly relist: () => Promise<void>;
+  /** Whether the agent may resume after an etcd restore. Called once a round while its Lease reports the restore. */
+  readonly mayResume: (since: string) => Promise<boolean>;
+  /**
+   * Whether the other hosts have quorum without this one. Called once a round while this host has no quorum.
+   * @param isNewLoss whether this host had quorum since the last call
+   */
+  readonly isReplaced: (isNewLoss: boolean) => Promise<boolean>;
+  /** Kills, in the background, local guests that verifiably also run on another node. Calls `expire` if that fails. */
+  readonly endStrays: (strays: readonly string[], expire: (why: string) => Promise<void>) => void;
+  readonly keeper: {
+    arm(): Promise<unknown>;
+    disarm(): Promise<unknown>;
+    expire(why: string): Promise<unknown>;
+    renewing(renew: () => Promise<boolean>): Promise<void>;
+  };
+  /** Writes the result of a command. */
+  readonly report: (guest: string, result: CommandResult) => Promise<void>;
+  readonly onMode: (mode: ReportedMode, epoch: number | undefined) => void;
+  readonly onEvent: (event: LrmEvent, type: EventInput["type"]) => void;
+  readonly parameters: () => LrmParameters;
+  readonly renewIntervalMs: number;
+  /** How long the agent may act after sending a renewal. At most the Lease duration that fencing assumes. */
+  readonly leaseMs: () => number;
+  /** The delays after which the majority's reports prove a lost node fenced. Undefined until they are known. */
+  readonly proofDelays: () => { readonly fenceMs: number | undefined; readonly silenceMs: number | undefined };
+  /** Results that earlier runs of this agent have written: guest -> uid and outcome. */
+  readonly knownResults: LrmState["done"];
+}
+
+export interface CommandResult {
+  readonly uid: string;
+  readonly outcome: Outcome;
+  /** The node that executed the command. */
+  readonly nodeName: string;
+  /** Whether the watchdog was armed when the result was determined. */
+  readonly armed: boolean;
+  readonly message?: string;
+}
+
+/** The inputs, and when they were read. */
+export type Observed = LrmInputs & { readonly observedAt: number };
