@@ -10,44 +10,27 @@ import {
   type GuestVolumeStatus,
   NODE_CHANGED,
   NOT_CONFIRMED,
-  type RunningGuests,
-  STABLE_AFTER_MS,
   volumesOf,
 } from "../../../crds/index.ts";
 import { classify, QuorateError } from "../../../lib/errors.ts";
 import { isEarlierVersion, rfc3339 } from "../../../lib/kube/index.ts";
-import { hostClock } from "../../../lib/remote-clock.ts";
 import type { Collaborators, ContextOf, NodeContext } from "../../context.ts";
-import { KeyedMutex, patchStatus, sharedCall, writeStatus } from "../../runtime/index.ts";
+import { KeyedMutex, patchStatus, writeStatus } from "../../runtime/index.ts";
 import { beginsHalt, guestFindings, newFault } from "./conditions.ts";
-import { guestProcess } from "./definition.ts";
-import type { GuestStatus as DriverStatus, GuestFault } from "./driver.ts";
+import type { GuestFault } from "./driver.ts";
+import { FRESH_MS, GuestPoll, type GuestPollOptions } from "./guest-poll.ts";
 import type { GuestRecords } from "./guest-records.ts";
-import type { Guests } from "./guests.ts";
-import { Hangs } from "./hangs.ts";
 import type { GuestHealth } from "./health.ts";
 import { PendingStarts } from "./pending-starts.ts";
 import { StartRefused } from "./start-refused.ts";
-import { CRASH_LOOP } from "./unit-faults.ts";
 
-export interface GuestWatchOptions extends Pick<NodeContext, "node" | "namespace" | "client" | "clock" | "log"> {
-  readonly drivers: Guests;
+export interface GuestWatchOptions extends GuestPollOptions, Pick<NodeContext, "client"> {
   readonly memory: GuestRecords;
   readonly health: Pick<GuestHealth, "of" | "startEnded" | "startProblem">;
-  readonly guests: () => readonly Guest[];
   /** When this node's Lease was last renewed, on the clock's elapsedMs. Undefined while it is not held. */
   readonly renewedAt: () => number | undefined;
-  /** Called when a guest on this host appears, disappears or changes state. */
-  readonly onChange: () => void;
   /** The highest run number (count of starts) recorded on the guest's local disks. */
   readonly runOnDisks: (guest: Guest) => number;
-  /**
-   * A migrating guest (`has`) gets no new run number here, because the migration has reserved it. While `isUnsettled`,
-   * the local process does not indicate the guest's state.
-   */
-  readonly migrations: { has(guest: string): boolean; isUnsettled(guest: string): boolean };
-  /** Why a hung guest must not be killed. */
-  readonly whySpared: (guest: Guest) => string | undefined;
   /** Whether HA is about to start the guest, or keeps it running. */
   readonly isToStart: (guest: string) => boolean;
   /** Supplies the status fields and conditions of volume moves. */
@@ -56,87 +39,21 @@ export interface GuestWatchOptions extends Pick<NodeContext, "node" | "namespace
   readonly onFault: (guest: Guest, fault: GuestFault) => void;
 }
 
-/** Guest states from an older poll of the host count as unknown. */
-const FRESH_MS = 5_000;
 /** How long this agent's own write overrides an older cached Guest. The caches catch up well within this time. */
 const OWN_WRITE_MS = 60_000;
-/** A longer pause is reported as a fault, since no snapshot takes this long. */
-const PAUSED_MS = 30_000;
-const PAUSED: GuestFault = {
-  reason: "Paused",
-  message: "it was paused, or has suspended itself; resume it, or stop and start it",
-};
-
-/** Watches which guests run on this host. The LRM uses this, and Guest.status shows it. */
-export class GuestWatch {
+/** Writes the polled states to Guest.status, and numbers each guest's runs. */
+export class GuestWatch extends GuestPoll {
   readonly #options: GuestWatchOptions;
-  #states = new Map<string, GuestState>();
-  #statuses = new Map<string, DriverStatus>();
-  #pausedAt = new Map<string, number>();
-  #startedAt = new Map<string, string>();
-  #askedAt = Number.NEGATIVE_INFINITY;
   #written = new Map<string, string>();
-  /** Guests that are being started. After `endedAt`, the next poll of the host removes the entry. */
-  readonly #expected = new Map<string, { since: string; endedAt?: number }>();
-  /** Guests whose start `intend` has already counted, so that their new process is not counted again. */
-  readonly #intended = new Set<string>();
   /** The Guests as this agent wrote them last. */
   readonly #own = new Map<string, { guest: Guest; at: number }>();
-  readonly #hangs = new Hangs();
-  readonly #killing = new Set<string>();
   readonly #pending = new PendingStarts();
   readonly #reporting = new KeyedMutex();
-  readonly #observe = sharedCall(() => this.#ask());
 
   constructor(context: ContextOf<GuestWatchOptions>, collaborators: Collaborators<GuestWatchOptions>) {
-    this.#options = { ...context, ...collaborators };
-  }
-
-  /** Whether the guest runs here; "unknown" if no recent poll of the host has succeeded. */
-  running(guest: string, isFresh = this.isFresh()): boolean | "unknown" {
-    if (!isFresh) return "unknown";
-    const state = this.#states.get(guest);
-    if (state === "Unknown") return "unknown";
-    return state !== undefined && state !== "Stopped";
-  }
-
-  /** Whether the guest failed or runs stably, for HA. Empty around a start, when the last poll may predate it. */
-  lastRun(guest: string, isFresh = this.isFresh()): { failure?: string; isStable?: boolean } {
-    const told = isFresh && !this.#expected.has(guest) ? this.#statuses.get(guest) : undefined;
-    if (told === undefined) return {};
-    const { state, fault, startedAt } = told;
-    if (fault !== undefined && (state === "Stopped" || fault.reason === CRASH_LOOP))
-      return { failure: `${fault.reason}: ${fault.message}`.slice(0, 1000) };
-    const ranMs =
-      state === "Running" && startedAt ? hostClock(this.#options.clock).wallMs() - Date.parse(startedAt) : 0;
-    return ranMs >= STABLE_AFTER_MS ? { isStable: true } : {};
-  }
-
-  /** Whether a recent poll of the host succeeded. Costs a system call, so call it once for many guests. */
-  isFresh(): boolean {
-    return this.#options.clock.elapsedMs() - this.#askedAt <= FRESH_MS;
-  }
-
-  /**
-   * The running guests for this node's Lease: all from the last poll, however old, plus any started since. No running
-   * guest may be missing.
-   */
-  listed(): RunningGuests {
-    const listed = new Map(this.here().map((name) => [name, this.#startedAt.get(name) ?? ""]));
-    for (const [name, { since }] of this.#expected) if (!listed.has(name)) listed.set(name, since);
-    return listed;
-  }
-
-  /** Lists a guest in the node's Lease ahead of its start. */
-  expect(guest: string): void {
-    this.#hangs.forget(guest);
-    this.#expected.set(guest, { since: rfc3339(this.#options.clock.wallMs()) });
-  }
-
-  /** Notes that a start attempt has ended. The Lease lists the guest at least until the next poll. */
-  settled(guest: string): void {
-    const expected = this.#expected.get(guest);
-    if (expected !== undefined) this.#expected.set(guest, { ...expected, endedAt: this.#options.clock.elapsedMs() });
+    const options = { ...context, ...collaborators };
+    super(options);
+    this.#options = options;
   }
 
   /** Returns this agent's last write of the Guest if it is newer than the given one, since the caches lag. */
@@ -165,7 +82,7 @@ export class GuestWatch {
     const wall = rfc3339(clock.wallMs());
     try {
       const status: GuestStatus = {
-        ...(await this.#status(guest, this.#states.get(name), wall)),
+        ...(await this.#status(guest, this.stateOf(name), wall)),
         lastNodeName: node,
         startTime: wall,
         ...((volumesOf(guest).length > 0 || guest.status?.reservedRun !== undefined) && {
@@ -174,7 +91,7 @@ export class GuestWatch {
         ...volumesAtStart(await memory.complete(guest, false)),
       };
       await this.#write(guest, status, { resourceVersion: guest.metadata.resourceVersion });
-      this.#intended.add(name);
+      this.intended.add(name);
       await memory.keep({ ...guest, status: { ...guest.status, ...status } }, { isStart: true });
       return status.run?.number;
     } catch (error) {
@@ -229,80 +146,17 @@ export class GuestWatch {
     if (!running && run !== undefined && onDisks > run.number) return { run };
     const number = currentRun(guest) ?? 0;
     const hasBegun = state === "Stopped" || (state !== "Running" && startedAt !== startTime);
-    const isUncounted = running && hasBegun && !this.#intended.has(guest.metadata.name);
+    const isUncounted = running && hasBegun && !this.intended.has(guest.metadata.name);
     const isValid = number > 0 && number >= onDisks && lastNodeName === node && !isUncounted;
     return { run: runOf(isValid ? number : this.#nextRun(guest), startedAt ?? startTime) };
-  }
-
-  /** Guests of this cluster that have a process on this host. */
-  here(): string[] {
-    return [...this.#states].filter(([, state]) => state !== "Stopped").map(([name]) => name);
   }
 
   /** The guests of this node that have a process, and are not being started. */
   settledHere(): Guest[] {
     const { guests, node } = this.#options;
-    const runs = (name: string) => this.#states.get(name) === "Running" && !this.#expected.has(name);
     return guests()
-      .filter(({ metadata, status }) => status?.nodeName === node && runs(metadata.name))
+      .filter(({ metadata, status }) => status?.nodeName === node && this.isSettled(metadata.name))
       .map((guest) => this.latest(guest));
-  }
-
-  /** Polls the host's guests. The result is never older than the call: calls during a poll share the next one. */
-  observe(): Promise<void> {
-    return this.#observe();
-  }
-
-  async #ask(): Promise<void> {
-    const { clock, drivers, namespace, guests, onChange } = this.#options;
-    const askedAt = clock.elapsedMs();
-    const states = new Map<string, GuestState>();
-    const started = new Map<string, string>();
-    const told = this.#killHung(await drivers.here(guests(), namespace, this.#options.node), askedAt);
-    const pausedAt = new Map<string, number>();
-    for (const [name, { state, startedAt }] of told) {
-      if (state === "Paused") pausedAt.set(name, this.#pausedAt.get(name) ?? askedAt);
-      states.set(name, state === "Paused" ? "Running" : state);
-      if (startedAt !== undefined) started.set(name, startedAt);
-    }
-    const before = [...this.#states].join();
-    this.#states = states;
-    this.#startedAt = started;
-    this.#statuses = told;
-    this.#pausedAt = pausedAt;
-    this.#askedAt = askedAt;
-    for (const [name, { endedAt }] of this.#expected)
-      if (endedAt !== undefined && endedAt <= askedAt) this.#expected.delete(name);
-    const listed = this.listed();
-    for (const name of this.#intended) if (!listed.has(name)) this.#intended.delete(name);
-    if ([...states].join() !== before) onChange();
-  }
-
-  /** Kills guests that have hung for too long, in the background. @returns the states, with their faults added */
-  #killHung(told: ReadonlyMap<string, DriverStatus>, now: number): Map<string, DriverStatus> {
-    const { guests, node, namespace, drivers, log, migrations, whySpared } = this.#options;
-    const own = (name: string) =>
-      guests().find((each) => each.metadata.name === name && each.status?.nodeName === node);
-    const { states, overdue } = this.#hangs.observe(told, now, (name) => {
-      const guest = own(name);
-      const spared = guest === undefined ? "it belongs to another node" : whySpared(guest);
-      return { spared, isMigrating: migrations.has(name) };
-    });
-    for (const name of overdue) {
-      const guest = own(name);
-      const process = guest && guestProcess(guest, namespace);
-      if (process === undefined || this.#killing.has(name)) continue;
-      log.warn({ guest: name }, "its QEMU hangs, and is killed");
-      this.#killing.add(name);
-      drivers
-        .stop(process, { timeoutSeconds: 0 })
-        .catch((error: unknown) => log.warn({ guest: name }, `not killed: ${classify(error).message}`))
-        .finally(() => this.#killing.delete(name));
-    }
-    // A stop takes no lock, so its cleanup would remove the network and the TPM of a machine that is started meanwhile.
-    for (const name of this.#killing)
-      if (states.get(name)?.state === "Stopped") states.set(name, { state: "Stopping" });
-    return states;
   }
 
   /**
@@ -323,7 +177,7 @@ export class GuestWatch {
       }
       this.#written.delete(name);
       this.#pending.forget(name);
-      this.#hangs.forget(name);
+      this.hangs.forget(name);
       this.#options.health.startEnded(name);
     }
   }
@@ -345,7 +199,7 @@ export class GuestWatch {
     const { clock, log, migrations, isToStart } = this.#options;
     const { name } = guest.metadata;
     if (migrations.isUnsettled(name)) return;
-    const status = await this.#status(guest, this.#states.get(name), rfc3339(clock.wallMs()));
+    const status = await this.#status(guest, this.stateOf(name), rfc3339(clock.wallMs()));
     const text = JSON.stringify(status);
     // A condition that the controllers have overridden gets a new transition time in every report.
     const comparable = findCondition(guest, "Ready")?.reason === NOT_CONFIRMED ? withoutTransitionTimes : String;
@@ -382,14 +236,14 @@ export class GuestWatch {
     const isFresh = this.isFresh();
     const state = isFresh ? (seen ?? "Stopped") : "Unknown";
     const running = state === "Running";
-    const startedAt = (running ? this.#startedAt.get(name) : undefined) ?? guest.status?.startTime;
-    const told = isFresh ? this.#statuses.get(name) : undefined;
-    const isPaused = this.#askedAt - (this.#pausedAt.get(name) ?? Infinity) > PAUSED_MS;
+    const { status: polled, pause } = this.polled(name);
+    const startedAt = (running ? polled?.startedAt : undefined) ?? guest.status?.startTime;
+    const reported = isFresh ? polled : undefined;
     const facts = {
       node,
       state,
-      message: told?.message,
-      fault: told?.fault ?? (running && isPaused ? PAUSED : undefined),
+      message: reported?.message,
+      fault: reported?.fault ?? (running ? pause : undefined),
       conflict: drivers.conflict(guest),
       startProblem: health.startProblem(name),
       ...(running ? health.of(guest) : {}),

@@ -1,0 +1,180 @@
+/** Polls which guests run on this host, for the LRM and the node's Lease, and kills hung ones. */
+
+import { type Guest, type GuestState, type RunningGuests, STABLE_AFTER_MS } from "../../../crds/index.ts";
+import { classify } from "../../../lib/errors.ts";
+import { rfc3339 } from "../../../lib/kube/index.ts";
+import { hostClock } from "../../../lib/remote-clock.ts";
+import type { NodeContext } from "../../context.ts";
+import { sharedCall } from "../../runtime/index.ts";
+import { guestProcess } from "./definition.ts";
+import type { GuestStatus as DriverStatus, GuestFault } from "./driver.ts";
+import type { Guests } from "./guests.ts";
+import { Hangs } from "./hangs.ts";
+import { CRASH_LOOP } from "./unit-faults.ts";
+
+export interface GuestPollOptions extends Pick<NodeContext, "node" | "namespace" | "clock" | "log"> {
+  readonly drivers: Guests;
+  readonly guests: () => readonly Guest[];
+  /** Called when a guest on this host appears, disappears or changes state. */
+  readonly onChange: () => void;
+  /**
+   * A migrating guest (`has`) gets no new run number here, because the migration has reserved it. While `isUnsettled`,
+   * the local process does not indicate the guest's state.
+   */
+  readonly migrations: { has(guest: string): boolean; isUnsettled(guest: string): boolean };
+  /** Why a hung guest must not be killed. */
+  readonly whySpared: (guest: Guest) => string | undefined;
+}
+
+/** Guest states from an older poll of the host count as unknown. */
+export const FRESH_MS = 5_000;
+/** A longer pause is reported as a fault, since no snapshot takes this long. */
+const PAUSED_MS = 30_000;
+const PAUSED: GuestFault = {
+  reason: "Paused",
+  message: "it was paused, or has suspended itself; resume it, or stop and start it",
+};
+
+export class GuestPoll {
+  readonly #options: GuestPollOptions;
+  #states = new Map<string, GuestState>();
+  #statuses = new Map<string, DriverStatus>();
+  #pausedAt = new Map<string, number>();
+  #startedAt = new Map<string, string>();
+  #askedAt = Number.NEGATIVE_INFINITY;
+  /** Guests that are being started. After `endedAt`, the next poll of the host removes the entry. */
+  readonly #expected = new Map<string, { since: string; endedAt?: number }>();
+  /** Guests whose start `GuestWatch.intend` has already counted, so that their new process is not counted again. */
+  protected readonly intended = new Set<string>();
+  protected readonly hangs = new Hangs();
+  readonly #killing = new Set<string>();
+  readonly #observe = sharedCall(() => this.#poll());
+
+  constructor(options: GuestPollOptions) {
+    this.#options = options;
+  }
+
+  /** Whether the guest runs here; "unknown" if no recent poll of the host has succeeded. */
+  running(guest: string, isFresh = this.isFresh()): boolean | "unknown" {
+    if (!isFresh) return "unknown";
+    const state = this.#states.get(guest);
+    if (state === "Unknown") return "unknown";
+    return state !== undefined && state !== "Stopped";
+  }
+
+  /** Whether the guest failed or runs stably, for HA. Empty around a start, when the last poll may predate it. */
+  lastRun(guest: string, isFresh = this.isFresh()): { failure?: string; isStable?: boolean } {
+    const reported = isFresh && !this.#expected.has(guest) ? this.#statuses.get(guest) : undefined;
+    if (reported === undefined) return {};
+    const { state, fault, startedAt } = reported;
+    if (fault !== undefined && (state === "Stopped" || fault.reason === CRASH_LOOP))
+      return { failure: `${fault.reason}: ${fault.message}`.slice(0, 1000) };
+    const ranMs =
+      state === "Running" && startedAt ? hostClock(this.#options.clock).wallMs() - Date.parse(startedAt) : 0;
+    return ranMs >= STABLE_AFTER_MS ? { isStable: true } : {};
+  }
+
+  /** Whether a recent poll of the host succeeded. Costs a system call, so call it once for many guests. */
+  isFresh(): boolean {
+    return this.#options.clock.elapsedMs() - this.#askedAt <= FRESH_MS;
+  }
+
+  /**
+   * The running guests for this node's Lease: all from the last poll, however old, plus any started since. No running
+   * guest may be missing.
+   */
+  listed(): RunningGuests {
+    const listed = new Map(this.here().map((name) => [name, this.#startedAt.get(name) ?? ""]));
+    for (const [name, { since }] of this.#expected) if (!listed.has(name)) listed.set(name, since);
+    return listed;
+  }
+
+  /** Lists a guest in the node's Lease ahead of its start. */
+  expect(guest: string): void {
+    this.hangs.forget(guest);
+    this.#expected.set(guest, { since: rfc3339(this.#options.clock.wallMs()) });
+  }
+
+  /** Notes that a start attempt has ended. The Lease lists the guest at least until the next poll. */
+  settled(guest: string): void {
+    const expected = this.#expected.get(guest);
+    if (expected !== undefined) this.#expected.set(guest, { ...expected, endedAt: this.#options.clock.elapsedMs() });
+  }
+
+  /** Guests of this cluster that have a process on this host. */
+  here(): string[] {
+    return [...this.#states].filter(([, state]) => state !== "Stopped").map(([name]) => name);
+  }
+
+  /** Whether the guest runs, and is not being started. */
+  protected isSettled(name: string): boolean {
+    return this.#states.get(name) === "Running" && !this.#expected.has(name);
+  }
+
+  protected stateOf(name: string): GuestState | undefined {
+    return this.#states.get(name);
+  }
+
+  /** What the last poll found. `pause` is set if the guest has been paused for too long. */
+  protected polled(name: string): { status: DriverStatus | undefined; pause: GuestFault | undefined } {
+    const isPaused = this.#askedAt - (this.#pausedAt.get(name) ?? Infinity) > PAUSED_MS;
+    return { status: this.#statuses.get(name), pause: isPaused ? PAUSED : undefined };
+  }
+
+  /** Polls the host's guests. The result is never older than the call: calls during a poll share the next one. */
+  observe(): Promise<void> {
+    return this.#observe();
+  }
+
+  async #poll(): Promise<void> {
+    const { clock, drivers, namespace, guests, onChange } = this.#options;
+    const askedAt = clock.elapsedMs();
+    const states = new Map<string, GuestState>();
+    const started = new Map<string, string>();
+    const reported = this.#killHung(await drivers.here(guests(), namespace, this.#options.node), askedAt);
+    const pausedAt = new Map<string, number>();
+    for (const [name, { state, startedAt }] of reported) {
+      if (state === "Paused") pausedAt.set(name, this.#pausedAt.get(name) ?? askedAt);
+      states.set(name, state === "Paused" ? "Running" : state);
+      if (startedAt !== undefined) started.set(name, startedAt);
+    }
+    const before = [...this.#states].join();
+    this.#states = states;
+    this.#startedAt = started;
+    this.#statuses = reported;
+    this.#pausedAt = pausedAt;
+    this.#askedAt = askedAt;
+    for (const [name, { endedAt }] of this.#expected)
+      if (endedAt !== undefined && endedAt <= askedAt) this.#expected.delete(name);
+    const listed = this.listed();
+    for (const name of this.intended) if (!listed.has(name)) this.intended.delete(name);
+    if ([...states].join() !== before) onChange();
+  }
+
+  /** Kills guests that have hung for too long, in the background. @returns the states, with their faults added */
+  #killHung(reported: ReadonlyMap<string, DriverStatus>, now: number): Map<string, DriverStatus> {
+    const { guests, node, namespace, drivers, log, migrations, whySpared } = this.#options;
+    const own = (name: string) =>
+      guests().find((each) => each.metadata.name === name && each.status?.nodeName === node);
+    const { states, overdue } = this.hangs.observe(reported, now, (name) => {
+      const guest = own(name);
+      const spared = guest === undefined ? "it belongs to another node" : whySpared(guest);
+      return { spared, isMigrating: migrations.has(name) };
+    });
+    for (const name of overdue) {
+      const guest = own(name);
+      const process = guest && guestProcess(guest, namespace);
+      if (process === undefined || this.#killing.has(name)) continue;
+      log.warn({ guest: name }, "its QEMU hangs, and is killed");
+      this.#killing.add(name);
+      drivers
+        .stop(process, { timeoutSeconds: 0 })
+        .catch((error: unknown) => log.warn({ guest: name }, `not killed: ${classify(error).message}`))
+        .finally(() => this.#killing.delete(name));
+    }
+    // A stop takes no lock, so its cleanup would remove the network and the TPM of a machine that is started meanwhile.
+    for (const name of this.#killing)
+      if (states.get(name)?.state === "Stopped") states.set(name, { state: "Stopping" });
+    return states;
+  }
+}
