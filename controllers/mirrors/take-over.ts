@@ -19,7 +19,7 @@ import {
 import { classify, QuorateError } from "../../lib/errors.ts";
 import { create, patch, type Write } from "../../lib/kube/index.ts";
 import { listed } from "../counted.ts";
-import { accepted, merged, volumesToSend } from "./definition.ts";
+import { accepted, describe, merged, volumesToSend } from "./definition.ts";
 import { guestOf, heldOf, type Obstacle, peerOf, type Site } from "./site.ts";
 
 /**
@@ -57,8 +57,11 @@ export function definitionOrWhy(site: Site, record: GuestMirror, isPlanned = fal
 /** Merges the peer's definition with the local Guest. Without `text`, the peer never ran it, and it is unchanged. */
 function definitionFrom(site: Site, record: GuestMirror, text: string | undefined): MirroredDefinition {
   const [guest, peer] = [guestOf(site, record), peerOf(site, record)];
-  if (text === undefined && guest !== undefined)
-    return { spec: guest.spec, volumes: volumesToSend(guest), isStarted: wasStarted(record.status?.definition) };
+  if (text === undefined && guest !== undefined) {
+    // A recreated GuestMirror has no definition of its own either.
+    const own = record.status?.definition ?? describe(guest, site.resources.get(guest.metadata.name));
+    return { spec: guest.spec, volumes: volumesToSend(guest), isStarted: wasStarted(own) };
+  }
   if (text === undefined || peer === undefined)
     throw new QuorateError(
       "NotAccepted",
