@@ -26,6 +26,8 @@ interface Path {
   readonly nodes: readonly string[];
   /** The nodes that receive the copy's streams. */
   readonly receivers: readonly string[];
+  /** The two sites of a mirror use different vmids. */
+  readonly isRenumbered?: boolean;
 }
 
 interface PathState {
@@ -69,7 +71,7 @@ export class BoundedLoss {
         )
           state.idleAt = time.now;
         const delayMs = Math.min(this.#lagMs(guest, path), time.now - Math.max(state.idleAt, state.faultAt));
-        const late = delayMs > limitMs(path) && { nodes: path.nodes, delayMs };
+        const late = delayMs > limitMs(path) && { nodes: path.nodes, delayMs, isRenumbered: path.isRenumbered };
         if (state.isChecked) cluster.judge.check(`loss.${path.kind}-delayed`, guest.name, late);
       }
     }
@@ -77,14 +79,14 @@ export class BoundedLoss {
   }
 
   /** The copies of running guests that currently exceed their lag limit, regardless of faults. */
-  behind(): { guest: string; copy: string }[] {
+  behind(): { guest: string; copy: string; isRenumbered: boolean }[] {
     const { disks, guests } = this.#sites;
     return [...disks.writers.values()].flatMap((guest) => {
       const [source] = guests.nodesOf(guest.name);
       const paths = source === undefined ? [] : this.#paths(this.#sites.clusterOf(source), guest.name, source);
       return paths
         .filter((path) => this.#lagMs(guest, path) > limitMs(path))
-        .map(({ name }) => ({ guest: guest.name, copy: name }));
+        .map(({ name, isRenumbered = false }) => ({ guest: guest.name, copy: name, isRenumbered }));
     });
   }
 
@@ -101,12 +103,20 @@ export class BoundedLoss {
     if (mirror === undefined) return paths;
     const [home, peer] = [homeOf(sites, guest), sites.peerOf(cluster)];
     const { metadata, spec } = home.api.peek(MIRRORS, { namespace: NAMESPACE, name: guest }) ?? {};
-    const { phase, epoch } = sites.record(cluster, guest)?.status ?? {};
+    const { phase, epoch, vmid } = sites.record(cluster, guest)?.status ?? {};
     const receivers = sites.record(peer, guest)?.status?.nodeNames?.slice(0, 1) ?? [];
     if (phase !== "Active") return paths;
     if (spec?.intervalSeconds !== undefined) {
       const name = `mirror ${metadata?.uid} ${epoch}`;
-      paths.push({ name, kind: "mirror", intervalSeconds: spec.intervalSeconds, nodes: peer.names, receivers });
+      const isRenumbered = (sites.record(peer, guest)?.status?.vmid ?? vmid) !== vmid;
+      paths.push({
+        name,
+        kind: "mirror",
+        intervalSeconds: spec.intervalSeconds,
+        nodes: peer.names,
+        receivers,
+        isRenumbered,
+      });
     }
     // A promoted guest is as protected as it was, if the standby kept a second copy.
     const intervalSeconds = Math.max(...Object.values(jobs).map(({ interval = Infinity }) => interval));

@@ -122,11 +122,11 @@ export class Progress {
     const down = mirroredGuests(sites)
       .map((guest) => ({ kind: "progress.not-running", cluster: sites.primaryOf(guest), guest }))
       .filter(({ cluster, guest }) => !cluster.isPrimary(guest) || this.#isDown(cluster, guest));
-    const behind = this.#copies.behind().map(({ guest, copy }) => ({
+    const behind = this.#copies.behind().map(({ guest, ...shown }) => ({
       kind: "progress.copy-behind",
       cluster: sites.primaryOf(guest),
       guest,
-      shown: { copy },
+      shown,
     }));
     return [...unfinished, ...down, ...behind];
   }
